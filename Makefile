@@ -130,6 +130,7 @@ lint: $(LINT) bin/actionlint ## Lint all Go code, the GitHub workflows, and the 
 	@$(LINT) run $$(go list -e -f '{{.Dir}}' ./... | grep -v /enforcer/module$$)
 	for module in $(MODULES); do (cd $$module && "$(CURDIR)/$(LINT)" run ./...) || exit; done
 	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' $(LINT) run ./enforcer/module # needs cgo, so it shares the build of make race
+	git ls-files -z '*.go' | xargs -0 go run ./hack/steps
 	bin/actionlint
 	hack/packages.sh lint
 

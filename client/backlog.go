@@ -58,7 +58,10 @@ func sizeOf(r *limitsv1.Request) size {
 	return s
 }
 
-func (s *size) add(name, value string) { s.values, s.bytes = s.values+1, s.bytes+len(name)+len(value) }
+func (s *size) add(name, value string) {
+	s.values++
+	s.bytes = s.bytes + len(name) + len(value)
+}
 
 func (s size) work() time.Duration {
 	return time.Duration(s.values)*timePerValue + time.Duration(s.bytes)*timePerByte
@@ -81,7 +84,8 @@ func (b *backlog) newDeadline(ctx context.Context, began time.Time, extends bool
 	d.Context, d.cancel = context.WithCancelCause(ctx)
 	d.due = d.base
 	if extends {
-		d.backlog, d.due = b, d.base.Add(b.extension())
+		d.backlog = b
+		d.due = d.base.Add(b.extension())
 	}
 	d.first = time.AfterFunc(time.Until(d.due), d.expire)
 	return d
@@ -91,11 +95,13 @@ func (b *backlog) newDeadline(ctx context.Context, began time.Time, extends bool
 // waiting unread.
 func (d *deadline) expire() {
 	if d.backlog != nil && d.Err() == nil {
-		now, extension := time.Now(), d.backlog.extension()
+		now := time.Now()
+		extension := d.backlog.extension()
 		if now.Sub(d.due) >= minPause {
 			extension = min(max(extension, now.Sub(d.base)+d.backlog.timeout), maxExtension)
 		}
-		if d.due = d.base.Add(extension); d.due.After(now) {
+		d.due = d.base.Add(extension)
+		if d.due.After(now) {
 			time.AfterFunc(d.due.Sub(now), d.expire)
 			return
 		}

@@ -61,12 +61,15 @@ func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Dec
 	if q == nil {
 		q = &question{answer: make(chan *limitsv1.Decision, 1)}
 	}
-	q.caller, q.request, q.size = ctx, r, sizeOf(r)
+	q.caller = ctx
+	q.request = r
+	q.size = sizeOf(r)
 	work := timePerCheck + q.size.work()
 	b.pool.backlog.add(work)
 	defer b.pool.backlog.add(-work)
 	b.mu.Lock()
-	if b.queue = append(b.queue, q); len(b.queue) == 1 {
+	b.queue = append(b.queue, q)
+	if len(b.queue) == 1 {
 		b.queuedAt = time.Now()
 	}
 	if b.sending == 0 || b.sending < maxSending && time.Since(b.sentAt) > slow {
@@ -113,14 +116,16 @@ func (b *batcher) run() {
 
 // takeLocked removes the next batch from the queue. It leaves out requests whose callers have left.
 func (b *batcher) takeLocked() []*question {
-	taken, total := b.queue[:0], size{}
+	taken := b.queue[:0]
+	total := size{}
 	for ; len(b.queue) > 0 && len(taken) < maxBatch; b.queue = b.queue[1:] {
 		q := b.queue[0]
 		if err := q.caller.Err(); err != nil {
 			q.fail(err)
 			continue
 		}
-		if total = (size{total.values + q.size.values, total.bytes + q.size.bytes}); len(taken) > 0 && !total.fitsBatch() {
+		total = (size{total.values + q.size.values, total.bytes + q.size.bytes})
+		if len(taken) > 0 && !total.fitsBatch() {
 			break
 		}
 		taken = append(taken, q)
@@ -166,7 +171,8 @@ func (b *batch) send() {
 		if err = b.begin(requests); err == nil {
 			break
 		}
-		err, tried = b.end(err), append(tried, b.to.member)
+		err = b.end(err)
+		tried = append(tried, b.to.member)
 		if status.Code(err) != codes.Unavailable || len(tried) == maxAttempts || b.to.rank == failed {
 			b.fail(err)
 			return
@@ -182,12 +188,14 @@ func (b *batch) send() {
 
 // begin starts an attempt, and receives its first message.
 func (b *batch) begin(requests []*limitsv1.Request) (err error) {
-	backlog, began := b.pool.backlog, time.Now()
+	backlog := b.pool.backlog
+	began := time.Now()
 	within := backlog.timeout + backlog.extension()
 	if b.to.rank == silent { // no enforcer answers, so the time in the queue was that of an outage
 		began = b.queuedAt
 	}
-	b.deadline, b.cancel = backlog.newDeadline(context.Background(), began, b.to.extends()), nil
+	b.deadline = backlog.newDeadline(context.Background(), began, b.to.extends())
+	b.cancel = nil
 	ctx := b.deadline.Context
 	if b.to.needsDeadline.Load() {
 		ctx, b.cancel = context.WithTimeout(ctx, within)

@@ -133,7 +133,8 @@ func (c *Client) fallBack(q query, cost int64, cause error) Decision {
 	default:
 		d = c.options.Fallback.decide(q.known, q.Request, cost)
 	}
-	d.Alone, d.Cause = true, cause
+	d.Alone = true
+	d.Cause = cause
 	c.reporter.fallback(q.GetDomain(), d)
 	return d
 }

@@ -26,7 +26,8 @@ func TestAgainstAnEnforcer(t *testing.T) {
 		"in the same process": {Enforcer: e},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, ctx := connect(t, o), t.Context()
+			c := connect(t, o)
+			ctx := t.Context()
 			if err := c.Ready(ctx); err != nil {
 				t.Fatal(err)
 			}
@@ -69,7 +70,8 @@ func TestAgainstAnEnforcer(t *testing.T) {
 
 func testHolds(t *testing.T, c *client.Client, name string) {
 	t.Helper()
-	ctx, bob := t.Context(), user("web", name+" bob")
+	ctx := t.Context()
+	bob := user("web", name+" bob")
 	hold, err := c.Reserve(ctx, bob, 9)
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +114,8 @@ func TestConcurrentCalls(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
 		c := connect(t, client.Options{Target: e.Addresses().RLS})
-		admitted, all := atomic.Int64{}, sync.WaitGroup{}
+		admitted := atomic.Int64{}
+		all := sync.WaitGroup{}
 		for i := range 100 {
 			all.Go(func() {
 				name := string(rune('a' + i%5)) // 5 users with 10 tokens, and 20 requests each
@@ -138,7 +141,8 @@ func TestLongHeaders(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
 		c := connect(t, client.Options{Target: e.Addresses().RLS})
-		long, all := strings.Repeat("x", 1<<20), sync.WaitGroup{}
+		long := strings.Repeat("x", 1<<20)
+		all := sync.WaitGroup{}
 		for range 40 {
 			all.Go(func() {
 				d, err := c.Allow(t.Context(), client.Request{Domain: "web", Headers: map[string]string{"cookie": long}})

@@ -97,9 +97,11 @@ type dnsName struct {
 // dnsNameOf returns the name in the targets HOST:PORT and dns://SERVER/HOST:PORT. All other targets are left to gRPC,
 // and so is a name that an HTTP proxy resolves.
 func dnsNameOf(target string) (name dnsName, ok bool) {
-	address, server := target, ""
+	address := target
+	server := ""
 	if u, err := url.Parse(target); err == nil && u.Scheme == "dns" {
-		address, server = u.Opaque+strings.TrimPrefix(u.Path, "/"), u.Host
+		address = u.Opaque + strings.TrimPrefix(u.Path, "/")
+		server = u.Host
 	} else if err == nil && resolver.Get(u.Scheme) != nil {
 		return name, false
 	}

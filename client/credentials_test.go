@@ -59,7 +59,8 @@ func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {
 		e := startWith(t, enforcer.Options{Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))}, policies)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Ready would wait forever after a fallback
 		defer cancel()
-		target, alice := e.Addresses().RLS, user("web", "alice")
+		target := e.Addresses().RLS
+		alice := user("web", "alice")
 
 		for code, file := range map[codes.Code]string{codes.Unauthenticated: "", codes.PermissionDenied: fileWith(t, issuer.Token("bank", "api"))} {
 			var log strings.Builder

@@ -110,7 +110,8 @@ func (r *recent[V]) get(id identity) (V, bool) {
 
 func (r *recent[V]) set(id identity, v V) {
 	if r.newer == nil || len(r.newer) >= maxRecent/2 {
-		r.newer, r.older = map[identity]V{}, r.newer
+		r.older = r.newer
+		r.newer = map[identity]V{}
 	}
 	r.newer[id] = v
 }

@@ -52,7 +52,8 @@ func newDescription(m *limitsv1.Description) *description {
 	}
 	for _, described := range m.GetLimits() {
 		l := &describedLimit{DescribedLimit: described, id: rand.Uint64()}
-		d.limits, d.limitNamed[l.GetLimit()] = append(d.limits, l), l
+		d.limits = append(d.limits, l)
+		d.limitNamed[l.GetLimit()] = l
 	}
 	return d
 }
@@ -171,7 +172,8 @@ func (l *describedLimit) identify(reads *limitsv1.Reads, r *limitsv1.Request) id
 	}
 	if names := reads.GetHeaders(); names != nil {
 		for name, value := range r.GetHeaders() {
-			if name = strings.ToLower(name); selects(names, name) {
+			name = strings.ToLower(name)
+			if selects(names, name) {
 				add('H', name, value)
 			}
 		}

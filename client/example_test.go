@@ -192,7 +192,9 @@ func ExampleClient_embedded() {
 	ctx, stop := context.WithCancel(context.Background())
 	options := enforcer.Options{Policies: "testdata/policies.yaml", GossipListen: "127.0.0.1:0"}
 
-	options.RLSListen, options.HTTPListen, options.AdminListen = enforcer.Off, enforcer.Off, enforcer.Off
+	options.RLSListen = enforcer.Off
+	options.HTTPListen = enforcer.Off
+	options.AdminListen = enforcer.Off
 	node, err := enforcer.New(ctx, options)
 	if err != nil {
 		log.Fatal(err)

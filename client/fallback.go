@@ -81,7 +81,9 @@ func (s *localShare) learn(d *description, r *limitsv1.Request, answer *limitsv1
 }
 
 func (s *localShare) learnLimit(l *describedLimit, r *limitsv1.Request, applied *limitsv1.AppliedLimit) {
-	key, own, rate := l.identify(l.GetKey(), r), l.GetRate(), applied.GetRate()
+	key := l.identify(l.GetKey(), r)
+	own := l.GetRate()
+	rate := applied.GetRate()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l.GetWhen() != nil {
@@ -103,22 +105,26 @@ func (s *localShare) decide(d *description, r *limitsv1.Request, cost int64) Dec
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, charges := time.Now(), map[*bucket]float64{}
+	now := time.Now()
+	charges := map[*bucket]float64{}
 	decision := Decision{Admitted: true}
 	for _, l := range limits {
 		b := s.bucketLocked(l, r, now)
 		if b == nil {
 			continue
 		}
-		if charges[b] = float64(max(cost, 0)); l.GetComputesCost() {
+		charges[b] = float64(max(cost, 0))
+		if l.GetComputesCost() {
 			charges[b] = min(charges[b], 1)
 		}
-		wait, left := b.wait(charges[b], now), int64(max(0, b.tokens-charges[b]))
+		wait := b.wait(charges[b], now)
+		left := int64(max(0, b.tokens-charges[b]))
 		switch {
 		case wait > decision.RetryAfter:
 			decision = Decision{Limit: b.limit, RetryAfter: wait, Remaining: int64(max(0, b.tokens))}
 		case decision.Admitted && (decision.Limit == "" || left < decision.Remaining):
-			decision.Limit, decision.Remaining = b.limit, left
+			decision.Limit = b.limit
+			decision.Remaining = left
 		}
 	}
 	if decision.Admitted {
@@ -143,9 +149,11 @@ func (s *localShare) bucketLocked(l *describedLimit, r *limitsv1.Request, now ti
 	if b, ok := s.buckets.get(key); ok {
 		return b
 	}
-	name, rate := l.GetLimit(), l.GetRate()
+	name := l.GetLimit()
+	rate := l.GetRate()
 	if override, ok := s.overrides.get(key); ok && !override.GetUnlimited() {
-		name, rate = override.GetLimit(), override.GetRate()
+		name = override.GetLimit()
+		rate = override.GetRate()
 	} else if ok || rate == nil {
 		return nil
 	}
@@ -173,7 +181,8 @@ type bucket struct {
 
 // wait refills the bucket, and returns the time until it admits a cost.
 func (b *bucket) wait(cost float64, now time.Time) time.Duration {
-	b.tokens, b.at = min(b.burst, b.tokens+b.rate*now.Sub(b.at).Seconds()), now
+	b.tokens = min(b.burst, b.tokens+b.rate*now.Sub(b.at).Seconds())
+	b.at = now
 	missing := min(max(cost, 1), b.burst) - b.tokens
 	switch {
 	case max(cost, 1) > b.maxCost:

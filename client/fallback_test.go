@@ -48,7 +48,8 @@ func TestARememberedDenialIsNeverFalseWhileThePoolAnswers(t *testing.T) {
 		e := start(t)
 		reset := start(t)
 		changed := startWith(t, enforcer.Options{}, strings.ReplaceAll(policies, "requests: 10, per: 1h", "requests: 20, per: 1h"))
-		l, alice := linkTo(e), user("web", "alice")
+		l := linkTo(e)
+		alice := user("web", "alice")
 		c := connect(t, client.Options{Enforcer: l})
 		want := func(what string, r client.Request, cost int64, down, admitted bool) {
 			t.Helper()
@@ -103,7 +104,8 @@ func TestDenialsAreBoundedInTimeAndNumber(t *testing.T) {
 			e.down = denied(t, c, "alice")
 			time.Sleep(lasts - time.Second)
 			before := denied(t, c, "alice")
-			if time.Sleep(time.Second); !before || denied(t, c, "alice") {
+			time.Sleep(time.Second)
+			if !before || denied(t, c, "alice") {
 				t.Errorf("the denial does not last %v", lasts)
 			}
 		})
@@ -113,7 +115,8 @@ func TestDenialsAreBoundedInTimeAndNumber(t *testing.T) {
 	for i := range 20_001 {
 		denied(t, c, fmt.Sprint(i))
 	}
-	if e.down = true; denied(t, c, "0") || !denied(t, c, "10001") {
+	e.down = true
+	if denied(t, c, "0") || !denied(t, c, "10001") {
 		t.Error("want that the client remembers the last 10,000 denials, and at most 20,000")
 	}
 }
@@ -199,7 +202,8 @@ func TestEachFallbackIsReported(t *testing.T) {
 		c := connect(t, client.Options{Enforcer: l, Log: slog.New(slog.NewTextHandler(&log, nil))})
 		reported := 0
 		c.OnFallback(func(domain string, d client.Decision) {
-			if reported++; domain != "api" || !d.Alone || !errors.Is(d.Cause, errDown) {
+			reported++
+			if domain != "api" || !d.Alone || !errors.Is(d.Cause, errDown) {
 				t.Errorf("the hook gets %q and %+v", domain, d)
 			}
 		})

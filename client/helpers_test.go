@@ -145,9 +145,12 @@ func through[In, Out any](ctx context.Context, l *link, in In, call func(*enforc
 }
 
 func (l *link) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
-	if l.lastCheck.Store(r); l.earlierRelease.Load() {
+	l.lastCheck.Store(r)
+	if l.earlierRelease.Load() {
 		r = proto.CloneOf(r)
-		r.KnownDescription, r.OmitsHeaders, r.ConflictingHeaders = nil, false, nil
+		r.KnownDescription = nil
+		r.OmitsHeaders = false
+		r.ConflictingHeaders = nil
 	}
 	return through(ctx, l, r, (*enforcer.Enforcer).Check)
 }

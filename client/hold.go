@@ -107,7 +107,8 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 		return hold, c.fallBack(q, max(cost, 1), err), nil
 	}
 	c.learn(q, cost, answer.GetDecision())
-	if hold.id = answer.GetHold(); hold.id != "" {
+	hold.id = answer.GetHold()
+	if hold.id != "" {
 		hold.startRenewing(firstTimeout(answer) / renewalsPerTimeout)
 	}
 	return hold, decisionOf(answer.GetDecision()), nil
@@ -174,16 +175,18 @@ func (h *Hold) releaseInBackground() {
 
 // startRenewing renews the hold while the program can still end it. So the timer must not keep it reachable.
 func (h *Hold) startRenewing(interval time.Duration) {
-	c, ref := h.client, weak.Make(h)
+	c := h.client
+	ref := weak.Make(h)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.interval, h.renew = interval, time.AfterFunc(interval, func() {
+	h.renew = time.AfterFunc(interval, func() {
 		if h := ref.Value(); h != nil {
 			h.renewOnce()
 		} else {
 			c.reporter.forgottenHold()
 		}
 	})
+	h.interval = interval
 }
 
 // renewOnce renews the hold, and plans the next renewal.
@@ -197,7 +200,8 @@ func (h *Hold) renewOnce() {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.interval = min(h.interval, firstRenewal); err == nil {
+	h.interval = min(h.interval, firstRenewal)
+	if err == nil {
 		h.interval = holdTimeout / renewalsPerTimeout
 	}
 	if !h.ended && !gone(err) && c.ctx.Err() == nil {
@@ -263,7 +267,8 @@ func (h *Hold) settlement(cost int64) *settlement {
 	if h.ended {
 		return nil
 	}
-	if h.ended = true; h.renew != nil {
+	h.ended = true
+	if h.renew != nil {
 		h.renew.Stop()
 	}
 	if h.id == "" && cost == 0 {

@@ -48,7 +48,8 @@ func (p *pool) Reserve(ctx context.Context, r *limitsv1.ReserveRequest) (*limits
 func (p *pool) Settle(_ context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ends, p.settled = time.Time{}, append(p.settled, r.GetCost())
+	p.ends = time.Time{}
+	p.settled = append(p.settled, r.GetCost())
 	return &limitsv1.SettleResponse{}, nil
 }
 

@@ -84,7 +84,10 @@ func (c *Client) describe(ctx context.Context, domain string) *description {
 // result is too large.
 func (in *incoming) messageFor(d *description) *limitsv1.Request {
 	m := in.message()
-	m.TakeSlots, m.ReportsResponse, m.WithHttp, m.Headers = true, true, in.withHTTP, map[string]string{}
+	m.TakeSlots = true
+	m.ReportsResponse = true
+	m.WithHttp = in.withHTTP
+	m.Headers = map[string]string{}
 	total := sizeOf(m)
 	for name, values := range in.headers {
 		lower, read := d.header(name)
@@ -101,7 +104,8 @@ func (in *incoming) messageFor(d *description) *limitsv1.Request {
 			m.ConflictingHeaders = append(m.ConflictingHeaders, lower)
 		}
 		m.Headers[lower] = value
-		if total.add(lower, value); total.values > maxIncomingHeaders || total.bytes > maxIncomingBytes {
+		total.add(lower, value)
+		if total.values > maxIncomingHeaders || total.bytes > maxIncomingBytes {
 			return nil
 		}
 	}
@@ -123,7 +127,9 @@ func sourceOf(peer string, forwardedFor []string, hops int) string {
 			if hops == 0 || !isAddress(entry) {
 				return source
 			}
-			source, list, more = entry, list[:max(i, 0)], i >= 0
+			source = entry
+			list = list[:max(i, 0)]
+			more = i >= 0
 		}
 	}
 	return source

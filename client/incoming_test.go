@@ -81,7 +81,8 @@ func withManyHeaders(r *http.Request) *http.Request {
 func TestALargeRequestIsNoWayAroundLimits(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
-		l, long := linkTo(e), strings.Repeat("x", 70_000)
+		l := linkTo(e)
+		long := strings.Repeat("x", 70_000)
 		c := connect(t, client.Options{Enforcer: l})
 		if n := served(c, 12, func(int) *http.Request { return withManyHeaders(get("/", "alice", "Cookie", long)) }); n != 10 {
 			t.Errorf("%d requests with large headers that no limit reads are served, want 10", n)
@@ -176,7 +177,8 @@ func TestTheApplicationDoesNotRunWithoutADecision(t *testing.T) {
 			t.Errorf("a call whose context has ended gets %v", code)
 		}
 		w := httptest.NewRecorder()
-		if c.Handler(strings.Repeat("x", 1000), http.NotFoundHandler()).ServeHTTP(w, get("/", "ann")); w.Code != http.StatusBadRequest {
+		c.Handler(strings.Repeat("x", 1000), http.NotFoundHandler()).ServeHTTP(w, get("/", "ann"))
+		if w.Code != http.StatusBadRequest {
 			t.Errorf("an invalid request gets %d", w.Code)
 		}
 		if w := serve(c, get("/", "banned", "Content-Type", "application/grpc+proto")); w.Code != http.StatusOK || w.Header().Get("Grpc-Status") != "8" {
@@ -188,8 +190,11 @@ func TestTheApplicationDoesNotRunWithoutADecision(t *testing.T) {
 func TestLimitsReadTheHostAsAHeader(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
-		c, r := connect(t, client.Options{Enforcer: e}), get("http://small.example/", "ann")
-		if first, second := intercept(c, r), serve(c, r).Code; first != codes.OK || second != http.StatusTooManyRequests {
+		c := connect(t, client.Options{Enforcer: e})
+		r := get("http://small.example/", "ann")
+		first := intercept(c, r)
+		second := serve(c, r).Code
+		if first != codes.OK || second != http.StatusTooManyRequests {
 			t.Errorf("with a limit of 1, a call gets %v and then a request %d", first, second)
 		}
 	})
@@ -213,8 +218,10 @@ func TestTrustedHops(t *testing.T) {
 			{2, []string{"unknown, 203.0.113.2"}, "203.0.113.2"},
 			{1, []string{"203.0.113.1, unknown"}, proxy},
 		} {
-			l, r := linkTo(e), get("/", "staff")
-			r.RemoteAddr, r.Header["X-Forwarded-For"] = proxy, c.forwardedFor
+			l := linkTo(e)
+			r := get("/", "staff")
+			r.RemoteAddr = proxy
+			r.Header["X-Forwarded-For"] = c.forwardedFor
 			limits := connect(t, client.Options{Enforcer: l, TrustedHops: c.hops})
 			serve(limits, r)
 			ofHandler := l.lastCheck.Swap(nil).GetSourceAddress()

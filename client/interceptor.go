@@ -46,7 +46,8 @@ func attemptOfCall(method string, err error, header, trailer metadata.MD) *attem
 	if err == nil {
 		return a
 	}
-	result, all := status.Convert(err), metadata.Join(header, trailer)
+	result := status.Convert(err)
+	all := metadata.Join(header, trailer)
 	after, allowed := waitOfStatus(result, all)
 	a.after = after
 	switch result.Code() {
@@ -55,7 +56,8 @@ func attemptOfCall(method string, err error, header, trailer metadata.MD) *attem
 		a.repeatable = (header == nil || after > 0) && !strings.Contains(result.Message(), "larger than max")
 	case codes.Unavailable:
 		denied := after > 0 || len(all["x-envoy-ratelimited"]) > 0
-		a.failed, a.repeatable = !denied, denied || idempotentMethod(method)
+		a.failed = !denied
+		a.repeatable = denied || idempotentMethod(method)
 	case codes.DeadlineExceeded, codes.Internal, codes.DataLoss:
 		a.failed = true
 	}

@@ -44,7 +44,8 @@ func TestWhichCallsAreRepeated(t *testing.T) {
 				if err := errors.Join(stream.RecvMsg(new(wrapperspb.StringValue)), stream.SetHeader(c.header)); err != nil {
 					return err
 				}
-				if stream.SetTrailer(c.trailer); c.reply == 0 {
+				stream.SetTrailer(c.trailer)
+				if c.reply == 0 {
 					return status.Error(codes.ResourceExhausted, "full")
 				}
 				return stream.SendMsg(wrapperspb.String(strings.Repeat("x", c.reply)))

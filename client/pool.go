@@ -147,7 +147,8 @@ func (p *pool) setTargets(targets []string) error {
 func (p *pool) setLookupError(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lookupErr, p.connectBy = err, time.Time{}
+	p.lookupErr = err
+	p.connectBy = time.Time{}
 	p.notifyLocked()
 }
 
@@ -212,7 +213,8 @@ func (p *pool) pick(ctx context.Context, tried []*member, patient bool) (selecti
 		p.mu.Lock()
 		now := time.Now()
 		best, waitUntil := p.bestLocked(now, tried)
-		changed, lookupErr := p.changed, p.lookupErr
+		changed := p.changed
+		lookupErr := p.lookupErr
 		p.mu.Unlock()
 		var waited <-chan time.Time
 		switch {
@@ -243,7 +245,8 @@ func (p *pool) pick(ctx context.Context, tried []*member, patient bool) (selecti
 // bestLocked returns the best member, and until when a connection is worth waiting for. Equal members take turns.
 // Fewer calls in progress are better, so an enforcer that has just gone silent gets few calls.
 func (p *pool) bestLocked(now time.Time, tried []*member) (best selection, waitUntil time.Time) {
-	best.rank, waitUntil = unranked, p.connectBy
+	best.rank = unranked
+	waitUntil = p.connectBy
 	var bestScore [3]int
 	p.turn++
 	for i := range p.members {
@@ -259,7 +262,8 @@ func (p *pool) bestLocked(now time.Time, tried []*member) (best selection, waitU
 			score[0] = 1
 		}
 		if best.member == nil || slices.Compare(score[:], bestScore[:]) < 0 {
-			best, bestScore = selection{m, rank, m.silentSince}, score
+			best = selection{m, rank, m.silentSince}
+			bestScore = score
 		}
 	}
 	return best, waitUntil
@@ -278,7 +282,8 @@ func (p *pool) avoid(m *member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if m.avoidUntil = now.Add(avoidTime); m.silentSince.IsZero() {
+	m.avoidUntil = now.Add(avoidTime)
+	if m.silentSince.IsZero() {
 		m.silentSince = now
 	}
 	p.probeLocked(m)
@@ -304,7 +309,8 @@ func (p *pool) probeLocked(m *member) <-chan struct{} {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		close(m.answered)
-		m.answered, m.silentSince = nil, time.Time{}
+		m.answered = nil
+		m.silentSince = time.Time{}
 	})
 	return m.answered
 }

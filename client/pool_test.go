@@ -181,7 +181,8 @@ func fallbacks(t *testing.T, c *Client, duration time.Duration) (n int, longest 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if longest = max(longest, time.Since(began)); d.Alone {
+			longest = max(longest, time.Since(began))
+			if d.Alone {
 				n++
 			}
 		})
@@ -230,7 +231,8 @@ func TestABurstIsNoOutage(t *testing.T) {
 				}
 			})
 		}
-		if all.Wait(); alone.Load() > 0 {
+		all.Wait()
+		if alone.Load() > 0 {
 			t.Errorf("%d of 2000 requests fell back", alone.Load())
 		}
 	})
@@ -241,7 +243,8 @@ func TestAPauseOfTheProcessIsNoOutage(t *testing.T) {
 		d := (&backlog{timeout: DefaultTimeout}).newDeadline(t.Context(), time.Now(), true)
 		d.first.Reset(100 * time.Millisecond) // a timer cannot fire during a pause
 		began := time.Now()
-		if <-d.Done(); time.Since(began) != 100*time.Millisecond+DefaultTimeout || !d.expired() {
+		<-d.Done()
+		if time.Since(began) != 100*time.Millisecond+DefaultTimeout || !d.expired() {
 			t.Errorf("it ends after %v with %v, want one more timeout after the pause", time.Since(began), context.Cause(d))
 		}
 	})
@@ -250,7 +253,9 @@ func TestAPauseOfTheProcessIsNoOutage(t *testing.T) {
 func TestASilentEnforcerIsAvoidedUntilItAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNetwork(t)
-		a, _, _ := n.start("a"), n.start("b"), n.start("c")
+		a := n.start("a")
+		_ = n.start("b")
+		_ = n.start("c")
 		c := n.client()
 		fallbacks(t, c, 10*time.Millisecond)
 		a.frozen.Store(true)
@@ -299,7 +304,9 @@ func TestACallGoesToAnotherEnforcer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNetwork(t)
-				a, b, _ := n.start("a"), n.start("b"), n.start("c")
+				a := n.start("a")
+				b := n.start("b")
+				_ = n.start("c")
 				c := n.client()
 				fallbacks(t, c, 10*time.Millisecond)
 				spoil(a)
@@ -360,7 +367,8 @@ func TestNewAddressesAreFoundWithinTwoSeconds(t *testing.T) {
 				old := n.start("old")
 				c := n.client()
 				time.Sleep(5 * time.Minute)
-				if n.mu.Lock(); n.lookups > 20 {
+				n.mu.Lock()
+				if n.lookups > 20 {
 					t.Errorf("%d lookups in 5 minutes without a failure", n.lookups)
 				}
 				n.mu.Unlock()
@@ -399,7 +407,8 @@ func TestOnlyAnEarlierReleaseGetsADeadline(t *testing.T) {
 			want    int64
 		}{{false, 0}, {true, 4}, {false, 1}} {
 			a.earlierRelease.Store(step.earlier)
-			if fallbacks(t, c, 5*time.Millisecond); a.deadlines.Load() != step.want {
+			fallbacks(t, c, 5*time.Millisecond)
+			if a.deadlines.Load() != step.want {
 				t.Errorf("%+v: %d of 5 calls have a deadline", step, a.deadlines.Load())
 			}
 			a.deadlines.Store(0)

@@ -44,7 +44,8 @@ func (r remote) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limi
 			attempt := in
 			if !end.IsZero() { // then ctx has a deadline
 				attempt = proto.CloneOf(in)
-				attempt.Request.Wait, attempt.AnswerWithinUs = remainingWait(end), microsecondsUntil(deadline)
+				attempt.Request.Wait = remainingWait(end)
+				attempt.AnswerWithinUs = microsecondsUntil(deadline)
 			}
 			return m.limits.Reserve(ctx, attempt)
 		},
@@ -114,7 +115,8 @@ func (u unary[T]) call(ctx context.Context) (answer T, err error) {
 		}
 		var waited bool
 		answer, waited, err = u.attempt(ctx, s)
-		tried, wasWaiting = append(tried, s.member), wasWaiting || waited || err != nil && maxwait.IsStopping(err)
+		tried = append(tried, s.member)
+		wasWaiting = wasWaiting || waited || err != nil && maxwait.IsStopping(err)
 		timedOut := errors.Is(err, errNoAnswer)
 		removed := waited && status.Code(err) == codes.Canceled && ctx.Err() == nil // a wait can outlast drainTime
 		if !timedOut && !removed && status.Code(err) != codes.Unavailable {
@@ -130,7 +132,9 @@ func (u unary[T]) call(ctx context.Context) (answer T, err error) {
 // start sends the call to one enforcer. Call abandon when the result no longer matters. That cancels only a call that
 // may wait its turn. Others continue, because only their answer says what they have taken.
 func (u unary[T]) start(ctx context.Context, s selection) (_ <-chan result[T], abandon func()) {
-	results, abandoned, began := make(chan result[T]), make(chan struct{}), time.Now()
+	results := make(chan result[T])
+	abandoned := make(chan struct{})
+	began := time.Now()
 	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), balanceTimeout+max(0, u.waitsUntil.Sub(began)))
 	s.calls.Add(1)
 	go func() {
@@ -146,7 +150,8 @@ func (u unary[T]) start(ctx context.Context, s selection) (_ <-chan result[T], a
 		}
 	}()
 	return results, func() {
-		if close(abandoned); !u.waitsUntil.IsZero() && detached.Err() == nil {
+		close(abandoned)
+		if !u.waitsUntil.IsZero() && detached.Err() == nil {
 			time.AfterFunc(cancelDelay-time.Since(began), cancel)
 		}
 	}
@@ -183,7 +188,8 @@ func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, waited bo
 		case probe == nil:
 			probe = u.pool.probe(s.member)
 		default:
-			if u.pool.avoid(s.member); !u.patient || u.pool.anyResponds(s.member) {
+			u.pool.avoid(s.member)
+			if !u.patient || u.pool.anyResponds(s.member) {
 				return answer, false, errNoAnswer
 			}
 		}

@@ -36,10 +36,12 @@ type throttle struct {
 func (r *reporter) write(t *throttle, level slog.Level, message string, args ...any) {
 	t.mu.Lock()
 	t.events++
-	events, now := t.events, time.Now()
+	events := t.events
+	now := time.Now()
 	due := !now.Before(t.next)
 	if due {
-		t.events, t.next = 0, now.Add(logInterval)
+		t.events = 0
+		t.next = now.Add(logInterval)
 	}
 	t.mu.Unlock()
 	if due {

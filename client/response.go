@@ -63,7 +63,8 @@ func (h *Hold) serveHTTP(next http.Handler, w http.ResponseWriter, r *http.Reque
 	next.ServeHTTP(recorder, r.WithContext(h.awaited.begin(r.Context())))
 	recorder.note(http.StatusOK)
 	if response := recorder.response; r.Context().Err() == nil {
-		response.Trailers, response.Aborted = w.Header(), false // a handler sets its trailers in the map of the headers
+		response.Trailers = w.Header() // a handler sets its trailers in the map of the headers
+		response.Aborted = false
 	}
 }
 
@@ -82,7 +83,8 @@ func (s *statusRecorder) note(code int) {
 		if s.edit != nil {
 			s.edit(s.Header())
 		}
-		s.response.Status, s.response.Headers = code, s.Header().Clone()
+		s.response.Status = code
+		s.response.Headers = s.Header().Clone()
 	}
 }
 

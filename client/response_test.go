@@ -52,7 +52,8 @@ func awaitUsed(t *testing.T, c *client.Client, path string, want ...int64) {
 		held := int64(0)
 		used = nil
 		for _, b := range balances {
-			used, held = append(used, b.Used), held+b.Held
+			used = append(used, b.Used)
+			held += b.Held
 		}
 		if held != 0 {
 			return fmt.Errorf("%d tokens are held", held)
@@ -183,9 +184,11 @@ func TestALocalShareCountsNoResponseCost(t *testing.T) {
 		pool := linkTo(e)
 		handler := connect(t, client.Options{Enforcer: pool, Fallback: client.LocalShare(0.5)}).Handler("login", http.NotFoundHandler())
 		for i := range 4 {
-			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
+			w := httptest.NewRecorder()
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
 			r.Header["Cookie"] = []string{"theme=dark", "user=alice"}
-			if handler.ServeHTTP(w, r); w.Code != http.StatusNotFound {
+			handler.ServeHTTP(w, r)
+			if w.Code != http.StatusNotFound {
 				t.Errorf("request %d gets %d", i, w.Code)
 			}
 			pool.down.Store(true)

@@ -85,7 +85,8 @@ func waitOfResets(resp *http.Response) (wait time.Duration, coarse bool) {
 		left := resp.Header.Get(names.remaining)
 		exhausted := left == "0" || left == "" && resp.StatusCode == http.StatusTooManyRequests
 		if reset, isTime := parseReset(resp.Header.Get(names.reset), resp.Header); exhausted && reset > wait {
-			wait, coarse = reset, isTime
+			wait = reset
+			coarse = isTime
 		}
 	}
 	return wait, coarse

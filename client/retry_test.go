@@ -116,9 +116,11 @@ func TestHowLongACallerWaits(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
-				began, attempts := time.Now(), 0
+				began := time.Now()
+				attempts := 0
 				transport := client.NewRetrier(client.RetryOptions{}).Transport(service(func(*http.Request) *http.Response {
-					if attempts++; attempts == 1 {
+					attempts++
+					if attempts == 1 {
 						return answer(429, c.fields...)
 					}
 					return answer(200)
@@ -143,7 +145,8 @@ func TestHowLongACallerWaits(t *testing.T) {
 // While a service fails, callers get an error at once. They use it again when it works.
 func TestCircuitBreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		attempts, works := 0, false
+		attempts := 0
+		works := false
 		web := http.Client{Transport: client.NewRetrier(client.RetryOptions{}).Transport(service(func(*http.Request) *http.Response {
 			attempts++
 			if works {
@@ -263,7 +266,8 @@ func TestBudgetOfABurst(t *testing.T) {
 					}
 				})
 			}
-			if all.Wait(); admitted.Load() < want.leastAdmitted || attempts.Load() > want.mostAttempts {
+			all.Wait()
+			if admitted.Load() < want.leastAdmitted || attempts.Load() > want.mostAttempts {
 				t.Errorf("budget %v: %d admitted with %d attempts, want %+v", budget, admitted.Load(), attempts.Load(), want)
 			}
 		})
@@ -273,7 +277,8 @@ func TestBudgetOfABurst(t *testing.T) {
 // The doubled backoff does not overflow.
 func TestManyAttempts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, attempts := time.Now(), 0
+		began := time.Now()
+		attempts := 0
 		statusOf(t.Context(), client.NewRetrier(client.RetryOptions{Attempts: 100, Budget: 100}).Transport(service(func(*http.Request) *http.Response {
 			attempts++
 			return answer(429)
@@ -300,7 +305,8 @@ func TestOneCallTriesAServiceThatFailed(t *testing.T) {
 		for range 50 {
 			all.Go(func() { statusOf(t.Context(), transport, http.MethodPost) })
 		}
-		if all.Wait(); attempts.Load() != 1 {
+		all.Wait()
+		if attempts.Load() != 1 {
 			t.Errorf("%d calls reached the service, want 1", attempts.Load())
 		}
 	})

@@ -122,7 +122,8 @@ func (r refusal) writeProblem(w http.ResponseWriter, answer *limitsv1.HTTPAnswer
 	if body == nil {
 		problem := map[string]any{"title": http.StatusText(r.status), "status": r.status, "detail": r.message}
 		if r.code == codes.Unavailable {
-			problem["type"], problem["title"] = unavailableType, "Temporary reduced capacity"
+			problem["type"] = unavailableType
+			problem["title"] = "Temporary reduced capacity"
 		}
 		body, _ = json.Marshal(problem) // texts and a number cannot fail
 	}

@@ -80,7 +80,8 @@ func TestServerInterceptors(t *testing.T) {
 		server := grpc.NewServer(grpc.UnaryInterceptor(c.UnaryServerInterceptor("grpc")), grpc.StreamInterceptor(c.StreamServerInterceptor("grpc")))
 		healthv1.RegisterHealthServer(server, health.NewServer())
 		limited := healthv1.Health_ServiceDesc // any service will do
-		limited.ServiceName, limited.Methods = "shop.v1.Orders", nil
+		limited.ServiceName = "shop.v1.Orders"
+		limited.Methods = nil
 		server.RegisterService(&limited, health.NewServer())
 		l := enforcertest.Listen(t)
 		go func() { _ = server.Serve(l) }()

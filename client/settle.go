@@ -116,7 +116,8 @@ func (t *settler) first(s *settlement) error {
 	if !again {
 		return err
 	}
-	s.expires, s.bytes = time.Now().Add(holdTimeout), len(s.hold)+proto.Size(s.request)+proto.Size(s.itemized)
+	s.expires = time.Now().Add(holdTimeout)
+	s.bytes = len(s.hold) + proto.Size(s.request) + proto.Size(s.itemized)
 	if s.hasCost() {
 		s.expires = time.Now().Add(maxSettleTime)
 	}
@@ -128,7 +129,9 @@ func (t *settler) first(s *settlement) error {
 	case len(t.pending) >= maxPending || t.bytes+s.bytes > maxPendingBytes:
 		return errTooManyPending
 	}
-	t.pending, t.bytes, t.open = append(t.pending, s), t.bytes+s.bytes, t.open+1
+	t.pending = append(t.pending, s)
+	t.bytes += s.bytes
+	t.open++
 	if !t.repeating {
 		t.repeating = true
 		go t.repeat()
@@ -141,7 +144,8 @@ func (t *settler) repeat() {
 	pause := minSettlePause
 	_ = sleep(t.ctx, pause)
 	for s := t.peek(); s != nil && t.ctx.Err() == nil; s = t.peek() {
-		again, err := false, errSettleTimeout
+		again := false
+		err := errSettleTimeout
 		if time.Now().Before(s.expires) {
 			again, err = t.attempt(s)
 		}
@@ -163,7 +167,8 @@ func (t *settler) peek() *settlement {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.pending) == 0 {
-		t.pending, t.repeating = nil, false
+		t.pending = nil
+		t.repeating = false
 		return nil
 	}
 	return t.pending[0]
@@ -178,7 +183,8 @@ func (t *settler) pop(again *settlement) {
 	} else {
 		t.bytes -= t.pending[0].bytes
 	}
-	t.pending[0], t.pending = nil, t.pending[1:]
+	t.pending[0] = nil
+	t.pending = t.pending[1:]
 }
 
 func (t *settler) report(s *settlement, err error) {
@@ -190,7 +196,8 @@ func (t *settler) report(s *settlement, err error) {
 func (t *settler) addOpen(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.open += n; t.open == 0 && t.drained != nil {
+	t.open += n
+	if t.open == 0 && t.drained != nil {
 		close(t.drained)
 		t.drained = nil
 	}
@@ -251,11 +258,14 @@ func (t *settler) attempt(s *settlement) (again bool, err error) {
 func (t *settler) reserve(ctx context.Context, s *settlement) (again bool, err error) {
 	r := proto.CloneOf(s.request)
 	r.Wait = nil // the work is done
-	if r.KnownDescription, r.Cost = nil, new(int64); s.cost == Unknown {
+	r.KnownDescription = nil
+	r.Cost = new(int64)
+	if s.cost == Unknown {
 		r.Cost = nil
 	}
 	answer, err := t.enforcer.Reserve(ctx, &limitsv1.ReserveRequest{Request: r, Timeout: durationpb.New(holdTimeout)})
-	if s.hold = answer.GetHold(); err != nil || answer.GetDecision().GetUnavailable() {
+	s.hold = answer.GetHold()
+	if err != nil || answer.GetDecision().GetUnavailable() {
 		return !rejected(err), markRefusal(err)
 	}
 	if s.hold != "" || s.cost == Unknown {

@@ -51,7 +51,8 @@ func TestACostIsNeverLost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			enforcertest.InMemory(t, func(t *testing.T) {
-				l, alice := linkTo(start(t)), user("models", name)
+				l := linkTo(start(t))
+				alice := user("models", name)
 				limits := connect(t, client.Options{Enforcer: l})
 				ctx, leave := context.WithCancel(t.Context())
 				defer leave()
@@ -63,7 +64,8 @@ func TestACostIsNeverLost(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if l.down.Store(c.downAtSettle); c.callerLeaves {
+				l.down.Store(c.downAtSettle)
+				if c.callerLeaves {
 					leave()
 				}
 				if c.releases {
@@ -87,7 +89,8 @@ func TestACostIsNeverLost(t *testing.T) {
 func TestReleaseKeepsAnUnknownEstimate(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
-		c, alice := connect(t, client.Options{Enforcer: e}), user("models", "alice")
+		c := connect(t, client.Options{Enforcer: e})
+		alice := user("models", "alice")
 		hold, err := c.Reserve(t.Context(), alice, client.Unknown)
 		if err != nil {
 			t.Fatal(err)
@@ -136,7 +139,8 @@ func (r *recorder) Renew(context.Context, *limitsv1.RenewRequest) (*limitsv1.Ren
 func (r *recorder) Settle(_ context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.attempts++; r.down {
+	r.attempts++
+	if r.down {
 		return nil, errDown
 	}
 	r.settled = append(r.settled, in.GetCost())
@@ -192,7 +196,8 @@ func TestAGrantWithASlotIsCancelledWithoutItsEstimate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, leave := context.WithCancel(t.Context())
 		r := newRecorder()
-		r.grant.SlotTimeout, r.granted = durationpb.New(time.Minute), leave
+		r.grant.SlotTimeout = durationpb.New(time.Minute)
+		r.granted = leave
 		_, err := connect(t, client.Options{Enforcer: r}).Reserve(ctx, client.Request{}, 2000)
 		r.after(0, func() {
 			if err == nil || !slices.Equal(r.settled, []int64{1}) {

@@ -79,7 +79,8 @@ func send(base http.RoundTripper, req *http.Request) (*http.Response, *attempt) 
 	case code == http.StatusServiceUnavailable && a.after > 0: // overloaded, but it works
 		a.repeatable = idempotent(req)
 	case code >= 500 && code != http.StatusNotImplemented:
-		a.failed, a.repeatable = true, idempotent(req)
+		a.failed = true
+		a.repeatable = idempotent(req)
 	}
 	switch cmp.Or(resp.Header.Get("Stripe-Should-Retry"), resp.Header.Get("X-Should-Retry")) {
 	case "true":

@@ -62,7 +62,8 @@ func (r remote) Check(ctx context.Context, in *limitsv1.Request) (*limitsv1.Deci
 	if in.GetWait() == nil {
 		return r.batcher.Check(ctx, in)
 	}
-	end, b := turnEnd(in), r.pool.backlog
+	end := turnEnd(in)
+	b := r.pool.backlog
 	deadline, limited := ctx.Deadline()
 	return unary[*limitsv1.Decision]{
 		pool: r.pool, work: sizeOf(in).work(), waitsUntil: end, late: r.discard,
@@ -113,8 +114,11 @@ func (u unary[T]) awaitTurn(ctx context.Context, m *member, results <-chan resul
 		case <-every.C:
 			if probe == nil {
 				probe = u.pool.probe(m)
-			} else if u.pool.avoid(m); u.pool.anyResponds(m) {
-				return answer, errNoAnswer
+			} else {
+				u.pool.avoid(m)
+				if u.pool.anyResponds(m) {
+					return answer, errNoAnswer
+				}
 			}
 		}
 	}

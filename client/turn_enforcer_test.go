@@ -29,7 +29,8 @@ spec:
 // waiters are the ways to wait for the slot of the domain queue. Each returns the HTTP status of its request.
 var waiters = map[string]func(context.Context, *client.Client, *enforcertest.Enforcer) int{
 	"Handler": func(ctx context.Context, c *client.Client, _ *enforcertest.Enforcer) int {
-		w, next := httptest.NewRecorder(), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		w := httptest.NewRecorder()
+		next := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 		c.Handler("queue", next).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 		return w.Code
 	},
@@ -66,7 +67,8 @@ func TestRequestsWaitAtARealEnforcer(t *testing.T) {
 					e := startWith(t, enforcer.Options{}, queuePolicy)
 					o := client.Options{Target: e.Addresses().RLS, MaxWait: time.Minute}
 					if inProcess {
-						o.Target, o.Enforcer = "", e
+						o.Target = ""
+						o.Enforcer = e
 					}
 					c := connect(t, o)
 					enter := func(ctx context.Context) <-chan int {
@@ -83,7 +85,8 @@ func TestRequestsWaitAtARealEnforcer(t *testing.T) {
 					ctx, leave := context.WithCancel(t.Context())
 					status := enter(ctx)
 					leave()
-					if awaitWaiting(t, e, 0); <-status == http.StatusOK {
+					awaitWaiting(t, e, 0)
+					if <-status == http.StatusOK {
 						t.Error("a request that has left is admitted")
 					}
 

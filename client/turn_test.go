@@ -57,7 +57,8 @@ func eachCall(t *testing.T, test func(t *testing.T, n *fakeNetwork, begin func(c
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				test(t, newFakeNetwork(t), func(ctx context.Context, c *Client) <-chan outcome {
-					result, began := make(chan outcome, 1), time.Now()
+					result := make(chan outcome, 1)
+					began := time.Now()
 					go func() {
 						d, err := call(ctx, c)
 						result <- outcome{d, err, time.Since(began)}
@@ -79,7 +80,8 @@ func (o outcome) expectAnswerAfter(t *testing.T, wait time.Duration) {
 func TestWaitingDoesNotLookLikeASlowEnforcer(t *testing.T) {
 	eachCall(t, func(t *testing.T, n *fakeNetwork, begin func(context.Context, *Client) <-chan outcome) {
 		const requests = 20
-		e, c := n.start("a"), n.waitingClient(testWait)
+		e := n.start("a")
+		c := n.waitingClient(testWait)
 		var all sync.WaitGroup
 		for range requests {
 			all.Go(func() { (<-begin(t.Context(), c)).expectAnswerAfter(t, testWait) })
@@ -104,7 +106,8 @@ func TestARequestThatLeavesFreesItsPlace(t *testing.T) {
 		before := e.waiting.Load()
 		leave()
 		o := <-result
-		if time.Sleep(time.Millisecond); before != 1 || e.waiting.Load() != 0 || !errors.Is(o.err, context.Canceled) || o.Admitted {
+		time.Sleep(time.Millisecond)
+		if before != 1 || e.waiting.Load() != 0 || !errors.Is(o.err, context.Canceled) || o.Admitted {
 			t.Errorf("%d requests waited, and %d still do; the caller got %+v", before, e.waiting.Load(), o)
 		}
 	})

@@ -49,7 +49,8 @@ func (l *limited) inBucket() string {
 func (l *limited) inWindow() string {
 	now := time.Now()
 	if l.window != now.Unix() {
-		l.window, l.remaining = now.Unix(), capacity
+		l.window = now.Unix()
+		l.remaining = capacity
 	}
 	if l.remaining == 0 {
 		return now.Add(time.Second).UTC().Format(http.TimeFormat)
@@ -91,7 +92,8 @@ func (l *limited) run(t *testing.T, r *client.Retrier) {
 	var all sync.WaitGroup
 	for range callers {
 		all.Go(func() {
-			for time.Sleep(rand.N(part)); time.Since(l.began) < duration; time.Sleep(part) {
+			time.Sleep(rand.N(part))
+			for ; time.Since(l.began) < duration; time.Sleep(part) {
 				first := true
 				req, err := http.NewRequestWithContext(context.WithValue(t.Context(), firstAttempt{}, &first), http.MethodGet, "http://shop.example/", nil)
 				if err != nil {
@@ -111,9 +113,11 @@ func (l *limited) run(t *testing.T, r *client.Retrier) {
 
 // wave returns the highest number of repeated calls in 100 ms, as a multiple of the average.
 func (l *limited) wave() float64 {
-	most, sum := 0, 0
+	most := 0
+	sum := 0
 	for _, n := range l.repeated {
-		most, sum = max(most, n), sum+n
+		most = max(most, n)
+		sum += n
 	}
 	return float64(most*len(l.repeated)) / float64(max(1, sum))
 }
@@ -146,7 +150,8 @@ func TestWavesWithoutJitter(t *testing.T) {
 		r := client.NewRetrier(client.RetryOptions{})
 		r.WithoutJitter()
 		l.run(t, r)
-		if t.Logf("at most %.1f times the average repeated", l.wave()); l.wave() < 4 {
+		t.Logf("at most %.1f times the average repeated", l.wave())
+		if l.wave() < 4 {
 			t.Error("want waves of at least 4 times the average")
 		}
 	})

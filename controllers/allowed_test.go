@@ -33,7 +33,8 @@ func TestRejection(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{AllowedNamespaces: tc.allowed}}
-			pool.Namespace, pool.Name = defaultPool.Namespace, defaultPool.Name
+			pool.Namespace = defaultPool.Namespace
+			pool.Name = defaultPool.Name
 			namespace := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: tc.labels}}
 			if tc.own {
 				namespace.Name = pool.Namespace

@@ -47,7 +47,8 @@ func findKinds(ctx context.Context, client *discovery.DiscoveryClient) error {
 	version := v1alpha1.GroupVersion.String()
 	list, err := client.ServerResourcesForGroupVersionWithContext(ctx, version)
 	if apierrors.IsNotFound(err) {
-		list, err = &metav1.APIResourceList{}, nil
+		list = &metav1.APIResourceList{}
+		err = nil
 	}
 	if err != nil {
 		return err

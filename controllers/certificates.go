@@ -39,7 +39,8 @@ func poolsThatMount(cache client.Reader, kind string) handler.MapFunc {
 			logf.FromContext(ctx).Error(err, "Cannot list the pools that mount an object", "kind", kind, "name", o.GetName())
 		}
 		for i := range pools.Items {
-			tls, ref := pools.Items[i].Spec.TLS, v1alpha1.CACertificateRef{Kind: kind, Name: o.GetName()}
+			tls := pools.Items[i].Spec.TLS
+			ref := v1alpha1.CACertificateRef{Kind: kind, Name: o.GetName()}
 			inTLS := tls != nil && (kind == "Secret" && tls.SecretName == ref.Name || slices.Contains(tls.Authorities(), ref))
 			if postgres := pools.Items[i].Postgres(); inTLS || postgres != nil && kind == "Secret" && postgres.SecretRef.Name == ref.Name {
 				all = append(all, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&pools.Items[i])})
@@ -83,7 +84,8 @@ func (a *applier) roots(ctx context.Context, pool *v1alpha1.EnforcerPool) (roots
 // readReference returns the data of a Secret or ConfigMap. Field is the field that names it.
 func (a *applier) readReference(ctx context.Context, namespace, field string, ref v1alpha1.CACertificateRef) (map[string][]byte, error) {
 	name := client.ObjectKey{Namespace: namespace, Name: ref.Name}
-	data, err := map[string][]byte{}, error(nil)
+	data := map[string][]byte{}
+	err := error(nil)
 	if ref.Kind == "Secret" {
 		secret := &corev1.Secret{}
 		err = a.live.Get(ctx, name, secret)

@@ -53,7 +53,8 @@ func (c *clients) setRoots(pool, name string, roots []byte) {
 	for _, pem := range next.roots {
 		trusted.AppendCertsFromPEM([]byte(pem))
 	}
-	client, transport := *c.plain, &http.Transport{}
+	client := *c.plain
+	transport := &http.Transport{}
 	if own, ok := c.plain.Transport.(*http.Transport); ok {
 		transport = own.Clone()
 	}

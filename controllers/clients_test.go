@@ -42,7 +42,8 @@ func serve(t *testing.T, port string, pairs ...certtest.Pair) discovery.Endpoint
 
 func TestEnforcersAreVerified(t *testing.T) {
 	authority, others := certtest.New(t), certtest.New(t)
-	good, late := authority.Issue(serverName), authority.IssueUntil(time.Now().Add(-time.Minute), serverName)
+	good := authority.Issue(serverName)
+	late := authority.IssueUntil(time.Now().Add(-time.Minute), serverName)
 	for name, tc := range map[string]struct {
 		roots    [][]byte // set one after the other
 		enforcer discovery.Endpoint

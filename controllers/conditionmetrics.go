@@ -55,7 +55,9 @@ func (m conditionMetrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.NewInvalidMetric(policyConditionsDesc, err)
 		return
 	}
-	exists, ofPools, ofPolicies := map[string]bool{}, map[conditionSeries]int{}, map[conditionSeries]int{}
+	exists := map[string]bool{}
+	ofPools := map[conditionSeries]int{}
+	ofPolicies := map[conditionSeries]int{}
 	for i := range pools.Items {
 		exists[pools.Items[i].Name] = true
 		countConditions(ofPools, pools.Items[i].Name, pools.Items[i].Status.Conditions)

@@ -25,7 +25,8 @@ func TestConditionMetrics(t *testing.T) {
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: "default"}}
 	pool.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Ready"}}
 	elsewhere := pool.DeepCopy()
-	elsewhere.Namespace, elsewhere.Name = "shop", "misplaced"
+	elsewhere.Namespace = "shop"
+	elsewhere.Name = "misplaced"
 	r := newPoolReconciler(t, interceptor.Funcs{}, pool, elsewhere,
 		policy("a", "default", "Invalid"), policy("b", "", "Invalid"), policy("c", "gone", "PoolNotFound"), policy("d", "lost", "PoolNotFound"))
 

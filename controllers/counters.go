@@ -57,7 +57,8 @@ func (r *policyReports) add(p *report.Policy) {
 		r.limits = append(r.limits, limitID{types.UID(p.UID), l.Name})
 		calls := report.Calls{Admitted: l.Admitted, Limited: l.Limited} // of an older enforcer: tokens
 		if l.Calls != nil {
-			calls, r.hasCalls = *l.Calls, true
+			calls = *l.Calls
+			r.hasCalls = true
 		}
 		var waiting int32
 		if l.Queue != nil {

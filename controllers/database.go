@@ -126,18 +126,26 @@ func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	c := &metav1.Condition{Type: v1alpha1.ConditionGlobalLimitsShared, Status: metav1.ConditionFalse}
 	switch apart := whyApart(f.enforcers); {
 	case len(f.enforcers) == 0:
-		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
+		c.Reason = v1alpha1.ReasonNoEnforcers
+		c.Message = "the pool has no ready enforcer"
 	case apart != "":
-		c.Reason, c.Message = v1alpha1.ReasonCountedApart, "the pool counts its Global limits apart: "+apart
+		c.Reason = v1alpha1.ReasonCountedApart
+		c.Message = "the pool counts its Global limits apart: " + apart
 	case len(problems) > 0:
-		c.Reason, c.Message = v1alpha1.ReasonNotSynced, "Global limits may miss the usage at other pools: "+enumerate(problems)
+		c.Reason = v1alpha1.ReasonNotSynced
+		c.Message = "Global limits may miss the usage at other pools: " + enumerate(problems)
 	case len(others) > 0:
-		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonVersionsDiffer
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonVersionsDiffer
 		c.Message = "other pools have other rates for these Global limits, so apply the same policy everywhere: " + enumerate(others)
 	case len(pools) < 2:
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonShared, "no other pool shares Global limits with this one"
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonShared
+		c.Message = "no other pool shares Global limits with this one"
 	default:
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonShared, "these pools share their Global limits: "+strings.Join(pools, ", ")
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonShared
+		c.Message = "these pools share their Global limits: " + strings.Join(pools, ", ")
 	}
 	return c
 }

@@ -17,7 +17,9 @@ func postgresPool() *v1alpha1.EnforcerPool {
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{
 		Postgres: &v1alpha1.PostgresStorage{SecretRef: v1alpha1.PostgresSecretRef{Name: "db", Key: "uri"}},
 	}}}
-	pool.Namespace, pool.Name, pool.Generation = defaultPool.Namespace, defaultPool.Name, 4
+	pool.Namespace = defaultPool.Namespace
+	pool.Name = defaultPool.Name
+	pool.Generation = 4
 	return pool
 }
 
@@ -84,7 +86,8 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 		"an old enforcer":           {time.Hour, report.Storage{}, notStored + onVolume, misses + onVolume, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pool, enforcers := postgresPool(), storing(tc.uptime, tc.storage)
+			pool := postgresPool()
+			enforcers := storing(tc.uptime, tc.storage)
 			for _, f := range []poolFacts{{enforcers: enforcers}, {unobserved: true}} { // a new manager keeps the conditions
 				pool.Status = poolStatus(pool, f, day)
 				for kind, want := range map[string]string{v1alpha1.ConditionCountsStored: tc.stored, v1alpha1.ConditionGlobalLimitsShared: tc.shared} {
@@ -103,21 +106,25 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 }
 
 func TestOnlyPoolsWithADatabaseShareGlobalLimits(t *testing.T) {
-	pool, f := postgresPool(), poolFacts{enforcers: storing(time.Hour, report.Storage{Database: &report.Database{}})}
+	pool := postgresPool()
+	f := poolFacts{enforcers: storing(time.Hour, report.Storage{Database: &report.Database{}})}
 	has := func() bool {
 		pool.Status = poolStatus(pool, f, day)
 		return meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionGlobalLimitsShared) != nil
 	}
-	if pool.Spec = (v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"}); !has() {
+	pool.Spec = (v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"})
+	if !has() {
 		t.Error("a pool with serviceName lacks the condition, although its enforcers have a database")
 	}
-	if pool.Spec.ServiceName = ""; has() {
+	pool.Spec.ServiceName = ""
+	if has() {
 		t.Error("a pool without a database has the condition")
 	}
 }
 
 func TestAnOutageRarelyChangesTheStatus(t *testing.T) {
-	changes, last := 0, &observation{}
+	changes := 0
+	last := &observation{}
 	for age := range 2 * 3600 {
 		next := &observation{enforcers: storing(3*time.Hour, report.Storage{Database: &report.Database{SyncAge: float64(age), Problem: "timeout"}})}
 		if _, pool := last.changed(next, nil); pool {

@@ -76,7 +76,8 @@ func TestTheDefaultPoolIsKept(t *testing.T) {
 
 		remove()
 		mu.Lock()
-		problem, logged = errors.New("the CRD does not exist"), nil
+		problem = errors.New("the CRD does not exist")
+		logged = nil
 		mu.Unlock()
 		time.Sleep(time.Minute)
 		if exists() || len(logged) != 1 {

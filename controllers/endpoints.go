@@ -33,10 +33,12 @@ func serviceOf(p *v1alpha1.RateLimitPolicy, l *v1alpha1.Limit) (_ types.Namespac
 func followersOf(policies []v1alpha1.RateLimitPolicy) followers {
 	f := followers{services: map[types.NamespacedName]bool{}}
 	for i := range policies {
-		p, follows := &policies[i], false
+		p := &policies[i]
+		follows := false
 		for j := range p.Spec.Limits {
 			if service, ok := serviceOf(p, &p.Spec.Limits[j]); ok {
-				f.services[service], follows = true, true
+				f.services[service] = true
+				follows = true
 			}
 		}
 		if follows {

@@ -85,7 +85,8 @@ func TestOnlyAChangeOfSlotsExcusesAnEarlierDigest(t *testing.T) {
 }
 
 func TestAChangeWaitsForTheFirstCount(t *testing.T) {
-	pool, p := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: defaultPool.Name}}, policyAt(1)
+	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: defaultPool.Name}}
+	p := policyAt(1)
 	p.Spec.Limits = []v1alpha1.Limit{{Name: "l", InFlight: &v1alpha1.InFlight{Requests: 80, Timeout: "1m"}}}
 	r := newPoolReconciler(t, interceptor.Funcs{
 		Apply: func(context.Context, client.WithWatch, runtime.ApplyConfiguration, ...client.ApplyOption) error {
@@ -100,7 +101,8 @@ func TestAChangeWaitsForTheFirstCount(t *testing.T) {
 		if err := r.reconcileDocument(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
-		d, results := s.memory.document(), r.cache.get(pool.Name).result.policies
+		d := s.memory.document()
+		results := r.cache.get(pool.Name).result.policies
 		if d == nil || len(d.Policies) == 0 {
 			t.Fatalf("%s: nothing is published, with the results %+v", when, results)
 		}
@@ -110,7 +112,8 @@ func TestAChangeWaitsForTheFirstCount(t *testing.T) {
 	}
 	publishes("with a fixed number", 80, true)
 
-	p.Generation, p.Spec.Limits[0].InFlight = 2, &v1alpha1.InFlight{Requests: 8, Timeout: "1m", PerEndpointOf: &v1alpha1.EndpointSource{Service: "search"}}
+	p.Generation = 2
+	p.Spec.Limits[0].InFlight = &v1alpha1.InFlight{Requests: 8, Timeout: "1m", PerEndpointOf: &v1alpha1.EndpointSource{Service: "search"}}
 	if err := r.client.Update(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,8 @@ func countEndpoints(slices attach.Objects[endpointSlice], answered bool, service
 	if c.pending || c.problem != (attach.Problem{}) {
 		return c
 	}
-	c.ready, c.exists = map[types.NamespacedName]int{}, map[types.NamespacedName]bool{}
+	c.ready = map[types.NamespacedName]int{}
+	c.exists = map[types.NamespacedName]bool{}
 	for service := range services {
 		c.ready[service] = 0
 	}
@@ -87,7 +88,8 @@ func countEndpoints(slices attach.Objects[endpointSlice], answered bool, service
 		for _, endpoint := range s.ready {
 			distinct[g][endpoint] = true
 		}
-		c.ready[g.service], c.exists[g.service] = max(c.ready[g.service], len(distinct[g])), true
+		c.ready[g.service] = max(c.ready[g.service], len(distinct[g]))
+		c.exists[g.service] = true
 	}
 	return c
 }

@@ -93,7 +93,8 @@ func (a *applier) recreate(ctx context.Context, in workload.Input, current *work
 			errs = append(errs, fmt.Errorf("delete PersistentVolumeClaim %s, which has no volume: %w", claim.Name, err))
 		}
 	}
-	in.New, in.Replaced = true, current.asReplaced(in.Pool)
+	in.New = true
+	in.Replaced = current.asReplaced(in.Pool)
 	all, _ := workload.Objects(in)
 	set := all[slices.IndexFunc(all, workload.RunsPods)]
 	errs = append(errs, a.applyWorkload(ctx, in, set, nil, applied))

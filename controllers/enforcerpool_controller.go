@@ -105,7 +105,9 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 	}
 	s := &poolScope{pool: pool, memory: memory, facts: poolFacts{unobserved: true}}
 	if o := r.cache.get(pool.Name).observation; o != nil {
-		s.facts.unobserved, s.facts.enforcers, s.facts.guests = false, o.enforcers, o.guests
+		s.facts.unobserved = false
+		s.facts.enforcers = o.enforcers
+		s.facts.guests = o.guests
 	}
 	if plan := r.cache.lastPlan().Pools[pool.Name]; plan.UID == pool.UID {
 		s.facts.gateways = &plan

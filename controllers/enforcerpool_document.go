@@ -81,7 +81,8 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 	for _, name := range waiting {
 		unchecked[name] = "the endpoints are not counted yet"
 	}
-	database, apart := s.facts.mayHaveDatabase(s.pool), whyApart(s.facts.enforcers) != ""
+	database := s.facts.mayHaveDatabase(s.pool)
+	apart := whyApart(s.facts.enforcers) != ""
 	result := assemble.Document(assemble.Input{
 		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
 		Barred: rejected, Unchecked: unchecked, Endpoints: counts.ready, Domains: s.pool.Spec.Domains, Namespaces: named,
@@ -118,7 +119,8 @@ func (r *poolReconciler) loadPublished(ctx context.Context, pool types.Namespace
 	} else if err != nil {
 		return err
 	}
-	memory.loaded, memory.published = true, published
+	memory.loaded = true
+	memory.published = published
 	return nil
 }
 
@@ -146,7 +148,8 @@ func (r *poolReconciler) publish(ctx context.Context, pool *v1alpha1.EnforcerPoo
 		return err
 	}
 	if want != memory.published {
-		memory.published, memory.publishedAt = want, r.now()
+		memory.published = want
+		memory.publishedAt = r.now()
 		logf.FromContext(ctx).Info("Published", "digest", want.digest, "policies", len(document.Policies), "bytes", want.bytes)
 	}
 	return nil
@@ -195,7 +198,8 @@ func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Resul
 func newPoolResult(policies map[types.NamespacedName]policyResult, memory *poolMemory, publishErr error) *poolResult {
 	r := &poolResult{policies: policies, records: memory.records, following: memory.following}
 	if memory.published != nil {
-		r.digest, r.versions = memory.published.digest, memory.published.versions
+		r.digest = memory.published.digest
+		r.versions = memory.published.versions
 	}
 	if publishErr != nil {
 		r.publishError = publishErr.Error()

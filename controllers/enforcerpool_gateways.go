@@ -32,7 +32,9 @@ func (s *poolScope) gateways() (names []string) {
 // routes returns the routes for the next document. While they cannot be read, such as just after a start of the
 // manager, the published ones stay. Otherwise their policies would stop applying.
 func (s *poolScope) routes() []policy.Route {
-	switch plan, published := s.facts.gateways, s.memory.document(); {
+	plan := s.facts.gateways
+	published := s.memory.document()
+	switch {
 	case len(s.pool.Spec.Gateways) == 0:
 		return nil
 	case plan != nil && !plan.Incomplete:

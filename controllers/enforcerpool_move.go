@@ -36,7 +36,8 @@ func (w *workloadState) handOverAwaits(enforcers []enforcer) string {
 			present++
 		}
 	}
-	switch present = min(present, w.ready); {
+	present = min(present, w.ready)
+	switch {
 	case w.withoutVolumes:
 		return ""
 	case w.desired == 0:

@@ -11,7 +11,8 @@ import (
 )
 
 func TestAMoveToTheDatabaseNeedsAllOldEnforcers(t *testing.T) {
-	synced, old := enforcer{database: databaseState{used: true, proven: true}}, enforcer{}
+	synced := enforcer{database: databaseState{used: true, proven: true}}
+	old := enforcer{}
 	for name, tc := range map[string]struct {
 		replaced  workloadState
 		enforcers []enforcer

@@ -73,7 +73,8 @@ func podProblem(p *corev1.Pod) string {
 
 // containerProblem returns why a container is not ready, or "" if it starts normally.
 func containerProblem(c *corev1.ContainerStatus) string {
-	ended, w := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated), c.State.Waiting
+	ended := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+	w := c.State.Waiting
 	crashes := w != nil && w.Reason == "CrashLoopBackOff"
 	switch {
 	case c.Ready:
@@ -113,7 +114,8 @@ func podCondition(p *corev1.Pod, kind corev1.PodConditionType) corev1.PodConditi
 // slimPod makes a pod smaller for the cache. It keeps what podProblem and protectionArgs read.
 func slimPod(o any) (any, error) {
 	if p, ok := o.(*corev1.Pod); ok {
-		p.ManagedFields, p.Annotations = nil, nil
+		p.ManagedFields = nil
+		p.Annotations = nil
 		args := protectionArgs(p)
 		p.Spec = corev1.PodSpec{NodeName: p.Spec.NodeName}
 		if args != nil {

@@ -68,7 +68,10 @@ func TestPodProblem(t *testing.T) {
 		if _, err := slimPod(kept); err != nil || podProblem(kept) != tc.want {
 			t.Errorf("%s: in the cache it is %q (%v)", name, podProblem(kept), err)
 		}
-		other := with(tc.pod.DeepCopy(), func(p *corev1.Pod) { p.ResourceVersion, p.Status.PodIP = "2", "10.0.0.1" })
+		other := with(tc.pod.DeepCopy(), func(p *corev1.Pod) {
+			p.ResourceVersion = "2"
+			p.Status.PodIP = "10.0.0.1"
+		})
 		if podProblemChanges.Update(event.UpdateEvent{ObjectOld: tc.pod, ObjectNew: other}) {
 			t.Errorf("%s: an unrelated change starts a pass", name)
 		}

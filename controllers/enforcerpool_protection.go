@@ -36,18 +36,24 @@ func (f *poolFacts) protectedCondition(pool *v1alpha1.EnforcerPool) metav1.Condi
 		c.Reason = v1alpha1.ReasonPending
 		c.Message = fmt.Sprintf("%d of %d enforcers are not at level %s yet: %s; %s", len(lower), len(f.enforcers), level, enumerate(lower), howToReach(pool))
 	case !reached && f.workload != nil && !f.workload.rolledOut():
-		c.Reason, c.Message = v1alpha1.ReasonPending, fmt.Sprintf("old pods may run below level %s: %s", level, howToReach(pool))
+		c.Reason = v1alpha1.ReasonPending
+		c.Message = fmt.Sprintf("old pods may run below level %s: %s", level, howToReach(pool))
 	case len(unknown) > 0:
-		c.Status, c.Reason = metav1.ConditionUnknown, v1alpha1.ReasonPending
+		c.Status = metav1.ConditionUnknown
+		c.Reason = v1alpha1.ReasonPending
 		c.Message = "the level of some enforcers is unknown: " + enumerate(unknown)
 	case len(f.enforcers) == 0:
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, v1alpha1.ReasonNoEnforcers, "no enforcer has reported its level"
+		c.Status = metav1.ConditionUnknown
+		c.Reason = v1alpha1.ReasonNoEnforcers
+		c.Message = "no enforcer has reported its level"
 	case level == v1alpha1.ProtectionBaseline:
 		c.Reason = v1alpha1.ReasonBaseline
 		c.Message = "resets and refunds are protected, but any caller can charge and query the clients of every namespace: " +
 			"give the proxies credentials, and set spec.protection to Restricted"
 	default:
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonRestricted, "callers reach only the domains of their namespaces"
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonRestricted
+		c.Message = "callers reach only the domains of their namespaces"
 		if len(pool.Spec.Guests) > 0 {
 			c.Message += "; the namespaces in spec.guests have the gossip key, so they reach all"
 		}

@@ -45,7 +45,9 @@ func scalingCondition(h *autoscalingv2.HorizontalPodAutoscaler) *metav1.Conditio
 		Message: "the autoscaler has a value for each of its metrics",
 	}
 	if problem := scalingProblem(h); problem != "" {
-		c.Status, c.Reason, c.Message = metav1.ConditionFalse, v1alpha1.ReasonNotScaling, problem
+		c.Status = metav1.ConditionFalse
+		c.Reason = v1alpha1.ReasonNotScaling
+		c.Message = problem
 	} else if len(h.Status.CurrentMetrics) < len(h.Spec.Metrics) {
 		return nil
 	}
@@ -77,7 +79,8 @@ func scalingProblem(h *autoscalingv2.HorizontalPodAutoscaler) string {
 // scalingChanges selects updates that change the spec, the labels or the problem of an
 // autoscaler. Its measured values change every 15 seconds.
 var scalingChanges = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-	before, now := e.ObjectOld.(*autoscalingv2.HorizontalPodAutoscaler), e.ObjectNew.(*autoscalingv2.HorizontalPodAutoscaler)
+	before := e.ObjectOld.(*autoscalingv2.HorizontalPodAutoscaler)
+	now := e.ObjectNew.(*autoscalingv2.HorizontalPodAutoscaler)
 	return !maps.Equal(before.Labels, now.Labels) || !equality.Semantic.DeepEqual(before.Spec, now.Spec) ||
 		!equality.Semantic.DeepEqual(scalingCondition(before), scalingCondition(now))
 }}

@@ -51,7 +51,8 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 	}
 	f.published = s.memory.published
 	if left := settleTime - r.now().Sub(s.memory.publishedAt); left > 0 && f.publishError == nil {
-		f.settling, again = true, left
+		f.settling = true
+		again = left
 	}
 	before := s.pool.Status
 	s.pool.Status = poolStatus(s.pool, *f, r.now())
@@ -86,7 +87,8 @@ func (r *poolReconciler) recordEvent(pool *v1alpha1.EnforcerPool, before []metav
 func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha1.EnforcerPoolStatus {
 	status := *pool.Status.DeepCopy()
 	status.ObservedGeneration = pool.Generation
-	status.GossipKeyRotation, status.PostgresPoolName = f.rotation, f.postgresPoolName
+	status.GossipKeyRotation = f.rotation
+	status.PostgresPoolName = f.postgresPoolName
 	status.Document = nil
 	if p := f.published; p != nil {
 		status.Document = &v1alpha1.DocumentStatus{Digest: p.digest, Policies: int32(len(p.document.Policies)), Bytes: p.bytes}
@@ -99,9 +101,11 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	}
 
 	all := []metav1.Condition{f.publishedCondition()}
-	status.Workload, status.Service = nil, pool.Service()
+	status.Workload = nil
+	status.Service = pool.Service()
 	if pool.BuiltByOperator() {
-		status.Workload, status.Service = workloadStatus(pool, f.workload), pool.FrontService()
+		status.Workload = workloadStatus(pool, f.workload)
+		status.Service = pool.FrontService()
 		all = append(all, f.progressingCondition(pool), f.availableCondition(pool))
 		if f.workload.complete() {
 			status.Image = f.workload.image
@@ -137,7 +141,8 @@ func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav
 		all = append(all, *c)
 	}
 	if c := f.progressingCondition(pool); c.Reason == v1alpha1.ReasonStuck {
-		c.Type, c.Status = v1alpha1.ConditionStalled, metav1.ConditionTrue
+		c.Type = v1alpha1.ConditionStalled
+		c.Status = metav1.ConditionTrue
 		all = append(all, c)
 	}
 	return all
@@ -151,7 +156,8 @@ func (f *poolFacts) publishedCondition() metav1.Condition {
 	case f.published == nil:
 		c.Message = "no document is published yet"
 	default:
-		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonPublished
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonPublished
 		c.Message = "the document is in ConfigMap " + configmap.IndexName(f.published.document.Pool)
 	}
 	return c
@@ -163,14 +169,16 @@ func (f *poolFacts) readyCondition(parts []metav1.Condition, lagging []string) m
 	c := metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse}
 	for _, p := range parts {
 		if p.Status != metav1.ConditionTrue || p.Reason == v1alpha1.ReasonRollingOut {
-			c.Reason, c.Message = p.Reason, p.Message
+			c.Reason = p.Reason
+			c.Message = p.Message
 			return c
 		}
 	}
 	c.Message = fmt.Sprintf("%d of %d enforcers run the published document", len(f.enforcers)-len(lagging), len(f.enforcers))
 	switch {
 	case len(f.enforcers) == 0:
-		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
+		c.Reason = v1alpha1.ReasonNoEnforcers
+		c.Message = "the pool has no ready enforcer"
 		if f.workload != nil && f.workload.desired == 0 {
 			c.Message += ", because it is scaled to 0: nothing limits its requests"
 		}
@@ -184,7 +192,8 @@ func (f *poolFacts) readyCondition(parts []metav1.Condition, lagging []string) m
 		c.Reason = v1alpha1.ReasonApart
 		c.Message += "; " + enumerate(f.disconnected())
 	default:
-		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonReady
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonReady
 	}
 	return c
 }
@@ -201,7 +210,9 @@ func (f *poolFacts) members() string {
 	if len(counts) == 0 {
 		return ""
 	}
-	if least, most := slices.Min(counts), slices.Max(counts); least < most {
+	least := slices.Min(counts)
+	most := slices.Max(counts)
+	if least < most {
 		return fmt.Sprintf("%d-%d", least, most)
 	}
 	return fmt.Sprint(counts[0])

@@ -55,16 +55,20 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	}
 	switch {
 	case f.noVolumes != "":
-		c.Reason, c.Message = v1alpha1.ReasonNoVolumes, f.noVolumes
+		c.Reason = v1alpha1.ReasonNoVolumes
+		c.Message = f.noVolumes
 	case move != "":
-		c.Reason, c.Message = failure, move
+		c.Reason = failure
+		c.Message = move
 	case len(f.enforcers) == 0:
-		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
+		c.Reason = v1alpha1.ReasonNoEnforcers
+		c.Message = "the pool has no ready enforcer"
 	case len(problems) > 0:
 		c.Reason = failure
 		c.Message += "; " + enumerate(problems)
 	default:
-		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonStored
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonStored
 	}
 	return c
 }

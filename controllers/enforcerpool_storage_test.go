@@ -56,7 +56,8 @@ func TestCountsStored(t *testing.T) {
 
 // The status changes with the stored counts, although all enforcers run the same document.
 func TestAnObservationChangesWithTheStorage(t *testing.T) {
-	before, now := &observation{enforcers: []enforcer{{name: "a"}}}, &observation{enforcers: []enforcer{{name: "a", notStored: "cannot store them"}}}
+	before := &observation{enforcers: []enforcer{{name: "a"}}}
+	now := &observation{enforcers: []enforcer{{name: "a", notStored: "cannot store them"}}}
 	if policies, pool := before.changed(now, map[types.NamespacedName]policyResult{storefront: {}}); !pool || len(policies) > 0 {
 		t.Errorf("pool %v, policies %v; want a new status of the pool only", pool, policies)
 	}

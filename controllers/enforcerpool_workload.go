@@ -74,7 +74,8 @@ func (w *workloadState) after(applied appliedVersion, image string) *workloadSta
 	now := *w
 	now.image = image
 	if w.object.GetGeneration() != applied.generation {
-		now.observed, now.stuck = false, ""
+		now.observed = false
+		now.stuck = ""
 	}
 	return &now
 }
@@ -88,7 +89,9 @@ func (w *workloadState) rolledOut() bool {
 func workloadStatus(pool *v1alpha1.EnforcerPool, w *workloadState) *v1alpha1.WorkloadStatus {
 	status := &v1alpha1.WorkloadStatus{Selector: workload.Selector(pool)}
 	if w != nil {
-		status.Desired, status.Replicas, status.Ready = w.desired, w.replicas, w.ready
+		status.Desired = w.desired
+		status.Replicas = w.replicas
+		status.Ready = w.ready
 		if w.observed {
 			status.Updated = w.updated
 		}
@@ -101,7 +104,9 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 	c := metav1.Condition{Type: v1alpha1.ConditionProgressing, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonRollingOut}
 	w := f.workload
 	if f.workloadError != nil {
-		c.Status, c.Reason, c.Message = metav1.ConditionFalse, v1alpha1.ReasonBuildFailed, f.workloadError.Error()
+		c.Status = metav1.ConditionFalse
+		c.Reason = v1alpha1.ReasonBuildFailed
+		c.Message = f.workloadError.Error()
 		if certificate := (*certificateError)(nil); errors.As(f.workloadError, &certificate) {
 			c.Reason = v1alpha1.ReasonInvalidCertificateRef
 		} else if secret := (*missingSecretError)(nil); errors.As(f.workloadError, &secret) {
@@ -129,7 +134,8 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 	}
 	switch {
 	case w.stuck != "":
-		c.Status, c.Reason = metav1.ConditionFalse, v1alpha1.ReasonStuck
+		c.Status = metav1.ConditionFalse
+		c.Reason = v1alpha1.ReasonStuck
 		c.Message += "; Deployment " + w.object.GetName() + ": " + w.stuck + f.podProblemSuffix()
 	case w.rolledOut():
 		c.Reason = v1alpha1.ReasonRolledOut
@@ -149,7 +155,8 @@ func (f *poolFacts) availableCondition(pool *v1alpha1.EnforcerPool) metav1.Condi
 	}
 	c.Message = fmt.Sprintf("%d of %d enforcers are ready", w.ready, w.desired)
 	if w.ready >= w.desired {
-		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonAvailable
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonAvailable
 	} else {
 		c.Message += f.podProblemSuffix()
 	}

@@ -21,13 +21,15 @@ func deployment(replicas, updated, ready int32, conditions ...appsv1.DeploymentC
 		Spec:   appsv1.DeploymentSpec{Replicas: new(int32(3))},
 		Status: appsv1.DeploymentStatus{ObservedGeneration: 2, Replicas: replicas, UpdatedReplicas: updated, ReadyReplicas: ready, Conditions: conditions},
 	}
-	d.Name, d.Generation = "default-enforcers", 2
+	d.Name = "default-enforcers"
+	d.Generation = 2
 	return deploymentState(d)
 }
 
 func poolStatusOf(facts poolFacts) (*v1alpha1.EnforcerPool, v1alpha1.EnforcerPoolStatus) {
 	pool := &v1alpha1.EnforcerPool{}
-	pool.Name, pool.Generation = "default", 4
+	pool.Name = "default"
+	pool.Generation = 4
 	facts.published = &publication{document: &policy.Document{Pool: "default"}, digest: "new"}
 	for _, name := range []string{"a", "b", "c"} {
 		facts.enforcers = append(facts.enforcers, enforcer{name: name, digest: "new"})
@@ -132,7 +134,8 @@ func TestWorkloadStatus(t *testing.T) {
 	}
 
 	// With spec.serviceName, the conditions about the Deployment disappear.
-	pool.Status, pool.Spec.ServiceName = s, "theirs"
+	pool.Status = s
+	pool.Spec.ServiceName = "theirs"
 	s = poolStatus(pool, poolFacts{}, day)
 	if s.Workload != nil || len(s.Conditions) != 3 {
 		t.Errorf("workload %v, conditions %v; want Published, Ready and Protected only", s.Workload, s.Conditions)
@@ -152,7 +155,8 @@ func TestPoolStatusFollowsKstatus(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			pool, s := poolStatusOf(tc.facts)
-			pool.Status, pool.Generation = s, tc.generation
+			pool.Status = s
+			pool.Generation = tc.generation
 			object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(pool)
 			if err != nil {
 				t.Fatal(err)
@@ -185,7 +189,8 @@ func TestTheImageChangesWhenARolloutIsComplete(t *testing.T) {
 		"the user runs the enforcers": {service: "theirs"},
 	} {
 		pool := &v1alpha1.EnforcerPool{}
-		pool.Spec.ServiceName, pool.Status.Image = tc.service, "old"
+		pool.Spec.ServiceName = tc.service
+		pool.Status.Image = "old"
 		if got := poolStatus(pool, poolFacts{workload: tc.workload}, day).Image; got != tc.want {
 			t.Errorf("%s: image %q, want %q", name, got, tc.want)
 		}

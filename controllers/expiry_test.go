@@ -36,7 +36,8 @@ func TestAnExpiringCertificateIsReported(t *testing.T) {
 				t.Error(text)
 			}
 			s.certificate = &x509.Certificate{NotBefore: now, NotAfter: now.Add(tc.life)}
-			if r.warnOfExpiry(s); len(recorder.Events) > 0 {
+			r.warnOfExpiry(s)
+			if len(recorder.Events) > 0 {
 				t.Error("a renewed certificate has an event")
 			}
 		})

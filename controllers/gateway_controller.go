@@ -160,7 +160,8 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 	if err := r.client.List(ctx, &policies, client.MatchingFields{targetsField: hasTargets}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the policies with targets: %w", err)
 	}
-	cluster, guards := &attach.Cluster{Policies: policies.Items}, map[types.UID]attach.Guards{}
+	cluster := &attach.Cluster{Policies: policies.Items}
+	guards := map[types.UID]attach.Guards{}
 	for i := range pools.Items {
 		pool := attach.Pool{EnforcerPool: &pools.Items[i]}
 		if !pool.DeletionTimestamp.IsZero() {
@@ -173,12 +174,14 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 			}
 		}
 		if pool.Name == v1alpha1.DefaultPool {
-			pool.GRPC, pool.HTTP = r.grpc, r.http
+			pool.GRPC = r.grpc
+			pool.HTTP = r.http
 		}
 		if !isRolledOut(pool.EnforcerPool) {
 			pool.Former = r.guards[pool.UID]
 		}
-		cluster.Pools, guards[pool.UID] = append(cluster.Pools, pool), pool.Former.Union(pool.Guards())
+		cluster.Pools = append(cluster.Pools, pool)
+		guards[pool.UID] = pool.Former.Union(pool.Guards())
 	}
 	r.guards = guards
 	return cluster, nil

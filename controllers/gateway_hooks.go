@@ -98,7 +98,8 @@ func (p *hookPass) postpone(key attach.Key, input string, problem attach.Problem
 	if last := p.attempts[key]; last != nil {
 		delay = min(2*last.delay, maxHookRetry)
 	}
-	p.attempts[key], p.used[key] = &attempt{problem, input, delay, p.now().Add(delay)}, true
+	p.attempts[key] = &attempt{problem, input, delay, p.now().Add(delay)}
+	p.used[key] = true
 }
 
 // Ensure implements attach.Writer.
@@ -121,7 +122,8 @@ func (p *hookPass) Ensure(wanted *unstructured.Unstructured) (*attach.Hook, atta
 
 // matches reports whether a stored object needs no apply.
 func (p *hookPass) matches(stored *attach.Hook, wanted *unstructured.Unstructured) bool {
-	spec, last := attach.SpecOf(wanted), p.applied[stored.Key]
+	spec := attach.SpecOf(wanted)
+	last := p.applied[stored.Key]
 	sameSpec := stored.Spec == spec || last.spec == spec && last.result.Spec == stored.Spec
 	var owner types.UID
 	for _, o := range wanted.GetOwnerReferences() {
@@ -222,7 +224,8 @@ func (p *hookPass) try(key attach.Key, input string, write func(context.Context)
 	problem := p.problemOf(key, err)
 	if problem.Reason == v1alpha1.ReasonForbidden {
 		delete(p.attempts, key)
-		key, input = permissionKey(key), ""
+		key = permissionKey(key)
+		input = ""
 	}
 	p.postpone(key, input, problem)
 	return problem

@@ -120,7 +120,8 @@ func (w *gatewayWatches) fill(c *attach.Cluster) (complete bool) {
 	for _, pool := range c.Pools {
 		needed = needed || len(pool.Spec.Gateways) > 0
 	}
-	c.Hooks, c.Routes = map[string]attach.Objects[attach.Hook]{}, map[string]attach.Objects[attach.Route]{}
+	c.Hooks = map[string]attach.Objects[attach.Hook]{}
+	c.Routes = map[string]attach.Objects[attach.Route]{}
 	for kind, k := range w.hooks {
 		c.Hooks[kind] = collect(k, &complete)
 		for _, h := range c.Hooks[kind].Items {

@@ -44,7 +44,9 @@ func (s *poolScope) toNextCopy() time.Duration {
 // copyKeys copies the gossip keys of a pool into the Secrets of its guests, and deletes the copies of
 // removed guests. It does so after a change, and every copyInterval.
 func (r *poolReconciler) copyKeys(ctx context.Context, s *poolScope) error {
-	guests, last, now := s.pool.Spec.Guests, &s.memory.copied, r.now()
+	guests := s.pool.Spec.Guests
+	last := &s.memory.copied
+	now := r.now()
 	if len(guests) == 0 && len(last.guests) == 0 && s.keys.current == nil {
 		return nil
 	}
@@ -72,7 +74,8 @@ func (r *poolReconciler) copyKeys(ctx context.Context, s *poolScope) error {
 	}
 	*last = keyCopies{guests: slices.Clone(guests)}
 	if len(errs) == 0 {
-		last.version, last.at = stored.GetResourceVersion(), now
+		last.version = stored.GetResourceVersion()
+		last.at = now
 	}
 	return errors.Join(errs...)
 }
@@ -100,7 +103,8 @@ func (a *applier) copyTo(ctx context.Context, g v1alpha1.GuestNamespace, keys []
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
 	}
-	secret.Data[workload.KeyFile], secret.Data[gossipkey.NamespaceFile] = keys, []byte(g.Namespace)
+	secret.Data[workload.KeyFile] = keys
+	secret.Data[gossipkey.NamespaceFile] = []byte(g.Namespace)
 	return a.client.Update(ctx, secret, client.FieldOwner(fieldManager))
 }
 

@@ -108,9 +108,13 @@ func (k keyring) next(spec *v1alpha1.EnforcerPoolSpec, now time.Time, fresh func
 	switch k.step {
 	case stepAdded:
 		last := len(k.keys) - 1
-		k.keys, k.step = slices.Insert(k.keys[:last:last], 0, k.keys[last]), stepSeals
+		k.keys = slices.Insert(k.keys[:last:last], 0, k.keys[last])
+		k.step = stepSeals
 	case stepSeals:
-		k.keys, k.step, k.since, k.removed = k.keys[:1], stepNone, time.Time{}, nil
+		k.keys = k.keys[:1]
+		k.step = stepNone
+		k.since = time.Time{}
+		k.removed = nil
 	default:
 		if len(k.keys) == gossipkey.Max {
 			return k, fmt.Errorf("it has %d keys, which is the maximum, and a rotation adds one: remove all but the first key", len(k.keys))
@@ -119,8 +123,11 @@ func (k keyring) next(spec *v1alpha1.EnforcerPoolSpec, now time.Time, fresh func
 		if err != nil {
 			return k, err
 		}
-		k.keys, k.step, k.rotation = append(slices.Clip(k.keys), key), stepAdded, cmp.Or(spec.GossipKeyRotation, k.rotation)
-		k.holders, k.removed = slices.Clone(spec.Guests), without(k.holders, spec.Guests)
+		k.keys = append(slices.Clip(k.keys), key)
+		k.step = stepAdded
+		k.rotation = cmp.Or(spec.GossipKeyRotation, k.rotation)
+		k.removed = without(k.holders, spec.Guests)
+		k.holders = slices.Clone(spec.Guests)
 	}
 	return k, nil
 }

@@ -57,7 +57,8 @@ func (p keyProgress) setCondition(pool *v1alpha1.EnforcerPool, now time.Time) {
 // rotation. It changes an existing Secret only if the operator created it.
 func (a *applier) reconcileKeys(ctx context.Context, pool *v1alpha1.EnforcerPool, users keyUsers) (keyProgress, error) {
 	name := client.ObjectKey{Namespace: pool.Namespace, Name: workload.KeySecret(pool)}
-	stored, progress := a.stored(corev1.SchemeGroupVersion.WithKind("Secret")), unchangedKeys(pool)
+	stored := a.stored(corev1.SchemeGroupVersion.WithKind("Secret"))
+	progress := unchangedKeys(pool)
 	if err := a.find(ctx, name, stored); apierrors.IsNotFound(err) {
 		if err := a.createKey(ctx, pool); err != nil {
 			return progress, err

@@ -92,7 +92,8 @@ func TestEnforcersUnderstandEachOtherDuringARotation(t *testing.T) {
 		for i := range enforcers {
 			enforcers[i] = ring.keys
 		}
-		asked, rotations := "", 0
+		asked := ""
+		rotations := 0
 		for range 200 {
 			switch i := random.IntN(len(enforcers) + 2); {
 			case i < len(enforcers):
@@ -186,7 +187,9 @@ func TestRemovedGuestsKnowNoKeyAfterTheRotations(t *testing.T) {
 			return gossipkey.New(bytes.NewReader(bytes.Repeat([]byte{created}, gossipkey.Size)))
 		}
 		first, _ := fresh()
-		ring, spec, known := keyring{keys: []gossipkey.Key{first}}, asks(""), map[string][]gossipkey.Key{}
+		ring := keyring{keys: []gossipkey.Key{first}}
+		spec := asks("")
+		known := map[string][]gossipkey.Key{}
 		for changes := rapid.IntRange(1, 20).Draw(t, "changes"); changes > 0 || !ring.idle(spec); changes-- {
 			if changes > 0 {
 				spec = asks("", rapid.SliceOfDistinct(rapid.SampledFrom([]string{"a", "b", "c"}), rapid.ID).Draw(t, "guests")...)
@@ -200,7 +203,8 @@ func TestRemovedGuestsKnowNoKeyAfterTheRotations(t *testing.T) {
 			}
 			var secret corev1.Secret
 			ring.write(&secret)
-			if ring, _ = readKeyring(&secret); changes < -6 {
+			ring, _ = readKeyring(&secret)
+			if changes < -6 {
 				t.Fatal("two rotations were not enough")
 			}
 		}

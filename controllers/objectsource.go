@@ -59,7 +59,8 @@ func (s objectSource) list(ctx context.Context, o metav1.ListOptions) (runtime.O
 
 // readList decodes a list. It holds the JSON of only one object at a time.
 func readList(body io.Reader, decoder objectDecoder) (*metainternalversion.List, error) {
-	in, list := json.NewDecoder(body), &metainternalversion.List{}
+	in := json.NewDecoder(body)
+	list := &metainternalversion.List{}
 	if _, err := in.Token(); err != nil {
 		return nil, err
 	}
@@ -102,7 +103,8 @@ func readItems(in *json.Decoder, decoder objectDecoder) (items []runtime.Object,
 }
 
 func (s objectSource) watch(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-	o.Watch, o.AllowWatchBookmarks = true, true
+	o.Watch = true
+	o.AllowWatchBookmarks = true
 	body, err := s.open(ctx, o)
 	if err != nil {
 		return nil, err

@@ -133,7 +133,8 @@ func newTracker() *tracker {
 // out.
 func (t *tracker) setPublished(digest string, versions policyVersions) {
 	if digest != "" {
-		t.documents[digest], t.published = versions, digest
+		t.documents[digest] = versions
+		t.published = digest
 	}
 }
 
@@ -166,7 +167,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 			unanswered = unanswered || r.state == nil
 			complete = complete && r.policies != nil
 			e.setState(record.state, t.documents[digestOf(record.state)])
-			states[m.Name], latest[m.Name] = record.state, record.counters
+			states[m.Name] = record.state
+			latest[m.Name] = record.counters
 		} else {
 			e.problem = cmp.Or(r.problem, "does not answer")
 		}
@@ -175,7 +177,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	for i, m := range members {
 		o.enforcers[i].setPeers(now, records[m.Name], states)
 	}
-	o.guests, o.recordsOff = guestsOf(states), recordsOff(states)
+	o.guests = guestsOf(states)
+	o.recordsOff = recordsOff(states)
 	o.traffic = trafficOf(states)
 	o.calls = callProblemsOf(states)
 	o.tables = tablesOf(now, states, t.tables)
@@ -196,7 +199,9 @@ func (t *tracker) record(e *enforcerRecord, now time.Time, r response) {
 	if e.state != nil && !e.state.Started.Equal(r.state.Started) {
 		e.maxVersion = 0 // it may be another release now
 	}
-	e.lastAnswer, e.state, e.maxVersion = now, r.state, max(e.maxVersion, maxVersionOf(r))
+	e.lastAnswer = now
+	e.state = r.state
+	e.maxVersion = max(e.maxVersion, maxVersionOf(r))
 	if r.policies == nil {
 		return
 	}
@@ -219,9 +224,14 @@ func (t *tracker) dropDocuments() {
 }
 
 func (e *enforcer) setState(s *report.State, versions policyVersions) {
-	e.version, e.digest, e.rejected, e.versions = s.Version, digestOf(s), s.Refused, versions
-	e.keys, e.notStored = strings.Join(s.GossipKeys, " "), notStored(s.Storage)
-	e.protection, e.database = s.Protection, databaseStateOf(s)
+	e.version = s.Version
+	e.digest = digestOf(s)
+	e.rejected = s.Refused
+	e.versions = versions
+	e.keys = strings.Join(s.GossipKeys, " ")
+	e.notStored = notStored(s.Storage)
+	e.protection = s.Protection
+	e.database = databaseStateOf(s)
 }
 
 // setPeers counts the enforcers that e is connected to. States has the running enforcers of the

@@ -107,7 +107,9 @@ func TestTrackerFindsDisconnectedEnforcers(t *testing.T) {
 		{15 * time.Second, false, "3 3 3", "", "connected again"},
 		{16 * time.Second, true, "1 2 2", "", "disconnected again: the grace starts anew"},
 	} {
-		now, lately, long := day.Add(s.at), time.Second, time.Minute
+		now := day.Add(s.at)
+		lately := time.Second
+		long := time.Minute
 		ofA := lately
 		if s.cut {
 			ofA = long
@@ -122,7 +124,8 @@ func TestTrackerFindsDisconnectedEnforcers(t *testing.T) {
 			members = append(members, fmt.Sprint(e.members))
 			disconnected = append(disconnected, e.disconnected)
 		}
-		got, gotDisconnected := strings.Join(members, " "), strings.TrimSpace(strings.Join(disconnected, " "))
+		got := strings.Join(members, " ")
+		gotDisconnected := strings.TrimSpace(strings.Join(disconnected, " "))
 		if got != s.want || gotDisconnected != s.wantDisconnected {
 			t.Errorf("at %s: members %s, disconnected %q; want %s, %q: %s", s.at, got, gotDisconnected, s.want, s.wantDisconnected, s.why)
 		}

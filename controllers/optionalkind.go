@@ -100,7 +100,8 @@ func (k *optionalKind[T]) run(ctx context.Context, client dynamic.Interface) {
 
 // listPage returns a page of objects in their cached form.
 func (k *optionalKind[T]) listPage(ctx context.Context, client dynamic.Interface, o metav1.ListOptions) (runtime.Object, error) {
-	o.LabelSelector, o.ResourceVersion = k.selector, "" // with version 0, the API server ignores the page size
+	o.LabelSelector = k.selector
+	o.ResourceVersion = "" // with version 0, the API server ignores the page size
 	full, err := client.Resource(k.resource).List(ctx, o)
 	if err != nil {
 		return nil, err
@@ -119,10 +120,12 @@ func (k *optionalKind[T]) fail(err error) (permanent bool) {
 	problem := attach.Problem{Reason: v1alpha1.ReasonReconciling, Message: "the API server does not list " + name}
 	switch {
 	case apierrors.IsNotFound(err):
-		permanent, problem = true, attach.Problem{Reason: v1alpha1.ReasonTargetNotFound, Message: fmt.Sprintf(
+		permanent = true
+		problem = attach.Problem{Reason: v1alpha1.ReasonTargetNotFound, Message: fmt.Sprintf(
 			"the cluster has no CRD %s with version %s: install it", name, k.resource.Version)}
 	case apierrors.IsForbidden(err):
-		permanent, problem = true, attach.Problem{Reason: v1alpha1.ReasonForbidden, Message: fmt.Sprintf(
+		permanent = true
+		problem = attach.Problem{Reason: v1alpha1.ReasonForbidden, Message: fmt.Sprintf(
 			"the manager may not list and watch %s: upgrade the Helm release, or run kubectl apply -k config/rbac with the files of this release", name)}
 	default:
 		k.log.Error(err, "Cannot read objects", "resource", name)
@@ -130,7 +133,8 @@ func (k *optionalKind[T]) fail(err error) (permanent bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if (permanent || !k.answered) && k.objects.Problem != problem {
-		k.objects, k.answered = attach.Objects[T]{Problem: problem}, true
+		k.objects = attach.Objects[T]{Problem: problem}
+		k.answered = true
 		k.changed()
 	}
 	return permanent
@@ -147,8 +151,10 @@ func (k *optionalKind[T]) convert(o any) *converted[T] {
 	if c, ok := o.(*converted[T]); ok {
 		return c
 	}
-	u, c := o.(*unstructured.Unstructured), &converted[T]{}
-	c.Namespace, c.Name = u.GetNamespace(), u.GetName()
+	u := o.(*unstructured.Unstructured)
+	c := &converted[T]{}
+	c.Namespace = u.GetNamespace()
+	c.Name = u.GetName()
 	if item, err := k.read(u); err != nil {
 		k.log.Error(err, "Cannot read an object", "resource", k.resource.Resource, "namespace", c.Namespace, "name", c.Name)
 	} else {
@@ -207,7 +213,8 @@ func (k *optionalKind[T]) Replace(all []any, _ string) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.objects, k.answered = attach.Objects[T]{Items: items}, true
+	k.objects = attach.Objects[T]{Items: items}
+	k.answered = true
 	k.changed()
 	return nil
 }

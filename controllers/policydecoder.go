@@ -65,7 +65,10 @@ func outlinesOf(policies []v1alpha1.RateLimitPolicy) map[types.NamespacedName]st
 func (d *policyDecoder) restart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.kept, d.outlined, d.namespaces, d.total = nil, nil, nil, 0
+	d.kept = nil
+	d.outlined = nil
+	d.namespaces = nil
+	d.total = 0
 }
 
 func (d *policyDecoder) decode(change watch.EventType, text []byte) (runtime.Object, error) {
@@ -91,7 +94,9 @@ func (d *policyDecoder) reserve(name types.NamespacedName, size int64) (fits boo
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.kept == nil {
-		d.kept, d.outlined, d.namespaces = map[types.NamespacedName]int64{}, map[types.NamespacedName]int64{}, map[string]int64{}
+		d.kept = map[types.NamespacedName]int64{}
+		d.outlined = map[types.NamespacedName]int64{}
+		d.namespaces = map[string]int64{}
 	}
 	d.addLocked(name.Namespace, -d.kept[name])
 	delete(d.kept, name)
@@ -110,7 +115,8 @@ func (d *policyDecoder) reserve(name types.NamespacedName, size int64) (fits boo
 
 func (d *policyDecoder) addLocked(namespace string, size int64) {
 	d.total += size
-	if d.namespaces[namespace] += size; d.namespaces[namespace] == 0 {
+	d.namespaces[namespace] += size
+	if d.namespaces[namespace] == 0 {
 		delete(d.namespaces, namespace)
 	}
 }
@@ -142,7 +148,8 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 		}
 		for j := range l.Overrides {
 			o := &l.Overrides[j]
-			if size += overrideBytes; o.Rate != nil {
+			size += overrideBytes
+			if o.Rate != nil {
 				size += len(o.Rate.From.Requests) + len(o.Rate.From.StartDay)
 			}
 			for _, pattern := range o.Key {

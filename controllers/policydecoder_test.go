@@ -57,7 +57,9 @@ func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
 	if want := int(maxUnacceptedOfNamespace / limitsMemory(largePolicy("blog", 0, 200).Spec.Limits)); kept != want {
 		t.Fatalf("%d policies are kept, want %d", kept, want)
 	}
-	first, waiting, small := largePolicy("blog", 0, 200), largePolicy("blog", kept, 200), policyAt(1)
+	first := largePolicy("blog", 0, 200)
+	waiting := largePolicy("blog", kept, 200)
+	small := policyAt(1)
 	small.Namespace = "blog"
 	if isOutline(decoded(t, d, watch.Added, small)) || isOutline(decoded(t, d, watch.Modified, first)) || d.hasRoomFor(client.ObjectKeyFromObject(waiting)) {
 		t.Error("a full namespace must keep its small policies and those that it has, but no further one")
@@ -66,7 +68,8 @@ func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
 	if isOutline(decoded(t, d, watch.Modified, first)) || !d.hasRoomFor(client.ObjectKeyFromObject(waiting)) || isOutline(decoded(t, d, watch.Modified, waiting)) {
 		t.Error("an accepted policy must make room for the next one")
 	}
-	if first.Generation++; !isOutline(decoded(t, d, watch.Modified, first)) {
+	first.Generation++
+	if !isOutline(decoded(t, d, watch.Modified, first)) {
 		t.Error("the new generation of an accepted policy needs no room")
 	}
 	for n := 0; fill(fmt.Sprint("team-", n)) > 0; n++ {
@@ -74,7 +77,8 @@ func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
 			t.Fatalf("all namespaces use %d bytes", d.total)
 		}
 	}
-	if d.restart(); isOutline(decoded(t, d, watch.Added, first)) {
+	d.restart()
+	if isOutline(decoded(t, d, watch.Added, first)) {
 		t.Error("the policies of an earlier list still use the budgets")
 	}
 }
@@ -83,13 +87,16 @@ func TestLimitsMemoryIsNotUnderestimated(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	for _, keyLength := range []int{0, 200} {
 		var kept []any
-		before, estimate := memory.Live(), int64(0)
+		before := memory.Live()
+		estimate := int64(0)
 		for n := range 4 {
 			p := decoded(t, &policyDecoder{}, watch.Added, largePolicy("blog", n, keyLength))
-			kept, estimate = append(kept, p, assemble.Policy(p, nil)), estimate+limitsMemory(p.Spec.Limits)
+			kept = append(kept, p, assemble.Policy(p, nil))
+			estimate += limitsMemory(p.Spec.Limits)
 		}
 		used := memory.Live() - before
-		if t.Logf("keys of %d bytes: the heap has grown by %d bytes, the estimate is %d", keyLength, used, estimate); used > estimate {
+		t.Logf("keys of %d bytes: the heap has grown by %d bytes, the estimate is %d", keyLength, used, estimate)
+		if used > estimate {
 			t.Error("the estimate is too low")
 		}
 		runtime.KeepAlive(kept)

@@ -74,7 +74,8 @@ func (p *poller) run(ctx context.Context, source discovery.Source) {
 		case <-ctx.Done():
 			return
 		case members = <-changes:
-			known, wait = true, backoff{}
+			known = true
+			wait = backoff{}
 		case <-p.wake:
 			wait = backoff{}
 		case <-timer.C:

@@ -39,7 +39,8 @@ func (f *policyFacts) setAncestors(status *v1alpha1.RateLimitPolicyStatus, accep
 		rejection := cmp.Or(problemIn(accepted), a.Accepted)
 		inPlace := programmedAfter(rejection, cmp.Or(a.Programmed, problemIn(programmed))).Condition(v1alpha1.ConditionProgrammed, a.Hook)
 		if inPlace.Status == metav1.ConditionTrue && a.Ambiguous != "" {
-			inPlace.Reason, inPlace.Message = v1alpha1.ReasonAmbiguousRoute, a.Ambiguous
+			inPlace.Reason = v1alpha1.ReasonAmbiguousRoute
+			inPlace.Message = a.Ambiguous
 		}
 		setConditions(&entry.Conditions, status.ObservedGeneration, now,
 			rejection.Condition(v1alpha1.ConditionAccepted, "the policy attaches to its targets"), inPlace, f.enforcedCondition(a, entry.Conditions))
@@ -95,13 +96,16 @@ func (f *policyFacts) enforcedCondition(a attach.Ancestor, shown []metav1.Condit
 	c := metav1.Condition{Type: v1alpha1.ConditionEnforced, Status: metav1.ConditionFalse}
 	switch {
 	case f.outcome.InForce == 0 || a.Accepted.Reason != "":
-		c.Reason, c.Message = v1alpha1.ReasonNotAccepted, "see the condition Accepted"
+		c.Reason = v1alpha1.ReasonNotAccepted
+		c.Message = "see the condition Accepted"
 		return c
 	case a.Programmed.Reason != "":
-		c.Reason, c.Message = v1alpha1.ReasonNotProgrammed, "see the condition Programmed"
+		c.Reason = v1alpha1.ReasonNotProgrammed
+		c.Message = "see the condition Programmed"
 		return c
 	}
-	last, i := meta.FindStatusCondition(shown, c.Type), -1
+	last := meta.FindStatusCondition(shown, c.Type)
+	i := -1
 	if last != nil {
 		i = slices.IndexFunc(a.Traffic, func(t report.Traffic) bool { return f.arrival(t) == last.Message })
 	}
@@ -109,12 +113,16 @@ func (f *policyFacts) enforcedCondition(a attach.Ancestor, shown []metav1.Condit
 		i = slices.IndexFunc(a.Traffic, func(t report.Traffic) bool { return f.traffic[t] })
 	}
 	if i < 0 {
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, v1alpha1.ReasonNoTraffic, "no request for a target has arrived at an enforcer yet"
+		c.Status = metav1.ConditionUnknown
+		c.Reason = v1alpha1.ReasonNoTraffic
+		c.Message = "no request for a target has arrived at an enforcer yet"
 		if a.IfNoTraffic != "" {
 			c.Message += "; " + a.IfNoTraffic
 		}
 	} else {
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonEnforced, f.arrival(a.Traffic[i])
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonEnforced
+		c.Message = f.arrival(a.Traffic[i])
 	}
 	return c
 }

@@ -18,7 +18,8 @@ func attachedFacts(ancestors ...attach.Ancestor) policyFacts {
 
 // Each step begins with the status of the one before.
 func TestTheConditionsOfAnAncestor(t *testing.T) {
-	cart, till := report.Traffic{Kind: "HTTPRoute", Name: "cart"}, report.Traffic{Kind: "HTTPRoute", Name: "till"}
+	cart := report.Traffic{Kind: "HTTPRoute", Name: "cart"}
+	till := report.Traffic{Kind: "HTTPRoute", Name: "till"}
 	p := policyAt(1)
 	for _, step := range []struct {
 		name string
@@ -34,7 +35,9 @@ func TestTheConditionsOfAnAncestor(t *testing.T) {
 		{"another target", func(f *policyFacts) { f.ancestors[0].Traffic[0] = till }, "Ready Accepted Programmed NoTraffic"},
 		{"too many routes", func(f *policyFacts) { f.omittedRoute = "cart" }, "BudgetExceeded Accepted BudgetExceeded NoTraffic"},
 		{"no hook", func(f *policyFacts) {
-			f.ancestors[0].Programmed.Reason, f.traffic, f.enforcers = "FilterMissing", traffic{cart: true}, runs(0)
+			f.ancestors[0].Programmed.Reason = "FilterMissing"
+			f.traffic = traffic{cart: true}
+			f.enforcers = runs(0)
 		}, "FilterMissing Accepted FilterMissing NotProgrammed"},
 		{"not attached", func(f *policyFacts) { f.ancestors[0].Accepted.Reason = "Unsupported" }, "Unsupported Unsupported NotAccepted NotAccepted"},
 		{"no pool", func(f *policyFacts) { f.poolExists = false }, "PoolNotFound PoolNotFound NotAccepted NotAccepted"},

@@ -92,7 +92,8 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	} else if err != nil {
 		return facts, false, err
 	}
-	facts.poolExists, facts.defaults = true, pool.Spec.Defaults
+	facts.poolExists = true
+	facts.defaults = pool.Spec.Defaults
 
 	state := r.cache.get(facts.pool.Name)
 	if state.result == nil || state.observation == nil {
@@ -102,10 +103,15 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	if result.uid != policy.UID || result.generation != policy.Generation {
 		return facts, false, nil
 	}
-	facts.outcome, facts.omittedRoute, facts.publishError = result.outcome, result.omittedRoute, state.result.publishError
-	facts.usage, facts.following = state.observation.usage[policy.UID], state.result.following[name]
-	facts.records, facts.recordsOff = state.result.records[state.result.versions[name]], state.observation.recordsOff
-	facts.traffic, facts.callProblems = state.observation.traffic, state.observation.calls[name]
+	facts.outcome = result.outcome
+	facts.omittedRoute = result.omittedRoute
+	facts.publishError = state.result.publishError
+	facts.usage = state.observation.usage[policy.UID]
+	facts.following = state.result.following[name]
+	facts.records = state.result.records[state.result.versions[name]]
+	facts.recordsOff = state.observation.recordsOff
+	facts.traffic = state.observation.traffic
+	facts.callProblems = state.observation.calls[name]
 	facts.table = state.observation.tables[result.table]
 	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
@@ -152,7 +158,8 @@ func programmedBefore(policy *v1alpha1.RateLimitPolicy, before *v1alpha1.RateLim
 func (r *policyReconciler) markAnnounced(policy *v1alpha1.RateLimitPolicy) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	name, version := client.ObjectKeyFromObject(policy), policyVersion{uid: policy.UID, generation: policy.Generation}
+	name := client.ObjectKeyFromObject(policy)
+	version := policyVersion{uid: policy.UID, generation: policy.Generation}
 	if r.announced[name] == version {
 		return false
 	}

@@ -23,7 +23,9 @@ func TestPolicyEvents(t *testing.T) {
 	}
 	r := newReconciler()
 	policy := &v1alpha1.RateLimitPolicy{}
-	policy.Namespace, policy.Name, policy.UID = "shop", "web", "u"
+	policy.Namespace = "shop"
+	policy.Name = "web"
+	policy.UID = "u"
 	for _, step := range []struct {
 		name       string
 		generation int64

@@ -49,7 +49,9 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	status.ObservedGeneration = policy.Generation
 	status.Domain = f.outcome.Domain
 	if !f.poolExists {
-		f.outcome, f.enforcers, f.usage = assemble.Outcome{}, nil, nil
+		f.outcome = assemble.Outcome{}
+		f.enforcers = nil
+		f.usage = nil
 		status.Domain = ""
 	}
 	status.Enforcers = enforcerCount(f.runningCount(policy.Generation), len(f.enforcers))
@@ -99,9 +101,11 @@ func (f *policyFacts) programmedCondition(generation int64, accepted metav1.Cond
 	c := metav1.Condition{Type: v1alpha1.ConditionProgrammed, Status: metav1.ConditionFalse}
 	switch {
 	case !f.poolExists:
-		c.Reason, c.Message = v1alpha1.ReasonNotAccepted, "nothing enforces this policy: its pool does not exist"
+		c.Reason = v1alpha1.ReasonNotAccepted
+		c.Message = "nothing enforces this policy: its pool does not exist"
 	case accepted.Status != metav1.ConditionTrue && f.outcome.InForce == 0:
-		c.Reason, c.Message = v1alpha1.ReasonNotAccepted, "no version of this policy is in force"
+		c.Reason = v1alpha1.ReasonNotAccepted
+		c.Message = "no version of this policy is in force"
 	case accepted.Status != metav1.ConditionTrue:
 		c.Reason = v1alpha1.ReasonNotAccepted
 		c.Message = "the last good version stays in force: " + f.summary(f.outcome.InForce)
@@ -115,9 +119,12 @@ func (f *policyFacts) programmedCondition(generation int64, accepted metav1.Cond
 		c.Reason = v1alpha1.ReasonPending
 		c.Message = fmt.Sprintf("the document of pool %s is not published: %s", f.pool.Name, f.publishError)
 	case f.runningCount(generation) < len(f.enforcers):
-		c.Reason, c.Message = v1alpha1.ReasonPending, f.summary(generation)
+		c.Reason = v1alpha1.ReasonPending
+		c.Message = f.summary(generation)
 	default:
-		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonProgrammed, f.summary(generation)
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonProgrammed
+		c.Message = f.summary(generation)
 	}
 	return c
 }
@@ -129,7 +136,8 @@ func readyCondition(others ...metav1.Condition) metav1.Condition {
 	for _, c := range others {
 		ready.Message = c.Message
 		if c.Status != metav1.ConditionTrue {
-			ready.Status, ready.Reason = metav1.ConditionFalse, c.Reason
+			ready.Status = metav1.ConditionFalse
+			ready.Reason = c.Reason
 			break
 		}
 	}
@@ -193,7 +201,10 @@ func whyDifferent(version string) string {
 // after a restart of the manager. A policy that no enforcer runs has no usage.
 func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha1.RateLimitPolicyStatus) {
 	shown := *status
-	status.Limits, status.AdmittedPerSecond, status.LimitedPerSecond, status.WouldDenyPerSecond = nil, nil, nil, nil
+	status.Limits = nil
+	status.AdmittedPerSecond = nil
+	status.LimitedPerSecond = nil
+	status.WouldDenyPerSecond = nil
 	if f.outcome.InForce == 0 || len(f.enforcers) == 0 {
 		return
 	}

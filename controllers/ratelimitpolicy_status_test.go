@@ -162,7 +162,8 @@ func TestPolicyStatusConditions(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			tc.facts.pool, tc.facts.poolExists = defaultPool, !tc.noPool
+			tc.facts.pool = defaultPool
+			tc.facts.poolExists = !tc.noPool
 			s := policyStatus(policyAt(4), tc.facts, day)
 			got := want{
 				text(t, s.Conditions, v1alpha1.ConditionAccepted), text(t, s.Conditions, v1alpha1.ConditionProgrammed),
@@ -263,7 +264,8 @@ func TestPolicyStatusUsage(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			tc.facts.pool, tc.facts.poolExists = defaultPool, true
+			tc.facts.pool = defaultPool
+			tc.facts.poolExists = true
 			policy := policyAt(4)
 			policy.Status = tc.before
 			s := policyStatus(policy, tc.facts, day)

@@ -16,10 +16,12 @@ import (
 // setWarning returns the condition Warning if the policy has any, and otherwise removes it. The first warning gives the reason.
 // Call it after setAncestors.
 func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav1.Condition {
-	c, messages := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}, []string(nil)
+	c := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
+	messages := []string(nil)
 	add := func(reason, message string) {
 		if message != "" && !slices.Contains(messages, message) {
-			c.Reason, messages = cmp.Or(c.Reason, reason), append(messages, message)
+			c.Reason = cmp.Or(c.Reason, reason)
+			messages = append(messages, message)
 		}
 	}
 	for _, p := range f.following.problems {

@@ -21,7 +21,8 @@ func TestAWarningHasAConditionAndOneEvent(t *testing.T) {
 		v1alpha1.ReasonAmbiguousRoute:   func(f *policyFacts) { f.ancestors = []attach.Ancestor{{Ambiguous: "rename a rule"}} },
 		v1alpha1.ReasonTooManyAncestors: func(f *policyFacts) { f.ancestors = make([]attach.Ancestor, maxAncestors+1) },
 	} {
-		recorder, p := events.NewFakeRecorder(9), policyAt(1)
+		recorder := events.NewFakeRecorder(9)
+		p := policyAt(1)
 		for _, warned := range []bool{false, true, true, false} {
 			f := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(1), enforcers: runs(1)}
 			if warned {

@@ -40,11 +40,13 @@ type oldestReader struct {
 
 // update returns the oldest reader after a poll. Without any answer, the last one stays.
 func (o *oldestReader) update(now time.Time, enforcers, guests []enforcer) reader {
-	next, mayBeHidden := oldestReader{lastSeen: now}, o.guest
+	next := oldestReader{lastSeen: now}
+	mayBeHidden := o.guest
 	for i, e := range slices.Concat(enforcers, guests) {
 		r := reader{e.maxVersion, e.version, i >= len(enforcers)}
 		if r.maxVersion != 0 && (next.maxVersion == 0 || r.maxVersion < next.maxVersion) {
-			next.reader, next.name = r, e.name
+			next.reader = r
+			next.name = e.name
 		}
 		mayBeHidden = mayBeHidden || r.maxVersion == 0
 	}
@@ -94,10 +96,12 @@ func oldestOf(pool *v1alpha1.EnforcerPool, o *observation, image string) assembl
 			Problem: fmt.Sprintf("no enforcer of EnforcerPool %s has reported yet what its spec.image reads", pool.Name),
 		}
 	}
-	kind, remedy := "an enforcer", "upgrade the enforcers"
+	kind := "an enforcer"
+	remedy := "upgrade the enforcers"
 	switch {
 	case o.oldest.guest:
-		kind, remedy = "a guest", "upgrade the guests, such as the module in Envoy"
+		kind = "a guest"
+		remedy = "upgrade the guests, such as the module in Envoy"
 	case pinned:
 		remedy = "ask the pool's administrator to update or remove spec.image"
 	case pool.Spec.ServiceName == "":

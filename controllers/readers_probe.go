@@ -53,7 +53,8 @@ func (p *versionProbe) fetch(ctx context.Context, pool string, e discovery.Endpo
 	if r.state == nil || r.state.MaxVersion != 0 {
 		return r
 	}
-	id, now := probed{pool, e.Name, r.state.Started.UnixNano()}, p.now()
+	id := probed{pool, e.Name, r.state.Started.UnixNano()}
+	now := p.now()
 	p.mu.Lock()
 	maps.DeleteFunc(p.results, func(_ probed, r probeResult) bool { return now.Sub(r.at) > probeRetry })
 	result, found := p.results[id]
@@ -73,10 +74,12 @@ func (p *versionProbe) fetch(ctx context.Context, pool string, e discovery.Endpo
 // probe returns the version that the metrics of an enforcer prove, or 0. The enforcer has just answered at the same address.
 func (p *versionProbe) probe(ctx context.Context, pool string, e discovery.Endpoint) int {
 	address, _ := e.Address(v1alpha1.AdminPort)
-	client, base := p.clients.plain, "http://"+address
+	client := p.clients.plain
+	base := "http://" + address
 	if address, ok := e.Address(v1alpha1.AdminTLSPort); ok {
 		p.clients.mu.Lock()
-		client, base = p.clients.pools[pool].client, "https://"+address
+		client = p.clients.pools[pool].client
+		base = "https://" + address
 		p.clients.mu.Unlock()
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

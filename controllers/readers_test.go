@@ -27,7 +27,8 @@ func TestTheOldestReaderOfAPool(t *testing.T) {
 	counting := func(calls *report.Calls) response {
 		return responseWith(&report.State{}, report.Policy{Limits: []report.Usage{{Calls: calls}}})
 	}
-	tracker, now := newTracker(), day
+	tracker := newTracker()
+	now := day
 	for _, step := range []struct {
 		what      string
 		after     time.Duration

@@ -34,7 +34,8 @@ func TestDefaultPoolCheck(t *testing.T) {
 			}
 			c := fake.NewClientBuilder().WithScheme(options.Scheme)
 			if tc.pool != nil {
-				tc.pool.Namespace, tc.pool.Name = "sluice-system", v1alpha1.DefaultPool
+				tc.pool.Namespace = "sluice-system"
+				tc.pool.Name = v1alpha1.DefaultPool
 				c.WithObjects(tc.pool)
 			}
 			elected := make(chan struct{})
@@ -55,7 +56,8 @@ func TestAManagerStaysReady(t *testing.T) {
 		t.Fatal(err)
 	}
 	pool := &v1alpha1.EnforcerPool{Status: v1alpha1.EnforcerPoolStatus{Enforcers: &v1alpha1.EnforcerCount{Programmed: 1, Ready: 1}}}
-	pool.Namespace, pool.Name = "sluice-system", v1alpha1.DefaultPool
+	pool.Namespace = "sluice-system"
+	pool.Name = v1alpha1.DefaultPool
 	c := fake.NewClientBuilder().WithScheme(options.Scheme).WithObjects(pool).Build()
 	elected := make(chan struct{})
 	close(elected)

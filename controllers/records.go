@@ -55,13 +55,15 @@ func recordsOff(states map[string]*report.State) bool {
 
 // withRecords returns the status of a limit with its current records.
 func (f *policyFacts) withRecords(status v1alpha1.LimitStatus) v1alpha1.LimitStatus {
-	status.Records, status.RecordsReason = nil, ""
+	status.Records = nil
+	status.RecordsReason = ""
 	if i := slices.IndexFunc(f.records, func(r limitRecords) bool { return r.limit == status.Name }); i >= 0 {
 		r := f.records[i].Records
 		if f.recordsOff {
 			r = r.BesideOldNode()
 		}
-		status.Records, status.RecordsReason = &r.Kept, r.Reason
+		status.Records = &r.Kept
+		status.RecordsReason = r.Reason
 	}
 	return status
 }

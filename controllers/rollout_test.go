@@ -18,7 +18,9 @@ func TestAwaitRollout(t *testing.T) {
 	notReady := func(reason, message string, desired int32) func(*pool) {
 		return func(p *pool) {
 			ready := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReady)
-			ready.Status, ready.Reason, ready.Message = "False", reason, message
+			ready.Status = "False"
+			ready.Reason = reason
+			ready.Message = message
 			p.Status.Workload.Desired = desired
 		}
 	}
@@ -31,21 +33,31 @@ func TestAwaitRollout(t *testing.T) {
 		defaultPool bool
 		want        string // in the error; "": none
 	}{
-		"complete":                     {func(*pool) {}, true, ""},
-		"the old manager still leads":  {func(p *pool) { p.Status.Image = "old" }, true, "EnforcerPool default: it runs old instead of new"},
-		"an earlier release leads":     {func(p *pool) { p.Status.Image = "" }, true, "it has no status.image"},
-		"the spec has changed":         {func(p *pool) { p.Generation++ }, true, "has not seen its spec"},
-		"the image does not exist":     {notReady("RollingOut", "e-1: ErrImagePull", 3), true, "RollingOut: e-1: ErrImagePull"},
-		"no enforcer answers":          {notReady("NoEnforcers", "none", 3), true, "NoEnforcers"},
-		"scaled to 0":                  {notReady("NoEnforcers", "none", 0), true, ""},
-		"an image of its own":          {func(p *pool) { p.Spec.Image = "mine" }, true, ""},
-		"enforcers of its own":         {func(p *pool) { p.Spec.ServiceName, p.Status.Image = "mine", "" }, true, ""},
-		"the default pool is missing":  {func(p *pool) { p.Name = "edge" }, true, "has not created it"},
-		"another pool lags":            {func(p *pool) { p.Name, p.Status.Image = "edge", "old" }, false, "EnforcerPool edge"},
-		"no pool is in this namespace": {func(p *pool) { p.Namespace, p.Status.Image = "shop", "" }, false, ""},
+		"complete":                    {func(*pool) {}, true, ""},
+		"the old manager still leads": {func(p *pool) { p.Status.Image = "old" }, true, "EnforcerPool default: it runs old instead of new"},
+		"an earlier release leads":    {func(p *pool) { p.Status.Image = "" }, true, "it has no status.image"},
+		"the spec has changed":        {func(p *pool) { p.Generation++ }, true, "has not seen its spec"},
+		"the image does not exist":    {notReady("RollingOut", "e-1: ErrImagePull", 3), true, "RollingOut: e-1: ErrImagePull"},
+		"no enforcer answers":         {notReady("NoEnforcers", "none", 3), true, "NoEnforcers"},
+		"scaled to 0":                 {notReady("NoEnforcers", "none", 0), true, ""},
+		"an image of its own":         {func(p *pool) { p.Spec.Image = "mine" }, true, ""},
+		"enforcers of its own": {func(p *pool) {
+			p.Spec.ServiceName = "mine"
+			p.Status.Image = ""
+		}, true, ""},
+		"the default pool is missing": {func(p *pool) { p.Name = "edge" }, true, "has not created it"},
+		"another pool lags": {func(p *pool) {
+			p.Name = "edge"
+			p.Status.Image = "old"
+		}, false, "EnforcerPool edge"},
+		"no pool is in this namespace": {func(p *pool) {
+			p.Namespace = "shop"
+			p.Status.Image = ""
+		}, false, ""},
 	} {
 		p, status := poolStatusOf(poolFacts{workload: deployment(3, 3, 3).after(appliedVersion{generation: 2}, "new")})
-		p.Namespace, p.Status = "limits", status
+		p.Namespace = "limits"
+		p.Status = status
 		tc.edit(p)
 		c := fake.NewClientBuilder().WithScheme(options.Scheme).WithObjects(p).Build()
 		synctest.Test(t, func(t *testing.T) {

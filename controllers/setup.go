@@ -149,7 +149,8 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 // addReconcilers connects the reconcilers and the collector, and adds them to a manager.
 func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *poolCache) error {
 	recorder := &eventWriter{client: mgr.GetClient(), log: mgr.GetLogger().WithName("events")}
-	policyRequests, poolRequests := &requestSource{}, &requestSource{}
+	policyRequests := &requestSource{}
+	poolRequests := &requestSource{}
 	pool := poolReconcilerFor(mgr, o, states, recorder, policyRequests, poolRequests)
 	objects, err := dynamic.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {

@@ -12,7 +12,9 @@ import (
 func TestSpecChanges(t *testing.T) {
 	object := func(uid types.UID, generation int64, version string) *v1alpha1.RateLimitPolicy {
 		p := &v1alpha1.RateLimitPolicy{}
-		p.UID, p.Generation, p.ResourceVersion = uid, generation, version
+		p.UID = uid
+		p.Generation = generation
+		p.ResourceVersion = version
 		return p
 	}
 	for name, tc := range map[string]struct {

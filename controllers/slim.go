@@ -71,7 +71,9 @@ func intern[T ~string](texts ...*T) {
 // manager only needs to know when they change.
 func slimConfigMap(o any) (any, error) {
 	if m, ok := o.(*corev1.ConfigMap); ok && m.Labels[v1alpha1.LabelPool] == "" {
-		m.Data, m.BinaryData, m.ManagedFields = nil, nil, nil
+		m.Data = nil
+		m.BinaryData = nil
+		m.ManagedFields = nil
 	}
 	return o, nil
 }

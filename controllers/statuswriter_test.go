@@ -92,7 +92,8 @@ func TestStatusWriter(t *testing.T) {
 			}
 		}, false},
 	} {
-		if step.do(); w.isStale(read()) != step.stale {
+		step.do()
+		if w.isStale(read()) != step.stale {
 			t.Errorf("%s: stale is %t, want %t", step.name, !step.stale, step.stale)
 		}
 	}

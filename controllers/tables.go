@@ -54,7 +54,8 @@ func tablesOf(now time.Time, states map[string]*report.State, before map[types.N
 		switch {
 		case state.figures == (tableFigures{}):
 		case last.figures == state.figures, now.Sub(last.shownAt) < tableInterval:
-			state.figures, state.shownAt = last.figures, last.shownAt
+			state.figures = last.figures
+			state.shownAt = last.shownAt
 		default:
 			state.shownAt = now
 		}
@@ -66,10 +67,12 @@ func tablesOf(now time.Time, states map[string]*report.State, before map[types.N
 // add adds the report of one enforcer. The first problem stays, unless a later enforcer is the first to lack the table.
 func (t *tableState) add(s *report.State, table *report.Table) {
 	if t.reason == "" {
-		t.reason, t.message = v1alpha1.ReasonLoaded, "every ready enforcer has the current rows"
+		t.reason = v1alpha1.ReasonLoaded
+		t.message = "every ready enforcer has the current rows"
 	}
 	if warning := table.Warning(s.Now); warning != "" && (t.reason == v1alpha1.ReasonLoaded || table.Missing && !t.missing) {
-		t.message, t.missing = fmt.Sprintf("at %s, %s", s.Node, warning), table.Missing
+		t.message = fmt.Sprintf("at %s, %s", s.Node, warning)
+		t.missing = table.Missing
 		switch {
 		case table.OverBudget:
 			t.reason = v1alpha1.ReasonBudgetExceeded
@@ -97,7 +100,8 @@ func sizeText(bytes int64) string {
 // setTable sets status.table. It returns the condition TableLoaded if enforcers report the table, and otherwise removes it.
 func (f *policyFacts) setTable(status *v1alpha1.RateLimitPolicyStatus) []metav1.Condition {
 	t := &f.table
-	if status.Table = nil; t.reason == "" || f.outcome.InForce == 0 {
+	status.Table = nil
+	if t.reason == "" || f.outcome.InForce == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionTableLoaded)
 		return nil
 	}

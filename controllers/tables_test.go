@@ -20,7 +20,8 @@ func withTables(now time.Time, tables ...report.Table) map[string]*report.State 
 	states := map[string]*report.State{}
 	for i, t := range tables {
 		name := string(rune('a' + i))
-		t.Namespace, t.Name = customers.Namespace, customers.Name
+		t.Namespace = customers.Namespace
+		t.Name = customers.Name
 		states[name] = &report.State{Node: name, Now: now, Tables: []report.Table{t}}
 	}
 	return states
@@ -54,12 +55,14 @@ func TestTheStatusDescribesTheTable(t *testing.T) {
 
 func TestABusyTableChangesTheStatusOnceAMinute(t *testing.T) {
 	policies := map[types.NamespacedName]policyResult{{Name: "with"}: {table: customers}, {Name: "without"}: {}}
-	last, writes := &observation{}, 0
+	last := &observation{}
+	writes := 0
 	for second := range 150 {
 		now := day.Add(time.Duration(second) * time.Second)
 		next := &observation{tables: tablesOf(now, withTables(now, report.Table{Rows: second, LastWrite: now, LastPoll: now}), last.tables)}
 		changed, _ := last.changed(next, policies)
-		last, writes = next, writes+len(changed)
+		last = next
+		writes += len(changed)
 	}
 	if rows := last.tables[customers].figures.rows; writes != 3 || rows != 120 {
 		t.Errorf("%d writes, the last one with %d rows, want 3 and 120", writes, rows)

@@ -54,8 +54,11 @@ func (t *stateToken) get(ctx context.Context, refused string) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, tokenRetry)
 		defer cancel()
 		token, err := t.create(ctx)
-		if t.err, t.tried = err, t.now(); err == nil {
-			t.token, t.created = token, now
+		t.err = err
+		t.tried = t.now()
+		if err == nil {
+			t.token = token
+			t.created = now
 		}
 	}
 	if t.err != nil && now.Sub(t.created) >= tokenLifetime {

@@ -15,17 +15,21 @@ import (
 )
 
 func TestTheManagerSendsATokenOnlyWhereOneIsNeeded(t *testing.T) {
-	now, created := time.Unix(1000, 0), 0
+	now := time.Unix(1000, 0)
+	created := 0
 	var createErr error
 	c := newClients(newHTTPClient(), &stateToken{now: func() time.Time { return now }, create: func(context.Context) (string, error) {
 		created++
 		return fmt.Sprint("t", created), createErr
 	}})
-	accepted, sent := make(chan string, 1), make(chan string, 2)
+	accepted := make(chan string, 1)
+	sent := make(chan string, 2)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		token, want := r.Header.Get(v1alpha1.AdminTokenHeader), <-accepted
+		token := r.Header.Get(v1alpha1.AdminTokenHeader)
+		want := <-accepted
 		accepted <- want
-		if sent <- token; want != "" && token != want {
+		sent <- token
+		if want != "" && token != want {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 		_, _ = io.WriteString(w, "{}")
@@ -51,7 +55,8 @@ func TestTheManagerSendsATokenOnlyWhereOneIsNeeded(t *testing.T) {
 			problem: "needs a token, and the API server has not given the manager one",
 		},
 	} {
-		now, createErr = now.Add(step.after), step.err
+		now = now.Add(step.after)
+		createErr = step.err
 		accepted <- step.accepts
 		problem := c.fetchWithToken(t.Context(), step.pool, c.plain, server.URL, nil).problem
 		<-accepted

@@ -77,14 +77,16 @@ func newUsageMeter() usageMeter {
 // enforcer.
 func (m *usageMeter) measure(now time.Time, latest map[string]*counters) map[types.UID]policyUsage {
 	if m.sampled.IsZero() {
-		m.sampled, m.base = now, latest
+		m.sampled = now
+		m.base = latest
 		return nil
 	}
 	if !m.due(now) {
 		return m.view
 	}
 	m.show(now, rates(m.base, latest))
-	m.sampled, m.base = now, latest
+	m.sampled = now
+	m.base = latest
 	m.view = make(map[types.UID]policyUsage, len(m.shown))
 	for uid, s := range m.shown {
 		m.view[uid] = s.usage
@@ -177,7 +179,8 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 		i = len(totals)
 		totals = append(totals, total{name: limit})
 	}
-	t, seconds := &totals[i], elapsed.Seconds()
+	t := &totals[i]
+	seconds := elapsed.Seconds()
 	t.activeKeys = now.usage().AddKeys(t.activeKeys)
 	used, calls := now.usage().Since(before.usage()), now.calls.Since(before.calls)
 	t.admitted += float64(used.Admitted) / seconds
@@ -185,7 +188,9 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 	t.overAdmitted += float64(used.OverAdmitted) / 1000 / seconds // reported in thousandths
 	t.admittedCalls += float64(calls.Admitted) / seconds
 	t.limitedCalls += float64(calls.Limited) / seconds
-	t.losesCosts, t.full, t.resets = t.losesCosts || now.losesCosts, t.full || now.full, t.resets || now.resets
+	t.losesCosts = t.losesCosts || now.losesCosts
+	t.full = t.full || now.full
+	t.resets = t.resets || now.resets
 	t.waiting += int64(now.waiting)
 	t.shares = cmp.Or(now.shares, t.shares)
 	return totals

@@ -213,7 +213,8 @@ func TestUsageChangesAtMostEachRefreshInterval(t *testing.T) {
 			if !changed.IsZero() && now.Sub(changed) < refreshInterval {
 				t.Fatalf("shown at %s and again at %s", changed, now)
 			}
-			shown, changed = next, now
+			shown = next
+			changed = now
 		}
 	})
 }
@@ -222,7 +223,8 @@ func TestUsageChangesAtMostEachRefreshInterval(t *testing.T) {
 func TestUsageOfManyPoliciesChangesInTurns(t *testing.T) {
 	const policies, turns = 2000, 4
 	m := newUsageMeter()
-	shown, last := map[types.UID]policyUsage{}, map[types.UID]int{}
+	shown := map[types.UID]policyUsage{}
+	last := map[types.UID]int{}
 	for sample := range 5 * turns {
 		second := sample * int(sampleInterval/time.Second)
 		all := countersAt(-10, second, 1, 0, 0)
@@ -230,10 +232,12 @@ func TestUsageOfManyPoliciesChangesInTurns(t *testing.T) {
 			all.limits = append(all.limits, limitID{types.UID(fmt.Sprint("other", i)), "l"})
 			all.counts = append(all.counts, limitCounters{activeKeys: 1, admitted: 100 << sample})
 		}
-		now, changed := day.Add(time.Duration(second)*time.Second), 0
+		now := day.Add(time.Duration(second) * time.Second)
+		changed := 0
 		for uid, usage := range m.measure(now, map[string]*counters{"a": all}) {
 			if !slices.Equal(usage, shown[uid]) && !usage.idle() {
-				shown[uid], last[uid] = usage, sample
+				shown[uid] = usage
+				last[uid] = sample
 				changed++
 			}
 		}

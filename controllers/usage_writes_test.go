@@ -107,7 +107,9 @@ func newUsedWorld(t *testing.T, policies int) *usedWorld {
 	results := map[types.NamespacedName]policyResult{}
 	for i := range policies {
 		p := policyAt(1)
-		p.Name, p.UID, p.Spec.Limits = fmt.Sprint("policy-", i), types.UID(fmt.Sprint("u", i)), p.Spec.Limits[:1]
+		p.Name = fmt.Sprint("policy-", i)
+		p.UID = types.UID(fmt.Sprint("u", i))
+		p.Spec.Limits = p.Spec.Limits[:1]
 		w.policies = append(w.policies, p)
 		w.index[client.ObjectKeyFromObject(p)] = i
 		results[client.ObjectKeyFromObject(p)] = policyResult{uid: p.UID, generation: p.Generation, outcome: accepted(1)}

@@ -104,7 +104,8 @@ func (b *buffer) String() string {
 // An enforcer that cannot watch the API server stays ready, and reports the reason.
 func TestALostAPIServerIsReported(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		api, log := &forbidding{}, &buffer{}
+		api := &forbidding{}
+		log := &buffer{}
 		server := enforcertest.Serve(t, api)
 		options := inKubernetes(t, server.URL)
 		options.Log = slog.New(slog.NewTextHandler(log, nil))

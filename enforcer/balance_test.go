@@ -122,7 +122,9 @@ spec:
 			}
 			return lines
 		}
-		before, reset, afterDebt := ours(), nextYear().Format(time.RFC3339), nextYear().AddDate(1, 0, 0).Format(time.RFC3339)
+		before := ours()
+		reset := nextYear().Format(time.RFC3339)
+		afterDebt := nextYear().AddDate(1, 0, 0).Format(time.RFC3339)
 		_, answer := e.post("/v1/balance/web", body("user=alice", "user=alice", "user=new", "user=banned", "user=free", "team=a"))
 		want := []any{
 			map[string]any{"limit": "web/budget", "descriptor": 0., "quota": 10., "used": 15., "held": 0., "left": 0., "resetAt": afterDebt},

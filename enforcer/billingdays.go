@@ -49,7 +49,8 @@ func (b *billingDays) catchUp(ctx context.Context) {
 		pool    limit.Instant
 		version weak.Pointer[table.Table]
 	}
-	e, tables := b.e.engine, b.e.tables
+	e := b.e.engine
+	tables := b.e.tables
 	compared := map[table.Name]comparison{}
 	for pause := calmTime; ; {
 		pool := e.PoolSince()
@@ -66,7 +67,8 @@ func (b *billingDays) catchUp(ctx context.Context) {
 		began := time.Now()
 		for name := range *tables.wanted.Load() {
 			rows := tables.set.Of(name).Load()
-			last, due := compared[name], comparison{pool, weak.Make(rows)}
+			last := compared[name]
+			due := comparison{pool, weak.Make(rows)}
 			if rows != nil && (last.pool != pool || last != due && b.isDisputed(name)) {
 				compared[name] = due
 				b.follow(name, nil, rows)

@@ -54,7 +54,8 @@ func (r *running) tryReserve(client string, cost int, members string) (hold stri
 	r.t.Helper()
 	enforcertest.Soon(r.t, "a decision", func() error {
 		code, answer := r.post("/v1/reserve/web", fmt.Sprintf(`{"headers":{"x-api-key":%q},"cost":%d,%s}`, client, cost, members))
-		if hold, _ = answer["hold"].(string); hold == "" && code != http.StatusTooManyRequests {
+		hold, _ = answer["hold"].(string)
+		if hold == "" && code != http.StatusTooManyRequests {
 			return fmt.Errorf("%d %v", code, answer)
 		}
 		return nil
@@ -203,7 +204,8 @@ func TestHoldsLeaveTheBudgetUsable(t *testing.T) {
 	forEachSharing(t, func(t *testing.T, sharing string) {
 		pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))})
 		for i, e := range pool { // the owner of a client's count may be this enforcer or another one
-			client, used := fmt.Sprint("client-", i), 0
+			client := fmt.Sprint("client-", i)
+			used := 0
 			for ; used <= budgetSize; used += 500 {
 				hold := e.tryReserve(client, 4000, `"timeout":"1h"`)
 				if hold == "" {
@@ -211,7 +213,8 @@ func TestHoldsLeaveTheBudgetUsable(t *testing.T) {
 				}
 				e.settle(hold, 500)
 			}
-			if t.Logf("%d tokens were usable", used); used < budgetSize*96/100 || used > budgetSize {
+			t.Logf("%d tokens were usable", used)
+			if used < budgetSize*96/100 || used > budgetSize {
 				t.Errorf("%s used %d of %d tokens, want at least 96 %%", client, used, budgetSize)
 			}
 			agree(pool, client, float64(used), 0)

@@ -69,8 +69,11 @@ func protected(t testing.TB, level v1alpha1.Protection, issuer *tokentest.Issuer
 // withCertificates makes an enforcer use the certificates of an authority, for itself and its clients.
 func withCertificates(t testing.TB, o *enforcer.Options, authority *certtest.Authority) {
 	t.Helper()
-	dir, pair := t.TempDir(), authority.Issue(serverName)
-	o.TLSCertFile, o.TLSPrivateKeyFile, o.TLSClientCAFiles = filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"), []string{filepath.Join(dir, "ca.crt")}
+	dir := t.TempDir()
+	pair := authority.Issue(serverName)
+	o.TLSCertFile = filepath.Join(dir, "tls.crt")
+	o.TLSPrivateKeyFile = filepath.Join(dir, "tls.key")
+	o.TLSClientCAFiles = []string{filepath.Join(dir, "ca.crt")}
 	writePolicy(t, o.TLSCertFile, string(pair.Certificate))
 	writePolicy(t, o.TLSPrivateKeyFile, string(pair.Key))
 	writePolicy(t, o.TLSClientCAFiles[0], string(authority.PEM))
@@ -91,7 +94,8 @@ func (r *running) as(token string, config *tls.Config) *sender {
 	s := &sender{t: r.t, ctx: r.t.Context(), url: "http://" + r.HTTP, token: token, http: &http.Client{Transport: enforcertest.Transport(config)}}
 	security := insecure.NewCredentials()
 	if config != nil {
-		s.url, security = "https://"+r.HTTP, credentials.NewTLS(config)
+		s.url = "https://" + r.HTTP
+		security = credentials.NewTLS(config)
 	}
 	if token != "" {
 		s.ctx = metadata.AppendToOutgoingContext(s.ctx, "sluice-token", token)

@@ -28,7 +28,9 @@ func TestCallersReachOnlyTheDomainsOfTheirNamespaces(t *testing.T) {
 		o := protected(t, v1alpha1.ProtectionRestricted, issuer)
 		o.Callers = []string{"serviceaccount:edge/all=*", "serviceaccount:edge/some=blog,shop"}
 		e := start(t, o)
-		shop, bank, nobody := e.as(issuer.Token("shop", "web"), nil), e.as(issuer.Token("bank", "web"), nil), e.as("", nil)
+		shop := e.as(issuer.Token("shop", "web"), nil)
+		bank := e.as(issuer.Token("bank", "web"), nil)
+		nobody := e.as("", nil)
 		before := shop.post("/v1/balance/web", "{}")
 		nobody.gets(401, "no token", domainRoutes, "web")
 		e.as(issuer.Forger().Token("shop", "web"), nil).gets(401, "a forged token", domainRoutes, "web")
@@ -64,7 +66,8 @@ func TestCallersReachOnlyTheDomainsOfTheirNamespaces(t *testing.T) {
 
 func TestARefusalIsLogged(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		issuer, path := tokentest.New(), filepath.Join(t.TempDir(), "log")
+		issuer := tokentest.New()
+		path := filepath.Join(t.TempDir(), "log")
 		o := protected(t, v1alpha1.ProtectionRestricted, issuer)
 		o.Log = logTo(t, path)
 		token := issuer.Token("bank", "api")
@@ -111,7 +114,9 @@ func TestBaselineCountsWhatRestrictedWouldRefuse(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		issuer := tokentest.New()
 		a, b := protected(t, v1alpha1.ProtectionBaseline, issuer), protected(t, v1alpha1.ProtectionRestricted, issuer)
-		a.GossipListen, b.GossipListen, b.Node = enforcertest.FreeAddress(t), enforcertest.FreeAddress(t), "restricted"
+		a.GossipListen = enforcertest.FreeAddress(t)
+		b.GossipListen = enforcertest.FreeAddress(t)
+		b.Node = "restricted"
 		a.Peers, b.Peers = b.GossipListen, a.GossipListen
 		baseline, restricted := launch(t, a), launch(t, b)
 		baseline.AwaitReady()
@@ -140,7 +145,8 @@ func TestBaselineCountsWhatRestrictedWouldRefuse(t *testing.T) {
 func TestTheStateHasTheLevelAndTheRefusedCallers(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		o := protected(t, v1alpha1.ProtectionRestricted, tokentest.New())
-		o.Kubeconfig, o.TLSPermissive = "", true // without an API server, the admin port trusts loopback
+		o.Kubeconfig = ""
+		o.TLSPermissive = true // without an API server, the admin port trusts loopback
 		authority := certtest.New(t)
 		withCertificates(t, &o, authority)
 		e := start(t, o)
@@ -166,7 +172,8 @@ func TestCertificatesIdentifyCallers(t *testing.T) {
 		for _, permissive := range []bool{false, true} {
 			issuer, authority := tokentest.New(), certtest.New(t)
 			o := protected(t, v1alpha1.ProtectionRestricted, issuer)
-			o.Callers, o.TLSPermissive = []string{"certificate:nginx.shop=shop", "certificate:spiffe://example.org/bank=bank"}, permissive
+			o.Callers = []string{"certificate:nginx.shop=shop", "certificate:spiffe://example.org/bank=bank"}
+			o.TLSPermissive = permissive
 			withCertificates(t, &o, authority)
 			e := start(t, o)
 			with := func(names ...string) *tls.Config { return authority.Client(serverName, authority.Issue(names...)) }

@@ -22,7 +22,8 @@ type controlPlane struct {
 }
 
 func startControlPlane(t *testing.T) (address string) {
-	c, texts := &controlPlane{t: t}, [][]byte{[]byte(`{"domain": "shop/edge/http", "descriptors": [{"key": "faulty", "rate_limit": {}}]}`)}
+	c := &controlPlane{t: t}
+	texts := [][]byte{[]byte(`{"domain": "shop/edge/http", "descriptors": [{"key": "faulty", "rate_limit": {}}]}`)}
 	files, _ := filepath.Glob("testdata/xds/*.json")
 	for _, file := range files {
 		text, _ := os.ReadFile(file)

@@ -30,7 +30,8 @@ func BenchmarkDenialLog(b *testing.B) {
 				o, _ := withLog(b, enforcer.Options{DenialLog: rate, MaxKeys: 2 * clients})
 				o.Log = slog.New(slog.DiscardHandler)
 				writePolicy(b, o.Policies, strings.ReplaceAll(perHour(2), "1h", "1s"))
-				deny, next := caller(start(b, o)), 0
+				deny := caller(start(b, o))
+				next := 0
 				return func() float64 {
 					began := time.Now()
 					deny(keys[next : next+batch])
@@ -41,8 +42,12 @@ func BenchmarkDenialLog(b *testing.B) {
 			on, off := timer(100), timer(0)
 			var more, without []float64
 			for b.Loop() {
-				a, b, c, d := on(), off(), off(), on()
-				more, without = append(more, (a+d-b-c)/2), append(without, (b+c)/2)
+				a := on()
+				b := off()
+				c := off()
+				d := on()
+				more = append(more, (a+d-b-c)/2)
+				without = append(without, (b+c)/2)
 			}
 			median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 			b.ReportMetric(median(more), "more-ns/call")
@@ -72,12 +77,15 @@ func denyOverGRPC(e *running) func(keys []string) {
 
 // denyInline only decides, as the module in Envoy does.
 func denyInline(e *running) func(keys []string) {
-	proxy, c, headers := e.Inline(), &enforcer.InlineCall{}, request.Values{}
+	proxy := e.Inline()
+	c := &enforcer.InlineCall{}
+	headers := request.Values{}
 	described := &request.HTTP{Headers: headers}
 	return func(keys []string) {
 		for _, key := range keys {
 			c.Reset()
-			headers["x-api-key"], c.Request = key, request.Request{Domain: "web", Cost: 3, HTTP: described}
+			headers["x-api-key"] = key
+			c.Request = request.Request{Domain: "web", Cost: 3, HTTP: described}
 			_, _ = proxy.Decide(c, nil)
 		}
 	}

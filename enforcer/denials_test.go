@@ -29,7 +29,8 @@ const (
 // withLog returns options for the policy perHour(2), and their log.
 func withLog(t testing.TB, o enforcer.Options) (enforcer.Options, *buffer) {
 	log := &buffer{}
-	o.Log, o.Policies = slog.New(slog.NewJSONHandler(log, nil)), filepath.Join(t.TempDir(), "web.yaml")
+	o.Log = slog.New(slog.NewJSONHandler(log, nil))
+	o.Policies = filepath.Join(t.TempDir(), "web.yaml")
 	writePolicy(t, o.Policies, perHour(2))
 	return o, log
 }
@@ -109,7 +110,8 @@ func TestAllFrontEndsLogTheirDenials(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		o, log := withLog(t, enforcer.Options{DenialLog: 100})
 		e := start(t, o)
-		envoy, proxy := e.rateLimitClient(), e.Inline()
+		envoy := e.rateLimitClient()
+		proxy := e.Inline()
 		c, err := client.New(client.Options{Target: e.RLS, Timeout: wait.Patience})
 		if err != nil {
 			t.Fatal(err)
@@ -187,7 +189,8 @@ func TestALimitThatWasNotAskedHasNotDenied(t *testing.T) {
 			}
 		}
 		pool[1].Stop()
-		if e.logged(log, innocent); len(innocent) == 0 || !strings.Contains(log.String(), `"limit":"all","reason":"used_up"`) {
+		e.logged(log, innocent)
+		if len(innocent) == 0 || !strings.Contains(log.String(), `"limit":"all","reason":"used_up"`) {
 			t.Errorf("%d clients were denied:\n%s", len(innocent), log)
 		}
 	})
@@ -199,7 +202,8 @@ func TestTheRulesOfRatelimitLogTheirDenials(t *testing.T) {
 		o.Policies = ""
 		writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, rate_limit: {unit: year, requests_per_unit: 1}}]")
 		e := start(t, o)
-		ctx, envoy := metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent), e.rateLimitClient()
+		ctx := metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent)
+		envoy := e.rateLimitClient()
 		for _, call := range []struct{ first, limit string }{{"key-a", ""}, {"key-b", "default/web/tenant"}} {
 			answer, err := envoy.ShouldRateLimit(ctx, &rlsv3.RateLimitRequest{Domain: "web", Descriptors: append(tenant(call.first), tenant("key-both")...)})
 			if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != call.limit {
@@ -215,7 +219,8 @@ func TestARuleForOneKeyKeepsThatKeySecret(t *testing.T) {
 		o, log := withLog(t, enforcer.Options{DenialLog: 100, Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}})
 		o.Policies = ""
 		writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, value: key-a, rate_limit: {unit: year, requests_per_unit: 0}}]")
-		e, want := start(t, o), "default/web/tenant_"+denial.Hash("key-a")
+		e := start(t, o)
+		want := "default/web/tenant_" + denial.Hash("key-a")
 		answer, err := e.rateLimitClient().ShouldRateLimit(t.Context(), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-a")})
 		if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != want {
 			t.Errorf("the answer names the limit %q, want %q; error %v", got, want, err)

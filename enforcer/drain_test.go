@@ -138,7 +138,8 @@ func TestSlotsSurviveIfAllEnforcersAreReplacedAtOnce(t *testing.T) {
 		old[0].BeginStop()
 		old[1].BeginStop()
 		time.Sleep(8 * time.Second)
-		options.Node, options.Peers = "new", old[0].Options.Peers
+		options.Node = "new"
+		options.Peers = old[0].Options.Peers
 		successor := start(t, options)
 		time.Sleep(10 * time.Second)
 		for _, path := range paths {

@@ -138,8 +138,10 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 	if o.Ratelimit.on() {
 		e.mode = &dropInMode{Enforcer: e}
 	}
-	e.clock, e.peers.Log = e.storage.newClock(), o.Log
-	e.started, e.runner = e.clock.Now(), call.NewRunner(e.clock.Now)
+	e.clock = e.storage.newClock()
+	e.peers.Log = o.Log
+	e.started = e.clock.Now()
+	e.runner = call.NewRunner(e.clock.Now)
 	if err := e.prepare(ctx); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}

@@ -237,7 +237,8 @@ func TestEnvoyIsAnswered(t *testing.T) {
 	path := enforcertest.PolicyFile(t, perHour(5))
 	e := start(t, enforcer.Options{Policies: path, Node: "n"})
 	conn := e.connect()
-	health, client := healthv1.NewHealthClient(conn), rlsv3.NewRateLimitServiceClient(conn)
+	health := healthv1.NewHealthClient(conn)
+	client := rlsv3.NewRateLimitServiceClient(conn)
 	enforcertest.Soon(t, "the health status SERVING", func() error {
 		h, err := health.Check(t.Context(), &healthv1.HealthCheckRequest{})
 		if err == nil && h.GetStatus() != healthv1.HealthCheckResponse_SERVING {

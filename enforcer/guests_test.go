@@ -83,7 +83,8 @@ func TestThePoolShowsTheUsageOfGuests(t *testing.T) {
 					return err
 				}
 				u := state.Policies[0].Limits[0]
-				tokens, admitted = tokens+u.Admitted, admitted+u.Calls.Admitted
+				tokens += u.Admitted
+				admitted += u.Calls.Admitted
 			}
 			if tokens != 2*calls || admitted != calls {
 				return fmt.Errorf("%d tokens in %d calls, want %d calls of 2", tokens, admitted, calls)

@@ -113,7 +113,8 @@ func TestHoldsOverGRPC(t *testing.T) {
 		policies := enforcertest.PolicyFile(t, perHour(100))
 		e := start(t, enforcer.Options{Node: "node", Policies: policies})
 		conn := e.connect()
-		client, cost := limitsv1.NewLimitsClient(conn), int64(60)
+		client := limitsv1.NewLimitsClient(conn)
+		cost := int64(60)
 		ask := &limitsv1.ReserveRequest{Request: &limitsv1.Request{Domain: "web", Headers: map[string]string{"x-api-key": "alice"}, Cost: &cost}}
 		first, err := client.Reserve(t.Context(), ask)
 		if err != nil || !first.GetDecision().GetAdmitted() || first.GetHold() == "" {

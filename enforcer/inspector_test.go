@@ -79,7 +79,8 @@ func TestAPoolResetsAClient(t *testing.T) {
 		left := func(e *running, want int64) {
 			t.Helper()
 			enforcertest.Soon(t, "the remaining tokens", func() error {
-				if e.ask(http.MethodPost, "/v1/keys", alice, &counter); counter.Remaining != want {
+				e.ask(http.MethodPost, "/v1/keys", alice, &counter)
+				if counter.Remaining != want {
 					return fmt.Errorf("%d, want %d", counter.Remaining, want)
 				}
 				return nil
@@ -123,7 +124,8 @@ func TestAResetReachesTheOwner(t *testing.T) {
 		var owner, other *running
 		enforcertest.Soon(t, "all to agree on the owner", func() error {
 			by := map[string]bool{}
-			owner, other = nil, nil
+			owner = nil
+			other = nil
 			for _, e := range pool {
 				c := look(e)
 				by[c.KeptBy] = true

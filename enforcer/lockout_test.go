@@ -26,7 +26,8 @@ func TestARotationLocksOutAGuest(t *testing.T) {
 		old, _ := gossipkey.New(rand.Reader)
 		fresh, _ := gossipkey.New(rand.Reader)
 		pool, edge := t.TempDir(), t.TempDir()
-		policies, keys := filepath.Join(pool, "web.yaml"), write(filepath.Join(pool, "keys"), gossipkey.Format([]gossipkey.Key{old}))
+		policies := filepath.Join(pool, "web.yaml")
+		keys := write(filepath.Join(pool, "keys"), gossipkey.Format([]gossipkey.Key{old}))
 		writePolicy(t, policies, perHour(10))
 		write(filepath.Join(edge, gossipkey.NamespaceFile), []byte("edge"))
 		hosts := startPool(t, 2, enforcer.Options{Policies: policies, GossipKeyFile: keys})
@@ -49,7 +50,8 @@ func TestARotationLocksOutAGuest(t *testing.T) {
 						got = append(got, "peer")
 					}
 				}
-				if slices.Sort(got); !slices.Equal(got, want) {
+				slices.Sort(got)
+				if !slices.Equal(got, want) {
 					return fmt.Errorf("the pool names %q", got)
 				}
 				return nil

@@ -48,7 +48,8 @@ func TestOverload(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _ = resp.Body.Close(); resp.StatusCode != http.StatusOK {
+			_ = resp.Body.Close()
+			if resp.StatusCode != http.StatusOK {
 				t.Errorf("%s answers %s under overload", probe, resp.Status)
 			}
 		}

@@ -42,7 +42,8 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
 	l.Tables = m.tables
 	m.policyFiles = l.FileVersions
-	m.limitsLoader, m.hostsGuests = l, !o.PoliciesFromPeers
+	m.limitsLoader = l
+	m.hostsGuests = !o.PoliciesFromPeers
 	switch {
 	case o.PoliciesFromPeers:
 		l.FromSource(fromHost{m.Enforcer})
@@ -67,7 +68,8 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 	if service, ok := cutKubernetes(o.Peers); ok {
 		pool := v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: service}}
 		pool.Name = o.PoolName
-		m.peers.Source, m.peers.Cache = discovery.EndpointSlices(client, o.PoolNamespace, pool.Service()), m.cache
+		m.peers.Source = discovery.EndpointSlices(client, o.PoolNamespace, pool.Service())
+		m.peers.Cache = m.cache
 	}
 	l.FromSource(source.NewConfigMaps(client, o.PoolNamespace, o.PoolName, o.Log))
 	return nil

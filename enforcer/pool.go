@@ -32,8 +32,10 @@ func (e *Enforcer) join() (err error) {
 	if e.peers.Source == nil {
 		return nil
 	}
-	e.peers.Views.Forward, e.host = e.setView, e.newHost()
-	e.peerData.Node, e.peerData.Own = e.opts.Node, e.ownData
+	e.host = e.newHost()
+	e.peers.Views.Forward = e.setView
+	e.peerData.Node = e.opts.Node
+	e.peerData.Own = e.ownData
 	e.peerData.Send = func(node string, message []byte) error { return e.membership.Send(node, message) }
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,

@@ -47,14 +47,16 @@ func BenchmarkQueue(b *testing.B) {
 			var all sync.WaitGroup
 			defer all.Wait()
 			defer end()
-			granted, failed := make(chan struct{}, clients), new(atomic.Int64)
+			granted := make(chan struct{}, clients)
+			failed := new(atomic.Int64)
 			for i := range clients {
 				all.Go(func() { takeTurns(ctx, conns[i%len(conns)], fmt.Sprint(i), granted, failed) })
 			}
 			for range 2 * clients { // until all have joined the queue
 				<-granted
 			}
-			cpu, failedBefore := cpuTime(b), failed.Load()
+			cpu := cpuTime(b)
+			failedBefore := failed.Load()
 			for b.Loop() {
 				<-granted
 			}

@@ -127,7 +127,8 @@ func (m *dropInMode) openKeys() (*seal.File, error) {
 }
 
 func (m *dropInMode) openSources(context.Context) (err error) {
-	o, r := &m.opts, &m.opts.Ratelimit
+	o := &m.opts
+	r := &m.opts.Ratelimit
 	files, err := r.files()
 	if err != nil {
 		return err
@@ -137,14 +138,16 @@ func (m *dropInMode) openSources(context.Context) (err error) {
 		TLS: r.XDSTLS, CertFile: r.XDSCertFile, KeyFile: r.XDSKeyFile, CAFile: r.XDSCAFile, ServerName: r.XDSServerName,
 	}
 	m.loader = &dropin.Loader{Files: files, XDS: client, AllowEmpty: r.allowsEmpty(), Engine: m.engine, Changed: m.reportHealth, Log: o.Log}
-	m.limitsLoader, m.limitsHealth = m, m.loader.Health
+	m.limitsLoader = m
+	m.limitsHealth = m.loader.Health
 	m.replicas = dropin.Replicas{Others: m.otherReplicas, Log: o.Log}
 	address, fromGateway := strings.CutPrefix(o.Peers, PeersEnvoyGateway)
 	switch {
 	case fromGateway:
 		_, text, _ := net.SplitHostPort(o.GossipListen)
 		port, _ := strconv.Atoi(text)
-		client.Address, client.Node = address, o.Node
+		client.Address = address
+		client.Node = o.Node
 		m.loader.Peers = xds.NewPeers(client, map[string]int{lifecycle.GossipPort: port})
 		m.peers.Source = m.loader.Peers
 	case o.Peers == "":
@@ -209,8 +212,10 @@ func (m *dropInMode) serveDebug(ctx context.Context) {
 
 // newServers uses TLS only for gRPC. The throttle does not limit the HTTP port, which also answers probes.
 func (m *dropInMode) newServers() error {
-	o, r := &m.opts, &m.opts.Ratelimit
-	record, observe := m.observer.Recorder("rls"), m.observer.Latency.Observer("rls")
+	o := &m.opts
+	r := &m.opts.Ratelimit
+	record := m.observer.Recorder("rls")
+	observe := m.observer.Latency.Observer("rls")
 	sinks, mapped := r.Metrics.sinks(m.registry, o.Log)
 	service := dropin.New(dropin.Options{
 		Node: o.Node, Tallies: m.engine.Tallies(), Now: m.clock.Now, Runner: m.runner,
@@ -221,7 +226,8 @@ func (m *dropInMode) newServers() error {
 			observe(ans.Outcome.String(), took)
 		},
 	})
-	m.loader.Service, m.reporter.Usage = service, service.Usage
+	m.loader.Service = service
+	m.reporter.Usage = service.Usage
 	m.newRLS(m.newGate(), service)
 	localOnly := len(o.TLSClientCAFiles) > 0 && !o.TLSPermissive
 	m.http = m.newHTTPServer(nil, dropin.Handler(m.admission("http").Handler(m.withCallHeaders(m.rls)), m.ready, localOnly))

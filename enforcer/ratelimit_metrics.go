@@ -108,7 +108,8 @@ func (r *RatelimitMetrics) withPath(admin http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.Path == r.Path {
 			req = req.Clone(req.Context())
-			req.URL.Path, req.URL.RawPath = "/metrics", ""
+			req.URL.Path = "/metrics"
+			req.URL.RawPath = ""
 		}
 		admin.ServeHTTP(w, req)
 	})

@@ -19,7 +19,8 @@ import (
 func startWithMetrics(t *testing.T, metrics enforcer.RatelimitMetrics, mapping string) *running {
 	t.Helper()
 	rules := filepath.Join(t.TempDir(), "rules.yaml")
-	metrics.Mapper, metrics.Interval = filepath.Join(t.TempDir(), "mapping.yaml"), 20*time.Millisecond
+	metrics.Mapper = filepath.Join(t.TempDir(), "mapping.yaml")
+	metrics.Interval = 20 * time.Millisecond
 	writePolicy(t, rules, "domain: web\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: 9}}]")
 	writePolicy(t, metrics.Mapper, mapping)
 	e := start(t, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: rules, Metrics: metrics}})

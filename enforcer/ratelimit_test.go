@@ -44,7 +44,9 @@ func (r *running) serves(address, body string, code int, texts ...string) {
 func TestInPlaceOfRatelimit(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		pool := startPool(t, 3, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{XDS: startControlPlane(t), XDSNode: "envoy-ratelimit"}})
-		a, b, c := pool[0], pool[1], pool[2]
+		a := pool[0]
+		b := pool[1]
+		c := pool[2]
 		a.serves(a.HTTP+"/healthcheck", "", 200, "OK")
 		a.serves(a.HTTP+"/json", "{}", 400, "Bad Request")
 		a.serves(a.HTTP+"/json", yearly, 200, `"YEAR"`)
@@ -65,7 +67,9 @@ func TestInPlaceOfRatelimit(t *testing.T) {
 func TestFilesOfRatelimit(t *testing.T) {
 	t.Parallel()
 	const call = `{"domain": "web", "descriptors": [{"entries": [{"key": "user", "value": "alice"}]}]}`
-	dir, certs, authority := t.TempDir(), t.TempDir(), certtest.New(t)
+	dir := t.TempDir()
+	certs := t.TempDir()
+	authority := certtest.New(t)
 	pair := authority.Issue("limiter")
 	for name, text := range map[string][]byte{"crt": pair.Certificate, "key": pair.Key, "ca": authority.PEM} {
 		writePolicy(t, filepath.Join(certs, name), string(text))

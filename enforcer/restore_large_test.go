@@ -27,7 +27,8 @@ func backupOf(t testing.TB, records int) string {
 		t.Fatal(err)
 	}
 	n := record.New(record.Options{Name: "n", Incarnation: 1, MaxRecords: 2 * records, Wake: func() {}, Hurry: func() {}})
-	rule, now := record.NewRule(1, 0, params, false), time.Now()
+	rule := record.NewRule(1, 0, params, false)
+	now := time.Now()
 	for range records {
 		n.Add(limit.Instant(now.UnixNano()), limit.Key{Hi: rand.Uint64(), Lo: rand.Uint64()}, rule, 1)
 	}
@@ -72,7 +73,8 @@ func TestARestoreOfManyPieces(t *testing.T) {
 
 func BenchmarkRestoreAndBackup(b *testing.B) {
 	const records = 1_000_000
-	file, policies := backupOf(b, records), filepath.Join(b.TempDir(), "web.yaml")
+	file := backupOf(b, records)
+	policies := filepath.Join(b.TempDir(), "web.yaml")
 	writePolicy(b, policies, perHour(5))
 	for b.Loop() {
 		pool := startPool(b, 3, enforcer.Options{Policies: policies, MaxKeys: records})

@@ -51,7 +51,8 @@ func TestRestoreIntoANewPool(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	const clients = 20
 	forEachSharing(t, func(t *testing.T, sharing string) {
-		o, file := enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))}, filepath.Join(t.TempDir(), "usage.backup")
+		o := enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))}
+		file := filepath.Join(t.TempDir(), "usage.backup")
 		old := startPool(t, 3, o)
 		for i := range 3 * clients {
 			old[i%3].spend(fmt.Sprint("client-", i/3), 100)
@@ -89,7 +90,8 @@ func TestRestoreIntoANewPool(t *testing.T) {
 
 func TestRestoreReplacesOtherRecordsOnlyOnRequest(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		o, file := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip"))}, filepath.Join(t.TempDir(), "usage.backup")
+		o := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip"))}
+		file := filepath.Join(t.TempDir(), "usage.backup")
 		old := start(t, o)
 		old.spend("alice", 100)
 		succeeds(t, []*running{old}, plugin.Backup{File: file}, "Wrote 1 record from 1 enforcer")
@@ -120,8 +122,10 @@ func TestRestoreReplacesOtherRecordsOnlyOnRequest(t *testing.T) {
 
 func TestABackupReplacesOnlyAnOlderOneOfItsPool(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		o, file := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip"))}, filepath.Join(t.TempDir(), "usage.backup")
-		ours, other := []*running{start(t, o)}, []*running{start(t, o)}
+		o := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip"))}
+		file := filepath.Join(t.TempDir(), "usage.backup")
+		ours := []*running{start(t, o)}
+		other := []*running{start(t, o)}
 		keeps := func(pool []*running, path, reason string) {
 			t.Helper()
 			before, _ := os.ReadFile(path)
@@ -159,7 +163,8 @@ func TestABackupReplacesOnlyAnOlderOneOfItsPool(t *testing.T) {
 
 func TestRestoreBeforeThePolicies(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		o, file := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Exact"))}, filepath.Join(t.TempDir(), "usage.backup")
+		o := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Exact"))}
+		file := filepath.Join(t.TempDir(), "usage.backup")
 		old := start(t, o)
 		old.spend("alice", 100)
 		succeeds(t, []*running{old}, plugin.Backup{File: file}, "Wrote 1 record")
@@ -179,8 +184,10 @@ func TestRestoreBeforeThePolicies(t *testing.T) {
 func TestABackupNeedsAllEnforcersButOne(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		const clients = 30
-		o, folder := enforcer.Options{Policies: budgets(t, yearlyBudget("Gossip"))}, t.TempDir()
-		pool, file := startPool(t, 3, o), filepath.Join(folder, "usage.backup")
+		o := enforcer.Options{Policies: budgets(t, yearlyBudget("Gossip"))}
+		folder := t.TempDir()
+		pool := startPool(t, 3, o)
+		file := filepath.Join(folder, "usage.backup")
 		for i := range clients {
 			pool[i%2].spend(fmt.Sprint("client-", i), 100)
 		}

@@ -104,7 +104,8 @@ func (e *Enforcer) newRLS(calls *overload.Throttle, service rlsv3.RateLimitServi
 	if e.listeners.rls != nil {
 		e.listeners.rls = calls.Listen(e.listeners.rls)
 		if e.opts.TLSPermissive {
-			e.listeners.rls, o.TLS = certificate.Either(e.listeners.rls, o.TLS), nil
+			e.listeners.rls = certificate.Either(e.listeners.rls, o.TLS)
+			o.TLS = nil
 		}
 	}
 	if e.extProc != nil {
@@ -130,7 +131,8 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 	if e.listeners.http != nil {
 		e.listeners.http = calls.Listen(e.listeners.http)
 		if e.opts.TLSPermissive {
-			e.listeners.http, config = certificate.Either(e.listeners.http, e.callerTLS("http/1.1")), nil
+			e.listeners.http = certificate.Either(e.listeners.http, e.callerTLS("http/1.1"))
+			config = nil
 		}
 	}
 	front := e.frontend("http")

@@ -40,9 +40,11 @@ func TestACheckTakesSlotsInAPool(t *testing.T) {
 			return answer.GetDecisions()[0]
 		}
 		for i, c := range clients {
-			other, d := clients[1-i], (*limitsv1.Decision)(nil)
+			other := clients[1-i]
+			d := (*limitsv1.Decision)(nil)
 			enforcertest.Soon(t, "an answer of the owner", func() error {
-				if d = check(c); !d.GetAdmitted() {
+				d = check(c)
+				if !d.GetAdmitted() {
 					return fmt.Errorf("the decision is %v", d)
 				}
 				return nil

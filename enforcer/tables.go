@@ -44,7 +44,9 @@ func (e *Enforcer) openTables(ctx context.Context) error {
 	files, filesErr := tablefile.ParseFlags(o.Tables)
 	budgets, budgetsErr := parseTableBudgets(o.TableBudgets)
 	opened, err := tablefiles.Open(ctx, files, tablefiles.Options{Tables: &t.set, MaxBytes: t.budget, Changing: t.days.follow, Log: o.Log})
-	e.tables, t.files, t.budgets = t, opened, budgets
+	e.tables = t
+	t.files = opened
+	t.budgets = budgets
 	return errors.Join(filesErr, budgetsErr, err)
 }
 
@@ -129,16 +131,19 @@ func (t *tables) synced() []tablesync.Status {
 // peer has it either. A table without a source does not count, because waiting for it would block every rollout.
 func (t *tables) settled() bool {
 	var missing []table.Name
-	why, cause := "", ""
+	why := ""
+	cause := ""
 	for _, s := range t.synced() {
 		if !s.Tried {
 			why = "loading table " + s.Name.String()
 		} else if !s.Loaded {
-			missing, cause = append(missing, s.Name), s.Problem
+			missing = append(missing, s.Name)
+			cause = s.Problem
 		}
 	}
 	if why == "" && len(missing) > 0 && t.e.membership != nil {
-		if why = t.e.peerData.Wait(time.Now(), missing); why != "" {
+		why = t.e.peerData.Wait(time.Now(), missing)
+		if why != "" {
 			why += ": " + cause
 		}
 	}

@@ -97,9 +97,12 @@ func TestANewEnforcerStaysUnreadyWithAFileThatItsPeersReject(t *testing.T) {
 	for _, breaksPolicy := range []bool{false, true} {
 		enforcertest.InMemory(t, func(t *testing.T) {
 			o, path := withTable(t, rows)
-			good, bad := rows, "key,org,quota\n"
+			good := rows
+			bad := "key,org,quota\n"
 			if breaksPolicy {
-				path, good, bad = o.Policies, quotaFromTable, ""
+				path = o.Policies
+				good = quotaFromTable
+				bad = ""
 			}
 			pool := startPool(t, 2, o)
 			writePolicy(t, path, bad)

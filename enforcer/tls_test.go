@@ -176,7 +176,9 @@ func TestProxiesCanChangeToTLSOneByOne(t *testing.T) {
 
 func TestANewCertificateKeepsConnections(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		folder, authority, clients := t.TempDir(), certtest.New(t), certtest.New(t)
+		folder := t.TempDir()
+		authority := certtest.New(t)
+		clients := certtest.New(t)
 		e := startTLS(t, folder, false, authority, clients)
 		var connections atomic.Int32
 		proxy := e.dial(credentials.NewTLS(authority.Client(serverName, clients.Issue("envoy"))), &connections)

@@ -148,7 +148,8 @@ func TestASpanHasItsWaitsAndTheLogItsID(t *testing.T) {
 			e.send(http.MethodPost, "/v1/reserve/web", `{"headers":{"x-api-key":"key-queue"},"wait":"200ms"}`)
 		}
 		span := c.received(e, 2)[1]
-		waited, took := attribute(span, "sluice.wait.queue").GetDoubleValue(), time.Duration(span.GetEndTimeUnixNano()-span.GetStartTimeUnixNano())
+		waited := attribute(span, "sluice.wait.queue").GetDoubleValue()
+		took := time.Duration(span.GetEndTimeUnixNano() - span.GetStartTimeUnixNano())
 		if waited <= 0 || took.Seconds() < waited || attribute(span, "service.name").GetStringValue() != "sluice" {
 			t.Errorf("the request has waited %v s of %v: %v", waited, took, span)
 		}
@@ -190,7 +191,8 @@ func TestTheEnvironmentTurnsTracesOff(t *testing.T) {
 				o, log := withLog(t, enforcer.Options{Traces: true})
 				e := start(t, o)
 				e.check("web", "alice", 1)
-				if c.received(e, 0); !strings.Contains(log.String(), message) || strings.Contains(log.String(), "exporting traces") {
+				c.received(e, 0)
+				if !strings.Contains(log.String(), message) || strings.Contains(log.String(), "exporting traces") {
 					t.Error(log)
 				}
 			})
@@ -253,7 +255,8 @@ func TestAWrongHeaderOfTheExporterStaysSecret(t *testing.T) {
 		startCollector(t, "")
 		t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "api-key:secret")
 		o, log := withLog(t, enforcer.Options{Traces: true})
-		if start(t, o); !strings.Contains(log.String(), "parse headers") || strings.Contains(log.String(), "secret") {
+		start(t, o)
+		if !strings.Contains(log.String(), "parse headers") || strings.Contains(log.String(), "secret") {
 			t.Error(log)
 		}
 	})

@@ -51,7 +51,8 @@ func TestAFullTableOfHoldsIsNoUsedUpQuota(t *testing.T) {
 // fillHolds reserves until an enforcer has no room for holds, and returns the status and the problem of the last call.
 func (r *running) fillHolds() (code int, problem map[string]any) {
 	for range 10 * account.MinKeys {
-		if code, problem = r.post("/v1/reserve/web", `{"headers":{"x-api-key":"alice"}}`); code != http.StatusOK {
+		code, problem = r.post("/v1/reserve/web", `{"headers":{"x-api-key":"alice"}}`)
+		if code != http.StatusOK {
 			break
 		}
 	}
@@ -78,7 +79,10 @@ func TestUnavailableStatusReachesGuestsAndTheirJournal(t *testing.T) {
 		options.Peers = enforcertest.FreeAddress(t)
 		answers(start(t, options), "a guest that restarts without its pool", http.StatusTooManyRequests)
 
-		options.Node, options.Peers, options.Journal, options.UnavailableStatus = "other", host.Gossip, "", http.StatusServiceUnavailable
+		options.Node = "other"
+		options.Peers = host.Gossip
+		options.Journal = ""
+		options.UnavailableStatus = http.StatusServiceUnavailable
 		answers(start(t, options), "a guest with its own status", http.StatusServiceUnavailable)
 	})
 }

@@ -74,7 +74,8 @@ func keepersOf(ctx context.Context, enforcers []enforcer) *keepers {
 	k := &keepers{problem: problem}
 	for i, s := range answers {
 		if s != nil && !k.has(s.Node) { // two URLs may name one enforcer
-			k.enforcers, k.statuses = append(k.enforcers, enforcers[i]), append(k.statuses, s)
+			k.enforcers = append(k.enforcers, enforcers[i])
+			k.statuses = append(k.statuses, s)
 		}
 	}
 	return k

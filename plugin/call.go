@@ -141,7 +141,8 @@ func (e enforcer) call(ctx context.Context, method, path string, body, into any)
 // each failure. The error joins all failures. If several enforcers reject the call for the same
 // reason, it has only the first of them.
 func askAll[A any](ctx context.Context, enforcers []enforcer, method, path string, body any) ([]*A, error) {
-	answers, errs := make([]*A, len(enforcers)), make([]error, len(enforcers))
+	answers := make([]*A, len(enforcers))
+	errs := make([]error, len(enforcers))
 	var calls sync.WaitGroup
 	for i, e := range enforcers {
 		calls.Go(func() {

@@ -42,7 +42,8 @@ func (o *Options) kubeconfig() clientcmd.ClientConfig {
 	rules.ExplicitPath = o.Kubeconfig
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: o.Context}
 	overrides.Context.Namespace = o.Namespace
-	overrides.AuthInfo.Impersonate, overrides.AuthInfo.ImpersonateGroups = o.As, o.AsGroups
+	overrides.AuthInfo.Impersonate = o.As
+	overrides.AuthInfo.ImpersonateGroups = o.AsGroups
 	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
 }
 

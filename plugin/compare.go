@@ -62,7 +62,8 @@ func (c Compare) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	result := comparison{Rules: map[string]int{}, drift: drift{}}
-	client, shown := &http.Client{Timeout: patience}, time.Now()
+	client := &http.Client{Timeout: patience}
+	shown := time.Now()
 	for _, call := range calls {
 		awaitMiddleOfSecond()
 		before, oldErr := askLimiter(ctx, client, c.Old, call)

@@ -18,11 +18,14 @@ import (
 func scriptedLimiter(t *testing.T, answers []string) string {
 	var next atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		overall, statuses := "OK", []string(nil)
+		overall := "OK"
+		statuses := []string(nil)
 		for rest := range strings.FieldsSeq(answers[next.Add(1)-1]) {
 			code := "OK"
 			if rest == "over" {
-				overall, code, rest = "OVER_LIMIT", "OVER_LIMIT", "0"
+				overall = "OVER_LIMIT"
+				code = "OVER_LIMIT"
+				rest = "0"
 			}
 			statuses = append(statuses, fmt.Sprintf(`{"code": %q, "limitRemaining": %s, "currentLimit": {"requestsPerUnit": 3, "unit": "DAY"}}`, code, rest))
 		}
@@ -38,7 +41,8 @@ func scriptedComparison(t *testing.T, steps ...[3]string) plugin.Compare {
 	for _, step := range steps {
 		descriptors := `{"entries": [{"key": "` + strings.ReplaceAll(step[0], " ", `"}]}, {"entries": [{"key": "`) + `"}]}`
 		calls = append(calls, `{"domain": "web", "descriptors": [`+descriptors+`]}`)
-		before, after = append(before, step[1]), append(after, step[2])
+		before = append(before, step[1])
+		after = append(after, step[2])
 	}
 	path := filepath.Join(t.TempDir(), "calls")
 	if err := os.WriteFile(path, []byte(strings.Join(calls, "\n")), 0o600); err != nil {

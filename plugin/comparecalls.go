@@ -43,12 +43,16 @@ func (c Compare) calls() ([][]byte, *ratelimit.Tree, error) {
 // generateCalls returns calls for random rules. The first half has one descriptor and one hit each. All
 // limiters count such calls alike, so a wrong rule shows before a denied call makes the counts drift.
 func generateCalls(tree *ratelimit.Tree, count int) [][]byte {
-	byDomain, all, run := map[string][]*ratelimit.Rule{}, make([][]byte, count), rand.Uint32()
+	byDomain := map[string][]*ratelimit.Rule{}
+	all := make([][]byte, count)
+	run := rand.Uint32()
 	for _, r := range tree.Rules {
 		byDomain[r.Domain] = append(byDomain[r.Domain], r)
 	}
 	for i := range all {
-		rule, client, mixed := anyOf(tree.Rules), fmt.Sprintf("compare-%x-%d", run, i/callsOfAClient), i > count/2
+		rule := anyOf(tree.Rules)
+		client := fmt.Sprintf("compare-%x-%d", run, i/callsOfAClient)
+		mixed := i > count/2
 		descriptors := []any{descriptorFor(rule, client, mixed)}
 		for mixed && rand.N(2) == 0 {
 			descriptors = append(descriptors, descriptorFor(anyOf(byDomain[rule.Domain]), client, mixed))
@@ -65,7 +69,8 @@ func anyOf[T any](all []T) T { return all[rand.N(len(all))] }
 func descriptorFor(r *ratelimit.Rule, client string, costs bool) map[string]any {
 	var entries []map[string]string
 	for _, n := range r.Path {
-		key, value := n.Key, n.Value
+		key := n.Key
+		value := n.Value
 		if text := client + anyOf([]string{"a", "b"}); n.IsPattern() || value == "" {
 			key, value = strings.ReplaceAll(key, "*", "x"), strings.ReplaceAll(cmp.Or(value, "*"), "*", text)
 		}
@@ -109,11 +114,13 @@ func descriptorsOf(text []byte, tree *ratelimit.Tree) (all []sentDescriptor) {
 		}
 		keys := make([]string, len(d.Entries))
 		for i, e := range d.Entries {
-			if keys[i] = e.Key; sent.rule != nil && sent.rule.Path[i].Shared {
+			keys[i] = e.Key
+			if sent.rule != nil && sent.rule.Path[i].Shared {
 				d.Entries[i].Value = sent.rule.Path[i].Value
 			}
 		}
-		sent.name, sent.counter = call.Domain+": "+strings.Join(keys, "."), fmt.Sprintf("%q %q", call.Domain, d.Entries)
+		sent.name = call.Domain + ": " + strings.Join(keys, ".")
+		sent.counter = fmt.Sprintf("%q %q", call.Domain, d.Entries)
 		if sent.rule != nil {
 			sent.name = call.Domain + ": " + sent.rule.String()
 		}
@@ -126,7 +133,8 @@ func readCalls(path string) (all [][]byte, err error) {
 	files, err := textfile.Read(path)
 	for _, f := range files {
 		for i, line := range bytes.Split(f.Text, []byte("\n")) {
-			if line = bytes.TrimSpace(line); json.Valid(line) {
+			line = bytes.TrimSpace(line)
+			if json.Valid(line) {
 				all = append(all, line)
 			} else if len(line) > 0 {
 				return nil, fmt.Errorf("%s: line %d is not JSON: write one call on each line", f.Path, i+1)

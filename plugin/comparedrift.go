@@ -18,7 +18,8 @@ func (d drift) follow(descriptors []sentDescriptor, before, after *limiterAnswer
 		times[sent.counter]++
 	}
 	for i, sent := range descriptors {
-		was, is := before.Statuses[i], after.Statuses[i]
+		was := before.Statuses[i]
+		is := after.Statuses[i]
 		uncharged := times[sent.counter] > 1 || after.OverallCode == overLimit
 		switch {
 		case was == is:
@@ -48,7 +49,8 @@ func (s *descriptorStatus) alignWith(old descriptorStatus, rule *ratelimit.Rule)
 	switch requests := s.CurrentLimit.RequestsPerUnit; {
 	case requests == 0 && (old.CurrentLimit.RequestsPerUnit == 0 || rule != nil && rule.Shadow):
 		// A policy reports no limit for a rule that is unlimited, always denies or never denies.
-		s.CurrentLimit, s.LimitRemaining = old.CurrentLimit, old.LimitRemaining
+		s.CurrentLimit = old.CurrentLimit
+		s.LimitRemaining = old.LimitRemaining
 	case requests == old.CurrentLimit.RequestsPerUnit && s.CurrentLimit.Unit == "":
 		s.CurrentLimit = old.CurrentLimit // 168h is no week of the calendar, so the policy names no unit
 	}

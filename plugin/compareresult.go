@@ -51,7 +51,8 @@ func (c *comparison) add(call []byte, descriptors []sentDescriptor, before, afte
 		after.Statuses[i].alignWith(before.Statuses[i], sent.rule)
 	}
 	wrong, deniedByDrift := c.drift.follow(descriptors, before, after)
-	sameDecision, isExample := before.OverallCode == after.OverallCode, false
+	sameDecision := before.OverallCode == after.OverallCode
+	isExample := false
 	switch {
 	case sameDecision && slices.Equal(before.Statuses, after.Statuses):
 	case sameDecision && len(wrong) == 0 && descriptors != nil, deniedByDrift && after.OverallCode != overLimit:

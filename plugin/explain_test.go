@@ -277,7 +277,8 @@ func TestStrictFailsOnAWarning(t *testing.T) {
 		err := plugin.Run(t.Context(), plugin.Options{Out: &out, Err: &out}, e)
 		return out.String(), err
 	}
-	wrong, one := strings.Replace(storefront, "'POST'", "'post'", 1), plugin.Question{Policy: "storefront"}
+	wrong := strings.Replace(storefront, "'POST'", "'post'", 1)
+	one := plugin.Question{Policy: "storefront"}
 	if out, err := explain(wrong, plugin.Explain{Question: one}); err != nil || !strings.Contains(out, "Warning: spec.limits[1].when[0]: 1:16: 'post' never matches") {
 		t.Errorf("without --strict: %v\n%s", err, out)
 	}

@@ -65,7 +65,9 @@ contexts: [{name: c, context: {cluster: c, namespace: shop}}]}`, s.URL)
 func run(t *testing.T, o plugin.Options, c plugin.Command) (string, error) {
 	t.Helper()
 	var out strings.Builder
-	o.Out, o.PoolNamespace, o.Pool = &out, plugin.DefaultPoolNamespace, "default"
+	o.Out = &out
+	o.PoolNamespace = plugin.DefaultPoolNamespace
+	o.Pool = "default"
 	err := plugin.Run(t.Context(), o, c)
 	return out.String(), err
 }

@@ -86,7 +86,8 @@ func (c Import) readCluster(ctx context.Context, o *Options, r *importer.Result)
 // writeImport writes the notes as comments, and the policies without a status.
 func writeImport(o *Options, r *importer.Result) error {
 	var out strings.Builder
-	notes, items := []string{}, []any{}
+	notes := []string{}
+	items := []any{}
 	for _, n := range r.Notes {
 		notes = append(notes, n.String())
 		fmt.Fprintln(&out, "#", printable(n.String()))

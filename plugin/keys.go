@@ -90,7 +90,8 @@ func writeCounterTable(out *strings.Builder, counters []*inspect.Counter) {
 	}
 	writeLine("ENFORCER\tLEFT\tFULL IN", "USED\tHELD\tBALANCE")
 	for _, c := range counters {
-		cells, balance := c.Node+"\t-\t-", "-\t-\t-"
+		cells := c.Node + "\t-\t-"
+		balance := "-\t-\t-"
 		if c.Rate != nil {
 			cells = fmt.Sprintf("%s\t%d\t%s", c.Node, c.Remaining, cmp.Or(rounded(c.ResetAfter), "-"))
 		}

@@ -26,7 +26,9 @@ ENFORCER   LEFT   FULL IN
 a          3      1.7s
 b          20     1.7s
 `)
-	if sent, want := s.sent["POST "+proxies+"b:9090/proxy/v1/keys"], `{"namespace":"shop","policy":"web","limit":"l","key":["alice",""]}`+"\n"; sent != want {
+	sent := s.sent["POST "+proxies+"b:9090/proxy/v1/keys"]
+	want := `{"namespace":"shop","policy":"web","limit":"l","key":["alice",""]}` + "\n"
+	if sent != want {
 		t.Errorf("asked %s, want %s", sent, want)
 	}
 
@@ -62,7 +64,8 @@ func TestKeysShowsTheOwnersCount(t *testing.T) {
 		"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
 		"POST " + proxies + "a:9090/proxy/v1/keys": counter("a", "20"), "POST " + proxies + "b:9090/proxy/v1/keys": counter("b", "3"),
 	})
-	o, look := plugin.Options{Kubeconfig: s.kubeconfig(t)}, plugin.Keys{Policy: "web", Limit: "l", Key: []string{"alice"}}
+	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
+	look := plugin.Keys{Policy: "web", Limit: "l", Key: []string{"alice"}}
 	shows(t, o, look, `
 shop/web/l ["alice"]: 20 per 24h
 Enforcer b owns the count.

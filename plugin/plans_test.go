@@ -38,7 +38,9 @@ spec:
 		"/no-file": {"cannot be checked without its table, and admits"},
 	} {
 		explain := plugin.Explain{Files: filepath.Join(dir, "api.yaml")}
-		if explain.Request.Method, explain.Request.Path = "GET", path; path != "/no-file" {
+		explain.Request.Method = "GET"
+		explain.Request.Path = path
+		if path != "/no-file" {
 			explain.Tables = []string{"customers=" + filepath.Join(dir, "customers.csv")}
 		}
 		out, err := run(t, plugin.Options{Err: new(strings.Builder)}, explain)

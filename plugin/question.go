@@ -87,7 +87,8 @@ func (q *Question) inFiles(ctx context.Context, o *Options, path string, front *
 		return nil, nil, fmt.Errorf("-f %s:\n%w", path, err)
 	}
 	request := q.Request
-	domains, policies := map[string]bool{}, []report.Policy{}
+	domains := map[string]bool{}
+	policies := []report.Policy{}
 	for i := range snapshot.Document.Policies {
 		p := &snapshot.Document.Policies[i]
 		policies = append(policies, report.Policy{Namespace: p.Namespace, Targets: p.TargetNames()})

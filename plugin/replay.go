@@ -70,7 +70,8 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 	result, err := replay.Run(ctx, snapshot, log, replay.Options{
 		Domain: c.Domain, Gateway: c.Gateway, Skip: c.Skip, Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys,
 	})
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return err
 	}
 	switch {
@@ -132,7 +133,8 @@ func (c Replay) checkHTML(o *Options) error {
 func (o *Options) writePage(path string, p page.Page, quotesLog bool) (err error) {
 	note := "Wrote " + path + "."
 	if path == standardOutput {
-		note, err = "Wrote the page to standard output.", p.Write(o.Out)
+		note = "Wrote the page to standard output."
+		err = p.Write(o.Out)
 	} else {
 		err = p.WriteFile(path)
 	}

@@ -96,9 +96,12 @@ func writeTraffic(b *testing.B, path string, lines int) {
 		b.Fatal(err)
 	}
 	defer file.Close()
-	out, random := bufio.NewWriter(file), rand.New(rand.NewPCG(1, 2))
+	out := bufio.NewWriter(file)
+	random := rand.New(rand.NewPCG(1, 2))
 	for i := range lines {
-		end, client, request := time.Unix(1_773_482_400, int64(i)*1e7).UTC(), random.IntN(10_000), "GET /products/"
+		end := time.Unix(1_773_482_400, int64(i)*1e7).UTC()
+		client := random.IntN(10_000)
+		request := "GET /products/"
 		if random.IntN(10) == 0 {
 			client %= 3
 		}

@@ -80,7 +80,8 @@ func (p *progressLine) report(read, total int64) {
 	if total > 0 {
 		text = fmt.Sprintf("Reading %s: %d%%", what, min(100, 100*read/total))
 	}
-	p.drawnAt, p.width = now, max(p.width, len(text))
+	p.drawnAt = now
+	p.width = max(p.width, len(text))
 	fmt.Fprintf(p.out, "\r%-*s", p.width, text)
 }
 

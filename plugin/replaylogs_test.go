@@ -11,7 +11,8 @@ func TestProgressLine(t *testing.T) {
 	now := time.Unix(1, 0)
 	line := progressLine{out: &out, now: func() time.Time { return now }}
 	line.report(1, 0)
-	if line.erase(); out.Len() > 0 {
+	line.erase()
+	if out.Len() > 0 {
 		t.Errorf("a short run shows %q", out.String())
 	}
 	for _, total := range []int64{0, 8e6} {

@@ -17,7 +17,8 @@ func replayText(r *replay.Result) string {
 	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "LIMIT\tRATE\tREQUESTS\tDENIED\tCLIENTS\tDENIED CLIENTS")
 	for i := range r.Limits {
-		l, atLeast := &r.Limits[i], ""
+		l := &r.Limits[i]
+		atLeast := ""
 		name := l.Name
 		if l.Shadow {
 			name += " (Shadow)"

@@ -144,7 +144,8 @@ func (k *keepers) restore(ctx context.Context, file *io.SectionReader, seed back
 	defer cancel(nil)
 	var calls sync.WaitGroup
 	var mu sync.Mutex // guards changed
-	pieces, slots := make([][]byte, len(k.enforcers)), make([]chan struct{}, len(k.enforcers))
+	pieces := make([][]byte, len(k.enforcers))
+	slots := make([]chan struct{}, len(k.enforcers))
 	for i := range slots {
 		slots[i] = make(chan struct{}, piecesInFlight)
 	}

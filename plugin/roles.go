@@ -31,7 +31,8 @@ func (c *cluster) teamEnforcers(ctx context.Context, pool string, denied error) 
 		for _, port := range rule.ResourceNames {
 			pod, _, _ := strings.Cut(strings.TrimPrefix(port, "https:"), ":")
 			e := c.enforcer(pod, port)
-			e.protected, e.team = true, true
+			e.protected = true
+			e.team = true
 			all = append(all, e)
 		}
 	}

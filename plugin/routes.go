@@ -40,7 +40,8 @@ func parseTarget(text, namespace, gateway string, words *wording) (*attachment, 
 	case strings.Count(gateway, "/") > 1 || strings.Contains(gateway, ":"):
 		return nil, fmt.Errorf("%s %s: write NAMESPACE/NAME", words.gateway, gateway)
 	}
-	a.name, a.rule = parts[1], strings.Join(parts[2:], "")
+	a.name = parts[1]
+	a.rule = strings.Join(parts[2:], "")
 	return a, nil
 }
 
@@ -85,7 +86,8 @@ func (a *attachment) complete(policies []report.Policy) error {
 			}
 		}
 	}
-	switch namespaces = distinct(namespaces); {
+	namespaces = distinct(namespaces)
+	switch {
 	case a.namespace != "":
 	case len(namespaces) == 0:
 		return fmt.Errorf("no policy targets %s: correct the name, or add its namespace %s", a, a.words.withNamespace)
@@ -99,7 +101,8 @@ func (a *attachment) complete(policies []report.Policy) error {
 
 // selectGateway gives a route without a Gateway the only one of a list. The format describes a longer list.
 func (a *attachment) selectGateway(gateways []string, format string) error {
-	switch gateways = distinct(gateways); {
+	gateways = distinct(gateways)
+	switch {
 	case !a.lacksGateway():
 	case len(gateways) > 1:
 		return fmt.Errorf("%s: %s: select one %s", a, fmt.Sprintf(format, strings.Join(gateways, ", ")), a.words.withGateway)
@@ -123,7 +126,8 @@ func (d *direct) attach(ctx context.Context, a *attachment) ([]enforcer, error) 
 
 // attach implements pools. It reads the Gateway of a route from its parentRefs.
 func (c *cluster) attach(ctx context.Context, a *attachment) ([]enforcer, error) {
-	if a.namespace = c.namespace; a.lacksGateway() {
+	a.namespace = c.namespace
+	if a.lacksGateway() {
 		if err := c.findGateway(ctx, a); err != nil {
 			return nil, err
 		}

@@ -117,7 +117,8 @@ func TestARouteSelectsItsGatewayAndPool(t *testing.T) {
 		poolsPath + "/edge": `{"metadata": {"name": "edge"}}`, "GET " + podsPath: twoPods,
 		explain: `{"domain": "` + domain + `", "hidden": 2}`,
 	})
-	o, cart := plugin.Options{Kubeconfig: s.kubeconfig(t)}, plugin.Explain{Question: about("httproute/cart", "")}
+	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
+	cart := plugin.Explain{Question: about("httproute/cart", "")}
 	const want = `
 0 of 0 limits of HTTPRoute shop/cart at Gateway edge/public apply.
 Limits of other namespaces are left out (2), and may deny the request. The Role sluice-observer shows them.

@@ -52,7 +52,8 @@ func (s Shares) run(ctx context.Context, o *Options) error {
 	}
 	samples, problem := askAll[inspect.Shares](ctx, t.enforcers, http.MethodGet, "/v1/shares", nil)
 	states, err := askAll[report.State](ctx, t.enforcers, http.MethodGet, "/v1/state", nil)
-	all, problem := capacitiesOf(t, states, samples), cmp.Or(problem, err)
+	all := capacitiesOf(t, states, samples)
+	problem = cmp.Or(problem, err)
 	switch {
 	case len(all) == 0:
 		return errors.Join(fmt.Errorf("no enforcer reports shares of policy %s/%s: give a limit algorithm FairShare, or inFlight and wait, and with --enforcer name all enforcers", t.namespace, t.policy), problem)
@@ -88,9 +89,11 @@ func capacitiesOf(t *target, states []*report.State, samples []*inspect.Shares) 
 		}
 		i := slices.IndexFunc(all, func(c capacity) bool { return c.Name == q.Name })
 		if i < 0 {
-			i, all = len(all), append(all, capacity{Name: q.Name})
+			i = len(all)
+			all = append(all, capacity{Name: q.Name})
 		}
-		all[i].Queued, all[i].Clients = true, q.Clients
+		all[i].Queued = true
+		all[i].Clients = q.Clients
 	}
 	slices.SortFunc(all, func(a, b capacity) int { return cmp.Compare(a.Limit, b.Limit) })
 	return all
@@ -101,7 +104,8 @@ func queuesOf(samples []*inspect.Shares) []inspect.Queue {
 	var all inspect.Shares
 	for _, sample := range samples {
 		if sample != nil {
-			all.Queues, all.Clients = append(all.Queues, sample.Queues...), append(all.Clients, sample.Clients...)
+			all.Queues = append(all.Queues, sample.Queues...)
+			all.Clients = append(all.Clients, sample.Clients...)
 		}
 	}
 	return inspect.JoinQueues(all.Queues, all.Clients)
@@ -109,16 +113,19 @@ func queuesOf(samples []*inspect.Shares) []inspect.Queue {
 
 // sumClients adds up the samples of all enforcers, for each limit. A sample may be nil.
 func sumClients(samples []*inspect.Shares) map[inspect.Name][]inspect.Share {
-	all, at := map[inspect.Name][]inspect.Share{}, map[string]int{}
+	all := map[inspect.Name][]inspect.Share{}
+	at := map[string]int{}
 	for _, sample := range samples {
 		for _, c := range cmp.Or(sample, &inspect.Shares{}).Clients {
 			i, known := at[c.ID()]
 			if !known {
-				at[c.ID()], all[c.Name] = len(all[c.Name]), append(all[c.Name], c)
+				at[c.ID()] = len(all[c.Name])
+				all[c.Name] = append(all[c.Name], c)
 				continue
 			}
 			sum := &all[c.Name][i]
-			sum.Asked, sum.Denied = sum.Asked+c.Asked, sum.Denied+c.Denied
+			sum.Asked += c.Asked
+			sum.Denied += c.Denied
 			if sum.PlainKey == nil { // enforcers of older releases send none
 				sum.PlainKey = c.PlainKey
 			}
@@ -140,7 +147,8 @@ func (c *capacity) queuesForSlots() bool { return c.Queued && (c.Shares == nil |
 
 func (c *capacity) table() string {
 	var out strings.Builder
-	summary, columns := "requests wait for slots", "GUARANTEED\tSHARE"
+	summary := "requests wait for slots"
+	columns := "GUARANTEED\tSHARE"
 	if c.Shares != nil {
 		summary = sharesText(c.Shares, c.Used)
 	}
@@ -165,7 +173,9 @@ func (c *capacity) table() string {
 
 // row returns the cells of a client, separated by tabs.
 func (c *capacity) row(client *inspect.Share) string {
-	key, override, weight := keyText(client.Key), "-", "-"
+	key := keyText(client.Key)
+	override := "-"
+	weight := "-"
 	switch {
 	case client.PlainKey != nil:
 		key = keyText(client.PlainKey)

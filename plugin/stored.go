@@ -38,7 +38,8 @@ func (s Stored) run(ctx context.Context, o *Options) error {
 	sums := storedSums{}
 	storing, err := s.read(ctx, o, enforcers, states, sums.add)
 	text := fmt.Sprintf("%s%d of %d enforcers store their counts.\n", sums.table(), storing, len(enforcers)) + databaseSummary(states)
-	if problem = errors.Join(problem, err); problem != nil {
+	problem = errors.Join(problem, err)
+	if problem != nil {
 		for line := range strings.SplitSeq(problem.Error(), "\n") {
 			text += printable(line) + "\n"
 		}
@@ -101,14 +102,17 @@ func databaseSummary(states []*report.State) string {
 	for _, s := range states {
 		if s != nil && s.Storage != nil && s.Storage.Database != nil && syncs(s.Storage.Database) {
 			d := s.Storage.Database
-			ages, pools, apart = append(ages, syncAge(d)), append(pools, d.Pools...), cmp.Or(apart, d.Apart)
+			ages = append(ages, syncAge(d))
+			pools = append(pools, d.Pools...)
+			apart = cmp.Or(apart, d.Apart)
 		}
 	}
 	if len(ages) == 0 {
 		return ""
 	}
 	text := fmt.Sprintf("They synced with PostgreSQL at most %v ago. The view sluice.usage has the usage by period.\n", slices.Max(ages))
-	switch pools = slices.Compact(slices.Sorted(slices.Values(pools))); {
+	pools = slices.Compact(slices.Sorted(slices.Values(pools)))
+	switch {
 	case apart != "":
 		text += "The pool counts its Global limits apart: " + printable(apart) + "\n"
 	case len(pools) > 1:

@@ -61,7 +61,8 @@ func (c Suggest) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	result, err := suggest.Run(ctx, log, options)
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return err
 	}
 	if o.Output == outputJSON {

@@ -47,7 +47,8 @@ func writeCandidates(w io.Writer, r *suggest.Result) {
 	}
 	fmt.Fprintln(w, "HEADROOM\tSECOND\tMINUTE\tHOUR\tDENIED BROWSERS\tDENIED OTHERS")
 	for _, c := range r.Candidates {
-		if fmt.Fprint(w, c.Headroom); c.Chosen {
+		fmt.Fprint(w, c.Headroom)
+		if c.Chosen {
 			fmt.Fprint(w, " (chosen)")
 		}
 		for _, requests := range c.Limits {

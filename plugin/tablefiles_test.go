@@ -31,7 +31,9 @@ spec:
 
 	var notes strings.Builder
 	explain := plugin.Explain{Files: policy, Tables: tables}
-	explain.Request.Source.Address, explain.Request.Method, explain.Request.Path = "203.0.113.9", "GET", "/"
+	explain.Request.Source.Address = "203.0.113.9"
+	explain.Request.Method = "GET"
+	explain.Request.Path = "/"
 	if out, err := run(t, plugin.Options{Err: &notes}, explain); err != nil || !strings.Contains(out, "acme") ||
 		notes.String() != "Table shop/customers has 1 row with the key in column \"address\".\n" {
 		t.Errorf("%v: %s%s", err, &notes, out)
@@ -50,7 +52,8 @@ spec:
 	}
 
 	const remedy = "policy shop/web reads the table customers, which has no file: add --table customers=FILE"
-	explain.Tables, replay.Tables = nil, nil
+	explain.Tables = nil
+	replay.Tables = nil
 	fails(t, plugin.Options{}, replay, remedy)
 	if _, err := run(t, plugin.Options{Err: &notes}, explain); err != nil || !strings.Contains(notes.String(), remedy) {
 		t.Errorf("without a file: %v: %s", err, &notes)

@@ -38,7 +38,8 @@ func (c LoadTable) run(ctx context.Context, o *Options) error {
 		options.Progress = line.report
 	}
 	r, err := tableload.Load(ctx, options)
-	if line.erase(); err != nil {
+	line.erase()
+	if err != nil {
 		return err
 	}
 	if o.Output == outputJSON {
@@ -57,7 +58,8 @@ func (c LoadTable) name(o *Options) (table.Name, error) {
 	case name.Namespace != "" && o.Namespace != "" && name.Namespace != o.Namespace:
 		return name, fmt.Errorf("table %s is not in the namespace of -n %s: remove one of the namespaces", name, o.Namespace)
 	}
-	if name.Namespace = cmp.Or(name.Namespace, o.Namespace); name.Namespace == "" {
+	name.Namespace = cmp.Or(name.Namespace, o.Namespace)
+	if name.Namespace == "" {
 		if name.Namespace, _, err = o.kubeconfig().Namespace(); err != nil {
 			return name, fmt.Errorf("no kubeconfig says which namespace has the table: write NAMESPACE/%s", name.Name)
 		}

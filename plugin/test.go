@@ -86,9 +86,12 @@ func (c Test) runFile(ctx context.Context, o *Options, path string) (results []t
 		r := testResult{Result: testPassed, File: path, Line: t.Line, Name: t.Name}
 		switch failure, err := files.RunTest(ctx, s.snapshot, t); {
 		case err != nil:
-			r.Result, r.Error = testError, err.Error()
+			r.Result = testError
+			r.Error = err.Error()
 		case failure != nil:
-			r.Result, r.Line, r.Failure = testFailed, failure.Step.Line, s.describe(failure)
+			r.Result = testFailed
+			r.Line = failure.Step.Line
+			r.Failure = s.describe(failure)
 		case c.Strict && t.Doubts != nil:
 			r.Result = testFailed
 		}

@@ -37,7 +37,8 @@ func loadSuite(ctx context.Context, o *Options, path string) (*suite, error) {
 	}
 	var paths []string
 	for _, p := range s.Policies {
-		if paths = append(paths, pathOf(p)); pathOf(p) == filepath.Dir(path) {
+		paths = append(paths, pathOf(p))
+		if pathOf(p) == filepath.Dir(path) {
 			return nil, p.Errorf("this folder also has the test, which is no policy: list the files, or move the test to a subfolder")
 		}
 	}
@@ -89,7 +90,8 @@ func (s *suite) loadTables(ctx context.Context, o *Options) error {
 
 // prepare completes the domain of a step and the names of its limits. It rejects a step that could only pass by accident.
 func (s *suite) prepare(step *testfile.Step) error {
-	r, e := step.Request, &step.Expect
+	r := step.Request
+	e := &step.Expect
 	if err := s.address(r); err != nil {
 		return r.Errorf("%w", err)
 	}
@@ -153,7 +155,8 @@ func (s *suite) checkInputs(r *testfile.Request, limits []*policy.CompiledLimit)
 func (s *suite) selectors() (targets, domains []string) {
 	for i := range s.snapshot.Document.Policies {
 		p := &s.snapshot.Document.Policies[i]
-		if targets = append(targets, p.TargetNames()...); len(p.Targets) == 0 {
+		targets = append(targets, p.TargetNames()...)
+		if len(p.Targets) == 0 {
 			domains = append(domains, p.Domain)
 		}
 	}
@@ -191,7 +194,9 @@ func (s *suite) address(r *testfile.Request) (err error) {
 		return errors.New("no Gateway sends descriptors: remove them, or write a domain")
 	case r.Target != "":
 		r.Domain, err = s.domainOf(r)
-		r.Target, r.Namespace, r.Gateway = "", "", "" // later steps may have the same request
+		r.Target = ""
+		r.Namespace = ""
+		r.Gateway = "" // later steps may have the same request
 	}
 	return err
 }
@@ -202,7 +207,8 @@ func (s *suite) domainOf(r *testfile.Request) (string, error) {
 	var policies []report.Policy
 	for i := range s.snapshot.Document.Policies {
 		p := &s.snapshot.Document.Policies[i]
-		namespaces, policies = append(namespaces, p.Namespace), append(policies, report.Policy{Namespace: p.Namespace, Targets: p.TargetNames()})
+		namespaces = append(namespaces, p.Namespace)
+		policies = append(policies, report.Policy{Namespace: p.Namespace, Targets: p.TargetNames()})
 	}
 	namespace := r.Namespace
 	if len(distinct(namespaces)) == 1 {
@@ -223,11 +229,14 @@ func completeName(name *testfile.Value, limits []*policy.CompiledLimit) (found *
 	var all, matching []string
 	for _, l := range limits {
 		full := l.Quota.Namespace + "/" + l.Quota.Policy + "/" + l.Quota.Limit
-		if all = append(all, l.Quota.Limit); strings.HasSuffix("/"+full, "/"+name.Text) {
-			found, matching = l, append(matching, full)
+		all = append(all, l.Quota.Limit)
+		if strings.HasSuffix("/"+full, "/"+name.Text) {
+			found = l
+			matching = append(matching, full)
 		}
 	}
-	switch matching = distinct(matching); {
+	matching = distinct(matching)
+	switch {
 	case len(limits) == 0:
 		return nil, name.Errorf("no policy applies to the request: remove the field")
 	case len(matching) == 0:

@@ -96,7 +96,8 @@ func (c *cluster) createToken(ctx context.Context, namespace, account string) (s
 
 // send is the function send for an enforcer. It adds a token if the enforcer needs one.
 func (e enforcer) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
-	header, write := http.Header{}, method == http.MethodPut
+	header := http.Header{}
+	write := method == http.MethodPut
 	if _, asked := e.tokens.asked.Load(e.url); asked || e.protected {
 		e.protected = true
 		token, err := e.tokens.get(ctx, purpose{write, e.team})

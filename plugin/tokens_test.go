@@ -34,7 +34,8 @@ func TestAnEnforcerThatAskedForATokenAlwaysGetsOne(t *testing.T) {
 		fmt.Fprint(w, `{"policies": [{"namespace": "shop", "name": "web"}], "deny": true}`)
 	}))
 	defer protected.Close()
-	o, reset := plugin.Options{Kubeconfig: api.kubeconfig(t), Enforcers: []string{protected.URL}}, plugin.Keys{Policy: "web", Reset: true}
+	o := plugin.Options{Kubeconfig: api.kubeconfig(t), Enforcers: []string{protected.URL}}
+	reset := plugin.Keys{Policy: "web", Reset: true}
 	if _, err := run(t, o, reset); err != nil {
 		t.Fatal(err)
 	}

@@ -134,14 +134,18 @@ func (u *Usage) load() (part float64, label, colour string) {
 		if u.Shares.InFlight {
 			used = u.Shares.Used
 		}
-		part, label, colour = used/u.Shares.Capacity, sharesText(u.Shares, used), green
+		part = used / u.Shares.Capacity
+		label = sharesText(u.Shares, used)
+		colour = green
 	case u.Capacity > 0:
 		part = u.Admitted / u.Capacity
-		label, colour = fmt.Sprintf("%.0f%% of %s/s", 100*part, figure(u.Capacity)), green
+		label = fmt.Sprintf("%.0f%% of %s/s", 100*part, figure(u.Capacity))
+		colour = green
 	case requested == 0:
 		label = "idle"
 	default:
-		part, colour = u.Limited/requested, red
+		part = u.Limited / requested
+		colour = red
 		label = fmt.Sprintf("%.0f%% limited", 100*part)
 	}
 	if u.Limited > 0 {

@@ -32,11 +32,14 @@ func busy(t *testing.T, restarts bool, usage ...report.Usage) string {
 		now := began.Add(time.Duration(10*n) * time.Second)
 		state := report.State{Node: "n", Started: began, Now: now}
 		if restarts {
-			state.Started, n = now.Add(-10*time.Second), 1
+			state.Started = now.Add(-10 * time.Second)
+			n = 1
 		}
 		p := report.Policy{Namespace: "shop", Name: "web"}
 		for _, u := range usage {
-			u.Admitted, u.Limited, u.OverAdmitted = n*u.Admitted, n*u.Limited, n*u.OverAdmitted
+			u.Admitted = n * u.Admitted
+			u.Limited = n * u.Limited
+			u.OverAdmitted = n * u.OverAdmitted
 			p.Limits = append(p.Limits, u)
 		}
 		state.Policies = []report.Policy{{Namespace: "zoo", Name: "z", Limits: []report.Usage{{Name: "l"}}}, p}
@@ -67,7 +70,8 @@ shop        web      nearly-idle   0.60         0           1      0.0%   [-----
 	if out, err := run(t, o, once); err != nil || !strings.Contains(out, "\nzoo         z        l             0            0           0      0.0%   [----------] idle\n") {
 		t.Errorf("all namespaces: %v\n%s", err, out)
 	}
-	once.All, o.Output = false, "json"
+	once.All = false
+	o.Output = "json"
 	out, err := run(t, o, once)
 	if err != nil {
 		t.Fatal(err)
@@ -161,7 +165,8 @@ NAMESPACE   POLICY   LIMIT    ADMITTED/S   LIMITED/S   KEYS   OVER   LOAD
 shop        web      named    0            0           0      0.0%   [----------] idle
 shop        web      secret   0            0           0      0.0%   [----------] idle
 `
-	o, once := options(true), plugin.Top{Interval: plugin.MinInterval, Once: true}
+	o := options(true)
+	once := plugin.Top{Interval: plugin.MinInterval, Once: true}
 	shows(t, options(false), once, limits)
 	shows(t, o, once, limits+`
 NAMESPACE   POLICY   LIMIT   REQUESTS/S   LIMITED/S   BUSIEST CLIENTS

@@ -63,7 +63,8 @@ func decide(a *inspect.Answer) {
 	for i := range a.Limits {
 		if v := &a.Limits[i]; v.Denied && !v.Shadow {
 			if a.Outcome != denied {
-				a.Outcome, a.Decided = denied, &v.Name
+				a.Outcome = denied
+				a.Decided = &v.Name
 			}
 			return
 		}
@@ -130,7 +131,8 @@ func verdictTable(verdicts []inspect.Verdict) string {
 	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "LIMIT\tSAYS\tLEFT\tFULL IN\tRETRY IN")
 	for _, v := range verdicts {
-		says, left := admitted, "unlimited"
+		says := admitted
+		left := "unlimited"
 		if v.Denied {
 			says = denied
 		}

@@ -77,7 +77,8 @@ func (s *sums) of(name inspect.Name) *Usage {
 	i, known := s.at[name]
 	if !known {
 		i = len(s.usage)
-		s.at[name], s.usage = i, append(s.usage, Usage{Name: name})
+		s.at[name] = i
+		s.usage = append(s.usage, Usage{Name: name})
 	}
 	return &s.usage[i]
 }
@@ -85,7 +86,8 @@ func (s *sums) of(name inspect.Name) *Usage {
 // add adds the usage of the selected limits on one enforcer, between two of its states. Before
 // is nil for its first state.
 func (s *sums) add(scope *scope, before, after *report.State) {
-	counted, elapsed := map[inspect.Name]report.Usage{}, time.Duration(0)
+	counted := map[inspect.Name]report.Usage{}
+	elapsed := time.Duration(0)
 	if before != nil {
 		before = after.Base(before)
 		for _, p := range before.Policies {
@@ -101,7 +103,8 @@ func (s *sums) add(scope *scope, before, after *report.State) {
 		}
 		for _, l := range p.Limits {
 			name := inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name}
-			u, went := s.of(name), l.Since(counted[name])
+			u := s.of(name)
+			went := l.Since(counted[name])
 			u.Capacity = float64(l.Capacity) / 1000
 			u.plainKeys = u.plainKeys || l.PlainKeys
 			u.Shares = cmp.Or(l.Shares, u.Shares)

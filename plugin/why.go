@@ -88,11 +88,13 @@ func (in *whyInput) damaged(line int, reason error) {
 
 // limitName returns the limits that Why selects. A policy's name may contain slashes if it is a domain of envoyproxy/ratelimit.
 func (c Why) limitName(namespace string) denial.Name {
-	name, parts := denial.Name{Namespace: namespace}, strings.Split(c.Limit, "/")
+	name := denial.Name{Namespace: namespace}
+	parts := strings.Split(c.Limit, "/")
 	if len(parts) > 2 {
 		name.Namespace, parts = parts[0], parts[1:]
 	}
-	name.Policy, name.Limit = strings.Join(parts[:len(parts)-1], "/"), parts[len(parts)-1]
+	name.Policy = strings.Join(parts[:len(parts)-1], "/")
+	name.Limit = parts[len(parts)-1]
 	return name
 }
 
@@ -176,9 +178,11 @@ func (c Why) gaps(r *whyResult, zone *time.Location) []string {
 // missingLogs returns the signs that lines are missing in the time to search. By default, that is the time that has denials.
 func (c Why) missingLogs(r *whyResult, zone *time.Location) (gaps []string) {
 	logs := r.coverage
-	from, to := r.First, r.Last
+	from := r.First
+	to := r.Last
 	if !c.To.IsZero() {
-		from, to = c.From, c.To
+		from = c.From
+		to = c.To
 	}
 	if logs.Began.After(from) || logs.Ended.Before(from) {
 		gaps = append(gaps, fmt.Sprintf("the logs have lines only %s: add those of other days and of earlier pods, or check --at",

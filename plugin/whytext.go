@@ -36,7 +36,8 @@ func writeEpisodes(out *strings.Builder, all []denial.Sum, zone *time.Location) 
 		all = all[earlier:]
 	}
 	for i := range all {
-		s, verb := &all[i], "denied"
+		s := &all[i]
+		verb := "denied"
 		if s.Shadow {
 			verb = "is not enforced, but would have denied"
 		}

@@ -84,7 +84,8 @@ func runAndKill(t *testing.T, dir string, first int) (accepted []int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if accepted = append(accepted, n); len(accepted) == 1 {
+		accepted = append(accepted, n)
+		if len(accepted) == 1 {
 			time.AfterFunc(rand.N(10*time.Millisecond), func() { _ = cmd.Process.Kill() })
 		}
 	}
@@ -110,7 +111,9 @@ func dropPartialLine(t *testing.T, file string) {
 // A program is killed 100 times while it accepts and sends items. Each accepted item arrives, and in
 // order.
 func TestKilled(t *testing.T) {
-	dir, next, accepted := t.TempDir(), 0, []int{}
+	dir := t.TempDir()
+	next := 0
+	accepted := []int{}
 	for range 100 {
 		got := runAndKill(t, dir, next)
 		dropPartialLine(t, filepath.Join(dir, "received"))
@@ -123,7 +126,8 @@ func TestKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen, highest := map[int]bool{}, -1
+	seen := map[int]bool{}
+	highest := -1
 	for _, line := range append(strings.Fields(string(text)), rest.got...) {
 		n, err := strconv.Atoi(line)
 		if err != nil {
@@ -132,7 +136,8 @@ func TestKilled(t *testing.T) {
 		if !seen[n] && n < highest {
 			t.Errorf("%d arrived after %d", n, highest)
 		}
-		seen[n], highest = true, max(highest, n)
+		seen[n] = true
+		highest = max(highest, n)
 	}
 	t.Logf("%d items were accepted", len(accepted))
 	for _, n := range accepted {

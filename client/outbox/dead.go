@@ -146,7 +146,8 @@ func (d *deadLetters) set(id string, e entry) {
 // a second time, and then replaces its letter.
 func (d *deadLetters) add(item Item, reason error) error {
 	r := recordOf(&item)
-	r.Reason, r.At = fmt.Sprintf("%.1000s", reason.Error()), time.Now()
+	r.Reason = fmt.Sprintf("%.1000s", reason.Error())
+	r.At = time.Now()
 	line := appendLine(nil, r)
 
 	d.mu.Lock()

@@ -36,7 +36,8 @@ func (r *receiver) send(_ context.Context, items []outbox.Item) error {
 		r.ids = map[string]bool{}
 	}
 	for _, item := range items {
-		r.got, r.ids[item.ID] = append(r.got, string(item.Data)), true
+		r.got = append(r.got, string(item.Data))
+		r.ids[item.ID] = true
 	}
 	return nil
 }
@@ -198,9 +199,11 @@ func TestDamagedFile(t *testing.T) {
 // After an error, the outbox waits as long as the service says.
 func TestPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, attempts := time.Now(), 0
+		began := time.Now()
+		attempts := 0
 		r := receiver{fail: func() error {
-			if attempts++; attempts == 1 {
+			attempts++
+			if attempts == 1 {
 				return &client.DeniedError{Decision: client.Decision{RetryAfter: time.Hour}}
 			}
 			if time.Since(began) < time.Hour {

@@ -13,7 +13,10 @@ type amount struct {
 	bytes int64
 }
 
-func (a *amount) add(item *Item) { a.items, a.bytes = a.items+1, a.bytes+item.size }
+func (a *amount) add(item *Item) {
+	a.items++
+	a.bytes += item.size
+}
 
 func (a amount) minus(b amount) amount { return amount{a.items - b.items, a.bytes - b.bytes} }
 
@@ -53,7 +56,8 @@ func (q *queue) add(item Item, maxBytes int64) error {
 	if q.closed {
 		return os.ErrClosed
 	}
-	item.number, item.size = q.last+1, max(1, int64(len(item.Data)))
+	item.number = q.last + 1
+	item.size = max(1, int64(len(item.Data)))
 	var line []byte
 	if q.store != nil {
 		line = appendLine(nil, recordOf(&item))
@@ -106,7 +110,8 @@ func (q *queue) load() error {
 		return err
 	}
 	q.store.advance(s, &part)
-	q.front, q.waiting = part.items, q.waiting.minus(part.lost)
+	q.front = part.items
+	q.waiting = q.waiting.minus(part.lost)
 	return nil
 }
 

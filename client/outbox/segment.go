@@ -80,7 +80,8 @@ func (s *segment) read(loaded uint64, log *slog.Logger) (p part, err error) {
 			s.keep(at, damaged, log)
 		}
 		if item != nil && item.number > loaded && p.found.items < s.unread.items {
-			p.items, loaded = append(p.items, *item), item.number
+			p.items = append(p.items, *item)
+			loaded = item.number
 			p.found.add(item)
 		}
 		full = p.found.items == maxLoadedItems
@@ -90,7 +91,8 @@ func (s *segment) read(loaded uint64, log *slog.Logger) (p part, err error) {
 		return part{}, err
 	}
 	if !full {
-		p.lost, p.end.offset = s.unread.minus(p.found), s.size
+		p.lost = s.unread.minus(p.found)
+		p.end.offset = s.size
 	}
 	return p, nil
 }

@@ -117,7 +117,8 @@ func (s *sender) wait(ctx context.Context, n int) error {
 // its burst, so the next batches have half the size.
 func (s *sender) shrinkOrPause(ctx context.Context, n int, err error) {
 	if after, denied := retryAfter(err); n > 1 && (!denied || after == client.Never) {
-		s.smallBatch, s.smallUntil = n/2, time.Now().Add(shrinkTime)
+		s.smallBatch = n / 2
+		s.smallUntil = time.Now().Add(shrinkTime)
 		return
 	}
 	s.pause(ctx, slog.LevelWarn, sendFailed, err)

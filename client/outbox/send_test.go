@@ -63,7 +63,8 @@ func deadLetters(t *testing.T, b *outbox.Outbox, want ...string) (all []outbox.D
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, got = append(all, letter), append(got, string(letter.Data))
+		all = append(all, letter)
+		got = append(got, string(letter.Data))
 	}
 	if !slices.Equal(got, want) || b.DeadLen() != len(want) {
 		t.Fatalf("the %d dead letters are %q, want %q", b.DeadLen(), got, want)
@@ -89,7 +90,8 @@ func TestBatchAboveTheBurst(t *testing.T) {
 				case "another error from Wait":
 					o.Wait = limit.WaitN
 				case "a denial from Send":
-					o.Wait, o.Send = nil, func(ctx context.Context, items []outbox.Item) error {
+					o.Wait = nil
+					o.Send = func(ctx context.Context, items []outbox.Item) error {
 						if err := wait(ctx, len(items)); err != nil {
 							return err
 						}
@@ -109,7 +111,8 @@ func TestBatchAboveTheBurst(t *testing.T) {
 func TestBan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r receiver
-		began, largest := time.Now(), 0
+		began := time.Now()
+		largest := 0
 		b := open(t, outbox.Options{Send: r.send, Log: quiet, MaxAttempts: 1, Wait: func(_ context.Context, n int) error {
 			if time.Since(began) < time.Hour {
 				return errNever
@@ -120,7 +123,8 @@ func TestBan(t *testing.T) {
 		}})
 		put(t, b, 0, 500)
 		runFor(t, b, 2*time.Hour)
-		if r.wants(t, 500); largest != outbox.DefaultBatch {
+		r.wants(t, 500)
+		if largest != outbox.DefaultBatch {
 			t.Errorf("the largest batch had %d items", largest)
 		}
 	})
@@ -130,12 +134,15 @@ func TestBan(t *testing.T) {
 func TestPermanentError(t *testing.T) {
 	withAndWithoutDir(t, func(t *testing.T, o outbox.Options) {
 		var r receiver
-		calls, send := 0, r.refusing(fmt.Errorf("posting: %w", outbox.Permanent(errInvalid)), "item 42")
+		calls := 0
+		send := r.refusing(fmt.Errorf("posting: %w", outbox.Permanent(errInvalid)), "item 42")
 		o.Send = func(ctx context.Context, items []outbox.Item) error { calls++; return send(ctx, items) }
-		b, began := open(t, o), time.Now()
+		b := open(t, o)
+		began := time.Now()
 		put(t, b, 0, 500)
 		runFor(t, b, time.Millisecond)
-		if r.wants(t, 500, 42); calls > 5+2*7 {
+		r.wants(t, 500, 42)
+		if calls > 5+2*7 {
 			t.Errorf("%d calls, want one for each batch, and two for each halving", calls)
 		}
 		if o.Dir != "" {
@@ -146,7 +153,8 @@ func TestPermanentError(t *testing.T) {
 			t.Errorf("the letter is %+v, and %d items wait", letter, b.Len())
 		}
 
-		r, send = receiver{}, r.send
+		send = r.send
+		r = receiver{}
 		if err := b.Requeue(letter.ID); err != nil {
 			t.Fatal(err)
 		}
@@ -157,7 +165,8 @@ func TestPermanentError(t *testing.T) {
 		if err := b.Requeue(letter.ID); !errors.Is(err, outbox.ErrNotFound) {
 			t.Errorf("a second Requeue: %v", err)
 		}
-		if drain(t, b); !slices.Equal(r.got, []string{"item 42"}) || !r.ids[letter.ID] {
+		drain(t, b)
+		if !slices.Equal(r.got, []string{"item 42"}) || !r.ids[letter.ID] {
 			t.Errorf("%q arrived with the IDs %v", r.got, r.ids)
 		}
 	})
@@ -168,12 +177,15 @@ func TestPartialSuccess(t *testing.T) {
 	withAndWithoutDir(t, func(t *testing.T, o outbox.Options) {
 		var batches []string
 		began := time.Now()
-		o.Batch, o.Send = 5, func(_ context.Context, items []outbox.Item) error {
-			batch, failed := "", outbox.ItemErrors{}
+		o.Batch = 5
+		o.Send = func(_ context.Context, items []outbox.Item) error {
+			batch := ""
+			failed := outbox.ItemErrors{}
 			for _, item := range items {
 				batch += strings.TrimPrefix(string(item.Data), "item ")
 			}
-			if batches = append(batches, batch); len(batches) == 1 {
+			batches = append(batches, batch)
+			if len(batches) == 1 {
 				failed[items[0].ID] = errors.New("busy")
 				failed[items[1].ID] = outbox.Permanent(errInvalid)
 				failed[items[2].ID] = nil
@@ -187,7 +199,8 @@ func TestPartialSuccess(t *testing.T) {
 		defer b.Close()
 		put(t, b, 0, 7)
 		runFor(t, b, time.Hour)
-		if deadLetters(t, b, "item 1"); !slices.Equal(batches, []string{"01234", "03", "56"}) || b.Len() != 0 {
+		deadLetters(t, b, "item 1")
+		if !slices.Equal(batches, []string{"01234", "03", "56"}) || b.Len() != 0 {
 			t.Errorf("the batches were %q, and %d items wait", batches, b.Len())
 		}
 	})
@@ -212,7 +225,8 @@ func TestRestartAfterAPartialSuccess(t *testing.T) {
 		runFor(t, b, time.Second)
 		b = reopen(t, b, o)
 		defer b.Close()
-		if deadLetters(t, b, "item 2"); !slices.Equal(r.got, []string{"item 1", "item 3"}) {
+		deadLetters(t, b, "item 2")
+		if !slices.Equal(r.got, []string{"item 1", "item 3"}) {
 			t.Errorf("%q arrived after the restart", r.got)
 		}
 	})
@@ -222,7 +236,8 @@ func TestItemErrorsWithAWrongKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := open(t, outbox.Options{Log: quiet, Send: func(context.Context, []outbox.Item) error { return outbox.ItemErrors{"0": errInvalid} }})
 		put(t, b, 0, 3)
-		if runFor(t, b, time.Minute); b.Len() != 3 {
+		runFor(t, b, time.Minute)
+		if b.Len() != 3 {
 			t.Errorf("%d items wait, want all 3", b.Len())
 		}
 	})
@@ -255,7 +270,8 @@ func TestMaxAttempts(t *testing.T) {
 					b := open(t, o)
 					put(t, b, 0, 20)
 					runFor(t, b, time.Hour)
-					if deadLetters(t, b, c.dead...); c.dead != nil {
+					deadLetters(t, b, c.dead...)
+					if c.dead != nil {
 						r.wants(t, 20, 7)
 					}
 				})
@@ -268,7 +284,8 @@ func TestMaxAttempts(t *testing.T) {
 func TestDeadLettersAreBounded(t *testing.T) {
 	withAndWithoutDir(t, func(t *testing.T, o outbox.Options) {
 		var r receiver
-		o.MaxDeadBytes, o.Send = 8<<10, r.refusing(outbox.Permanent(errInvalid), "item 0", "item 1", "item 2")
+		o.MaxDeadBytes = 8 << 10
+		o.Send = r.refusing(outbox.Permanent(errInvalid), "item 0", "item 1", "item 2")
 		b := open(t, o)
 		defer b.Close()
 		put(t, b, 0, 4)
@@ -283,7 +300,8 @@ func TestDeadLettersAreBounded(t *testing.T) {
 			t.Error(err)
 		}
 		running.Wait()
-		if deadLetters(t, b, "item 1", "item 2"); !slices.Equal(r.got, []string{"item 3"}) {
+		deadLetters(t, b, "item 1", "item 2")
+		if !slices.Equal(r.got, []string{"item 3"}) {
 			t.Errorf("%q arrived", r.got)
 		}
 	})
@@ -318,7 +336,8 @@ func TestTwoCallsOfRun(t *testing.T) {
 	withAndWithoutDir(t, func(t *testing.T, o outbox.Options) {
 		var r receiver
 		var sending atomic.Int32
-		o.Batch, o.Send = 1, func(ctx context.Context, items []outbox.Item) error {
+		o.Batch = 1
+		o.Send = func(ctx context.Context, items []outbox.Item) error {
 			if sending.Add(1) > 1 {
 				t.Error("two batches are on their way")
 			}

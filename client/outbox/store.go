@@ -114,7 +114,9 @@ func (s *store) begin(first uint64) error {
 	if s.out != nil {
 		err = s.out.Close()
 	}
-	s.segments, s.out, s.sealed = append(s.segments, &segment{first: first, path: path}), f, false
+	s.segments = append(s.segments, &segment{first: first, path: path})
+	s.out = f
+	s.sealed = false
 	return err
 }
 
@@ -148,7 +150,8 @@ func (s *store) firstUnread() *segment {
 
 // advance records that a part of a file was read.
 func (s *store) advance(file *segment, p *part) {
-	file.next, file.unread = p.end, file.unread.minus(p.found).minus(p.lost)
+	file.next = p.end
+	file.unread = file.unread.minus(p.found).minus(p.lost)
 	if len(p.items) > 0 {
 		s.loaded = p.items[len(p.items)-1].number
 	}

@@ -35,7 +35,8 @@ func edit(t *testing.T, file string, change func([]byte) []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text = change(text); text == nil {
+	text = change(text)
+	if text == nil {
 		err = os.Remove(file)
 	} else {
 		err = os.WriteFile(file, text, 0o600)
@@ -223,7 +224,8 @@ func TestPutDuringARead(t *testing.T) {
 	put(t, b, 3, 4)
 	<-log
 	<-log // the number of lost items
-	if drained.Wait(); !slices.Equal(r.got, []string{"item 2", "item 3"}) {
+	drained.Wait()
+	if !slices.Equal(r.got, []string{"item 2", "item 3"}) {
 		t.Errorf("%q arrived", r.got)
 	}
 }

@@ -57,7 +57,10 @@ func TestParse(t *testing.T) {
 			args: []string{"--node-name", "from-flag"},
 			env:  map[string]string{"SLUICE_NODE_NAME": "from-env", "SLUICE_MAX_KEYS": "77", "SLUICE_POLICIES": "p", "SLUICE_GOSSIP_KEY_FILE": "k"},
 			want: defaults(func(o *enforcer.Options) {
-				o.Node, o.MaxKeys, o.Policies, o.GossipKeyFile = "from-flag", 77, "p", "k"
+				o.Node = "from-flag"
+				o.MaxKeys = 77
+				o.Policies = "p"
+				o.GossipKeyFile = "k"
 			}),
 		},
 		"a wrong environment": {
@@ -143,7 +146,8 @@ func TestTheOperatorsArgumentsAreValid(t *testing.T) {
 			CACertificateRefs: []v1alpha1.CACertificateRef{{Kind: "ConfigMap", Name: "a"}, {Kind: "Secret", Name: "b"}},
 		}},
 	}}
-	pool.Namespace, pool.Name = "limits", "edge"
+	pool.Namespace = "limits"
+	pool.Name = "edge"
 	objects, _ := workload.Objects(workload.Input{Pool: pool})
 	i := slices.IndexFunc(objects, workload.RunsPods)
 	container := objects[i].(*appsv1.StatefulSet).Spec.Template.Spec.Containers[0]

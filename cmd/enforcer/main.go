@@ -30,7 +30,8 @@ func run(ctx context.Context, args []string, env environment, stdout, stderr io.
 	var ignored []string
 	args, inPlace := env.startsAsRatelimit(os.Args[0], args)
 	if inPlace {
-		env, ignored = env.translated(), env.ignored()
+		ignored = env.ignored()
+		env = env.translated()
 	}
 	f, err := parse(args, env, stdout)
 	switch {
@@ -43,8 +44,10 @@ func run(ctx context.Context, args []string, env environment, stdout, stderr io.
 		fmt.Fprintln(stdout, version.Line("enforcer"))
 		return 0
 	}
-	f.options.Version, f.options.Revision = version.String(), version.Revision()
-	f.options.Log, f.options.Traces = f.log.Start(stderr), true
+	f.options.Version = version.String()
+	f.options.Revision = version.Revision()
+	f.options.Log = f.log.Start(stderr)
+	f.options.Traces = true
 	if len(ignored) > 0 {
 		f.options.Log.Warn("these settings of envoyproxy/ratelimit have no effect", "variables", ignored)
 	}

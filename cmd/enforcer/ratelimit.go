@@ -143,7 +143,8 @@ func (env environment) ratelimitServer() map[string]string {
 
 func (env environment) addControlPlane(values map[string]string) {
 	server, node := env.get("CONFIG_GRPC_XDS_SERVER_URL", "localhost:18000"), env.get("CONFIG_GRPC_XDS_NODE_ID", "default")
-	values["RATELIMIT_XDS"], values["RATELIMIT_XDS_NODE"] = server, node
+	values["RATELIMIT_XDS"] = server
+	values["RATELIMIT_XDS_NODE"] = node
 	if host, _, err := net.SplitHostPort(server); err == nil && node == "envoy-ratelimit" {
 		values["PEERS"] = enforcer.PeersEnvoyGateway + net.JoinHostPort(host, "18000")
 	}

@@ -35,7 +35,8 @@ func (env environment) addMetrics(values map[string]string) {
 		values["RATELIMIT_STATSD"] = env.get("STATSD_PROTOCOL", "tcp") + "://" + server
 	}
 	if env.is("USE_DOG_STATSD") {
-		values["RATELIMIT_DOGSTATSD"], values["RATELIMIT_MOGRIFIERS"] = server, env.mogrifiers()
+		values["RATELIMIT_DOGSTATSD"] = server
+		values["RATELIMIT_MOGRIFIERS"] = env.mogrifiers()
 	}
 	if env.is("USE_PROMETHEUS") {
 		values["RATELIMIT_MAPPER"], values["RATELIMIT_METRICS_PATH"] = env.get("PROMETHEUS_MAPPER_YAML", ""), env.get("PROMETHEUS_PATH", "")

@@ -13,10 +13,12 @@ import (
 // startWith returns the options for a command line and an environment, and the variables without effect.
 func startWith(t *testing.T, command string, values map[string]string) (o enforcer.Options, ignored []string) {
 	t.Helper()
-	env, words := environment(func(name string) (string, bool) { v, ok := values[name]; return v, ok }), strings.Fields(command)
+	env := environment(func(name string) (string, bool) { v, ok := values[name]; return v, ok })
+	words := strings.Fields(command)
 	args, inPlace := env.startsAsRatelimit(words[0], words[1:])
 	if inPlace {
-		env, ignored = env.translated(), env.ignored()
+		ignored = env.ignored()
+		env = env.translated()
 	}
 	f, err := parse(args, env, io.Discard)
 	if err != nil {

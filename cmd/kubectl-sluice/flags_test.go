@@ -108,7 +108,8 @@ func TestParse(t *testing.T) {
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("command (-want +got):\n%s", diff)
 			}
-			o.Out, o.Terminal = nil, false
+			o.Out = nil
+			o.Terminal = false
 			if c.options.Pool == "" {
 				c.options = defaults
 			}

@@ -42,7 +42,8 @@ Examples:
   kubectl sluice explain -f config/samples/overrides.yaml -H 'X-Api-Key: acme'
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
-		q, files := readQuestion(set), set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
+		q := readQuestion(set)
+		files := set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
 		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
 		tables := set.StringArray("table", nil, tableUsage)
 		frontEnd := set.String("front-end", "", "warn about the limits that the front end with this `name` cannot enforce: "+strings.Join(plugin.FrontEnds(), ", "))
@@ -103,14 +104,17 @@ func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, erro
 		if err := atMost(args, 1, "POLICY or TARGET"); err != nil {
 			return q, err
 		}
-		if q.Policy = strings.Join(args, ""); strings.Contains(q.Policy, "/") {
-			q.Policy, q.Target = "", q.Policy
+		q.Policy = strings.Join(args, "")
+		if strings.Contains(q.Policy, "/") {
+			q.Target = q.Policy
+			q.Policy = ""
 		}
 		if set.Changed("cost") {
 			r.Cost = &cost
 		}
 		if body != "" {
-			if r.JSON = json.RawMessage(body); !json.Valid(r.JSON) {
+			r.JSON = json.RawMessage(body)
+			if !json.Valid(r.JSON) {
 				return q, fmt.Errorf(`--json %q: write an object such as '{"model": "small"}'`, body)
 			}
 		}
@@ -162,7 +166,8 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		if !ok {
 			return fmt.Errorf("-H %q: write 'Name: value'", h)
 		}
-		if name, value = strings.TrimSpace(name), strings.TrimSpace(value); strings.EqualFold(name, "Cookie") {
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		if strings.EqualFold(name, "Cookie") {
 			addCookie(r, value)
 		} else {
 			put(&r.Headers, name, value)

@@ -40,7 +40,8 @@ Examples:
 		set.BoolVar(&c.Strict, "strict", false, "fail a test with a warning: a step that reaches no limit or has an empty key, and does not expect that")
 		pattern := set.StringP("run", "r", "", "run only the tests whose names match this `regexp`")
 		return func(args []string) (_ plugin.Command, err error) {
-			if c.Paths = args; len(args) == 0 {
+			c.Paths = args
+			if len(args) == 0 {
 				return nil, errors.New("name a test file or a folder, such as . for the current one")
 			}
 			if c.Run, err = regexp.Compile(*pattern); err != nil {

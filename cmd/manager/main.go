@@ -86,7 +86,8 @@ func run(ctx context.Context, flags *flags) error {
 		return fmt.Errorf("set up the manager: %w", err)
 	}
 	settings := flags.options()
-	settings.Discover, settings.Metrics = discover, metrics.Registry
+	settings.Discover = discover
+	settings.Metrics = metrics.Registry
 	err = errors.Join(
 		controllers.Setup(ctx, mgr, settings),
 		mgr.AddHealthzCheck("ping", healthz.Ping),

@@ -101,7 +101,8 @@ func TestResources(t *testing.T) {
 		"resources in the spec, with more keys": {v1alpha1.EnforcerPoolSpec{Resources: &own, MaxKeys: new(int32(8 << 20))}, "2", "0"},
 	} {
 		_, _, c := deploymentOf(tc.spec)
-		cpu, memory := c.Resources.Requests.Cpu(), c.Resources.Limits.Memory()
+		cpu := c.Resources.Requests.Cpu()
+		memory := c.Resources.Limits.Memory()
 		if cpu.String() != tc.wantCPU || memory.Cmp(resource.MustParse(tc.wantMemory)) != 0 {
 			t.Errorf("%s: requests %s of CPU, limit %s of memory; want %s, %s", name, cpu, memory, tc.wantCPU, tc.wantMemory)
 		}

@@ -18,7 +18,8 @@ var bypassAnnotations = map[v1alpha1.ServiceMesh][]string{
 
 // podAnnotations returns spec.podAnnotations, and adds the gossip port to the ports that bypass spec.serviceMesh.
 func (in Input) podAnnotations() map[string]string {
-	spec, gossip := &in.Pool.Spec, strconv.Itoa(numberGossip)
+	spec := &in.Pool.Spec
+	gossip := strconv.Itoa(numberGossip)
 	if spec.ServiceMesh == "" {
 		return spec.PodAnnotations
 	}

@@ -37,9 +37,11 @@ func (in Input) membersService() *corev1.Service {
 // frontService returns the Service for requests of proxies.
 func (in Input) frontService() *corev1.Service {
 	rls, http := servicePort(portRLS, numberRLS, corev1.ProtocolTCP), servicePort(portHTTP, numberHTTP, corev1.ProtocolTCP)
-	rls.AppProtocol, http.AppProtocol = new("kubernetes.io/h2c"), new("http")
+	rls.AppProtocol = new("kubernetes.io/h2c")
+	http.AppProtocol = new("http")
 	if tls := in.Pool.Spec.TLS; tls != nil && tls.Mode != v1alpha1.TLSPermissive {
-		rls.AppProtocol, http.AppProtocol = new("https"), new("https")
+		rls.AppProtocol = new("https")
+		http.AppProtocol = new("https")
 	}
 	return &corev1.Service{ObjectMeta: Meta(in.Pool, in.Pool.FrontService()), Spec: corev1.ServiceSpec{
 		Selector: podLabels(in.Pool),

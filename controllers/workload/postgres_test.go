@@ -32,7 +32,8 @@ func TestPostgresAddsFlagsAndItsSecret(t *testing.T) {
 		t.Errorf("Deployment (-want +got):\n%s", diff)
 	}
 
-	postgres.Retention, postgres.ResetToJoin = "100h", true
+	postgres.Retention = "100h"
+	postgres.ResetToJoin = true
 	if args := in.args(); !slices.Contains(args, "--postgres-retention=100h") || !slices.Contains(args, "--postgres-reset-to-join") {
 		t.Errorf("%v, want the retention and resetToJoin", args)
 	}
@@ -45,7 +46,8 @@ func TestTablesAddFlagsAndMemory(t *testing.T) {
 		t.Errorf("flags (-want +got):\n%s", diff)
 	}
 	before, after := without.resources(), with.resources()
-	request, limit := after.Requests.Memory().Value()-before.Requests.Memory().Value(), after.Limits.Memory().Value()-before.Limits.Memory().Value()
+	request := after.Requests.Memory().Value() - before.Requests.Memory().Value()
+	limit := after.Limits.Memory().Value() - before.Limits.Memory().Value()
 	if request != 1030<<20 || limit != 3*1030<<20 {
 		t.Errorf("the request grows by %d bytes, and the limit by %d", request, limit)
 	}

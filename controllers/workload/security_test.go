@@ -11,7 +11,9 @@ import (
 
 func TestSecurityContextsKeepTheRestrictions(t *testing.T) {
 	_, wantPod, want := deploymentOf(v1alpha1.EnforcerPoolSpec{})
-	wantPod.SecurityContext.RunAsUser, wantPod.SecurityContext.RunAsGroup, wantPod.SecurityContext.FSGroup = nil, nil, nil
+	wantPod.SecurityContext.RunAsUser = nil
+	wantPod.SecurityContext.RunAsGroup = nil
+	wantPod.SecurityContext.FSGroup = nil
 	want.SecurityContext.ReadOnlyRootFilesystem = new(false)
 
 	_, pod, c := deploymentOf(v1alpha1.EnforcerPoolSpec{
@@ -26,7 +28,9 @@ func TestSecurityContextsKeepTheRestrictions(t *testing.T) {
 func TestKeysAreReadableWithoutAnFSGroup(t *testing.T) {
 	for want, context := range map[int32]*corev1.PodSecurityContext{0o440: nil, 0o444: {}} {
 		_, pod, _ := deploymentOf(v1alpha1.EnforcerPoolSpec{PodSecurityContext: context, TLS: &v1alpha1.TLS{SecretName: "tls"}})
-		if gossip, tls := *pod.Volumes[1].Secret.DefaultMode, *pod.Volumes[2].Projected.DefaultMode; gossip != want || tls != want {
+		gossip := *pod.Volumes[1].Secret.DefaultMode
+		tls := *pod.Volumes[2].Projected.DefaultMode
+		if gossip != want || tls != want {
 			t.Errorf("with %v the modes are %o and %o, want %o", context, gossip, tls, want)
 		}
 	}

@@ -96,7 +96,8 @@ func TestANewWorkloadReplacesTheOldOne(t *testing.T) {
 	if n := *in.statefulSet().Spec.Replicas; n != 4 {
 		t.Errorf("%d enforcers, want the number in the spec", n)
 	}
-	in.Pool.Spec.Replicas, in.New = nil, false
+	in.Pool.Spec.Replicas = nil
+	in.New = false
 	if s := in.statefulSet(); s.Spec.Replicas != nil || slices.Contains(s.Spec.Template.Spec.Containers[0].Env, hops) {
 		t.Error("the operator owns fields that users and autoscalers change")
 	}

@@ -38,7 +38,8 @@ func TestRandomKeysDoNotResetLimitedClients(t *testing.T) {
 			}
 		}
 	}
-	stats, grown := s.Stats(), memory.Live()-before
+	stats := s.Stats()
+	grown := memory.Live() - before
 	t.Logf("%d random keys: %d counters, %d evicted, %.1f MB of heap", randomKeys, stats.Keys, stats.Evicted, float64(grown)/1e6)
 	if stats.Keys > stats.MaxKeys || stats.Bytes > stats.MaxBytes {
 		t.Errorf("%d keys in %d bytes, want at most %d in %d", stats.Keys, stats.Bytes, stats.MaxKeys, stats.MaxBytes)
@@ -67,7 +68,8 @@ func TestLimitedClientsOutliveUsedUpKeys(t *testing.T) {
 	}
 	s := newStore(t, account.Options{MaxKeys: maxKeys})
 	ref := meters(s, bucket(1, limit.Minute, 1))[0]
-	now, admitted := start, 0
+	now := start
+	admitted := 0
 	for i := range randomKeys { // 50,000 a second, for 10 s
 		now = now.Add(20 * limit.Span(time.Microsecond))
 		if i%5000 == 0 { // ten times a second
@@ -232,7 +234,8 @@ func TestTheUsageOfManyMetersTakesBoundedMemory(t *testing.T) {
 	}
 	var sum account.Usage
 	s.Usage(func(_ uint64, u account.Usage) {
-		sum.Active, sum.Admitted = sum.Active+u.Active, sum.Admitted+u.Admitted
+		sum.Active += u.Active
+		sum.Admitted += u.Admitted
 	})
 	if stats := s.Stats(); stats.Bytes > 1<<20 || sum.Admitted != meters*rounds/8 || sum.Active != int64(stats.Keys) {
 		t.Errorf("%d bytes, want at most 1 MiB; the usage is %+v, with %d counters", stats.Bytes, sum, stats.Keys)

@@ -119,7 +119,8 @@ func TestAgainstAMapOfStates(t *testing.T) {
 			case 0:
 				s.Expire(now, 1000)
 			case 1:
-				k, n := rapid.Uint64Range(0, 9).Draw(t, "key"), limit.Amount(rapid.Int64Range(0, 9).Draw(t, "debit"))
+				k := rapid.Uint64Range(0, 9).Draw(t, "key")
+				n := limit.Amount(rapid.Int64Range(0, 9).Draw(t, "debit"))
 				s.With(now, key(k), refs[of(k)], true, func(c *estimate.Counter) { *c.State = c.Params.Debit(*c.State, now, n) })
 				model[key(k)] = params[of(k)].Debit(model[key(k)], now, n)
 			case 2:
@@ -141,7 +142,8 @@ func TestAgainstAMapOfStates(t *testing.T) {
 				for _, k := range rapid.SliceOfN(rapid.Uint64Range(0, 9), 1, 4).Draw(t, "keys") {
 					charges = append(charges, account.Charge{Key: key(k), Meter: refs[of(k)], Cost: limit.Amount(rapid.Int64Range(-1, 4).Draw(t, "cost"))})
 				}
-				want, after := true, map[limit.Key]decide.State{}
+				want := true
+				after := map[limit.Key]decide.State{}
 				for _, c := range charges {
 					state, ok := after[c.Key]
 					if !ok {
@@ -204,7 +206,8 @@ func TestConcurrentCharges(t *testing.T) {
 		done.Go(func() {
 			for i := range rounds {
 				now := start.Add(limit.Span(i) * limit.Millisecond)
-				a, b := uint64((i+thread)%7), uint64((i*3+thread)%5+10)
+				a := uint64((i + thread) % 7)
+				b := uint64((i*3+thread)%5 + 10)
 				charges := []account.Charge{
 					{Key: key(b), Meter: refs[1], Cost: 1},
 					{Key: key(a), Meter: refs[0], Cost: 2},
@@ -280,7 +283,8 @@ func TestConcurrentChargesAreAllOrNothing(t *testing.T) {
 			t.Fatalf("%d shards: only %d requests were denied: the test is useless", shards, denied.Load())
 		}
 		for i := range counters {
-			got, want := left(s, start, key(uint64(i)), refs[i]), burst(i)-limit.Amount(took[i].Load())
+			got := left(s, start, key(uint64(i)), refs[i])
+			want := burst(i) - limit.Amount(took[i].Load())
 			if got != want {
 				t.Errorf("%d shards: counter %d has %d left, want %d", shards, i, got, want)
 			}

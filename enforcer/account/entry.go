@@ -82,6 +82,7 @@ func (c *Charge) describe(now limit.Instant) {
 	c.Reading = c.params.Describe(state, now)
 	c.Reading.RetryAfter = c.params.RetryAfter(state, now, c.Cost)
 	if c.Reading.RetryAfter == 0 { // denied for the clients of other nodes, though the counter has enough tokens
-		c.Reading.Remaining, c.Reading.RetryAfter = 0, max(1, c.params.Per()/limit.Span(c.params.Requests()))
+		c.Reading.Remaining = 0
+		c.Reading.RetryAfter = max(1, c.params.Per()/limit.Span(c.params.Requests()))
 	}
 }

@@ -113,7 +113,8 @@ func (s *Store) stopSharing(sh *shard, c *estimate.Counter, now limit.Instant, e
 	used, unreported := l.Unreported()
 	sh.estimates.remove(e.place())
 	e.setUsed(used)
-	e.unreported, e.decayedAt = float32(unreported), millis(now)
+	e.unreported = float32(unreported)
+	e.decayedAt = millis(now)
 	if sh.estimates.used == 0 {
 		s.sharing.unset(sh.number)
 	}
@@ -164,7 +165,8 @@ func (e *entry) settleUnreported(p *decide.Params, now limit.Instant) {
 	}
 	used := min(e.used(), int64(p.Used(e.state, now)))
 	e.setUsed(used)
-	e.unreported, e.decayedAt = float32(used), millis(now)
+	e.unreported = float32(used)
+	e.decayedAt = millis(now)
 }
 
 // addUnreported counts tokens that were used without a report. It reports whether they exceed
@@ -174,7 +176,8 @@ func (e *entry) addUnreported(r *estimate.Rule, now limit.Instant, cost limit.Am
 	if rest <= 0 {
 		e.setUsed(0)
 	}
-	e.unreported, e.decayedAt = rest+float32(cost), millis(now)
+	e.unreported = rest + float32(cost)
+	e.decayedAt = millis(now)
 	e.setUsed(e.used() + int64(cost))
 	return r.MustReport(e.unreported)
 }

@@ -45,7 +45,8 @@ func (s *Store) memoryOf(rows []meterRow, ref Ref) *memquota.Limit {
 // countRoom adds an entry and its estimate to the parts of its limit, or subtracts them.
 func countRoom(rows []meterRow, e *entry, by int) {
 	if ref := e.ref(); paramsOf(rows, ref) != nil {
-		if rows[ref].counters.Add(by); e.shared() {
+		rows[ref].counters.Add(by)
+		if e.shared() {
 			rows[ref].estimates.Add(by)
 		}
 	}
@@ -53,7 +54,9 @@ func countRoom(rows []meterRow, e *entry, by int) {
 
 // countEstimate adds the estimate of an entry to the shared ones, or subtracts it.
 func (s *Store) countEstimate(e *entry, by int) {
-	if rows, ref := s.meters.Load().rows, e.ref(); paramsOf(rows, ref) != nil {
+	rows := s.meters.Load().rows
+	ref := e.ref()
+	if paramsOf(rows, ref) != nil {
 		rows[ref].estimates.Add(by)
 	}
 	s.shared.Add(int64(by))
@@ -65,7 +68,8 @@ func (s *Store) mayShare(now limit.Instant, e *entry) bool {
 	if shared < s.maxShared {
 		return true
 	}
-	rows, ref := s.meters.Load().rows, e.ref()
+	rows := s.meters.Load().rows
+	ref := e.ref()
 	if paramsOf(rows, ref) == nil {
 		return false
 	}

@@ -101,7 +101,9 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 	for i := range meters {
 		id := meterID{meters[i].Limit, meters[i].Variant}
 		if ref, ok := old.refs[id]; ok && old.rows[ref].is(&meters[i]) {
-			refs[i], next.refs[id], kept[ref] = ref, ref, true
+			refs[i] = ref
+			next.refs[id] = ref
+			kept[ref] = true
 		} else {
 			added = append(added, i)
 		}

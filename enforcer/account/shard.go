@@ -103,7 +103,12 @@ type shard struct {
 // clear removes all counters. The generation and the usage stay.
 func (sh *shard) clear() {
 	sh.index = make([]uint32, minIndex)
-	sh.chunks, sh.keys, sh.slots, sh.free, sh.changed, sh.estimates = nil, 0, 0, none, nil, estimates{}
+	sh.chunks = nil
+	sh.keys = 0
+	sh.slots = 0
+	sh.free = none
+	sh.changed = nil
+	sh.estimates = estimates{}
 	sh.wheel.clear()
 }
 

@@ -12,7 +12,8 @@ func (s *Store) SetPool(nodes int, delay limit.Span) {
 	s.base.mu.Lock()
 	defer s.base.mu.Unlock()
 	s.wasAlone = s.wasAlone || s.base.nodes == 1
-	s.base.nodes, s.base.delay = nodes, delay
+	s.base.nodes = nodes
+	s.base.delay = delay
 	s.renewRules()
 }
 
@@ -86,12 +87,14 @@ func (s *Store) Changed(now limit.Instant, max int, f func(*estimate.Counter) bo
 // at most max counters, and the next call continues after them. If f returns false, the counter
 // is no longer shared. Sweep must not be called concurrently.
 func (s *Store) Sweep(now limit.Instant, max int, all bool, f func(*estimate.Counter) bool) {
-	rows, ms := s.meters.Load().rows, millis(now)
+	rows := s.meters.Load().rows
+	ms := millis(now)
 	max = min(max, s.Shared())
 	for range 2 {
 		for i := s.sharing.next(s.sweep.shard); i >= 0; i = s.sharing.next(i + 1) {
 			if i != s.sweep.shard {
-				s.sweep.shard, s.sweep.place = i, 0
+				s.sweep.shard = i
+				s.sweep.place = 0
 			}
 			sh := &s.shards[i]
 			sh.mu.Lock()
@@ -109,7 +112,8 @@ func (s *Store) Sweep(now limit.Instant, max int, all bool, f func(*estimate.Cou
 				return
 			}
 		}
-		s.sweep.shard, s.sweep.place = 0, 0
+		s.sweep.shard = 0
+		s.sweep.place = 0
 	}
 }
 
@@ -155,7 +159,8 @@ func (s *Store) Raise(now limit.Instant, key limit.Key, ref Ref, state decide.St
 	if e == nil {
 		slot, e = s.create(sh, now, key, ref, decide.State{})
 	}
-	if e.rescale(sh, rows, now, ref); !e.shared() && !r.Alone() && s.mayShare(now, e) {
+	e.rescale(sh, rows, now, ref)
+	if !e.shared() && !r.Alone() && s.mayShare(now, e) {
 		e.settleUnreported(p, now)
 		s.startSharing(sh, now, slot, e, r)
 	}
@@ -219,7 +224,8 @@ func (s *Store) Flush(now limit.Instant, max int) bool {
 			return false
 		}
 	}
-	s.flush.shard, s.wasAlone = 0, false
+	s.flush.shard = 0
+	s.wasAlone = false
 	return true
 }
 

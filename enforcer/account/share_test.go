@@ -65,7 +65,8 @@ func TestACounterIsSharedAboveTheAllowance(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newStore(t, account.Options{})
-			c.meter.Limit, c.meter.Params = 1, bucket(1000, limit.Hour, 1000)
+			c.meter.Limit = 1
+			c.meter.Params = bucket(1000, limit.Hour, 1000)
 			ref := s.SetMeters(start, []account.Meter{c.meter})[0]
 			s.SetPool(c.nodes, delay)
 			now := start

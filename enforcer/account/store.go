@@ -136,7 +136,8 @@ func New(o Options) (*Store, error) {
 		counters: o.Room.NewTieredTable(), estimates: o.Room.NewTable(),
 	}
 	for i := range s.shards {
-		s.shards[i].number, s.shards[i].usage.totals = i, &s.totals
+		s.shards[i].number = i
+		s.shards[i].usage.totals = &s.totals
 		s.shards[i].clear()
 	}
 	s.visited = make([]estimate.Counter, o.Shards)

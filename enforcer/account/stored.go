@@ -32,7 +32,8 @@ func (s *Store) noteLevel(sh *shard, e *entry) {
 // TakeSamples calls f for the counters that TakeOwn would list, or for all of their meters. A shared counter then reports its
 // usage, so that its owner can store the level. f runs under a lock.
 func (s *Store) TakeSamples(now limit.Instant, all bool, f func(Sample)) {
-	rows, seen := s.meters.Load().rows, map[limit.Key]ownTokens{}
+	rows := s.meters.Load().rows
+	seen := map[limit.Key]ownTokens{}
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()

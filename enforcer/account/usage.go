@@ -48,10 +48,16 @@ func (u *Usage) count(admitted bool, cost limit.Amount, call bool) {
 }
 
 // SetPrice makes the counter take a price instead of Cost. The usage still counts the former Cost.
-func (c *Charge) SetPrice(price limit.Amount) { c.Cost, c.discount = price, c.Tokens()-price }
+func (c *Charge) SetPrice(price limit.Amount) {
+	c.discount = c.Tokens() - price
+	c.Cost = price
+}
 
 // SetCost sets Cost, and removes a price.
-func (c *Charge) SetCost(cost limit.Amount) { c.Cost, c.discount = cost, 0 }
+func (c *Charge) SetCost(cost limit.Amount) {
+	c.Cost = cost
+	c.discount = 0
+}
 
 // Tokens returns the Cost from before SetPrice.
 func (c *Charge) Tokens() limit.Amount { return c.Cost + c.discount }
@@ -113,12 +119,15 @@ func (us *usages) grow(ref Ref) *Usage {
 		us.groups = append(us.groups, make([]*usageGroup, more)...)
 	}
 	if len(us.allocated) < maxGroups {
-		us.groups[at], us.allocated = new(usageGroup), append(us.allocated, uint32(at))
+		us.groups[at] = new(usageGroup)
+		us.allocated = append(us.allocated, uint32(at))
 	} else {
 		old := us.allocated[us.oldest]
 		us.passOn(old)
-		us.groups[at], us.groups[old] = us.groups[old], nil
-		us.allocated[us.oldest], us.oldest = uint32(at), (us.oldest+1)%maxGroups
+		us.groups[at] = us.groups[old]
+		us.groups[old] = nil
+		us.allocated[us.oldest] = uint32(at)
+		us.oldest = (us.oldest + 1) % maxGroups
 	}
 	return &us.groups[at][int(ref)%len(usageGroup{})]
 }
@@ -163,7 +172,8 @@ func (s *Store) takeUsage(ref Ref) (u Usage) {
 	s.totals.mu.Lock()
 	defer s.totals.mu.Unlock()
 	if int(ref) < len(s.totals.byRef) {
-		u, s.totals.byRef[ref] = s.totals.byRef[ref], Usage{}
+		u = s.totals.byRef[ref]
+		s.totals.byRef[ref] = Usage{}
 	}
 	return u
 }

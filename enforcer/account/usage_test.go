@@ -12,7 +12,8 @@ func TestTotalsOfTokensSaturate(t *testing.T) {
 	for i := range 20_000 {
 		u.count(i%2 == 0, decide.MaxFixedRequests, true)
 	}
-	if u.add(u); u.Admitted != math.MaxInt64 || u.Limited != math.MaxInt64 {
+	u.add(u)
+	if u.Admitted != math.MaxInt64 || u.Limited != math.MaxInt64 {
 		t.Errorf("got %+v, want the highest totals", u)
 	}
 }

@@ -28,7 +28,9 @@ const (
 )
 
 func (w *wheel) clear() {
-	w.tick, w.level, w.skipped = 0, 0, 0
+	w.tick = 0
+	w.level = 0
+	w.skipped = 0
 	for i := range w.buckets {
 		w.buckets[i] = none
 	}
@@ -42,9 +44,11 @@ func tickOf(t limit.Instant) uint64 {
 // file puts an entry into the bucket of its due time. It must not be in another bucket.
 func (w *wheel) file(sh *shard, slot uint32, due limit.Instant) {
 	at := max(tickOf(due), w.tick+1)
-	level, ahead := 0, at-w.tick
+	level := 0
+	ahead := at - w.tick
 	for ahead >= spokes && level < levels-1 {
-		level, ahead = level+1, (at>>(spokeBits*(level+1)))-(w.tick>>(spokeBits*(level+1)))
+		ahead = (at >> (spokeBits * (level + 1))) - (w.tick >> (spokeBits * (level + 1)))
+		level++
 	}
 	if ahead >= spokes { // beyond the last level
 		at = w.tick + (spokes-1)<<(spokeBits*level)
@@ -53,8 +57,10 @@ func (w *wheel) file(sh *shard, slot uint32, due limit.Instant) {
 }
 
 func (w *wheel) push(sh *shard, slot, bucket uint32) {
-	e, head := sh.at(slot), w.buckets[bucket]
-	e.prev, e.next = bucket|headBit, head
+	e := sh.at(slot)
+	head := w.buckets[bucket]
+	e.prev = bucket | headBit
+	e.next = head
 	if head != none {
 		sh.at(head).prev = slot
 	}
@@ -72,7 +78,8 @@ func (w *wheel) remove(sh *shard, slot uint32) {
 	if e.next != none {
 		sh.at(e.next).prev = e.prev
 	}
-	e.next, e.prev = none, none
+	e.next = none
+	e.prev = none
 }
 
 // advance moves the wheel to now. It calls f for at most budget entries that are due, and returns
@@ -80,12 +87,16 @@ func (w *wheel) remove(sh *shard, slot uint32) {
 func (w *wheel) advance(sh *shard, now limit.Instant, budget int, f func(slot uint32)) int {
 	target := uint64(max(0, now)) / uint64(tickLength)
 	if sh.keys == 0 { // no entry can be due
-		w.tick, w.level, w.skipped = max(w.tick, target), 0, 0
+		w.tick = max(w.tick, target)
+		w.level = 0
+		w.skipped = 0
 		return 0
 	}
 	done := w.drain(sh, budget, f)
 	if target > w.tick+spokes*spokes { // the clock jumped, for example at the start
-		w.tick, w.level, w.skipped = target, 0, overdue
+		w.tick = target
+		w.level = 0
+		w.skipped = overdue
 	}
 	for w.skipped > 0 && done < budget {
 		w.skipped--
@@ -96,7 +107,8 @@ func (w *wheel) advance(sh *shard, now limit.Instant, budget int, f func(slot ui
 			if w.tick >= target {
 				break
 			}
-			w.tick, w.level = w.tick+1, levels
+			w.tick++
+			w.level = levels
 		}
 		w.level--
 		shift := spokeBits * w.level
@@ -114,7 +126,8 @@ func (w *wheel) comeUp(sh *shard, bucket uint32, budget int, f func(slot uint32)
 	if head == none {
 		return 0
 	}
-	w.buckets[bucket], w.buckets[overdue] = none, head
+	w.buckets[bucket] = none
+	w.buckets[overdue] = head
 	sh.at(head).prev = overdue | headBit
 	return w.drain(sh, budget, f)
 }

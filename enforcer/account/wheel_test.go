@@ -61,7 +61,8 @@ func TestExpiryKeepsToItsBudget(t *testing.T) {
 	for i := range uint64(keys) {
 		take(s, start, key(i), ref)
 	}
-	calls, now := 0, start.Add(limit.Second)
+	calls := 0
+	now := start.Add(limit.Second)
 	for s.Stats().Keys > 0 {
 		if n := s.Expire(now, 100); n > 100 {
 			t.Fatalf("Expire(100) removed %d counters", n)

@@ -24,7 +24,8 @@ func get(h http.Handler, path string) *httptest.ResponseRecorder {
 }
 
 func TestHandler(t *testing.T) {
-	registry, problem := prometheus.NewRegistry(), errors.New("waiting for the counts of the peers")
+	registry := prometheus.NewRegistry()
+	problem := errors.New("waiting for the counts of the peers")
 	state := report.State{Node: "n", Started: time.Unix(1, 0).UTC(), Policies: []report.Policy{}, Peers: []report.Peer{}}
 	h := admin.New(admin.Options{Registry: registry, Ready: func() error { return problem }, State: func([]string) report.State { return state }, Inspect: &inspector{}})
 

@@ -66,11 +66,13 @@ func (a *audit) write(r *http.Request, message string, args ...any) {
 
 // once is write for an action that takes many calls.
 func (a *audit) once(r *http.Request, message string) {
-	e, now := entryOf(r, message), time.Now()
+	e := entryOf(r, message)
+	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if e != a.last || now.Sub(a.lastAt) >= repeatInterval {
-		a.last, a.lastAt = e, now
+		a.last = e
+		a.lastAt = now
 		a.write(r, message)
 	}
 }

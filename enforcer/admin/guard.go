@@ -35,13 +35,16 @@ func callerOf(r *http.Request) Caller {
 func guarded(g Guard, mux *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, route := mux.Handler(r)
-		open, namespaced, asked := false, false, r
+		open := false
+		namespaced := false
+		asked := r
 		switch route {
 		case "GET /healthz", "GET /readyz", "GET /{$}", "GET /console/":
 			open = true
 		case "GET /metrics":
 			// It needs the permission for the state. One for /metrics would also apply to the API server's own.
-			open, asked = !throughAPIServer(r), r.WithContext(r.Context())
+			open = !throughAPIServer(r)
+			asked = r.WithContext(r.Context())
 			asked.URL = &url.URL{Path: "/v1/state"}
 		case profilesRoute:
 			// It needs the permission for a reset, for the same reason.

@@ -36,7 +36,8 @@ func (records) Restore(*backup.Piece) (*backup.Restored, error) { return &backup
 // twoTeams returns the options of an enforcer with policies of shop and bank. All that belongs to bank has
 // that word in it.
 func twoTeams(g admin.Guard) admin.Options {
-	shop, bank := inspect.Name{Namespace: "shop", Policy: "own"}, inspect.Name{Namespace: "bank"}
+	shop := inspect.Name{Namespace: "shop", Policy: "own"}
+	bank := inspect.Name{Namespace: "bank"}
 	seen := func(domain string, limits ...inspect.Verdict) inspect.Seen {
 		return inspect.Seen{Request: inspect.Request{Domain: domain}, KnownDomain: len(limits) > 0, Limits: limits}
 	}
@@ -65,7 +66,8 @@ func twoTeams(g admin.Guard) admin.Options {
 // serve sends a request such as "GET /", with pairs of header names and values.
 func serve(h http.Handler, route, body string, header ...string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(route, " ")
-	w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(body))
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Add(header[i], header[i+1])

@@ -84,9 +84,11 @@ func New(o Options) http.Handler {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{Registry: o.Registry}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		code, line := http.StatusOK, "ok"
+		code := http.StatusOK
+		line := "ok"
 		if err := o.Ready(); err != nil {
-			code, line = http.StatusServiceUnavailable, err.Error()
+			code = http.StatusServiceUnavailable
+			line = err.Error()
 		}
 		if o.Notice != nil {
 			if notice := o.Notice(); notice != "" {

@@ -73,7 +73,8 @@ func TestQuestions(t *testing.T) {
 		"before it is ready":     {"POST", "/v1/try", `{"domain": "web"}`, "", true, 503, "waiting for the counts of the peers"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			problem, i.reset = nil, nil
+			problem = nil
+			i.reset = nil
 			if c.notReady {
 				problem = errors.New("waiting for the counts of the peers")
 			}

@@ -197,7 +197,10 @@ func NewLatency(r prometheus.Registerer) (*Latency, error) {
 // beforehand, so that an observation needs no lookup by labels.
 func (l *Latency) Observer(frontend string) func(outcome string, took time.Duration) {
 	of := func(outcome string) prometheus.Observer { return l.seconds.WithLabelValues(frontend, outcome) }
-	admitted, denied, notLimited, invalid := of("admitted"), of("denied"), of("not_limited"), of("invalid")
+	admitted := of("admitted")
+	denied := of("denied")
+	notLimited := of("not_limited")
+	invalid := of("invalid")
 	return func(outcome string, took time.Duration) {
 		switch outcome {
 		case "admitted":

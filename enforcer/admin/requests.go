@@ -14,7 +14,8 @@ const defaultRequests = 100
 // showRequests answers GET /v1/requests?domain=DOMAIN&limit=N. Both parameters are optional.
 func showRequests(o *Options) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		query, limit := r.URL.Query(), defaultRequests
+		query := r.URL.Query()
+		limit := defaultRequests
 		if text := query.Get("limit"); text != "" {
 			var err error
 			if limit, err = strconv.Atoi(text); err != nil || limit < 1 {

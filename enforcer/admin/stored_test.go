@@ -13,7 +13,8 @@ import (
 )
 
 func TestStoredCounts(t *testing.T) {
-	ready, waiting := func() error { return nil }, func() error { return errors.New("no policy document yet") }
+	ready := func() error { return nil }
+	waiting := func() error { return errors.New("no policy document yet") }
 	counts := slices.Values([]*inspect.Stored{{Node: "a", Counter: "1f"}, {Node: "a", Counter: "2f"}})
 	for name, c := range map[string]struct {
 		options admin.Options
@@ -28,7 +29,8 @@ func TestStoredCounts(t *testing.T) {
 		"before it is ready": {admin.Options{Ready: waiting, Stored: counts}, 503, "application/problem+json", 1, "no policy document yet"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.options.Registry, c.options.Inspect = prometheus.NewRegistry(), &inspector{}
+			c.options.Registry = prometheus.NewRegistry()
+			c.options.Inspect = &inspector{}
 			w := get(admin.New(c.options), "/v1/stored")
 			body := w.Body.String()
 			if w.Code != c.code || w.Header().Get("Content-Type") != c.kind || strings.Count(body, "\n") != c.lines || !strings.Contains(body, c.want) {

@@ -13,7 +13,8 @@ func (n *Counts) collectTables(out samples) {
 	out.counter(withoutTable, float64(n.WithoutTable))
 	for i := range n.Tables {
 		t := &n.Tables[i]
-		if out.gauge(tableMissing, oneIf(t.Missing), t.Namespace, t.Name); t.Missing {
+		out.gauge(tableMissing, oneIf(t.Missing), t.Namespace, t.Name)
+		if t.Missing {
 			continue
 		}
 		out.gauge(tableRows, float64(t.Rows), t.Namespace, t.Name)

@@ -38,15 +38,18 @@ func (v view) narrowAnswer(a *inspect.Answer) {
 	if a.Hidden == 0 {
 		return
 	}
-	a.Outcome, a.Decided = request.NotLimited.String(), nil
+	a.Outcome = request.NotLimited.String()
+	a.Decided = nil
 	for i := range a.Limits {
 		switch l := &a.Limits[i]; {
 		case l.Shadow:
 		case l.Denied:
-			a.Outcome, a.Decided = request.Denied.String(), &l.Name
+			a.Outcome = request.Denied.String()
+			a.Decided = &l.Name
 			return
 		case a.Decided == nil:
-			a.Outcome, a.Decided = request.Admitted.String(), &l.Name
+			a.Outcome = request.Admitted.String()
+			a.Decided = &l.Name
 		}
 	}
 }

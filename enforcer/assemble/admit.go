@@ -26,7 +26,8 @@ func (in *Input) admit(candidates []*candidate) (again bool) {
 	slices.SortFunc(candidates, func(a, b *candidate) int {
 		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.name.String(), b.name.String()))
 	})
-	domains, used := in.newOwners(candidates), newLedger(in.Pool)
+	domains := in.newOwners(candidates)
+	used := newLedger(in.Pool)
 	for _, c := range candidates {
 		used.add(c.last, 1)
 	}
@@ -64,8 +65,10 @@ func admitExcessive(candidates []*candidate, domains *owners, used *ledger) {
 		why := used.excessOfMemory(c.excessive)
 		used.add(c.excessive, -1)
 		if why == "" {
-			c.version, c.outcome.Warning = c.excessive, c.outcome.Message
-			c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonAccepted, validMessage
+			c.version = c.excessive
+			c.outcome.Warning = c.outcome.Message
+			c.outcome.Reason = v1alpha1.ReasonAccepted
+			c.outcome.Message = validMessage
 			domains.settle(c)
 		} else {
 			c.outcome.Message = why
@@ -86,7 +89,9 @@ func (in *Input) checkFit(c *candidate, used *ledger) {
 		used.add(c.version, -1)
 		if why != "" {
 			c.excessive = c.version
-			c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonBudgetExceeded, why, c.last
+			c.outcome.Reason = v1alpha1.ReasonBudgetExceeded
+			c.outcome.Message = why
+			c.version = c.last
 			return
 		}
 	}
@@ -101,5 +106,7 @@ func (in *Input) checkFit(c *candidate, used *ledger) {
 			return
 		}
 	}
-	c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonEnforcersTooOld, why, c.last
+	c.outcome.Reason = v1alpha1.ReasonEnforcersTooOld
+	c.outcome.Message = why
+	c.version = c.last
 }

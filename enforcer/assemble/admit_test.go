@@ -47,7 +47,8 @@ func published(all ...v1alpha1.RateLimitPolicy) *policy.Document {
 // that another pass changes nothing, and that only the wanted outcomes have a warning.
 func outcomes(t *testing.T, in Input, all wants) {
 	t.Helper()
-	in.Pool, in.Cache = "default", NewCache()
+	in.Pool = "default"
+	in.Cache = NewCache()
 	for pass := range 2 {
 		got := Document(in)
 		for name, o := range got.Outcomes {
@@ -272,7 +273,8 @@ func TestStandaloneInsistsOnlyOnTheMemoryOfThePool(t *testing.T) {
 	}
 	check := func(in Input, name string, reason, text string) {
 		t.Helper()
-		in.Pool, in.Standalone = "default", true
+		in.Pool = "default"
+		in.Standalone = true
 		for pass := range 2 {
 			got := Document(in)
 			for n, o := range got.Outcomes {

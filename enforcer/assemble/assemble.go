@@ -179,10 +179,12 @@ func (in *Input) assemble() (_ Result, again bool) {
 	in.Cache.sweep()
 	again = in.admit(candidates)
 
-	policies, outcomes := make([]policy.Policy, 0, len(candidates)), make(map[types.NamespacedName]Outcome, len(candidates))
+	policies := make([]policy.Policy, 0, len(candidates))
+	outcomes := make(map[types.NamespacedName]Outcome, len(candidates))
 	for _, c := range candidates {
 		if c.version != nil {
-			c.outcome.InForce, c.outcome.Apart = c.version.Generation, in.apart(c.version.Policy)
+			c.outcome.InForce = c.version.Generation
+			c.outcome.Apart = in.apart(c.version.Policy)
 			c.outcome.Unnotified = in.unnotified(c.version.Policy)
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
@@ -236,15 +238,19 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 	switch last := previous[name]; {
 	case last == nil || last.UID != next.UID:
 	case err == nil && sameVersion(last, next):
-		c.last, c.unchanged = &measured{last, c.version.size}, true
+		c.last = &measured{last, c.version.size}
+		c.unchanged = true
 	default:
 		c.last, _ = in.Cache.measure(last) // nil if this release cannot compile it
 	}
 	if err != nil {
-		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonInvalid, explain(err)
+		c.outcome.Reason = v1alpha1.ReasonInvalid
+		c.outcome.Message = explain(err)
 		c.version = c.last
 	} else if why := in.refusesTable(next); why != "" {
-		c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonTableNotAllowed, why, c.last
+		c.outcome.Reason = v1alpha1.ReasonTableNotAllowed
+		c.outcome.Message = why
+		c.version = c.last
 	}
 	return c
 }
@@ -256,7 +262,8 @@ func sameVersion(a, b *policy.Policy) bool {
 
 // taken lists the pool's defaults that a policy uses, as text for its author. It may be empty.
 func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
-	d, limits := cmp.Or(in.Defaults, &v1alpha1.LimitDefaults{}), p.Spec.Limits
+	d := cmp.Or(in.Defaults, &v1alpha1.LimitDefaults{})
+	limits := p.Spec.Limits
 	var all []string
 	add := func(field, value string, takes func(v1alpha1.Limit) bool) {
 		if value != "" && slices.ContainsFunc(limits, takes) {

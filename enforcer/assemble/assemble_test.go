@@ -30,7 +30,8 @@ func resource(name string, generation int64, age int, domain, key string) v1alph
 		}},
 	}}
 	p.Namespace, p.Name, _ = strings.Cut(name, "/")
-	p.UID, p.Generation = types.UID(name), generation
+	p.UID = types.UID(name)
+	p.Generation = generation
 	p.CreationTimestamp = metav1.NewTime(time.Unix(1_000_000-int64(age), 0))
 	return p
 }
@@ -190,7 +191,9 @@ func TestDocument(t *testing.T) {
 // The manager starts with the published document. The order in which the API server lists
 // policies must not change the result.
 func TestDocumentDependsOnItsInputOnly(t *testing.T) {
-	a, b, c := resource("a/x", 1, 3, "web", good), resource("b/x", 1, 2, "web", good), resource("c/x", 1, 1, "", wrong)
+	a := resource("a/x", 1, 3, "web", good)
+	b := resource("b/x", 1, 2, "web", good)
+	c := resource("c/x", 1, 1, "", wrong)
 	cache := NewCache()
 	want := Document(Input{Policies: []v1alpha1.RateLimitPolicy{a, b, c}})
 	for _, order := range [][]v1alpha1.RateLimitPolicy{{a, b, c}, {c, b, a}, {b, c, a}} {
@@ -212,7 +215,8 @@ func TestTheCacheKeepsOnlyCurrentPolicies(t *testing.T) {
 	}
 	a, b := resource("a/x", 1, 2, "", good), resource("b/x", 1, 1, "", good)
 	requests(a, b)
-	a.Generation, a.Spec.Limits[0].Rate.Requests = 2, 20
+	a.Generation = 2
+	a.Spec.Limits[0].Rate.Requests = 20
 	b.Spec.Limits[0].Rate.Requests = 30 // without a new generation, which the API server never does
 	if diff := cmp.Diff([]int64{20, 10}, requests(a, b)); diff != "" {
 		t.Errorf("requests of the policies (-want +got):\n%s", diff)
@@ -229,7 +233,8 @@ func TestTheCacheKeepsOnlyCurrentPolicies(t *testing.T) {
 func TestDefaultsApplyToMissingFields(t *testing.T) {
 	with := func(mode v1alpha1.Mode, firstBurst v1alpha1.FirstBurst) v1alpha1.RateLimitPolicy {
 		p := resource("a/x", 1, 0, "", good)
-		p.Spec.Limits[0].Mode, p.Spec.Limits[0].FirstBurst = mode, firstBurst
+		p.Spec.Limits[0].Mode = mode
+		p.Spec.Limits[0].FirstBurst = firstBurst
 		return p
 	}
 	empty := with("", "")
@@ -301,7 +306,9 @@ func TestDefaultsOfSharing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := resource("a/x", 1, 0, "", good)
 			l := &p.Spec.Limits[0]
-			l.Sharing, l.OnUnreachable, l.FirstBurst = tc.limit.Sharing, tc.limit.OnUnreachable, tc.limit.FirstBurst
+			l.Sharing = tc.limit.Sharing
+			l.OnUnreachable = tc.limit.OnUnreachable
+			l.FirstBurst = tc.limit.FirstBurst
 			r := Document(Input{Pool: "edge", Policies: []v1alpha1.RateLimitPolicy{p}, Defaults: tc.defaults})
 			if got := r.Outcomes[types.NamespacedName{Namespace: "a", Name: "x"}].Message; got != tc.message {
 				t.Errorf("message %q, want %q", got, tc.message)

@@ -68,7 +68,8 @@ func (l *ledger) add(v *measured, times int64) {
 	}
 	used := l.namespaces[v.Namespace]
 	for i := range budgets {
-		b, before := &budgets[i], used[i]
+		b := &budgets[i]
+		before := used[i]
 		used[i] += times * b.of(&v.size)
 		l.pool[i] += min(used[i], b.namespace) - min(before, b.namespace)
 	}
@@ -84,7 +85,8 @@ func (l *ledger) add(v *measured, times int64) {
 // excess returns which budget the ledger exceeds with a version that it includes, or "". It ignores the budgets of which the
 // version before needs as much, so that a policy above a budget can still be changed. Before may be nil.
 func (l *ledger) excess(v, before *measured) string {
-	size, was := &v.size, &policy.Size{}
+	size := &v.size
+	was := &policy.Size{}
 	if before != nil {
 		was = &before.size
 	}
@@ -131,7 +133,9 @@ func (v *measured) patternRemedy() string {
 
 // excessAt is excess for one target of the version. Only policies of the target's namespace share these budgets.
 func (l *ledger) excessAt(t policy.Target, v, before *measured) string {
-	used, size, isNew := l.targets[t.Key(v.Namespace)], &v.size, before == nil || !slices.Contains(before.Targets, t)
+	used := l.targets[t.Key(v.Namespace)]
+	size := &v.size
+	isNew := before == nil || !slices.Contains(before.Targets, t)
 	if used.limits > policy.MaxTargetLimits && (isNew || len(v.Limits) > len(before.Limits)) {
 		return fmt.Sprintf("with this policy, %s has %d limits, but a target may have %d: remove limits, use overrides, or target single routes or rules",
 			t, used.limits, policy.MaxTargetLimits)
@@ -152,7 +156,8 @@ func tooCostly(what string, cost int64, size *policy.Size) string {
 
 // excessOf is excess for the budget with an index.
 func (l *ledger) excessOf(i int, v *measured) string {
-	b, used := &budgets[i], l.namespaces[v.Namespace][i]
+	b := &budgets[i]
+	used := l.namespaces[v.Namespace][i]
 	pool := b.pool
 	if used > b.namespace/smallPart {
 		pool -= b.pool / reservedPart

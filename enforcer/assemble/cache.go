@@ -61,7 +61,8 @@ func (c *Cache) policy(p *v1alpha1.RateLimitPolicy, with settings) *policy.Polic
 	}
 	known := c.of(version{string(p.UID), p.Generation})
 	if known.policy == nil || known.settings != with {
-		known.policy, known.settings = with.policy(p), with
+		known.policy = with.policy(p)
+		known.settings = with
 	}
 	return known.policy
 }

@@ -110,7 +110,8 @@ func (c *candidate) refuse(why string) {
 		if len(c.version.Targets) > 0 {
 			remedy = ": a policy with targetRefs needs its default domain too, so rename the policy, or have the domain added to spec.domains of the pool"
 		}
-		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonDomainConflict, why+remedy
+		c.outcome.Reason = v1alpha1.ReasonDomainConflict
+		c.outcome.Message = why + remedy
 	} else {
 		c.outcome.Cause = c.outcome.Message
 		c.outcome.Message = fmt.Sprintf("%s; generation %d is no longer in force: %s", c.outcome.Message, c.version.Generation, why)

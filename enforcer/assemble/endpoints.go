@@ -59,7 +59,8 @@ func resized(p *policy.Policy, change func(index int, l *policy.Limit)) *policy.
 	out.Limits = slices.Clone(p.Limits)
 	for i := range out.Limits {
 		if l := &out.Limits[i]; followsEndpoints(*l) {
-			l.InFlight, l.Overrides = new(*l.InFlight), slices.Clone(l.Overrides)
+			l.InFlight = new(*l.InFlight)
+			l.Overrides = slices.Clone(l.Overrides)
 			change(i, l)
 		}
 	}

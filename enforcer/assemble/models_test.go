@@ -61,7 +61,9 @@ func TestAQueueForASharedRateNeedsNewEnforcers(t *testing.T) {
 	expectVersion(t, 14, map[string]func(*v1alpha1.RateLimitPolicySpec){
 		"wait with a rate of algorithm FairShare": func(s *v1alpha1.RateLimitPolicySpec) {
 			l := &s.Limits[0]
-			l.Algorithm, l.Key, l.Wait = v1alpha1.AlgorithmFairShare, []v1alpha1.Expression{"request.path"}, &v1alpha1.Wait{UpTo: "5s"}
+			l.Algorithm = v1alpha1.AlgorithmFairShare
+			l.Key = []v1alpha1.Expression{"request.path"}
+			l.Wait = &v1alpha1.Wait{UpTo: "5s"}
 		},
 	})
 }

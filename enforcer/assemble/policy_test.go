@@ -28,7 +28,10 @@ func TestASharedRateWithAQueueTakesTheDefaultOfOnUnreachable(t *testing.T) {
 func TestProtectionSetsTheDefaultOfRefunds(t *testing.T) {
 	p := resource("a/x", 1, 0, "", good)
 	allow, deny := p.Spec.Limits[0], p.Spec.Limits[0]
-	allow.Name, allow.Refunds, deny.Name, deny.Refunds = "allow", v1alpha1.RefundsAllow, "deny", v1alpha1.RefundsDeny
+	allow.Name = "allow"
+	allow.Refunds = v1alpha1.RefundsAllow
+	deny.Name = "deny"
+	deny.Refunds = v1alpha1.RefundsDeny
 	p.Spec.Limits = append(p.Spec.Limits, allow, deny, v1alpha1.Limit{Name: "slots", InFlight: &v1alpha1.InFlight{Requests: 1, Timeout: "1m"}})
 	cache := NewCache()
 	for protection, unset := range map[v1alpha1.Protection]string{"": "", "Open": "", "Baseline": "Deny", "Restricted": "Deny"} {
@@ -52,7 +55,8 @@ func TestOnlyACostFromTheResponseKeepsWhenAdmitted(t *testing.T) {
 		"request.path == '/a' && response.status == 401 ? 1 : 0": v1alpha1.ReasonInvalid,
 	} {
 		p := resource("shop/p", 1, 0, "", good)
-		p.Spec.Limits[0].Cost, p.Spec.Limits[0].Charge = &cost, v1alpha1.ChargeWhenAdmitted
+		p.Spec.Limits[0].Cost = &cost
+		p.Spec.Limits[0].Charge = v1alpha1.ChargeWhenAdmitted
 		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}})
 		for _, o := range result.Outcomes {
 			if o.Reason != reason || result.Document.Version != 1 {

@@ -37,7 +37,8 @@ func selectRoutes(targeted map[string]bool, routes []policy.Route) (kept, omitte
 	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Or(a.class-b.class, cmp.Compare(a.upTo, b.upTo)) })
 	total := int64(0)
 	for _, r := range all {
-		if total += r.size; total <= policy.MaxRoutesMemory {
+		total += r.size
+		if total <= policy.MaxRoutesMemory {
 			kept = append(kept, *r.Route)
 		} else {
 			omitted = append(omitted, *r.Route)
@@ -54,7 +55,8 @@ func (r Reader) readable(routes []policy.Route) []policy.Route {
 	}
 	routes = slices.Clone(routes)
 	for i := range routes {
-		routes[i].Matches, routes[i].Created = nil, 0
+		routes[i].Matches = nil
+		routes[i].Created = 0
 	}
 	return routes
 }

@@ -28,7 +28,8 @@ func route(gateway, namespace, name string) policy.Route {
 
 func TestADocumentHasOnlyRoutesWithPolicies(t *testing.T) {
 	routes := []policy.Route{route("edge/public", "shop", "web"), route("edge/public", "shop", "cart"), route("edge/inner", "shop", "cart")}
-	plain, rule := resource("shop/p", 1, 0, "", good), targeting(resource("shop/p", 1, 0, "", good), request.HTTPRoute, "cart")
+	plain := resource("shop/p", 1, 0, "", good)
+	rule := targeting(resource("shop/p", 1, 0, "", good), request.HTTPRoute, "cart")
 	rule.Spec.TargetRefs[0].SectionName = new(gatewayv1.SectionName("main"))
 	for name, c := range map[string]struct {
 		policy v1alpha1.RateLimitPolicy
@@ -42,7 +43,8 @@ func TestADocumentHasOnlyRoutesWithPolicies(t *testing.T) {
 	} {
 		in := Input{Pool: "default", Policies: []v1alpha1.RateLimitPolicy{c.policy}, Oldest: Reader{MaxVersion: c.oldest}}
 		without := Document(in).Document
-		in.Gateways, in.Routes = []string{"edge/public", "edge/inner"}, routes
+		in.Gateways = []string{"edge/public", "edge/inner"}
+		in.Routes = routes
 		d := Document(in).Document
 		var got []string
 		for _, r := range d.Routes {
@@ -63,11 +65,13 @@ func TestNoNamespaceDisplacesTheRoutesOfAnother(t *testing.T) {
 	}}
 	for i := range 300 {
 		r := route("edge/public", "a", fmt.Sprint("r", i))
-		r.Hostnames, r.Rules = slices.Repeat([]string{"a.example"}, 16), make([]string, 16)
+		r.Hostnames = slices.Repeat([]string{"a.example"}, 16)
+		r.Rules = make([]string, 16)
 		in.Routes = append(in.Routes, r)
 	}
 	in.Routes = append(in.Routes, route("edge/public", "a", "z"), route("edge/public", "shop", "cart"))
-	result, memory := Document(in), int64(0)
+	result := Document(in)
+	memory := int64(0)
 	for _, r := range result.Document.Routes {
 		memory += r.Memory()
 	}

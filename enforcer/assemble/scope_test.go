@@ -11,7 +11,8 @@ import (
 // global returns a policy with a Global limit.
 func global(generation int64, key string) v1alpha1.RateLimitPolicy {
 	p := resource("shop/p", generation, 0, "", key)
-	p.Spec.Limits[0].Scope, p.Spec.Limits[0].Rate.Per = v1alpha1.ScopeGlobal, "1h"
+	p.Spec.Limits[0].Scope = v1alpha1.ScopeGlobal
+	p.Spec.Limits[0].Rate.Per = "1h"
 	return p
 }
 
@@ -54,7 +55,8 @@ func TestOnlyGlobalAndPlainNeedNewEnforcers(t *testing.T) {
 	old := Input{Oldest: Reader{MaxVersion: 7}}
 	p := resource("shop/p", 1, 0, "", good)
 	before := document(p)
-	p.Spec.Limits[0].Scope, p.Spec.Limits[0].KeyVisibility = v1alpha1.ScopePool, v1alpha1.KeyVisibilityHash
+	p.Spec.Limits[0].Scope = v1alpha1.ScopePool
+	p.Spec.Limits[0].KeyVisibility = v1alpha1.KeyVisibilityHash
 	if d, o := only(old, p); !o.Accepted() || d.Digests().Policies[0] != before.Digests().Policies[0] {
 		t.Errorf("with the default values: %+v in %+v", o, d)
 	}

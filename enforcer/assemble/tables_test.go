@@ -11,7 +11,8 @@ func TestATableNeedsADatabaseABudgetAndNoGuests(t *testing.T) {
 	previous := document(resource("shop/p", 1, 0, "", good))
 	p := resource("shop/p", 2, 0, "", "row['org']")
 	p.Spec.Table = &v1alpha1.TableRef{Name: "customers", Key: "jwt['sub']"}
-	shop, blog := []v1alpha1.TableBudget{{Namespace: "shop"}}, []v1alpha1.TableBudget{{Namespace: "blog"}}
+	shop := []v1alpha1.TableBudget{{Namespace: "shop"}}
+	blog := []v1alpha1.TableBudget{{Namespace: "blog"}}
 	for want, tables := range map[string]*Tables{
 		"has no database":                      {Budgets: shop},
 		"has guests":                           {Database: true, Guests: true, Budgets: shop},
@@ -32,7 +33,9 @@ func TestATableNeedsADatabaseABudgetAndNoGuests(t *testing.T) {
 func TestWithoutADatabaseNotifyAtHasAWarning(t *testing.T) {
 	p := resource("shop/p", 1, 0, "", good)
 	l := &p.Spec.Limits[0]
-	l.Algorithm, l.Rate.Per, l.NotifyAt = v1alpha1.AlgorithmFixedWindow, "Month", []int32{80}
+	l.Algorithm = v1alpha1.AlgorithmFixedWindow
+	l.Rate.Per = "Month"
+	l.NotifyAt = []int32{80}
 	for _, database := range []bool{false, true} {
 		if _, o := only(Input{Tables: &Tables{Database: database}}, p); !o.Accepted() || strings.Contains(o.Unnotified, "notifyAt has no effect (per-client)") == database {
 			t.Errorf("database %v: %+v", database, o)

@@ -29,7 +29,8 @@ func WriteFile(path string, write func(io.Writer) error) error {
 		return err
 	}
 	if folder, err := os.Open(filepath.Dir(path)); err == nil {
-		_, _ = folder.Sync(), folder.Close() // not every system can sync a folder
+		_ = folder.Sync() // not every system can sync a folder
+		_ = folder.Close()
 	}
 	return nil
 }

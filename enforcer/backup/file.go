@@ -79,10 +79,12 @@ func (w *Writer) Add(copies ...[]byte) error {
 	w.records += records
 	size := 0
 	err = record.Split(rows, func(_ limit.Key, group []byte) {
-		if size += len(group); size >= blockSize || size == len(rows) {
+		size += len(group)
+		if size >= blockSize || size == len(rows) {
 			_ = w.write(binary.BigEndian.AppendUint32(nil, uint32(size)))
 			_ = w.write(rows[:size])
-			rows, size = rows[size:], 0
+			rows = rows[size:]
+			size = 0
 		}
 	})
 	return errors.Join(err, w.write(nil))
@@ -167,7 +169,8 @@ func (r *reader) header() (s Summary, err error) {
 // whyForeign returns the error for a file that does not begin with magic. It recognizes a backup that was treated as text.
 func (r *reader) whyForeign() error {
 	peeked, _ := r.in.Peek(2 + 2*len(magic)) // enough for UTF-16; a file may be shorter
-	start, title := string(peeked), strings.TrimSuffix(magic, "\n")
+	start := string(peeked)
+	title := strings.TrimSuffix(magic, "\n")
 	if strings.HasPrefix(start, title+"\r") {
 		return ErrLineEndings
 	}
@@ -185,7 +188,8 @@ func (r *reader) bytes(n int) []byte {
 	if r.err != nil {
 		return r.buffer
 	}
-	if _, r.err = io.ReadFull(r.in, r.buffer); r.err != nil {
+	_, r.err = io.ReadFull(r.in, r.buffer)
+	if r.err != nil {
 		clear(r.buffer)
 	}
 	if errors.Is(r.err, io.EOF) || errors.Is(r.err, io.ErrUnexpectedEOF) {

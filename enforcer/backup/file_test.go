@@ -47,7 +47,9 @@ func write(t testing.TB, copies ...[]byte) []byte {
 // example returns the rows of two nodes. Counter 1 has used 50 tokens and holds 40, and counter 2 has used 5 since a reset.
 func example(t testing.TB) (a, b []byte) {
 	t.Helper()
-	one, two, rule := newNode("a"), newNode("b"), monthly(t)
+	one := newNode("a")
+	two := newNode("b")
+	rule := monthly(t)
 	one.Add(now, limit.Key{Lo: 1}, rule, 10)
 	one.Add(now, limit.Key{Lo: 1}, rule, 20)
 	one.Reserve(now, limit.Key{Lo: 1}, rule, 40, &record.Hold{Deadline: now.Add(limit.Hour), Keeps: true})
@@ -89,11 +91,13 @@ func TestVersion1(t *testing.T) {
 
 func TestALargePartHasSeveralBlocks(t *testing.T) {
 	const records = 40_000
-	n, rule := newNode("a"), monthly(t)
+	n := newNode("a")
+	rule := monthly(t)
 	for i := range uint64(records) {
 		n.Add(now, limit.Key{Lo: i + 1}, rule, 1)
 	}
-	restored, blocks := newNode("b"), 0
+	restored := newNode("b")
+	blocks := 0
 	s, err := backup.Read(bytes.NewReader(write(t, n.AppendPart(nil, 0))), func(rows []byte) error {
 		blocks++
 		_, err := restored.Restore(now, rows)
@@ -115,7 +119,8 @@ func TestBadFilesAreRejected(t *testing.T) {
 			t.Errorf("the first %d bytes: %v", i, err)
 		}
 		changed := slices.Clone(file)
-		if changed[i] ^= 0x10; verify(changed) == nil {
+		changed[i] ^= 0x10
+		if verify(changed) == nil {
 			t.Errorf("a change of byte %d is not noticed", i)
 		}
 	}

@@ -119,10 +119,13 @@ func TestATornUpdateNeverMixesDocuments(t *testing.T) {
 				seen = append(seen, c)
 			}
 		}
-		want, wantDigest := older, "old"
+		want := older
+		wantDigest := "old"
 		index := olderIndex
 		if rapid.Bool().Draw(t, "sees the newer index") {
-			want, wantDigest, index = newer, "new", newerIndex
+			want = newer
+			wantDigest = "new"
+			index = newerIndex
 		}
 		seen = rapid.Permutation(append(seen, index)).Draw(t, "order")
 

@@ -32,7 +32,8 @@ func TestChargeAlways(t *testing.T) {
 				t.Fatal("a cost is denied although a token is left")
 			}
 			for _, cost := range []limit.Amount{0, 1, 100} {
-				if _, admitted = p.Take(state, start, cost); admitted {
+				_, admitted = p.Take(state, start, cost)
+				if admitted {
 					t.Errorf("cost %d is admitted with an overdraft", cost)
 				}
 				if got := p.RetryAfter(state, start, cost); got != tc.retries {
@@ -49,7 +50,8 @@ func TestChargeAlways(t *testing.T) {
 func TestChargeAlwaysCountsEachCost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := params(t).ChargeAlways()
-		state, used := decide.State{}, limit.Amount(0)
+		state := decide.State{}
+		used := limit.Amount(0)
 		for range rapid.IntRange(1, 10).Draw(t, "calls") {
 			cost := limit.Amount(rapid.Int64Range(0, 2*int64(p.Burst())).Draw(t, "cost"))
 			if countsLess(&p, used+cost) {
@@ -59,7 +61,8 @@ func TestChargeAlwaysCountsEachCost(t *testing.T) {
 			if admitted != (used < p.Burst()) {
 				t.Fatalf("cost %d with %d of %d used: admitted %v", cost, used, p.Burst(), admitted)
 			}
-			state, used = next, used+cost
+			state = next
+			used += cost
 			if got := p.Used(state, start); got != used {
 				t.Fatalf("used %d, want %d", got, used)
 			}

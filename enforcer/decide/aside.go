@@ -29,7 +29,8 @@ func (p *Params) withAside(s State, tokens uint64, expiry limit.Instant) State {
 	} else {
 		tokens = min(tokens, maxAside)
 	}
-	if s.third = 0; tokens > 0 {
+	s.third = 0
+	if tokens > 0 {
 		unit := ceilDiv(uint64(max(1, expiry)), uint64(expiryUnit))
 		s.third = min(unit, latestExpiry)<<asideBits | tokens&maxAside
 	}
@@ -91,7 +92,8 @@ func (p *Params) AsideCode(s State, now limit.Instant) uint64 {
 	exponent := max(0, bits.Len64(units)-mantissaBits)
 	mantissa := (units + 1<<exponent - 1) >> exponent
 	if mantissa == 1<<mantissaBits {
-		exponent, mantissa = exponent+1, mantissa/2
+		exponent++
+		mantissa = mantissa / 2
 	}
 	return (uint64(exponent)<<mantissaBits|mantissa)<<asideBits | tokens
 }

@@ -13,7 +13,8 @@ func TestRescaleKeepsUsedTokens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, to := params(t), params(t)
 		state, now := history(t, &from)
-		used, next := from.Used(state, now), decide.Rescale(state, now, &from, &to)
+		used := from.Used(state, now)
+		next := decide.Rescale(state, now, &from, &to)
 		if from == to && next != state {
 			t.Fatal("no change changed the state")
 		}
@@ -28,7 +29,8 @@ func TestRescaleKeepsUsedTokens(t *testing.T) {
 }
 
 func TestALimitLoweredForAMoment(t *testing.T) {
-	month, minute := calendar(10000, decide.Month), limit.Minute
+	month := calendar(10000, decide.Month)
+	minute := limit.Minute
 	for _, c := range []struct {
 		name        string
 		params, low decide.Params
@@ -70,7 +72,8 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := params(t)
 		state, now := history(t, &p)
-		same, refilled := state, limit.Amount(0)
+		same := state
+		refilled := limit.Amount(0)
 		in := p
 		for range rapid.IntRange(1, 6).Draw(t, "changes") {
 			next := params(t)
@@ -84,7 +87,8 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 			if next.Calendar() != 0 && next.Calendar() == in.Calendar() { // a new start day ends the period
 				full = next.WindowEnd(now)
 			}
-			state, in = decide.Rescale(state, now, &in, &next), next
+			state = decide.Rescale(state, now, &in, &next)
+			in = next
 			for range rapid.IntRange(0, 4).Draw(t, "charges") {
 				later := now.Add(limit.Span(rapid.Int64Range(0, int64(in.Per())/3).Draw(t, "gap")))
 				if in.Aside(state, later) < in.Aside(state, now) && later < full {
@@ -94,7 +98,8 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 				now = later
 				n := limit.Amount(rapid.Int64Range(0, int64(in.Burst())).Draw(t, "cost"))
 				if taken, ok := in.Take(state, now, n); ok {
-					state, same = taken, p.Debit(same, now, n)
+					state = taken
+					same = p.Debit(same, now, n)
 				} else if taken != state {
 					t.Fatal("a denied call changed the state")
 				}
@@ -138,7 +143,8 @@ func TestARefundIncludesTokensSetAside(t *testing.T) {
 // Another node sets the same tokens aside, for the same time or a little longer.
 func TestAsideCode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p, low := params(t), fixed(1, limit.Minute)
+		p := params(t)
+		low := fixed(1, limit.Minute)
 		state, now := history(t, &p)
 		state = decide.Rescale(state, now, &p, &low)
 		code := low.AsideCode(state, now)

@@ -35,9 +35,11 @@ func (p *Params) spanOf(n uint64) span {
 
 // plus returns t+d.
 func (p *Params) plus(t, d span) span {
-	ns, part := t.ns+d.ns, t.part+d.part
+	ns := t.ns + d.ns
+	part := t.part + d.part
 	if part >= p.requests {
-		ns, part = ns+1, part-p.requests
+		ns++
+		part -= p.requests
 	}
 	return span{ns, part}
 }
@@ -47,9 +49,11 @@ func (p *Params) minus(t, d span) span {
 	if t.before(d) {
 		return span{}
 	}
-	ns, part := t.ns-d.ns, t.part-d.part
+	ns := t.ns - d.ns
+	part := t.part - d.part
 	if t.part < d.part {
-		ns, part = ns-1, part+p.requests
+		ns--
+		part += p.requests
 	}
 	return span{ns, part}
 }
@@ -143,7 +147,8 @@ func (p *Params) missing(s State, now limit.Instant) float64 {
 // describeBucket is Describe for a bucket, optimized.
 func (p *Params) describeBucket(s State, now limit.Instant) Reading {
 	left := limit.Amount(p.burst) - limit.Amount(min(p.usedBucket(s, now), p.burst))
-	full, n := fullAt(s).ceil(), nanoseconds(now)
+	full := fullAt(s).ceil()
+	n := nanoseconds(now)
 	return Reading{Remaining: left, ResetAfter: limit.Span(full - min(full, n))}
 }
 

@@ -97,9 +97,11 @@ func (c Calendar) start(number int64, daysLate int) limit.Instant {
 		return limit.Instant(days * int64(limit.Day))
 	}
 	const lastYear = 2262
-	year, month := 1970+int(min(number, lastYear)), time.January
+	year := 1970 + int(min(number, lastYear))
+	month := time.January
 	if c == Month {
-		year, month = 1970+int(min(number/12, lastYear)), time.January+time.Month(number%12)
+		year = 1970 + int(min(number/12, lastYear))
+		month = time.January + time.Month(number%12)
 	}
 	return limit.InstantOf(time.Date(year, month, firstDay(year, month, daysLate), 0, 0, 0, 0, time.UTC))
 }

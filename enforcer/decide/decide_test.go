@@ -49,7 +49,8 @@ func TestDecisions(t *testing.T) {
 		retry    limit.Span   // RetryAfter of the same cost afterwards, when denied
 		debit    limit.Amount // usage of another node, charged before the cost
 	}
-	ms, s := limit.Millisecond, limit.Second
+	ms := limit.Millisecond
+	s := limit.Second
 	for _, c := range []struct {
 		name   string
 		params decide.Params
@@ -239,14 +240,17 @@ func TestABucketDoesNotDrift(t *testing.T) {
 	// It takes 10^12 tokens in steps of a million, at 7 per 3 ms, which is no whole number of
 	// nanoseconds per token.
 	p := bucket(999_999_937, 7919*limit.Millisecond, 1_000_000)
-	state, now, taken := decide.State{}, start, limit.Amount(0)
+	state := decide.State{}
+	now := start
+	taken := limit.Amount(0)
 	for taken < 1_000_000_000_000 {
 		next, ok := p.Take(state, now, 1_000_000)
 		if !ok {
 			now = now.Add(p.RetryAfter(state, now, 1_000_000))
 			continue
 		}
-		state, taken = next, taken+1_000_000
+		state = next
+		taken += 1_000_000
 	}
 	elapsed := float64(now.Sub(start))
 	want := float64(taken-1_000_000) * float64(7919*limit.Millisecond) / 999_999_937
@@ -284,7 +288,8 @@ func params(t *rapid.T) decide.Params {
 
 // history draws a state by a sequence of calls of Take and Debit, and an instant after them.
 func history(t *rapid.T, p *decide.Params) (decide.State, limit.Instant) {
-	state, now := decide.State{}, start
+	state := decide.State{}
+	now := start
 	for range rapid.IntRange(0, 12).Draw(t, "steps") {
 		now = now.Add(limit.Span(rapid.Int64Range(0, int64(p.Per())).Draw(t, "gap")))
 		cost := limit.Amount(rapid.Int64Range(-2, int64(p.Burst())).Draw(t, "cost"))

@@ -149,7 +149,8 @@ func TestSlidingWindowAgainstItsDefinition(t *testing.T) {
 		var admitted []event
 		for _, a := range arrivals(t, &p) {
 			now := third(a.at)
-			whole, oldest := int64(a.cost), int64(0)
+			whole := int64(a.cost)
+			oldest := int64(0)
 			for _, e := range admitted {
 				switch age := new(big.Int).Sub(now, third(e.at)).Int64(); {
 				case age < 3:
@@ -232,7 +233,8 @@ func TestAClockThatStepsBack(t *testing.T) {
 		}
 		var state decide.State
 		var admitted []event
-		newest, now := limit.Instant(0), start
+		newest := limit.Instant(0)
+		now := start
 		for range rapid.IntRange(1, 60).Draw(t, "requests") {
 			now = now.Add(limit.Span(rapid.OneOf(rapid.Just(int64(0)), rapid.Int64Range(-int64(per), int64(per)/4), rapid.Int64Range(-2*int64(per), 2*int64(per))).Draw(t, "step")))
 			c := cost(t, &p)

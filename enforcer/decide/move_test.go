@@ -11,7 +11,8 @@ import (
 )
 
 func TestLevels(t *testing.T) {
-	ms, s := limit.Millisecond, limit.Second
+	ms := limit.Millisecond
+	s := limit.Second
 	for _, c := range []struct {
 		name   string
 		params decide.Params
@@ -45,7 +46,8 @@ func TestLevelAgreesWithUsed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := params(t)
 		state, now := history(t, &p)
-		level, whole := p.Level(state, now), float64(p.Burst())-float64(p.Used(state, now))
+		level := p.Level(state, now)
+		whole := float64(p.Burst()) - float64(p.Used(state, now))
 		if off := level - whole; off < -1e-6*math.Abs(level) || off >= 1+1e-6*math.Abs(level) {
 			t.Fatalf("Level() = %v, with %v whole tokens left", level, whole)
 		}
@@ -67,7 +69,8 @@ func TestMove(t *testing.T) {
 		if p.Move(state, now, 0) != state {
 			t.Fatal("Move(0) changed the state")
 		}
-		before, there := p.Used(state, now), p.Move(p.Move(state, now, n), now, -n)
+		before := p.Used(state, now)
+		there := p.Move(p.Move(state, now, n), now, -n)
 		if got := p.Used(there, now); got != before {
 			t.Fatalf("%d tokens are used after a charge of %d and its refund, want %d", got, n, before)
 		}
@@ -128,7 +131,8 @@ func TestNewestKeepsTheLastTokensAndTheirTimes(t *testing.T) {
 		now := start
 		for i := range 5 {
 			now = now.Add(500 * limit.Millisecond)
-			if all = p.Debit(all, now, 4); i >= 2 {
+			all = p.Debit(all, now, 4)
+			if i >= 2 {
 				last = p.Debit(last, now, 4)
 			}
 		}

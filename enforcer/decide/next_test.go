@@ -29,7 +29,8 @@ func TestNextAfterAgreesWithTheCounter(t *testing.T) {
 			used := p.Debit(decide.State{}, now, p.Burst())
 			for _, later := range []limit.Span{0, limit.Second} {
 				at := now.Add(later)
-				got, want := p.NextAfter(at, p.Describe(used, at).ResetAfter), p.RetryAfter(used, at, 1)
+				got := p.NextAfter(at, p.Describe(used, at).ResetAfter)
+				want := p.RetryAfter(used, at, 1)
 				if got < want-c.slack || got > want+c.slack {
 					t.Errorf("%v later: the next token comes after %v, want %v", later.Duration(), got.Duration(), want.Duration())
 				}

@@ -134,7 +134,8 @@ func (p Params) StartingOn(day int, zone *Zone) (Params, error) {
 	case day < 1 || day > last:
 		return Params{}, fmt.Errorf("startDay is %d: use 1 to %d with per: %s", day, last, p.calendar)
 	}
-	p.daysLate, p.zone = uint8(day-1), zone
+	p.daysLate = uint8(day - 1)
+	p.zone = zone
 	return p, nil
 }
 
@@ -142,7 +143,9 @@ func (p Params) StartingOn(day int, zone *Zone) (Params, error) {
 // and returns other algorithms as they are.
 func (p Params) With(requests limit.Amount, startDay int) Params {
 	if p.IsFixed() && requests >= 1 && requests <= MaxFixedRequests {
-		if p.requests, p.burst = uint64(requests), uint64(requests); !p.ChargesAlways() {
+		p.requests = uint64(requests)
+		p.burst = uint64(requests)
+		if !p.ChargesAlways() {
 			p.highest = p.burst
 		}
 	}

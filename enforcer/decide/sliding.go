@@ -70,14 +70,16 @@ func (p *Params) used(w slide, passed uint64) uint64 {
 // number of nanoseconds.
 func (p *Params) subWindowAt(now limit.Instant) (number int64, passed uint64) {
 	n := uint64(max(0, now))
-	windows, rest := n/p.per, n%p.per*subWindows
+	windows := n / p.per
+	rest := n % p.per * subWindows
 	return int64(windows*subWindows + rest/p.per), rest % p.per
 }
 
 // subWindowTime returns the first instant when passed/per of a sub-window is over, or the highest
 // instant.
 func (p *Params) subWindowTime(number int64, passed uint64) limit.Instant {
-	windows, sub := uint64(number)/subWindows, uint64(number)%subWindows
+	windows := uint64(number) / subWindows
+	sub := uint64(number) % subWindows
 	hi, lo := bits.Mul64(windows, p.per)
 	rest := (sub*p.per + passed + subWindows - 1) / subWindows
 	if hi > 0 || lo > math.MaxInt64-rest {

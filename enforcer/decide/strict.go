@@ -69,7 +69,8 @@ func (h history) at(step int64) history {
 		return history{step: step}
 	}
 	for int64(h.batches.zeros())+passed > strictSteps {
-		h.batches, h.tokens = h.batches.withoutFirst(), h.tokens-1<<h.shift
+		h.batches = h.batches.withoutFirst()
+		h.tokens -= 1 << h.shift
 	}
 	return h
 }
@@ -107,7 +108,8 @@ func (p *Params) stepAt(now limit.Instant) int64 {
 
 // stepStart returns the first instant of a step, or the highest instant.
 func (p *Params) stepStart(step int64) limit.Instant {
-	periods, steps := uint64(step)/strictSteps, uint64(step)%strictSteps
+	periods := uint64(step) / strictSteps
+	steps := uint64(step) % strictSteps
 	hi, lo := bits.Mul64(periods, p.per)
 	rest := (steps*p.per + strictSteps - 1) / strictSteps
 	if hi > 0 || lo > math.MaxInt64-rest {
@@ -124,7 +126,8 @@ func (p *Params) addStrict(s State, now limit.Instant, n uint64) State {
 	step := p.stepAt(now)
 	h := historyOf(s).at(step)
 	if step > h.step {
-		h.step, h.batches = step, h.batches.shifted(int(step-h.step))
+		h.batches = h.batches.shifted(int(step - h.step))
+		h.step = step
 	}
 	return h.resize(h.tokens + min(n, 1<<tokenBits-1-h.tokens)).state()
 }

@@ -28,7 +28,8 @@ func (l *requestLog) add(at limit.Instant, tokens limit.Amount) {
 func (l requestLog) refund(n limit.Amount) {
 	for i := len(l) - 1; i >= 0; i-- {
 		back := min(n, l[i].tokens)
-		l[i].tokens, n = l[i].tokens-back, n-back
+		l[i].tokens -= back
+		n -= back
 	}
 }
 
@@ -47,12 +48,15 @@ func TestAStrictWindowAgreesWithALogOfRequests(t *testing.T) {
 		requests := limit.Amount(rapid.OneOf(rapid.Int64Range(1, 70), rapid.Int64Range(60, 1100), rapid.Int64Range(1, 1e9)).Draw(t, "requests"))
 		per := limit.Span(rapid.Int64Range(int64(decide.MinPer), int64(decide.MaxPer/20)).Draw(t, "per"))
 		pace := rapid.SampledFrom([]int64{1, 10, 100}).Draw(t, "requests in a period")
-		p, state, now := strict(requests, per), decide.State{}, start
+		p := strict(requests, per)
+		state := decide.State{}
+		now := start
 		var log requestLog
 		var highest limit.Amount
 		for range rapid.IntRange(1, 400).Draw(t, "steps") {
 			now = now.Add(limit.Span(rapid.Int64Range(0, 2*int64(per)/pace).Draw(t, "gap")))
-			cost, admitted := limit.Amount(rapid.Int64Range(1, 1+3*int64(requests)/pace).Draw(t, "cost")), false
+			cost := limit.Amount(rapid.Int64Range(1, 1+3*int64(requests)/pace).Draw(t, "cost"))
+			admitted := false
 			switch kind := rapid.IntRange(0, 19).Draw(t, "kind"); {
 			case kind == 19:
 				state = p.Move(state, now, -cost)
@@ -61,13 +65,15 @@ func TestAStrictWindowAgreesWithALogOfRequests(t *testing.T) {
 				state = p.Debit(state, now, cost)
 				log.add(now, cost)
 			default:
-				if state, admitted = p.Take(state, now, cost); admitted {
+				state, admitted = p.Take(state, now, cost)
+				if admitted {
 					log.add(now, cost)
 				}
 			}
 			used := p.Used(state, now)
 			least, most := log.within(per, now), log.within(per+per/48+1, now)
-			if highest = max(highest, used); highest >= 64 {
+			highest = max(highest, used)
+			if highest >= 64 {
 				most += highest / 16
 			}
 			if used < least || used > most || admitted && least > requests {
@@ -102,8 +108,11 @@ func TestAStrictWindowAdmitsNearlyItsLimit(t *testing.T) {
 	const periods = 20
 	for _, requests := range []limit.Amount{5, 63, 64, 100, 1000, 1024, 1_000_000_000} {
 		for _, c := range []struct{ demand, least float64 }{{0.93, 0.929}, {1, 0.95}, {2, 0.96}, {10, 0.96}} { // parts of the limit
-			p, state, cost := strict(requests, limit.Minute), decide.State{}, max(1, requests/1000)
-			gap, admitted := limit.Span(float64(limit.Minute)*float64(cost)/float64(requests)/c.demand), limit.Amount(0)
+			p := strict(requests, limit.Minute)
+			state := decide.State{}
+			cost := max(1, requests/1000)
+			gap := limit.Span(float64(limit.Minute) * float64(cost) / float64(requests) / c.demand)
+			admitted := limit.Amount(0)
 			if requests == 5 && c.demand <= 2 {
 				c.least = min(c.least, 5.0/6) // a request that comes just too early waits for the next one
 			}
@@ -144,7 +153,8 @@ func BenchmarkTake(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
-			state, now := decide.State{}, start
+			state := decide.State{}
+			now := start
 			for b.Loop() {
 				now = now.Add(2 * limit.Millisecond)
 				state, _ = p.Take(state, now, 1)

@@ -18,7 +18,8 @@ const (
 // window returns the number of the window that contains now, and the tokens used in it. If the
 // clock steps back, it returns the newest counted window.
 func (p *Params) window(s State, now limit.Instant) (number int64, used uint64) {
-	last, used := int64(s.first&windowMask), s.second
+	last := int64(s.first & windowMask)
+	used = s.second
 	number = p.windowAt(now)
 	switch passed := uint64(number - last); {
 	case used == 0:

@@ -68,13 +68,17 @@ func TestPeriodsInAZone(t *testing.T) {
 		{"a leap year beyond the database", "Europe/Berlin", decide.Year, 1, "2096-01-01 00:00 +0100", "2097-01-01 00:00 +0100"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, from, until := must(calendar(1, c.per).StartingOn(c.day, zone(c.zone))), instant(t, c.from), instant(t, c.until)
+			p := must(calendar(1, c.per).StartingOn(c.day, zone(c.zone)))
+			from := instant(t, c.from)
+			until := instant(t, c.until)
 			if got := p.WindowEnd(from - 1); got != from {
 				t.Errorf("the period begins at %v, want %v", got.Time(), from.Time())
 			}
 			state, _ := p.Take(decide.State{}, from, 1)
 			for now := from; now < until; now = now.Add(10 * limit.Minute) {
-				if end, retry := p.WindowEnd(now), p.RetryAfter(state, now, 1); end != until || now.Add(retry) != until {
+				end := p.WindowEnd(now)
+				retry := p.RetryAfter(state, now, 1)
+				if end != until || now.Add(retry) != until {
 					t.Fatalf("at %v the period ends at %v, and the retry is in %v, want %v", now.Time(), end.Time(), retry.Duration(), until.Time())
 				}
 			}
@@ -88,7 +92,8 @@ func TestPeriodsInAZone(t *testing.T) {
 // The model walks through the days with package time, until one begins a period.
 func TestPeriodsAgreeWithPackageTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		name, per := rapid.SampledFrom(zoneNames).Draw(t, "zone"), decide.Calendar(rapid.IntRange(1, 4).Draw(t, "per"))
+		name := rapid.SampledFrom(zoneNames).Draw(t, "zone")
+		per := decide.Calendar(rapid.IntRange(1, 4).Draw(t, "per"))
 		day := rapid.IntRange(1, map[decide.Calendar]int{decide.Day: 1, decide.Week: 7, decide.Month: 31, decide.Year: 1}[per]).Draw(t, "day")
 		now := start.Add(limit.Span(rapid.IntRange(0, 230*365).Draw(t, "days"))*limit.Day + limit.Span(rapid.IntRange(0, 24*60).Draw(t, "minutes"))*limit.Minute)
 		in := location(name)
@@ -125,7 +130,8 @@ func TestAnotherZoneOrDayKeepsUsedTokens(t *testing.T) {
 		}
 		from, to := month("old"), month("new")
 		now := start.Add(limit.Span(rapid.IntRange(0, 400*24).Draw(t, "hours")) * limit.Hour)
-		state, end := decide.Rescale(from.Debit(decide.State{}, now, 7), now, &from, &to), to.WindowEnd(now)
+		state := decide.Rescale(from.Debit(decide.State{}, now, 7), now, &from, &to)
+		end := to.WindowEnd(now)
 		if before, after := to.Used(state, end-1), to.Used(state, end); before != 7 || after != 0 {
 			t.Fatalf("%d tokens are used just before the new period ends and %d at its end, want 7 and 0", before, after)
 		}

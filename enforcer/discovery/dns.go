@@ -138,7 +138,8 @@ func isService(port string) bool {
 func (s *dnsSource) Watch(ctx context.Context, changed func([]Endpoint)) error {
 	var last []Endpoint
 	known := map[string]netip.Addr{} // addresses of the hosts in SRV records
-	answered, failing := false, false
+	answered := false
+	failing := false
 	for {
 		members, hosts, err := s.lookup(ctx, known)
 		if ctx.Err() != nil {
@@ -149,7 +150,8 @@ func (s *dnsSource) Watch(ctx context.Context, changed func([]Endpoint)) error {
 		}
 		failing = err != nil
 		if members != nil && (!answered || !slices.EqualFunc(members, last, equal)) {
-			answered, last = true, members
+			answered = true
+			last = members
 			changed(slices.Clone(members))
 		}
 		pause := max(dnsEvery, time.Duration(hosts)*dnsPerHost)
@@ -235,7 +237,8 @@ func (s *dnsSource) records(ctx context.Context) ([]*net.SRV, error) {
 // exist, and keeps the address of a host whose look-up failed.
 func (s *dnsSource) resolve(ctx context.Context, hosts []string, known map[string]netip.Addr) error {
 	slices.Sort(hosts)
-	addrs, errs := make([][]netip.Addr, len(hosts)), make([]error, len(hosts))
+	addrs := make([][]netip.Addr, len(hosts))
+	errs := make([]error, len(hosts))
 	var all errgroup.Group
 	all.SetLimit(dnsAtOnce)
 	for i, host := range hosts {

@@ -27,11 +27,14 @@ type endpointSlices struct {
 // Watch implements Source.
 func (s *endpointSlices) Watch(ctx context.Context, changed func([]Endpoint)) error {
 	var last []Endpoint
-	first, selector := true, labels.Set{discoveryv1.LabelServiceName: s.service}.String()
-	name, resource := "endpointslices of "+s.namespace+"/"+s.service, s.client.DiscoveryV1().EndpointSlices(s.namespace)
+	first := true
+	selector := labels.Set{discoveryv1.LabelServiceName: s.service}.String()
+	name := "endpointslices of " + s.namespace + "/" + s.service
+	resource := s.client.DiscoveryV1().EndpointSlices(s.namespace)
 	kubewatch.Run(ctx, name, s.client, resource, selector, func(all []discoveryv1.EndpointSlice) {
 		if members := FromSlices(all); first || !slices.EqualFunc(members, last, equal) {
-			first, last = false, members
+			first = false
+			last = members
 			changed(slices.Clone(members))
 		}
 	})

@@ -50,7 +50,8 @@ func in(e discoveryv1.Endpoint, zone string) discoveryv1.Endpoint {
 var bothPorts = map[string]int{"gossip": 7946, "admin": 9090}
 
 func TestFromSlices(t *testing.T) {
-	yes, no := true, false
+	yes := true
+	no := false
 	tests := map[string]struct {
 		slices []discoveryv1.EndpointSlice
 		want   []discovery.Endpoint

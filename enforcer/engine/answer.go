@@ -36,7 +36,8 @@ func (s *decision) applied(ans *request.Answer) []request.Verdict {
 
 // summarize sets the outcome and the deciding verdicts from ans.Applied.
 func (s *decision) summarize(admitted bool, ans *request.Answer) {
-	strictest, ofAll := (*request.Verdict)(nil), (*request.Verdict)(nil)
+	strictest := (*request.Verdict)(nil)
+	ofAll := (*request.Verdict)(nil)
 	for i := range s.matched {
 		v := &ans.Applied[i]
 		if s.matched[i].Quota.Shadow {
@@ -77,18 +78,28 @@ func updateStrictest(old, v *request.Verdict) {
 // copyVerdict copies v field by field. The fields of v were written just before, and a processor
 // stalls when it reads them with wider loads.
 func copyVerdict(to, v *request.Verdict) {
-	to.Quota, to.Denied, to.Unavailable = v.Quota, v.Denied, v.Unavailable
-	to.Remaining, to.ResetAfter = v.Remaining, v.ResetAfter
-	to.NextAfter, to.RetryAfter = v.NextAfter, v.RetryAfter
+	to.Quota = v.Quota
+	to.Denied = v.Denied
+	to.Unavailable = v.Unavailable
+	to.Remaining = v.Remaining
+	to.ResetAfter = v.ResetAfter
+	to.NextAfter = v.NextAfter
+	to.RetryAfter = v.RetryAfter
 }
 
 // setVerdict fills in v from the reading of a counter.
 func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
-	v.Quota, v.Denied, v.Unavailable, v.Remaining, v.ResetAfter = q, !admits, false, r.Remaining, r.ResetAfter
+	v.Quota = q
+	v.Denied = !admits
+	v.Unavailable = false
+	v.Remaining = r.Remaining
+	v.ResetAfter = r.ResetAfter
 	if admits {
-		v.NextAfter, v.RetryAfter = r.RetryAfter, 0
+		v.NextAfter = r.RetryAfter
+		v.RetryAfter = 0
 	} else {
-		v.NextAfter, v.RetryAfter = 0, r.RetryAfter
+		v.NextAfter = 0
+		v.RetryAfter = r.RetryAfter
 	}
 }
 
@@ -119,7 +130,8 @@ func lessLeft(a, b *request.Verdict) bool {
 func (s *decision) nameRefusedRefund(ans *request.Answer) {
 	for i, r := range s.counters {
 		if q := s.matched[i].Quota; r.kind == ruleset.RefusedRefund && !q.Shadow {
-			ans.RefundRefused, ans.Verdict = true, request.Verdict{Quota: q, Denied: true, RetryAfter: limit.Forever}
+			ans.RefundRefused = true
+			ans.Verdict = request.Verdict{Quota: q, Denied: true, RetryAfter: limit.Forever}
 			return
 		}
 	}

@@ -132,7 +132,8 @@ func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) b
 
 // probeRates is peekAll for the limits that count tokens, but asks their owners if it has to. It then returns true, and w is woken later.
 func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
-	if waits = (exactBackend{b}).probe(now, s, w); !waits {
+	waits = (exactBackend{b}).probe(now, s, w)
+	if !waits {
 		peekWith(now, s, true, b.all[ruleset.Recorded:])
 	}
 	return waits
@@ -154,7 +155,9 @@ func (b *backendSet) ownerOf(rules *ruleset.Rules, m *match.Charge) limit.NodeID
 // tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
 // has less, its answer lowers the result for the next attempt.
 func (b *backendSet) tokensLeft(now limit.Instant, rules *ruleset.Rules, m *match.Charge) limit.Amount {
-	switch meter, kind := &rules.Snapshot.Meters[m.Meter], rules.Kinds[m.Meter]; {
+	meter := &rules.Snapshot.Meters[m.Meter]
+	kind := rules.Kinds[m.Meter]
+	switch {
 	case meter.Fair != nil || m.Unlimited:
 		return m.Quota.Burst
 	case kind == ruleset.Exact:

@@ -32,11 +32,16 @@ const (
 // adjustLocked changes the counter of a meter in the store.
 func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, tokens limit.Amount, why cause) {
 	rules := b.meters.rules()
-	c, k := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}, ruleset.InStore
+	c := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}
+	k := ruleset.InStore
 	if c.meter != nil {
-		k, c.rule = rules.KindOf(c.meter), b.records.LastKnown(now, id.Key, rules.RuleOf(c.meter.Limit, c.meter.Variant))
-	} else if c.rule = b.meters.recordRule(id.Limit, id.Variant); c.rule != nil {
-		k = ruleset.Recorded
+		k = rules.KindOf(c.meter)
+		c.rule = b.records.LastKnown(now, id.Key, rules.RuleOf(c.meter.Limit, c.meter.Variant))
+	} else {
+		c.rule = b.meters.recordRule(id.Limit, id.Variant)
+		if c.rule != nil {
+			k = ruleset.Recorded
+		}
 	}
 	b.all[k].adjust(now, c, tokens, why)
 }

@@ -51,7 +51,8 @@ func (exactBackend) add(s *scratch, i int) int32 {
 }
 
 func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
-	admits, waits := so.allowed, false
+	admits := so.allowed
+	waits := false
 	for i := range s.exact {
 		x := &s.exact[i]
 		r := &s.results[x.match]
@@ -64,9 +65,12 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		if x.incurred() {
 			continue
 		}
-		cost, waiter := x.Cost, w
-		if x.exempt = !admits && !x.shadow; x.exempt {
-			x.Cost, waiter = 0, nil
+		cost := x.Cost
+		waiter := w
+		x.exempt = !admits && !x.shadow
+		if x.exempt {
+			x.Cost = 0
+			waiter = nil
 		}
 		b.lease.Take(now, &x.Charge, waiter)
 		x.Cost = cost
@@ -96,13 +100,17 @@ func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
 	look := x.Charge
 	look.Cost = 0
 	b.lease.Look(now, &look)
-	x.Outcome, x.Reading, x.exempt = lease.Admitted, look.Reading, true
+	x.Outcome = lease.Admitted
+	x.Reading = look.Reading
+	x.exempt = true
 }
 
 // write writes the result of the charge.
 func (x *exactCharge) write(s *scratch) {
 	r := &s.results[x.match]
-	r.admits, r.incurred, r.reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
+	r.admits = x.Outcome == lease.Admitted
+	r.incurred = x.incurred()
+	r.reading = x.Reading
 	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
 }
 

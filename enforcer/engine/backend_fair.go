@@ -104,7 +104,9 @@ func (s *scratch) findPriced() {
 		if r.kind != ruleset.InStore || m.Meter == match.OwnMeter {
 			continue
 		}
-		if meter, c := &s.rules.Snapshot.Meters[m.Meter], &s.charges[r.index]; meter.Fair != nil {
+		meter := &s.rules.Snapshot.Meters[m.Meter]
+		c := &s.charges[r.index]
+		if meter.Fair != nil {
 			c.SetCost(c.Tokens()) // a request that may wait has been priced before
 			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, Charge: fair.Charge{
 				Capacity: s.rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,

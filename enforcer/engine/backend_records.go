@@ -46,7 +46,9 @@ func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(li
 		r := &s.results[c.match]
 		c.Hold = r.hold
 		decide(now, &c.Charge)
-		r.admits, r.incurred, r.reading = c.Admitted, c.Incurred(), c.Reading
+		r.admits = c.Admitted
+		r.incurred = c.Incurred()
+		r.reading = c.Reading
 		if !c.Admitted && !c.shadow {
 			o = outcomeVetoed
 		}

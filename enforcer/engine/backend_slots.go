@@ -33,19 +33,26 @@ type slotCharge struct {
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	meter := &s.rules.Snapshot.Meters[m.Meter]
-	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
+	a := countAsk(m.Key, meter)
+	tokens := limit.Amount(1)
 	switch {
 	case s.hold != hold.ID{}:
-		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.hold.Lo, min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
+		a.Op = hold.Take
+		a.Hold.Lo = s.hold.Lo
+		a.Timeout = min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
 	case m.Slot != 0 && m.Cost > 0:
-		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
+		a.Op = hold.Take
+		a.Hold.Lo = a.Hold.Lo ^ m.Slot
 	case m.Slot != 0 && m.Cost < 0:
-		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
+		a.Op = hold.Settle
+		a.Hold.Lo = a.Hold.Lo ^ m.Slot
+		tokens = 0
 	}
 	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.hold != (hold.ID{}) {
 		a.CouldWait(min(s.turn.MaxWait, meter.Shadow.UpTo))
 	}
-	a.Number, s.results[i].tokens = askNumber(a.Op, a.Hold), tokens
+	a.Number = askNumber(a.Op, a.Hold)
+	s.results[i].tokens = tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
 }
@@ -67,7 +74,8 @@ func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
 // does not get the remembered answer to an earlier Ask.
 func readAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask {
 	a := countAsk(client, meter)
-	a.Most, a.Number = 0, askNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
+	a.Most = 0
+	a.Number = askNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
 	return a
 }
 
@@ -78,12 +86,15 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 	}
 	b.holds.open(now)
 	defer b.holds.close()
-	admits, waits := so.allowed, false
+	admits := so.allowed
+	waits := false
 	for i := range s.slots {
-		c, free := &s.slots[i], true
+		c := &s.slots[i]
+		free := true
 		if so.allowed || c.shadow { // otherwise another limit denies, so this one is not asked
 			c.result = b.askLocked(now, c, holdWaiter(w))
-			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
+			waits = waits || c.result == hold.Waiting
+			free = c.result == hold.Done || c.ask.Op == hold.Settle
 		}
 		c.write(s, free, b.holds.InUse(c.ask))
 		admits = admits && (free || c.shadow)
@@ -148,7 +159,8 @@ func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) 
 // write writes the result of the charge. Free is also true if the request has returned its slot.
 func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	r := &s.results[c.match]
-	r.admits, r.reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
+	r.admits = free
+	r.reading = decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
 		r.reading = decide.Reading{RetryAfter: retryWhenFull}
 		r.unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory

@@ -72,7 +72,11 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 		s.charges = s.charges[:len(s.charges)+1]
 	}
 	c := &s.charges[len(s.charges)-1]
-	c.Key, c.Meter, c.Shadow, c.Work, c.Group = m.Key, ref, m.Quota.Shadow, s.work, s.numberOf(m.Group)
+	c.Key = m.Key
+	c.Meter = ref
+	c.Shadow = m.Quota.Shadow
+	c.Work = s.work
+	c.Group = s.numberOf(m.Group)
 	c.SetCost(m.Cost)
 }
 
@@ -94,7 +98,8 @@ func (s *scratch) readCharges() {
 	for _, r := range s.counters {
 		if r.kind == ruleset.InStore {
 			c := &s.charges[r.index]
-			r.admits, r.reading = c.Admitted, c.Reading
+			r.admits = c.Admitted
+			r.reading = c.Reading
 		}
 	}
 }
@@ -131,14 +136,17 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 	s.charges = s.charges[:0]
 	s.decision.reset()
 	for i := range s.matched {
-		m, ref, plain := &s.matched[i], account.Ref(0), false
+		m := &s.matched[i]
+		ref := account.Ref(0)
+		plain := false
 		switch {
 		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firstOf(i) < i:
 		case m.Meter == match.OwnMeter:
 			ref, plain = b.meters.callerMeter(now, &m.Own.Quota)
 			plain = plain && m.Cost >= 0 && b.meters.callerRule(rules, &m.Own.Quota) == nil
 		default:
-			ref, plain = rules.Refs[m.Meter], rules.Plain[m.Meter] && m.Cost > 0
+			ref = rules.Refs[m.Meter]
+			plain = rules.Plain[m.Meter] && m.Cost > 0
 		}
 		if !plain {
 			return false
@@ -148,7 +156,8 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 	allowed := b.store.Charge(now, s.charges)
 	applied := s.applied(ans)
 	for i := range applied {
-		c, m := &s.charges[i], &s.matched[i]
+		c := &s.charges[i]
+		m := &s.matched[i]
 		if !allowed && c.Admitted && !c.Shadow {
 			c.Reading = b.readStore(now, c)
 		}

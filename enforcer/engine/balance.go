@@ -54,8 +54,10 @@ func accountsOf(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 	seen := map[limit.Key]bool{}
 	for _, c := range matched {
 		if c.Own == nil && (c.Deny || c.Unlimited || !seen[c.Key]) {
-			c.Cost, c.Slot = 0, 0
-			all, seen[c.Key] = append(all, Account{rules: rules, charge: c}), true
+			c.Cost = 0
+			c.Slot = 0
+			all = append(all, Account{rules: rules, charge: c})
+			seen[c.Key] = true
 		}
 	}
 	return all
@@ -104,7 +106,9 @@ func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.
 	case hold.NoAnswer:
 		e.holds.Drop(a.count.Number)
 	default:
-		a.counted, a.inUse, result = true, e.holds.InUse(a.count), hold.Done
+		a.counted = true
+		a.inUse = e.holds.InUse(a.count)
+		result = hold.Done
 	}
 	return result
 }
@@ -125,17 +129,21 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	case a.counted:
 		of.Remaining = max(0, a.rules.Snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
 	default:
-		of.Reading, b.Approximate = e.read(now, a.rules, c), true
+		of.Reading = e.read(now, a.rules, c)
+		b.Approximate = true
 	}
 	if rule == nil && !c.Quota.FairShare {
 		of.Used = max(0, c.Quota.Burst-of.Remaining)
 	}
 	if ban := a.rules.Bans[c.Limit]; ban != nil {
 		if left := e.records.Banned(now, c.Key, ban); left > 0 {
-			of.Remaining, of.ResetAfter = 0, max(of.ResetAfter, left)
+			of.Remaining = 0
+			of.ResetAfter = max(of.ResetAfter, left)
 		}
 	}
-	b.Used, b.Held, b.Left = of.Used, of.Held, of.Remaining
+	b.Used = of.Used
+	b.Held = of.Held
+	b.Left = of.Remaining
 	if of.ResetAfter > 0 && !c.Quota.InFlight {
 		b.ResetAt = now.Add(of.ResetAfter)
 	}

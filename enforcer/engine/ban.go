@@ -17,7 +17,8 @@ func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 	for id, ban := range bans {
 		if short, ok := all[ban.Limit]; ok {
 			own := all[id]
-			own.Lost, own.Last = own.Lost+short.Lost, max(own.Last, short.Last)
+			own.Lost += short.Lost
+			own.Last = max(own.Last, short.Last)
 			all[id] = own
 		}
 	}
@@ -30,11 +31,13 @@ func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *ma
 	if ban == nil || !r.kind.CountsTokens() || m.Cost < 0 {
 		return false
 	}
-	if r.banLeft = e.records.Banned(now, m.Key, ban); r.banLeft == 0 {
+	r.banLeft = e.records.Banned(now, m.Key, ban)
+	if r.banLeft == 0 {
 		return false
 	}
 	if incurred := m.Cost > 0 && !s.reservesFor(m) && e.paramsOf(r).ChargesAlways(); !incurred {
-		r.kind, r.rule = ruleset.Banned, nil
+		r.kind = ruleset.Banned
+		r.rule = nil
 	}
 	return true
 }
@@ -92,7 +95,8 @@ func provesUsedUp(now limit.Instant, p *decide.Params, r *matchResult, cost limi
 func applyBans(s *decision) {
 	for _, r := range s.counters {
 		if r.banLeft > 0 {
-			r.admits, r.unavailable = false, false
+			r.admits = false
+			r.unavailable = false
 			showBan(r)
 		}
 	}

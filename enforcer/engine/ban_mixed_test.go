@@ -15,7 +15,8 @@ func (p banningPool) showOldGuest(present bool) {
 	for i, e := range p.nodes {
 		v := p.view(i)
 		if present {
-			v.Members, v.Expected = append(v.Members, gossip.Member{Name: "old", Address: "old", State: gossip.Alive, Revision: 1, Guest: true}), v.Expected+1
+			v.Members = append(v.Members, gossip.Member{Name: "old", Address: "old", State: gossip.Alive, Revision: 1, Guest: true})
+			v.Expected++
 		}
 		e.SetView(p.Now(), v)
 	}

@@ -18,7 +18,9 @@ var logins = policy.Name{Namespace: "shop", Policy: "web", Limit: "logins"}
 // banning returns a limit of 5 requests per 10 s with a ban of a minute.
 func banning(algorithm, sharing string) policy.Limit {
 	l := perClient("logins", 5, "10s", 0)
-	l.Algorithm, l.Sharing, l.Ban = algorithm, sharing, "1m"
+	l.Algorithm = algorithm
+	l.Sharing = sharing
+	l.Ban = "1m"
 	return l
 }
 
@@ -127,7 +129,8 @@ func TestWhatEndsABan(t *testing.T) {
 
 func TestABannedClientStillPaysForFinishedWork(t *testing.T) {
 	l := yearly("logins", 10, "Exact")
-	l.Charge, l.Ban = policy.Always, "1m"
+	l.Charge = policy.Always
+	l.Ban = "1m"
 	e := standalone(t, l, yearly("other", 100, "Gossip"))
 	ask(e, start, costing(10))
 	ask(e, start, costing(-8))
@@ -191,7 +194,8 @@ func (p banningPool) expectBanned(want bool) {
 	p.t.Helper()
 	for i, e := range p.nodes {
 		var ans request.Answer
-		if e.Try(p.Now(), client("a"), &ans); (ans.Outcome == request.Denied) != want {
+		e.Try(p.Now(), client("a"), &ans)
+		if (ans.Outcome == request.Denied) != want {
 			p.t.Errorf("after %v, the client is %s at node %d", p.Now().Sub(start).Duration(), ans.Outcome, i)
 		}
 	}
@@ -232,7 +236,8 @@ func TestAResetLiftsABanAtAllNodes(t *testing.T) {
 		before := reported()
 		p.nodes[3].Fill(p.Now(), logins, []string{"a"})
 		p.Run(2 * limit.Second)
-		if p.expectBanned(false); before != 1 || reported() != 0 {
+		p.expectBanned(false)
+		if before != 1 || reported() != 0 {
 			t.Errorf("the pool reports %d banned clients, and %d after the reset; want 1 and 0", before, reported())
 		}
 	})

@@ -21,8 +21,11 @@ func cases(t testing.TB) map[string]struct {
 	denied := perClient("denied", 1, "8784h", 1)
 	one := perClient("client", 1e9, "1s", 1e9)
 	sliding, calendar := perClient("sliding", 1e9, "1s", 0), perClient("calendar", 1e9, "Month", 0)
-	sliding.Algorithm, calendar.Algorithm = policy.SlidingWindow, policy.FixedWindow
-	exceptional, picky, network := one, one, one
+	sliding.Algorithm = policy.SlidingWindow
+	calendar.Algorithm = policy.FixedWindow
+	exceptional := one
+	picky := one
+	network := one
 	network.Key = []string{"request.headers['x-api-key'].network(64)"}
 	exceptional.Overrides = []policy.Override{{Key: []string{"b*"}, Deny: true}, {Key: []string{"a"}, Rate: &policy.Rate{Requests: 1e9, Per: "1m"}}}
 	picky.When = []string{twentyOperators}

@@ -37,9 +37,12 @@ func (p *pool) billed() (tokens limit.Amount) {
 func TestARefundAtAnyNodeIsBilledOnce(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		t.Run(sharing, func(t *testing.T) {
-			l, gate := perClient("client", dailyQuota, "24h", 0), total("gate", 1, "1s")
-			l.Algorithm, l.Sharing = policy.FixedWindow, sharing
-			gate.When, gate.Cost = []string{"request.path == '/denied'"}, "2"
+			l := perClient("client", dailyQuota, "24h", 0)
+			gate := total("gate", 1, "1s")
+			l.Algorithm = policy.FixedWindow
+			l.Sharing = sharing
+			gate.When = []string{"request.path == '/denied'"}
+			gate.Cost = "2"
 			q := &exactQuota{pool: newPool(t, 1, 3, sim.Link{}, compile(t, l, gate))}
 			for i := range q.nodes {
 				q.setView(i)
@@ -48,7 +51,8 @@ func TestARefundAtAnyNodeIsBilledOnce(t *testing.T) {
 			want := limit.Amount(0)
 			send := func(node int, path string, cost limit.Amount) {
 				req := client("a")
-				req.Cost, req.HTTP = cost, &request.HTTP{Path: path}
+				req.Cost = cost
+				req.HTTP = &request.HTTP{Path: path}
 				q.askAndWait(node, req, func(ans *request.Answer, _ limit.Span) {
 					if admitted := ans.Outcome == request.Admitted; admitted != (path == "/") {
 						t.Errorf("%s with a cost of %d gets %v", path, cost, ans.Outcome)
@@ -62,7 +66,8 @@ func TestARefundAtAnyNodeIsBilledOnce(t *testing.T) {
 				send(i/3, "/", 10)
 				send(i%3, "/denied", -500)
 				send(i%3, "/", -25)
-				if q.Run(3 * limit.Second); q.billed() != want {
+				q.Run(3 * limit.Second)
+				if q.billed() != want {
 					t.Fatalf("after a refund at node %d, %d tokens are billed, want %d", i%3, q.billed(), want)
 				}
 			}

@@ -20,7 +20,8 @@ const (
 // after the response.
 func tokenBudget(sharing policy.Sharing) policy.Limit {
 	l := perClient("tokens", budget, "1h", budget)
-	l.Charge, l.Sharing = policy.Always, sharing.String()
+	l.Charge = policy.Always
+	l.Sharing = sharing.String()
 	return l
 }
 
@@ -105,7 +106,8 @@ func TestABudgetWithCostsAfterTheResponse(t *testing.T) {
 func TestOtherLimitsOfACallThatIsCharged(t *testing.T) {
 	for _, sharing := range []policy.Sharing{policy.Gossip, policy.Exact} {
 		t.Run(sharing.String(), func(t *testing.T) {
-			tokens, requests := tokenBudget(sharing), perClient("requests", 10, "1h", 10)
+			tokens := tokenBudget(sharing)
+			requests := perClient("requests", 10, "1h", 10)
 			requests.Sharing = sharing.String()
 			e := newEngine(t, compile(t, requests, tokens))
 			for _, step := range []struct {
@@ -133,7 +135,8 @@ func TestOtherLimitsOfACallThatIsCharged(t *testing.T) {
 func TestUncountedCosts(t *testing.T) {
 	late := func(l policy.Limit) policy.Limit { l.Name = "late"; return l }
 	shadow, own := perClient("late", 100, "1h", 100), perClient("late", 100, "1h", 100)
-	shadow.Mode, own.Cost = policy.Shadow, "request.method == 'GET' ? 0 : 10"
+	shadow.Mode = policy.Shadow
+	own.Cost = "request.method == 'GET' ? 0 : 10"
 	exact := perClient("late", 100, "1h", 100)
 	exact.Sharing = policy.Exact.String()
 	for name, tc := range map[string]struct {
@@ -171,7 +174,8 @@ func TestLargeCostsJustBeforeALeave(t *testing.T) {
 	for seed := range uint64(12) { // the clients have different owners
 		for _, per := range []string{"1h", "720h"} {
 			p := newPool(t, seed, 3, lan, compile(t, perClient("tokens", quota, per, quota)))
-			req, began := client(fmt.Sprint("client-", seed)), p.Now()
+			req := client(fmt.Sprint("client-", seed))
+			began := p.Now()
 			for _, req.Cost = range []limit.Amount{30_000, 20_000} {
 				ask(p.nodes[0], p.Now(), req)
 				p.Run(limit.Millisecond)

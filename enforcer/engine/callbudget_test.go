@@ -36,7 +36,8 @@ func manyLimits(n int, key string, when ...string) (all []policy.Policy) {
 // large returns a request of client a with a long path, header and query, and with descriptors.
 func large(bytes, descriptors, entries int) *request.Request {
 	req := client("a")
-	req.HTTP.Path, req.HTTP.Query = strings.Repeat("a", bytes), canonical.Query(strings.Repeat("a&", bytes/2))
+	req.HTTP.Path = strings.Repeat("a", bytes)
+	req.HTTP.Query = canonical.Query(strings.Repeat("a&", bytes/2))
 	req.HTTP.Headers = request.Values{"x-api-key": "a", "half": req.HTTP.Path[:bytes/2] + "b"}
 	for i := range descriptors {
 		d := request.Descriptor{Entries: slices.Repeat([]request.Entry{{Key: "other"}}, entries)}

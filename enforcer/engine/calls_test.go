@@ -25,7 +25,8 @@ func callsOf(e *engine.Engine) map[string]calls {
 	usage := e.Report().Usage
 	for _, p := range e.Snapshot().Document.Policies {
 		for _, l := range p.Limits {
-			name, u := group(p.Name, l.Mode == policy.Shadow), usage[policy.LimitID(&p, &l)]
+			name := group(p.Name, l.Mode == policy.Shadow)
+			u := usage[policy.LimitID(&p, &l)]
 			c := out[name]
 			out[name] = calls{c.Admitted + u.AdmittedCalls, c.Limited + u.LimitedCalls}
 		}
@@ -87,7 +88,8 @@ func TestEachPolicyCountsACallOnce(t *testing.T) {
 		e.SetPolicy(start, snapshot)
 		want := callsOf(e)
 		for range 30 {
-			name, cost := rapid.SampledFrom([]string{"a", "friend", "banned"}).Draw(t, "client"), limit.Amount(rapid.IntRange(0, 3).Draw(t, "cost"))
+			name := rapid.SampledFrom([]string{"a", "friend", "banned"}).Draw(t, "client")
+			cost := limit.Amount(rapid.IntRange(0, 3).Draw(t, "cost"))
 			req := client(name)
 			req.Cost = cost
 			for i := range rapid.IntRange(0, 3).Draw(t, "descriptors") {

@@ -39,7 +39,8 @@ func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 
 // beginRecording moves the counters of some limits into records.
 func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
-	e.upgrade.changes, e.upgrade.quietUntil = e.upgrade.changes+1, 0
+	e.upgrade.changes++
+	e.upgrade.quietUntil = 0
 	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
@@ -58,7 +59,8 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 // those with sharing Exact, or to the others. A node that is just starting finds those counters in the pool.
 func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
 	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
-	joined, byCopies := e.gossip.Joined(), !exact && !e.upgrade.mixed
+	joined := e.gossip.Joined()
+	byCopies := !exact && !e.upgrade.mixed
 	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
 		// A backup does too: its owner's copy of the ledger may have arrived before the policy, and so is in the record.
 		if !s.Owned && !byCopies && (!exact || !s.Kept) || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {

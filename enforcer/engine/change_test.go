@@ -19,7 +19,8 @@ func TestUsageSurvivesALimitThatIsLoweredForAMoment(t *testing.T) {
 			for _, restart := range []bool{false, true} {
 				t.Run(fmt.Sprint(sharing, " ", algorithm, " restart ", restart), func(t *testing.T) {
 					l := perClient("client", 1000, "24h", 0)
-					l.Algorithm, l.Sharing = algorithm, sharing.String()
+					l.Algorithm = algorithm
+					l.Sharing = sharing.String()
 					high := compile(t, l)
 					l.Rate.Requests = 10
 					low := compile(t, l)
@@ -115,7 +116,8 @@ func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
 	for _, guest := range []bool{true, false} {
 		v := p.view(0)
 		v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(fmt.Sprint(guest)), Address: fmt.Sprint(guest), State: gossip.Alive, Revision: gossip.NewestRevision(), Guest: guest})
-		if p.nodes[0].SetView(p.Now(), v); p.nodes[0].HandingOver(p.Now()) == guest {
+		p.nodes[0].SetView(p.Now(), v)
+		if p.nodes[0].HandingOver(p.Now()) == guest {
 			t.Errorf("with a new node (guest: %v), HandingOver is %v", guest, guest)
 		}
 	}

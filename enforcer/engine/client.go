@@ -26,7 +26,8 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 func (e *Engine) read(now limit.Instant, rules *ruleset.Rules, c match.Charge) decide.Reading {
 	s := newScratch()
 	c.Descriptor = match.AllDescriptors
-	s.rules, s.matched = rules, append(s.matched, c)
+	s.rules = rules
+	s.matched = append(s.matched, c)
 	e.peek(now, s)
 	reading := s.results[0].reading
 	e.mu.Lock()

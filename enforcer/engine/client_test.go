@@ -61,7 +61,8 @@ func look(e *engine.Engine, now limit.Instant, name string, key ...string) strin
 
 func TestFill(t *testing.T) {
 	shadow := perClient("shadow", 1, "1h", 3)
-	shadow.Mode, shadow.Overrides = policy.Shadow, []policy.Override{{Key: []string{"banned"}, Deny: true}}
+	shadow.Mode = policy.Shadow
+	shadow.Overrides = []policy.Override{{Key: []string{"banned"}, Deny: true}}
 	e := newEngine(t, compile(t, perClient("client", 1, "1h", 5), shadow))
 	if got := admitted(e, start, client("a"), 8); got != 5 {
 		t.Fatalf("%d admitted, want 5", got)
@@ -88,7 +89,8 @@ func TestFill(t *testing.T) {
 // After Fill on all nodes, the pool admits exactly one more burst. It does not matter which nodes
 // the client used before, and which it uses afterwards.
 func TestFillInAPool(t *testing.T) {
-	even, one := []float64{1, 1, 1}, []float64{1, 0, 0}
+	even := []float64{1, 1, 1}
+	one := []float64{1, 0, 0}
 	for name, c := range map[string]struct {
 		limit         policy.Limit
 		requests      float64 // per second, for 3 s

@@ -26,7 +26,8 @@ func withConflict(name string) *request.Request {
 
 func TestConflictingHeaders(t *testing.T) {
 	trial := total("trial", 10, "1h")
-	trial.Mode, trial.Key = policy.Shadow, []string{"request.headers['x-trial']"}
+	trial.Mode = policy.Shadow
+	trial.Key = []string{"request.headers['x-trial']"}
 	e := newEngine(t, compile(t, perClient("hourly", 10, "1h", 10), trial))
 	for name, decide := range map[string]func(*request.Request, *request.Answer){
 		"Decide": func(req *request.Request, ans *request.Answer) { e.Decide(start, req, ans) },
@@ -36,7 +37,8 @@ func TestConflictingHeaders(t *testing.T) {
 		},
 	} {
 		var ans request.Answer
-		if decide(withConflict("x-api-key"), &ans); ans.Outcome != request.Denied || ans.Conflict != "x-api-key" || ans.Verdict.Quota.Limit != "hourly" {
+		decide(withConflict("x-api-key"), &ans)
+		if ans.Outcome != request.Denied || ans.Conflict != "x-api-key" || ans.Verdict.Quota.Limit != "hourly" {
 			t.Errorf("%s: the answer is %+v", name, ans)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 func TestANodeLosesItsPeersOneByOne(t *testing.T) {
 	for seed := range uint64(12) { // the clients have different owners
 		p := newPool(t, seed, 3, lan, compile(t, perClient("client", 100, "1s", 100)))
-		req, even := client(fmt.Sprint("client-", seed)), []float64{1, 1, 1}
+		req := client(fmt.Sprint("client-", seed))
+		even := []float64{1, 1, 1}
 		lose := func(node int, gone func(at int, address string) bool) {
 			v := p.view(node)
 			for i := range v.Members {

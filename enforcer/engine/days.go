@@ -118,7 +118,8 @@ func (f *dayFollower) dropDisputed(rows *table.Table) (disagreement error) {
 
 // describe says that the client of the selected row has two days. It names the client only if that is no secret.
 func (f *dayFollower) describe(key string, day, other uint8) error {
-	who, q := "a client", f.limit.Quota
+	who := "a client"
+	q := f.limit.Quota
 	if f.limit.PlainKey {
 		client, _ := f.limit.ClientOfRow(key, &f.in)
 		who = fmt.Sprintf("the client %.80q", client)

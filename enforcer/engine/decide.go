@@ -60,7 +60,8 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		return false
 	}
 	failed := 0
-	s.matcher.NoteName, s.matcher.Now = e.noteName, now
+	s.matcher.NoteName = e.noteName
+	s.matcher.Now = now
 	s.matched, failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
@@ -174,7 +175,8 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	s.reset()
 	for i := range s.matched {
-		m, r := &s.matched[i], matchResult{first: int32(i)}
+		m := &s.matched[i]
+		r := matchResult{first: int32(i)}
 		if m.Descriptor > 0 {
 			r.first = int32(s.firstOf(i))
 		}
@@ -191,7 +193,10 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		m := &s.matched[i]
 		r.tokens = m.Cost
 		if m.Cost < 0 && r.kind.CountsTokens() && s.refusesRefunds(m) {
-			r.kind, r.ref, r.tokens, m.Group = ruleset.RefusedRefund, noRef, 0, 0
+			r.kind = ruleset.RefusedRefund
+			r.ref = noRef
+			r.tokens = 0
+			m.Group = 0
 		}
 		if s.rules.Bans != nil && e.checkBan(now, &s.decision, m, r) {
 			allowed = allowed && m.Quota.Shadow
@@ -201,12 +206,16 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		}
 		switch r.kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
-			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
+			r.reading.RetryAfter = cmp.Or(r.banLeft, limit.Forever)
+			allowed = allowed && m.Quota.Shadow
 			if m.Unavailable {
-				r.unavailable, r.reading.RetryAfter = true, retryWithoutTable
+				r.unavailable = true
+				r.reading.RetryAfter = retryWithoutTable
 			}
 		case ruleset.Unlimited:
-			if r.reading.Remaining, r.admits = limit.MaxAmount, true; m.Awaited {
+			r.reading.Remaining = limit.MaxAmount
+			r.admits = true
+			if m.Awaited {
 				r.tokens = 0 // the estimate is only for the bill
 			}
 		default:
@@ -272,7 +281,9 @@ func (s *scratch) applyRefusal(i int) {
 	if r.kind == ruleset.InFlight {
 		r.tokens = 1
 	}
-	r.kind, r.rule, r.banLeft = ruleset.Banned, nil, s.refusals[at].retryAfter
+	r.kind = ruleset.Banned
+	r.rule = nil
+	r.banLeft = s.refusals[at].retryAfter
 }
 
 // EndTurn ends the wait of a request that will not be decided again.
@@ -292,7 +303,8 @@ func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.An
 	}
 	for _, name := range headers.Conflicts() {
 		if l := domain.HeaderReader(name); l != nil && name != "" {
-			ans.Outcome, ans.Conflict = request.Denied, name
+			ans.Outcome = request.Denied
+			ans.Conflict = name
 			ans.Verdict = request.Verdict{Quota: l.Quota, Denied: true, RetryAfter: limit.Forever}
 			return true
 		}
@@ -310,7 +322,8 @@ func refuseUnreadable(u match.Unreadable, ans *request.Answer) bool {
 	if u.Repeated {
 		problem = " has several values, or a stray percent sign or semicolon. Send it once, and encode it."
 	}
-	ans.Outcome, ans.Refusal = request.Denied, &request.Refusal{Status: badRequest, Detail: u.Value.Variable() + problem, OfValue: true}
+	ans.Outcome = request.Denied
+	ans.Refusal = &request.Refusal{Status: badRequest, Detail: u.Value.Variable() + problem, OfValue: true}
 	ans.Verdict = request.Verdict{Quota: u.Quota, Denied: true, RetryAfter: limit.Forever}
 	return true
 }

@@ -22,7 +22,8 @@ func TestNothingIsLimitedWithoutPolicies(t *testing.T) {
 	if got := ask(e, start, req); got.Outcome != request.NotLimited || got.KnownDomain {
 		t.Errorf("a domain of no policy: %+v", got)
 	}
-	req.Domain, req.HTTP = "web", nil
+	req.Domain = "web"
+	req.HTTP = nil
 	req.Descriptors = make([]request.Descriptor, 2)
 	if got := ask(e, start, req); !got.KnownDomain || len(got.Descriptors) != 2 {
 		t.Errorf("a known domain: %+v", got)

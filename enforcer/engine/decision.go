@@ -94,11 +94,17 @@ const noRef = ^account.Ref(0)
 
 // init prepares a new decision.
 func (s *decision) init() {
-	s.matched, s.results, s.groups = s.buffers.matched[:0], s.buffers.results[:0], s.buffers.groups[:0]
+	s.matched = s.buffers.matched[:0]
+	s.results = s.buffers.results[:0]
+	s.groups = s.buffers.groups[:0]
 }
 
 // reset forgets what an earlier request or attempt has found out about the matches.
-func (s *decision) reset() { s.results, s.groups, s.firsts.indexed = s.results[:0], s.groups[:0], 0 }
+func (s *decision) reset() {
+	s.results = s.results[:0]
+	s.groups = s.groups[:0]
+	s.firsts.indexed = 0
+}
 
 // domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
 // this domain. The domain of a route is only for front ends that know routes.
@@ -109,7 +115,8 @@ func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.
 	if rules.Snapshot == nil {
 		return nil
 	}
-	s.rules, s.domain = rules, rules.Snapshot.Domain(req.Domain)
+	s.rules = rules
+	s.domain = rules.Snapshot.Domain(req.Domain)
 	if s.domain != nil && s.domain.Attached() && !req.Attached() {
 		s.domain = nil
 	}

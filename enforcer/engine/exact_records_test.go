@@ -36,7 +36,8 @@ func newExactQuota(t *testing.T, seed uint64, nodes int, link sim.Link) *exactQu
 		q.setView(i)
 	}
 	q.Run(4 * limit.Second)
-	if q.key, q.rule = accountOf(q.nodes[0], "client").Record(); q.rule == nil {
+	q.key, q.rule = accountOf(q.nodes[0], "client").Record()
+	if q.rule == nil {
 		t.Fatal("the limit has no records")
 	}
 	return q
@@ -48,7 +49,8 @@ func (q *exactQuota) setView(node int, leaving ...int) {
 	v.Leaving = slices.Contains(leaving, node)
 	for i := range v.Members {
 		m := &v.Members[i]
-		if m.Revision = record.Revision; slices.ContainsFunc(leaving, func(j int) bool { return nameOf(j) == m.Name }) {
+		m.Revision = record.Revision
+		if slices.ContainsFunc(leaving, func(j int) bool { return nameOf(j) == m.Name }) {
 			m.State = gossip.Leaving
 		}
 	}
@@ -85,7 +87,9 @@ func (q *exactQuota) roles() (owner int, others []int) {
 
 // dropRecords makes a node ignore the frames of package record for some time. Other frames arrive.
 func (q *exactQuota) dropRecords(node int, d limit.Span) {
-	e, out, until := q.nodes[node], q.Outbox(q.addrs[node]), q.Now().Add(d)
+	e := q.nodes[node]
+	out := q.Outbox(q.addrs[node])
+	until := q.Now().Add(d)
 	q.Attach(q.addrs[node], func(from string, frame []byte) {
 		if frame[0] != record.Version || q.Now() >= until {
 			_ = e.Receive(q.Now(), from, frame, out) // frames from strangers are rejected
@@ -162,7 +166,8 @@ func TestExactRecordsWithALapsedLease(t *testing.T) {
 		q.send(500*limit.Millisecond, others[0])
 		q.Split([]string{q.addrs[others[0]]})
 		before := q.admitted
-		if q.send(100*limit.Millisecond, others[0]); q.admitted < before+5 {
+		q.send(100*limit.Millisecond, others[0])
+		if q.admitted < before+5 {
 			t.Fatalf("the node has used only %d leased tokens", q.admitted-before)
 		}
 		q.send(5*lease.Term, owner, others[1])
@@ -201,7 +206,8 @@ func TestExactRecordsWithAnOwnerThatLacksTheRecord(t *testing.T) {
 			q.setView(i, owner, others[1])
 		}
 		q.send(limit.Second, heir)
-		if owner, _ = q.roles(); owner != heir {
+		owner, _ = q.roles()
+		if owner != heir {
 			t.Fatalf("node %d is the owner, want %d", owner, heir)
 		}
 		q.finish()

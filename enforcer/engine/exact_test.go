@@ -144,7 +144,8 @@ func TestOwnerAndLeasedTokens(t *testing.T) {
 			if k.By == "" || keeps.By != "" && k.By != keeps.By {
 				t.Fatalf("the owner is %[2]q according to node %[1]d, and %[3]q according to another node", i, k.By, keeps.By)
 			}
-			keeps.By, keeps.Lent = k.By, keeps.Lent+k.Lent
+			keeps.By = k.By
+			keeps.Lent += k.Lent
 		}
 		return keeps
 	}

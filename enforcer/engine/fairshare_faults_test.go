@@ -163,7 +163,8 @@ func TestFairShareAdmitsModestClientsAfterASplit(t *testing.T) {
 		r.Run(20 * limit.Second)
 		r.Split()
 		r.announce()
-		healed, denied := r.Now(), 0.
+		healed := r.Now()
+		denied := 0.
 		r.Every(r.Now(), 50*limit.Millisecond, func() bool {
 			if !r.send(-1, "1-modest", 1) {
 				denied++
@@ -183,7 +184,8 @@ func TestFairShareAdmitsModestClientsDuringADebt(t *testing.T) {
 	r := newCapacityRun(t, 1, 1, l)
 	r.send(0, "1-debtor", 3000)
 	for i := range 100 {
-		if r.Run(50 * limit.Millisecond); !r.send(0, "1-modest", 2) || r.send(0, "1-debtor", 0) {
+		r.Run(50 * limit.Millisecond)
+		if !r.send(0, "1-modest", 2) || r.send(0, "1-debtor", 0) {
 			t.Fatalf("request %d: the modest client is denied, or the debtor admitted", i)
 		}
 	}

@@ -31,7 +31,8 @@ func newIdleRun(t *testing.T, seed uint64, nodes, clients int, part float64) *id
 	for i := range clients {
 		node := (i + int(seed)) % nodes
 		r.use(node, i, part*r.burst/float64(clients))
-		if r.used = append(r.used, r.usedAt(node, i)); r.used[i] < .9*part {
+		r.used = append(r.used, r.usedAt(node, i))
+		if r.used[i] < .9*part {
 			t.Fatalf("client %d has used %.3f of its bucket, want %v", i, r.used[i], part)
 		}
 		r.Run(limit.Second)
@@ -57,7 +58,8 @@ func (r *idleRun) usedAt(node, client int) float64 {
 // counted returns the part of a client's bucket that the pool had counted as used. The client uses more than the
 // allowance of a node, so that the node asks the owner.
 func (r *idleRun) counted(client int) float64 {
-	node, added := r.running(), 0.
+	node := r.running()
+	added := 0.
 	for added < .06 {
 		before := r.usedAt(node, client)
 		r.use(node, client, r.burst/1000)
@@ -138,7 +140,8 @@ func (r *idleRun) replace(i int) {
 func checkIdleCounts(t *testing.T, nodes int, parts []float64, event func(r *idleRun, node func(int) int)) {
 	g := newGoals(t)
 	for first := range nodes {
-		seed, node := uint64(first), func(i int) int { return (first + i) % nodes }
+		seed := uint64(first)
+		node := func(i int) int { return (first + i) % nodes }
 		for _, part := range parts {
 			r := newIdleRun(t, seed, nodes, 6, part)
 			event(r, node)

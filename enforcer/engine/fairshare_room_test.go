@@ -45,7 +45,8 @@ func TestFairShareAnswersTellTheTruth(t *testing.T) {
 		if rapid.Bool().Draw(rt, "always") {
 			l.Charge = policy.Always
 		}
-		e, now := newEngine(t, compile(t, l)), start
+		e := newEngine(t, compile(t, l))
+		now := start
 		admits := func(at limit.Instant, name string, cost limit.Amount) bool {
 			var ans request.Answer
 			e.Try(at, requestOf(name, cost), &ans)
@@ -53,7 +54,8 @@ func TestFairShareAnswersTellTheTruth(t *testing.T) {
 		}
 		for range 25 {
 			now = now.Add(limit.Span(rapid.Int64Range(0, int64(limit.Minute)).Draw(rt, "pause")))
-			name, cost := fmt.Sprint(rapid.IntRange(0, 4).Draw(rt, "client")), limit.Amount(rapid.IntRange(0, 4000).Draw(rt, "cost"))
+			name := fmt.Sprint(rapid.IntRange(0, 4).Draw(rt, "client"))
+			cost := limit.Amount(rapid.IntRange(0, 4000).Draw(rt, "cost"))
 			var tried request.Answer
 			e.Try(now, requestOf(name, cost), &tried)
 			v := ask(e, now, requestOf(name, cost)).Verdict
@@ -120,7 +122,8 @@ func TestADenialByAnotherLimitCostsNoShare(t *testing.T) {
 
 func TestSettlementsCorrectTheTotal(t *testing.T) {
 	for cost, want := range map[limit.Amount][2]limit.Amount{0: {8000, 10_000}, 9000: {500, 1000}} {
-		e, r := newEngine(t, compile(t, hourly())), &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 4}, Timeout: limit.Minute}
+		e := newEngine(t, compile(t, hourly()))
+		r := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 4}, Timeout: limit.Minute}
 		if _, err := e.Reserve(start, requestOf("holder", 5000), &request.Answer{}, r, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -171,7 +174,8 @@ func TestConcurrentRequestsDoNotShareTokensOfTheTotal(t *testing.T) {
 				}
 			})
 		}
-		if clients.Wait(); admitted.Load() != 1 {
+		clients.Wait()
+		if admitted.Load() != 1 {
 			t.Fatalf("round %d: %d requests for 6000 of 10000 tokens are admitted", round, admitted.Load())
 		}
 	}

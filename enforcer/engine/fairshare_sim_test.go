@@ -27,7 +27,8 @@ func TestFairShareOfTwentyClients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newGoals(t)
 			for seed := range fairSeeds(3) {
-				p, tenants := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity))), mixedTenants(capacity, demands...)
+				p := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity)))
+				tenants := mixedTenants(capacity, demands...)
 				began := p.Now()
 				p.serve(tenants...)
 				p.Run(20 * limit.Second)
@@ -40,7 +41,9 @@ func TestFairShareOfTwentyClients(t *testing.T) {
 					switch part := float64(len(c.admitted)) / float64(len(c.asked)); {
 					case c.perSecond > capacity*c.weight/40:
 						share := between(c.admitted, began, 4, 20) / c.weight
-						n, sum, squares = n+1, sum+share, squares+share*share
+						n++
+						sum += share
+						squares += share * share
 					case c.random:
 						g.want("admitted of random requests", part, .98, 1)
 					default:
@@ -80,7 +83,8 @@ func TestFairShareOfAClientThatComesAndGoes(t *testing.T) {
 func TestFairShareOfANewGreedyClient(t *testing.T) {
 	g := newGoals(t)
 	for seed := range fairSeeds(3) {
-		p, tenants := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity))), mixedTenants(capacity, 1, 3, .8, .2, 5)
+		p := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity)))
+		tenants := mixedTenants(capacity, 1, 3, .8, .2, 5)
 		p.serve(tenants[1:]...)
 		p.Run(4 * limit.Second)
 		woke := p.Now()
@@ -95,7 +99,8 @@ func TestFairShareWhileThePoolChanges(t *testing.T) {
 	suite.Only(t, suite.Long)
 	g := newGoals(t)
 	for seed := range fairSeeds(3) {
-		p, tenants := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity))), mixedTenants(capacity, 1, 3, .5, .5, 5)
+		p := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity)))
+		tenants := mixedTenants(capacity, 1, 3, .5, .5, 5)
 		began := p.Now()
 		p.serve(tenants...)
 		p.Run(10 * limit.Second)
@@ -133,7 +138,8 @@ func TestFairShareOfACrowd(t *testing.T) {
 	suite.Only(t, suite.Long)
 	g := newGoals(t)
 	for _, c := range [][2]int{{10, 3}, {500, 50}, {500, 200}, {500, 1000}, {500, 100_000}} {
-		total, clients := float64(c[0]), c[1]
+		total := float64(c[0])
+		clients := c[1]
 		for seed := range fairSeeds(1) {
 			p := newPool(t, seed, 3, lan, compile(t, sharedRate(int64(total))))
 			p.crowd(clients, 3*total, 2000/total)
@@ -145,7 +151,8 @@ func TestFairShareOfACrowd(t *testing.T) {
 // Each client may use 5 requests in 5 s, by a limit of its own or as its part of a capacity.
 func TestFairShareBesideAnOrdinaryLimit(t *testing.T) {
 	suite.Only(t, suite.Long)
-	g, clients := newGoals(t), *fairClients
+	g := newGoals(t)
+	clients := *fairClients
 	shared := sharedRate(int64(5 * clients))
 	shared.Rate.Per = "5s"
 	for demand, ceiling := range map[float64]float64{.5: trafficGoal, 2: trafficCeiling} {

@@ -17,7 +17,8 @@ import (
 // for newcomers.
 func TestFairShareShowsTokens(t *testing.T) {
 	snapshot := compile(t, sharedRate(100))
-	e, reservation := newEngine(t, snapshot), &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 4}, Timeout: limit.Minute}
+	e := newEngine(t, snapshot)
+	reservation := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 4}, Timeout: limit.Minute}
 	if v := ask(e, start, costing(101)).Verdict; !v.Denied || v.RetryAfter != limit.Forever {
 		t.Errorf("a cost above the burst: %+v", v)
 	}
@@ -35,10 +36,12 @@ func TestFairShareShowsTokens(t *testing.T) {
 }
 
 func TestFairShareWithAMinimum(t *testing.T) {
-	g, l := newGoals(t), sharedRate(1000)
+	g := newGoals(t)
+	l := sharedRate(1000)
 	l.Overrides = append(l.Overrides, policy.Override{Key: []string{"checkout"}, Minimum: 700})
 	p := newPool(t, 1, 3, lan, compile(t, l))
-	began, all := p.Now(), []*tenant{{name: "checkout", perSecond: 2000}, {name: "2-a", perSecond: 2000}, {name: "1-b", perSecond: 2000}}
+	began := p.Now()
+	all := []*tenant{{name: "checkout", perSecond: 2000}, {name: "2-a", perSecond: 2000}, {name: "1-b", perSecond: 2000}}
 	p.serve(all...)
 	p.Run(8 * limit.Second)
 	for i, want := range []float64{700, 200, 100} {
@@ -69,7 +72,8 @@ func (s *callers) loop(name string) {
 			return
 		}
 		takes := spanOf(.1 + .4*s.Rand().Float64())
-		s.inUse, s.highest = s.inUse+1, max(s.highest, s.inUse+1)
+		s.highest = max(s.highest, s.inUse+1)
+		s.inUse++
 		s.busy[name] += takes
 		s.At(s.Now().Add(takes), func() {
 			s.inUse--
@@ -81,8 +85,10 @@ func (s *callers) loop(name string) {
 // Two greedy clients use all 100 slots. Then a modest one needs 10, and later the owner crashes.
 func TestFairShareOfRequestsInFlight(t *testing.T) {
 	suite.Only(t, suite.Long)
-	g, l := newGoals(t), sharedRate(0)
-	l.Rate, l.InFlight = policy.Rate{}, exports().InFlight
+	g := newGoals(t)
+	l := sharedRate(0)
+	l.InFlight = exports().InFlight
+	l.Rate = policy.Rate{}
 	l.InFlight.Requests = 100
 	link := lan
 	link.Loss = 0 // a request that waits too long for the owner is denied

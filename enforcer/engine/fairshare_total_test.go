@@ -35,7 +35,8 @@ func newCapacityRun(t *testing.T, seed uint64, nodes int, l policy.Limit) *capac
 
 func capacityOf(requests int64, per string, burst int64) policy.Limit {
 	l := sharedRate(requests)
-	l.Rate.Per, l.Burst = per, burst
+	l.Rate.Per = per
+	l.Burst = burst
 	return l
 }
 
@@ -72,7 +73,8 @@ func (r *capacityRun) repeat(from, seconds, perSecond float64, f func()) {
 
 // greedy adds a client that asks for a burst per second. Every other client stays at one node.
 func (r *capacityRun) greedy(i int, from, seconds float64) {
-	cost, node := max(1, limit.Amount(r.burst/200)), -1
+	cost := max(1, limit.Amount(r.burst/200))
+	node := -1
 	if i%2 == 1 {
 		node = r.Rand().IntN(len(r.nodes))
 	}
@@ -102,7 +104,9 @@ func (r *capacityRun) worstTime(sums []float64, multiple float64) (ratio float64
 	seconds := func(i, j int) float64 { return r.admissions[j].at.Sub(r.admissions[i].at).Duration().Seconds() }
 	bound := func(i, j int) float64 { return r.burst + 1.02*r.rate*max(10, seconds(i, j)) }
 	excess := func(i, j int) float64 { return sums[j+1] - sums[i] - multiple*bound(i, j) }
-	best, recent, highest := 0, 0, 0.0 // the best start that is 10 s ago or more, and the first later one
+	best := 0
+	recent := 0
+	highest := 0.0 // the best start that is 10 s ago or more, and the first later one
 	for j := range r.admissions {
 		for ; seconds(recent, j) >= 10; recent++ {
 			if excess(recent, j) > excess(best, j) {
@@ -111,7 +115,8 @@ func (r *capacityRun) worstTime(sums []float64, multiple float64) (ratio float64
 		}
 		for _, i := range []int{best, recent} {
 			if e := excess(i, j); e > highest {
-				highest, ratio = e, (sums[j+1]-sums[i])/bound(i, j)
+				highest = e
+				ratio = (sums[j+1] - sums[i]) / bound(i, j)
 			}
 		}
 	}
@@ -144,7 +149,8 @@ var arrivals = map[string]func(*capacityRun){
 		}
 	},
 	"a crowd of new clients": func(r *capacityRun) {
-		cost, n := max(1, limit.Amount(r.burst/200)), 0
+		cost := max(1, limit.Amount(r.burst/200))
+		n := 0
 		r.repeat(0, 15, max(r.burst, 2*r.rate)/float64(cost), func() {
 			n++
 			r.send(-1, fmt.Sprint("1-", n), cost)
@@ -183,9 +189,12 @@ func TestFairShareAdmitsANewcomerAfterGreedyClients(t *testing.T) {
 				}
 				r.Run(4 * limit.Second)
 				const weights = 19 // of all eleven clients
-				asked, admitted, end := 0., 0., r.Now().Add(6*limit.Second)
+				asked := 0.
+				admitted := 0.
+				end := r.Now().Add(6 * limit.Second)
 				r.Every(r.Now(), spanOf(2*weights/r.rate), func() bool {
-					if asked++; r.send(-1, "1-newcomer", 1) {
+					asked++
+					if r.send(-1, "1-newcomer", 1) {
 						admitted++
 					}
 					return r.Now() < end

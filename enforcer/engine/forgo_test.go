@@ -15,7 +15,9 @@ import (
 func TestADeniedRequestReturnsTheLastTokenOfAnotherLimit(t *testing.T) {
 	quota := window(policy.FixedWindow, "Exact", policy.Rate{Requests: 2, Per: "Month"})
 	paths := quota
-	paths.Name, paths.Key, paths.Rate.Requests = "paths", []string{"request.path"}, 1
+	paths.Name = "paths"
+	paths.Key = []string{"request.path"}
+	paths.Rate.Requests = 1
 	p := newPool(t, 1, 3, sim.Link{Min: limit.Millisecond / 10, Max: limit.Millisecond}, compile(t, quota, paths))
 	p.useCurrentRevision()
 	admits := func(node int, key, path string) (admitted bool) {

@@ -118,7 +118,8 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	ans.Reserves = true
 	s, kept := ans.Work.(*scratch)
 	if !kept {
-		if s, kept = e.scratchFor(ans); !kept {
+		s, kept = e.scratchFor(ans)
+		if !kept {
 			defer e.scratches.Put(s)
 		}
 	}
@@ -146,7 +147,8 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.dropHolds(now, s, plans)
 		return false, nil
 	}
-	if e.noteCharges(now, s, req, r, plans); len(r.grant.tickets) > 0 {
+	e.noteCharges(now, s, req, r, plans)
+	if len(r.grant.tickets) > 0 {
 		r.Hold = hold.ID(e.records.MarkOrigin(limit.Key(r.Hold)))
 	}
 	return false, e.checkRoom(now, r)
@@ -154,18 +156,28 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.state == reservationPending, r.Turn, false
+	s.hold = r.Hold
+	s.slotTimeout = r.SlotTimeout
+	s.waited = r.state == reservationPending
+	s.turn = r.Turn
+	s.slotsReturned = false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
 	}
 	if !r.SlotsOnly {
-		s.work, s.matcher.Reserves = account.Reserved, true
+		s.work = account.Reserved
+		s.matcher.Reserves = true
 	}
 }
 
 func (s *scratch) endReservation() {
-	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn, s.expected = hold.ID{}, false, 0, false, nil, nil
+	s.hold = hold.ID{}
+	s.waited = false
+	s.work = 0
+	s.matcher.Reserves = false
+	s.turn = nil
+	s.expected = nil
 }
 
 // reserveMatches decides a reservation to which limits apply. It returns what to keep of each charge.
@@ -183,7 +195,8 @@ func (e *Engine) reserveMatches(now limit.Instant, s *scratch, req *request.Requ
 
 // checkRoom undoes an admitted reservation and returns an error, if its handle or this node has no room for its holds.
 func (e *Engine) checkRoom(now limit.Instant, r *Reservation) error {
-	held, most := len(r.grant.parts)+len(r.grant.tickets)+r.separateHolds(), r.maxParts()
+	held := len(r.grant.parts) + len(r.grant.tickets) + r.separateHolds()
+	most := r.maxParts()
 	if held > most || len(r.grant.slots) > hold.MaxSlots {
 		e.undoAll(now, r)
 		return fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.grant.slots), most)

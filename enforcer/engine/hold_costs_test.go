@@ -37,7 +37,8 @@ func (e *lone) wait(d limit.Span) {
 func (e *lone) reserve(req *request.Request) (hold.ID, *request.Answer) {
 	e.t.Helper()
 	e.holds++
-	r, ans := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: e.holds << 8}, Timeout: 5 * limit.Minute}, new(request.Answer)
+	r := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: e.holds << 8}, Timeout: 5 * limit.Minute}
+	ans := new(request.Answer)
 	if _, err := e.Reserve(e.now, req, ans, r, nil); err != nil {
 		e.t.Fatal(err)
 	}
@@ -60,7 +61,8 @@ func TestAReservationOfZeroCountsItsCost(t *testing.T) {
 	for _, sharing := range sharings {
 		e := newLone(t, tokenBudget(sharing))
 		id, _ := e.reserve(costing(0))
-		if e.settle(id, 900); e.left() != budget-900 {
+		e.settle(id, 900)
+		if e.left() != budget-900 {
 			t.Errorf("%v: %d tokens are left, want %d", sharing, e.left(), budget-900)
 		}
 	}
@@ -82,7 +84,8 @@ func TestAnUnknownCostFitsTheQuotaOfItsClient(t *testing.T) {
 func TestCostsInDescriptors(t *testing.T) {
 	const none = -1
 	input, output := perClient("input", 10_000, "1h", 10_000), perClient("output", 10_000, "1h", 10_000)
-	input.Key, output.Key = []string{"descriptor['input']"}, []string{"descriptor['output']"}
+	input.Key = []string{"descriptor['input']"}
+	output.Key = []string{"descriptor['output']"}
 	costs := func(all, in, out limit.Amount) *request.Request {
 		return &request.Request{Domain: "web", Cost: max(0, all), UnknownCost: all == none, Descriptors: []request.Descriptor{
 			{Entries: []request.Entry{{Key: "input", Value: "a"}}, Cost: in, HasCost: in != none},

@@ -30,12 +30,14 @@ func TestARefundHasOnlyTokensThatStillCount(t *testing.T) {
 	} {
 		for _, sharing := range sharings {
 			l := perClient("tokens", 1200, "1m", 0)
-			l.Algorithm, l.Sharing = c.algorithm, sharing.String()
+			l.Algorithm = c.algorithm
+			l.Sharing = sharing.String()
 			e := newLone(t, l)
 			id, _ := e.reserve(costing(1200))
 			e.wait(c.after)
 			ask(e.Engine, e.now, costing(e.left()))
-			if e.settle(id, 0); e.left() != c.want {
+			e.settle(id, 0)
+			if e.left() != c.want {
 				t.Errorf("%s, %v, after %v: %d tokens return, want %d", c.algorithm, sharing, c.after.Duration(), e.left(), c.want)
 			}
 		}
@@ -50,7 +52,8 @@ func TestABusyBucketRefundsAWholeEstimate(t *testing.T) {
 		e.wait(limit.Second)
 		ask(e.Engine, e.now, costing(e.left()))
 	}
-	if e.settle(id, 10); e.left() != 90 {
+	e.settle(id, 10)
+	if e.left() != 90 {
 		t.Errorf("%d tokens return, want 90", e.left())
 	}
 }
@@ -58,7 +61,8 @@ func TestABusyBucketRefundsAWholeEstimate(t *testing.T) {
 // plans returns a limit with an override of 5,000 a month for each client. Its own rate forgets usage at once.
 func plans(sharing policy.Sharing, clients ...string) policy.Limit {
 	l := perClient("tokens", 1000, "1s", 0)
-	l.Algorithm, l.Sharing = policy.FixedWindow, sharing.String()
+	l.Algorithm = policy.FixedWindow
+	l.Sharing = sharing.String()
 	for _, name := range clients {
 		rate := &policy.Rate{Requests: 5000 + int64(len(name)-1), Per: "Month"} // equal rates would share a meter
 		l.Overrides = append(l.Overrides, policy.Override{Key: []string{name}, Rate: rate})
@@ -74,7 +78,8 @@ func TestASettlementCountsAfterOverridesHaveMoved(t *testing.T) {
 			id, _ := e.reserve(costing(500))
 			e.SetPolicy(e.now, compile(t, plans(sharing, after...)))
 			e.settle(id, 900)
-			if e.wait(5 * limit.Second); e.left() != 100 {
+			e.wait(5 * limit.Second)
+			if e.left() != 100 {
 				t.Errorf("%v, overrides %v: %d tokens are left, want 100", sharing, after, e.left())
 			}
 		}
@@ -95,7 +100,8 @@ func TestStoredTokensCountAfterOverridesHaveMoved(t *testing.T) {
 		for _, after := range [][]string{{"a"}, {"a", "former"}} {
 			e := newLone(t, plans(sharing, after...))
 			e.ChargeAgain(e.now, id, func(*decide.Params) limit.Amount { return 4900 }, false)
-			if e.wait(5 * limit.Second); e.left() != 100 {
+			e.wait(5 * limit.Second)
+			if e.left() != 100 {
 				t.Errorf("%v, overrides %v: %d tokens are left, want 100", sharing, after, e.left())
 			}
 		}

@@ -54,7 +54,8 @@ func (w *worker) start() {
 	w.since = w.Now()
 	node := w.anyNode()
 	var try func(lease.Waiter)
-	waiter, reservation := &wake{}, &engine.Reservation{Hold: w.id, Timeout: holdTimeout}
+	waiter := &wake{}
+	reservation := &engine.Reservation{Hold: w.id, Timeout: holdTimeout}
 	try = func(next lease.Waiter) {
 		e := w.nodes[node]
 		if e == nil { // it has crashed
@@ -104,7 +105,8 @@ func (w *worker) decided() {
 		return
 	}
 	cost := limit.Amount(minSpent + w.Rand().IntN(maxSpent-minSpent+1))
-	w.spent, w.excess = w.spent+cost, w.excess+max(0, cost-estimated)
+	w.spent += cost
+	w.excess += max(0, cost-estimated)
 	w.settle = hold.Ask{Op: hold.Settle, Hold: w.id, Number: w.Rand().Uint64() | 2, Cost: cost}
 	w.open++
 	w.At(w.Now().Add(limit.Span(w.Rand().Int64N(int64(limit.Second)))), w.finish(w.anyNode))
@@ -113,7 +115,8 @@ func (w *worker) decided() {
 // finish settles the hold at any node.
 func (w *worker) finish(where func() int) func() {
 	return func() {
-		e, waiter := w.nodes[where()], &wake{}
+		e := w.nodes[where()]
+		waiter := &wake{}
 		var try func()
 		try = func() {
 			switch result := e.AskHold(w.Now(), w.settle, waiter); result {

@@ -36,10 +36,12 @@ func (h *holdPlanner) plan(now limit.Instant, s *scratch) {
 		if !s.chargesTokens(first) && !s.billsUnlimited(first) {
 			continue
 		}
-		p, meter := &h.plans[first], &s.rules.Snapshot.Meters[s.matched[first].Meter]
+		p := &h.plans[first]
+		meter := &s.rules.Snapshot.Meters[s.matched[first].Meter]
 		switch {
 		case h.estimates && s.awaitsResponse(&s.matched[i]):
-			p.replaced, p.response = true, true
+			p.replaced = true
+			p.response = true
 		case s.matched[i].ResponseCost: // the request has decided it
 		case s.reserves() && (shared || !hasDescriptorCost(h.request, &s.matched[i])):
 			p.replaced = (!meter.OwnCost || meter.ResponseCost) && meter.Sharing != policy.Local
@@ -47,7 +49,8 @@ func (h *holdPlanner) plan(now limit.Instant, s *scratch) {
 	}
 	for i, result := range s.counters {
 		p := &h.plans[i]
-		if result.billsHold = r.WantsTickets && p.replaced && result.bill != nil; !r.WantsTickets || !p.replaced || result.rule == nil {
+		result.billsHold = r.WantsTickets && p.replaced && result.bill != nil
+		if !r.WantsTickets || !p.replaced || result.rule == nil {
 			continue
 		}
 		result.hold = &record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
@@ -64,7 +67,8 @@ func (s *scratch) chargesTokens(i int) bool {
 // a response cost: there will be no response.
 func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	for i, p := range plans {
-		m, result := &s.matched[i], &s.results[i]
+		m := &s.matched[i]
+		result := &s.results[i]
 		if result.billsHold && result.admits && m.Quota.Shadow && !p.response {
 			e.records.Bill(now, m.Key, result.bill, m.Cost)
 		}
@@ -86,7 +90,8 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 	r.grant.limit = s.firstLimit()
 	undoable := s.reserves() || r.Stage.defers() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
 	for i, p := range plans {
-		m, result := &s.matched[i], &s.results[i]
+		m := &s.matched[i]
+		result := &s.results[i]
 		switch {
 		case int(result.first) != i || !s.chargesTokens(i) || !result.admits: // a shadow limit may have denied
 		case result.hold != nil:
@@ -94,7 +99,8 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 				e.records.Reserve(now, m.Key, result.rule, 0, result.hold)
 			}
 			e.reserveRest(now, s, m, req, result.hold.Ticket)
-			if r.grant.tickets = append(r.grant.tickets, *result.hold.Ticket); p.response {
+			r.grant.tickets = append(r.grant.tickets, *result.hold.Ticket)
+			if p.response {
 				r.noteResponseHold(s, m, result.hold.Ticket)
 			}
 		case p.response && r.WantsTickets:

@@ -28,7 +28,8 @@ func TestAQuickClientGetsAllOfASmallExactQuota(t *testing.T) {
 					})
 					p.Run(2 * limit.Millisecond)
 				}
-				if p.Run(100 * limit.Millisecond); admitted != quota {
+				p.Run(100 * limit.Millisecond)
+				if admitted != quota {
 					t.Errorf("with %d requests in a row at each node, client %s gets %d of %d", inARow, key, admitted, quota)
 				}
 			}

@@ -44,7 +44,9 @@ func (l *levelList) add(id estimate.ID, p *decide.Params, exact bool, c record.L
 	if l.rules[k] == nil {
 		l.rules[k] = record.NewRule(id.Limit, id.Variant, *p, exact)
 	}
-	c.Key, c.Rule, c.At = id.Key, l.rules[k], l.now
+	c.Key = id.Key
+	c.Rule = l.rules[k]
+	c.At = l.now
 	l.changes = append(l.changes, c)
 }
 
@@ -75,10 +77,12 @@ func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
 
 // TakeCharges returns what clients have used at this node since the last call of either TakeLevels or TakeCharges.
 func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
-	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.meters.rules()
+	l := levelList{now: now, rules: map[levelRule]*record.Rule{}}
+	rules := e.meters.rules()
 	e.store.TakeOwn(func(o *account.Own) {
 		ref, _ := e.store.Ref(o.Limit, o.Variant)
-		m, c := rules.ByRef[ref], record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
+		m := rules.ByRef[ref]
+		c := record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
 		if local := m != nil && m.Sharing == policy.Local; local || o.Filled {
 			c = record.LevelChange{Level: record.Level{State: o.Params.Debit(decide.State{}, now, o.Used), Local: local}, Source: record.Known}
 		}

@@ -39,10 +39,13 @@ func newSlowQuota(t *testing.T, seed uint64, revision uint8) *slowQuota {
 
 // spend sends one request, and runs the pool until it has an answer.
 func (q *slowQuota) spend(node int, cost limit.Amount) (admitted, waited bool) {
-	req, answered := client("a"), false
+	req := client("a")
+	answered := false
 	req.Cost = cost
 	q.askAndWait(node, req, func(ans *request.Answer, took limit.Span) {
-		answered, admitted, waited = true, ans.Outcome == request.Admitted, took > 0
+		answered = true
+		admitted = ans.Outcome == request.Admitted
+		waited = took > 0
 	})
 	for !answered {
 		q.Run(limit.Millisecond)
@@ -72,7 +75,8 @@ func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
 		revision    uint8
 		least, most int
 	}{{gossip.NewestRevision(), 0, 20}, {6, 120, 120}} {
-		q, waits := newSlowQuota(t, 1, c.revision), 0
+		q := newSlowQuota(t, 1, c.revision)
+		waits := 0
 		for i := range 180 {
 			if _, waited := q.spend(i%3, 1); waited {
 				waits++

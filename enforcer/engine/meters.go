@@ -87,7 +87,8 @@ func (t *meterTable) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref acco
 	best := rules.ByRef[ref]
 	for i := range rules.Snapshot.Meters {
 		if m := &rules.Snapshot.Meters[i]; m.Limit == id.Limit && keepsMore(&m.Params, &best.Params) {
-			best, ref = m, rules.Refs[i]
+			best = m
+			ref = rules.Refs[i]
 		}
 	}
 	return counterID(id.Key, best), ref, true

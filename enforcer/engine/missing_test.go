@@ -13,7 +13,8 @@ import (
 func TestOnUnreachableDecidesAnExactLimitWithoutItsTable(t *testing.T) {
 	for onUnreachable, want := range map[string]int{"Deny": 0, "LocalShare": 10, "Admit": 100} {
 		l := perOrganisation("Exact")
-		l.Rate.Requests, l.OnUnreachable = 1000, onUnreachable
+		l.Rate.Requests = 1000
+		l.OnUnreachable = onUnreachable
 		e := newEngine(t, compileAll(t, withTable("shop", l)))
 		got := 0
 		for i := range 100 {

@@ -12,7 +12,8 @@ import (
 
 // MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
 func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
-	rules, id := e.meters.rules(), t.Rule().Limit
+	rules := e.meters.rules()
+	id := t.Rule().Limit
 	if t.Rule().OnlyBills() {
 		return false
 	}
@@ -41,7 +42,8 @@ func movedAsk(t *record.Ticket, a *hold.Ask) hold.Ask {
 
 // AskMovedHold is AskHold for the hold of a ticket. If that hold has not moved, inRecord is true.
 func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w hold.Waiter) (result hold.Result, inRecord bool) {
-	if result = e.AskHold(now, movedAsk(t, &a), w); result != hold.Unknown {
+	result = e.AskHold(now, movedAsk(t, &a), w)
+	if result != hold.Unknown {
 		return result, false
 	}
 	rules := e.meters.rules()

@@ -52,7 +52,8 @@ func wantNames(t *testing.T, e *engine.Engine, all bool, want ...string) {
 	for _, n := range takeNames(e, all) {
 		got = append(got, strings.Join(n.Parts, "|"))
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("takeNames(all=%v) = %q, want %q", all, got, want)
 	}
 }

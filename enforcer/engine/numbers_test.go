@@ -58,7 +58,9 @@ func (p *pool) useUpWith(holds bool, quotaAt func(node int) int) (count int) {
 
 func (p *pool) reserveAndSettle(node int, req *request.Request, count *int) {
 	r := &engine.Reservation{Hold: hold.ID{Hi: p.Rand().Uint64(), Lo: p.Rand().Uint64()}, Timeout: limit.Minute, WantsTickets: true}
-	e, until, done := p.nodes[node], p.Now().Add(lease.Patience), false
+	e := p.nodes[node]
+	until := p.Now().Add(lease.Patience)
+	done := false
 	var try func()
 	try = func() {
 		var ans request.Answer
@@ -68,7 +70,8 @@ func (p *pool) reserveAndSettle(node int, req *request.Request, count *int) {
 		if waits, err := e.Reserve(p.Now(), req, &ans, r, wakeFunc(func() { p.At(p.Now(), try) })); waits || err != nil {
 			return
 		}
-		if done = true; ans.Outcome == request.Admitted {
+		done = true
+		if ans.Outcome == request.Admitted {
 			*count++
 			p.At(p.Now().Add(20*limit.Millisecond), func() { p.nodes[(node+1)%len(p.nodes)].SettleTicket(p.Now(), &r.Tickets()[0], 1, nil) })
 		}
@@ -84,9 +87,11 @@ func TestAPoolFollowsTheNumberOfAClient(t *testing.T) {
 			for seed := range seeds(4) {
 				p := newPool(t, seed, 4, lan, compile(t, ownNumbers(sharing)))
 				p.useCurrentRevision()
-				total, excess := 0, map[string]int{"Gossip": 10}[sharing]
+				total := 0
+				excess := map[string]int{"Gossip": 10}[sharing]
 				step := func(what string, want int, quotaAt func(int) int) {
-					if total += p.useUpWith(holds, quotaAt); total < want || total > want+excess {
+					total += p.useUpWith(holds, quotaAt)
+					if total < want || total > want+excess {
 						t.Errorf("%s, holds %v, seed %d, %s: admitted %d in all, want %d", sharing, holds, seed, what, total, want)
 					}
 				}
@@ -124,7 +129,8 @@ func TestALowerNumberEndsTheLeases(t *testing.T) {
 func TestEachRequestIsDecidedByItsOwnNumber(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		e := newEngine(t, compile(t, ownNumbers(rapid.SampledFrom([]string{"Gossip", "Exact"}).Draw(r, "sharing"))))
-		now, used := noon(time.January, 21), limit.Amount(0)
+		now := noon(time.January, 21)
+		used := limit.Amount(0)
 		for range 40 {
 			now = now.Add(rapid.SampledFrom([]limit.Span{0, limit.Second, 5 * limit.Hour}).Draw(r, "pause"))
 			quota := rapid.SampledFrom([]limit.Amount{10, 30, 200, 1000}).Draw(r, "quota")

@@ -38,8 +38,10 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 	}
 	first := i
 	for ; f.indexed <= i; f.indexed++ {
-		k, found := matched[f.indexed].Key, false
-		if first, found = f.byKey[k]; !found {
+		k := matched[f.indexed].Key
+		found := false
+		first, found = f.byKey[k]
+		if !found {
 			first, f.byKey[k] = f.indexed, f.indexed
 		}
 	}
@@ -49,7 +51,8 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 // join makes a match share the charge of the first match on the same counter.
 func (s *decision) join(first int, m *match.Charge) {
 	f := &s.matched[first]
-	f.Cost, m.Cost = jointCost(f.Cost, m.Cost), 0
+	f.Cost = jointCost(f.Cost, m.Cost)
+	m.Cost = 0
 }
 
 // jointCost returns the cost of two descriptors that have the same counter: the higher one. Of

@@ -139,7 +139,8 @@ func TestSeveralCallerLimitsOfOneClient(t *testing.T) {
 			t.Fatalf("request %d, tokens left (-want +got):\n%s", i, diff)
 		}
 	}
-	day.Requests, day.Burst = 2000, 2000
+	day.Requests = 2000
+	day.Burst = 2000
 	if diff := cmp.Diff([]limit.Amount{9, 94, 1994}, left(start.Add(limit.Second), second, hour, day)); diff != "" {
 		t.Errorf("with another rate, tokens left (-want +got):\n%s", diff)
 	}

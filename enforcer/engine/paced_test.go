@@ -28,10 +28,12 @@ type livePool struct {
 // newLivePool returns a pool of three nodes, with addresses for three more.
 func newLivePool(t testing.TB, seed uint64, snapshot *policy.Snapshot) *livePool {
 	p := &livePool{pool: newPool(t, seed, 3, sim.Link{Min: 100_000, Max: 2 * limit.Millisecond}, snapshot), alone: newEngine(t, snapshot)}
-	p.revision, p.serving = gossip.NewestRevision(), []int{0, 1, 2}
+	p.revision = gossip.NewestRevision()
+	p.serving = []int{0, 1, 2}
 	p.states = []gossip.MemberState{gossip.Alive, gossip.Alive, gossip.Alive, 0, 0, 0}
 	for i := 3; i < len(p.states); i++ {
-		p.addrs, p.nodes = append(p.addrs, fmt.Sprintf("10.0.0.%d:7946", i+1)), append(p.nodes, nil)
+		p.addrs = append(p.addrs, fmt.Sprintf("10.0.0.%d:7946", i+1))
+		p.nodes = append(p.nodes, nil)
 	}
 	p.announce(0, gossip.Alive)
 	p.Run(3*limit.Second + p.upTo(limit.Second))
@@ -139,7 +141,8 @@ func pacedClients() (all []*pacedClient) {
 	for _, spread := range []string{"round robin", "random", "sticky"} {
 		for _, pauses := range []bool{false, true} {
 			for _, c := range []pacedClient{{percent: 80, maxCost: 1}, {percent: 90, maxCost: 1}, {percent: 70, maxCost: 3}, {percent: 80, maxCost: 3}} {
-				c.spread, c.pauses = spread, pauses
+				c.spread = spread
+				c.pauses = pauses
 				all = append(all, &c)
 			}
 		}
@@ -153,7 +156,8 @@ func (c *pacedClient) String() string {
 
 // pace makes a client call the pool from now on. Per is the period of the limit.
 func (p *livePool) pace(c *pacedClient, requests int64, per limit.Span) {
-	req, turn := client(c.String()), 0
+	req := client(c.String())
+	turn := 0
 	var call func()
 	call = func() {
 		switch {
@@ -218,7 +222,8 @@ func checkPacedClients(t *testing.T, seed uint64, l policy.Limit, event func(*li
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, clients := newLivePool(t, seed, compile(t, l)), pacedClients()
+	p := newLivePool(t, seed, compile(t, l))
+	clients := pacedClients()
 	for _, c := range clients {
 		p.pace(c, l.Rate.Requests, per)
 	}

@@ -39,12 +39,14 @@ func TestAnUpgradeFrom3To5Admits5(t *testing.T) {
 		for _, sharing := range []string{"Gossip", "Exact", "Local"} {
 			for _, per := range []string{"1m", "24h"} { // without and with records
 				t.Run(algorithm+" "+sharing+" "+per, func(t *testing.T) {
-					l, nodes := window(algorithm, sharing, policy.Rate{Requests: 3, Per: per}), 3
+					l := window(algorithm, sharing, policy.Rate{Requests: 3, Per: per})
+					nodes := 3
 					l.Overrides = []policy.Override{{When: []string{isPro}, Rate: &policy.Rate{Requests: 5, Per: per}}}
 					if sharing == "Local" {
 						nodes = 1
 					}
-					p, pause := newCurrentPool(t, nodes, l), 300*limit.Millisecond
+					p := newCurrentPool(t, nodes, l)
+					pause := 300 * limit.Millisecond
 					free := p.admits(client("a"), 6, pause)
 					pro := p.admits(sending("a", "x-plan", "pro"), 6, pause)
 					again := p.admits(client("a"), 3, pause) + p.admits(sending("a", "x-plan", "pro"), 3, pause)
@@ -62,14 +64,16 @@ func TestAnUpgradeActsAtOnce(t *testing.T) {
 	l := window(policy.FixedWindow, "Exact", policy.Rate{Requests: 3, Per: "1m"})
 	l.Overrides = []policy.Override{{When: []string{isPro}, Rate: &policy.Rate{Requests: 5, Per: "1m"}}}
 	for node := range 3 {
-		p, got := newCurrentPool(t, 3, l), request.Denied
+		p := newCurrentPool(t, 3, l)
+		got := request.Denied
 		p.admits(client("a"), 3, limit.Second)
 		p.askAndWait(node, client("a"), func(*request.Answer, limit.Span) {
 			p.At(p.Now(), func() {
 				p.askAndWait(node, sending("a", "x-plan", "pro"), func(ans *request.Answer, _ limit.Span) { got = ans.Outcome })
 			})
 		})
-		if p.Run(limit.Second); got != request.Admitted {
+		p.Run(limit.Second)
+		if got != request.Admitted {
 			t.Errorf("node %d: the first request after the upgrade is %v", node, got)
 		}
 	}
@@ -79,7 +83,8 @@ func TestAnUpgradeKeepsTheSlotsInUse(t *testing.T) {
 	l := exports()
 	l.InFlight = &policy.InFlight{Requests: 3, Timeout: "1m"}
 	l.Overrides = []policy.Override{{When: []string{isPro}, InFlight: &policy.InFlightOverride{Requests: 5}}}
-	e, holds := newEngine(t, compile(t, l)), uint64(0)
+	e := newEngine(t, compile(t, l))
+	holds := uint64(0)
 	take := func(req *request.Request) (granted int) {
 		for range 6 {
 			holds++
@@ -102,7 +107,8 @@ func TestAPlanHasItsWeight(t *testing.T) {
 	var free, pro int
 	for second := range 20 {
 		if second == 10 {
-			free, pro = 0, 0
+			free = 0
+			pro = 0
 		}
 		for range 500 {
 			node := p.nodes[p.Rand().IntN(3)]

@@ -59,7 +59,8 @@ func TestDecisionsDuringPolicyChanges(t *testing.T) {
 	counts := make([]int, 4)
 	for i := range counts {
 		callers.Go(func() {
-			req, ans := client("a"), request.Answer{}
+			req := client("a")
+			ans := request.Answer{}
 			for range 5000 {
 				e.Decide(start, req, &ans)
 				if ans.Outcome == request.Admitted {

@@ -31,7 +31,8 @@ func withOverrides(l policy.Limit, format string, o policy.Override) []policy.Li
 func TestMemoryIsNotUnderestimated(t *testing.T) {
 	suite.Only(t, suite.Long)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
-	rate, fair := &policy.Rate{Requests: 5, Per: "24h"}, perClient("fair", 100, "1s", 0)
+	rate := &policy.Rate{Requests: 5, Per: "24h"}
+	fair := perClient("fair", 100, "1s", 0)
 	fair.Algorithm = policy.FairShare
 	when := func(format string) func(int) []policy.Limit {
 		return func(n int) []policy.Limit {
@@ -79,13 +80,15 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			policies, estimate = append(policies, p), estimate+size.Memory
+			policies = append(policies, p)
+			estimate += size.Memory
 		}
 		encoded, err := policy.Encode(policy.New("default", policies))
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, compiler := newEngine(t, nil), new(policy.Compiler)
+		e := newEngine(t, nil)
+		compiler := new(policy.Compiler)
 		if _, err := compiler.Compile(policy.New("default", policies[:1])); err != nil { // creates the environment of CEL
 			t.Fatal(err)
 		}

@@ -32,7 +32,10 @@ type protocolList struct {
 }
 
 // register lists the protocols, in the order in which they get each call.
-func (ps *protocolList) register(view *pool.View, all ...listedProtocol) { ps.view, ps.all = view, all }
+func (ps *protocolList) register(view *pool.View, all ...listedProtocol) {
+	ps.view = view
+	ps.all = all
+}
 
 // showView passes a view to one protocol, if it is running.
 func (ps *protocolList) showView(now limit.Instant, version byte, v *pool.View) {
@@ -68,7 +71,9 @@ func (ps *protocolList) start(now limit.Instant, version byte) {
 	if p.running {
 		return
 	}
-	p.running, ps.started, ps.since = true, nil, now
+	p.running = true
+	ps.started = nil
+	ps.since = now
 	p.SetView(now, ps.view)
 	for _, p := range ps.all {
 		if p.running {

@@ -70,10 +70,12 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 	if p == nil {
 		err := e.gossip.Receive(now, from, frame, out)
 		e.updateViewLocked(now)
-		if from, frame = e.gossip.Tunneled(); frame == nil {
+		from, frame = e.gossip.Tunneled()
+		if frame == nil {
 			return err
 		}
-		if p = e.protocols.of(frame); p == nil {
+		p = e.protocols.of(frame)
+		if p == nil {
 			return nil // of a later release
 		}
 	}

@@ -42,7 +42,8 @@ func ratioOf(b *testing.B, batch int, ours, theirs func(n int)) {
 	ours(batch)
 	theirs(batch)
 	for b.Loop() {
-		own, other = append(own, timed(ours)), append(other, timed(theirs))
+		own = append(own, timed(ours))
+		other = append(other, timed(theirs))
 	}
 	sort.Float64s(own)
 	sort.Float64s(other)
@@ -149,7 +150,8 @@ func (h *oneHeader) Get(string) string { return h.value }
 func BenchmarkRatioHotKeyWithoutClock(b *testing.B) {
 	e := newEngine(b, compile(b, perClient("client", 1e9, "1s", 1e9)))
 	limiter := rate.NewLimiter(1e9, 1e9)
-	req, now := client("a"), start
+	req := client("a")
+	now := start
 	var ans request.Answer
 	ratio(b, func(n int) {
 		for range n {

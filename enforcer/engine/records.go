@@ -28,7 +28,8 @@ func (e *Engine) Recording() (recording bool, changes uint64) {
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
-	if e.lease.Refresh(t.Key); !isNew || rule.OnlyBills() {
+	e.lease.Refresh(t.Key)
+	if !isNew || rule.OnlyBills() {
 		return q
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.rules().Records(rule.Limit, 0) {
@@ -80,13 +81,15 @@ func (e *Engine) NoteStoredRecords(seed match.Seed) {
 
 // GlobalLimits returns the IDs of the limits with scope Global, and those of their bans.
 func (e *Engine) GlobalLimits() map[uint64]bool {
-	ids, rules := map[uint64]bool{}, e.meters.rules()
+	ids := map[uint64]bool{}
+	rules := e.meters.rules()
 	if rules.Snapshot == nil {
 		return ids
 	}
 	for i := range rules.Snapshot.Meters {
 		if m := &rules.Snapshot.Meters[i]; m.Global {
-			if ids[m.Limit] = true; m.Ban > 0 {
+			ids[m.Limit] = true
+			if m.Ban > 0 {
 				ids[record.BanID(m.Limit)] = true
 			}
 		}

@@ -25,10 +25,15 @@ func kindsOfRates() map[string]policy.Limit {
 			all[l.Sharing+" per "+per] = l
 		}
 	}
-	always, fair, exception := perClient("tokens", 100, "1m", 0), perClient("tokens", 100, "1m", 0), perClient("tokens", 1, "1m", 0)
-	always.Charge, fair.Algorithm = policy.Always, policy.FairShare
+	always := perClient("tokens", 100, "1m", 0)
+	fair := perClient("tokens", 100, "1m", 0)
+	exception := perClient("tokens", 1, "1m", 0)
+	always.Charge = policy.Always
+	fair.Algorithm = policy.FairShare
 	exception.Overrides = []policy.Override{{Key: []string{"*"}, Rate: &policy.Rate{Requests: 100, Per: "1m"}}}
-	all["charge Always"], all["FairShare"], all["an override"] = always, fair, exception
+	all["charge Always"] = always
+	all["FairShare"] = fair
+	all["an override"] = exception
 	return all
 }
 
@@ -69,7 +74,8 @@ func TestGrantedRefundsAreCounted(t *testing.T) {
 		if got := refundsOf(e.Engine, "tokens"); got != (engine.Refunds{Granted: 1}) {
 			t.Errorf("%s: the report has %+v, want 1 granted refund", name, got)
 		}
-		if e.SetPolicy(e.now, compile(t, total("other", 1, "1s"))); len(e.Report().Refunds) != 0 {
+		e.SetPolicy(e.now, compile(t, total("other", 1, "1s")))
+		if len(e.Report().Refunds) != 0 {
 			t.Errorf("%s: the report still has the refunds of a deleted limit", name)
 		}
 	}
@@ -128,7 +134,8 @@ func TestALimitOfTheCallerRefusesRefundsLikeItsDomain(t *testing.T) {
 	for refunds, want := range map[string]limit.Amount{policy.RefundsAllow: 10, policy.RefundsDeny: 9} {
 		l := perClient("tokens", 100, "1m", 0)
 		l.Refunds = refunds
-		e, req := newLone(t, l), own("a", 10, limit.Minute, "")
+		e := newLone(t, l)
+		req := own("a", 10, limit.Minute, "")
 		ask(e.Engine, e.now, req)
 		req.Cost = -1
 		refused := ask(e.Engine, e.now, req).RefundRefused
@@ -150,12 +157,14 @@ func TestHoldsWorkWithoutRefunds(t *testing.T) {
 		ask(e.Engine, e.now, costing(20))
 		id, _ := e.reserve(costing(50))
 		for range 2 {
-			if e.settle(id, 10); e.left() != 70 {
+			e.settle(id, 10)
+			if e.left() != 70 {
 				t.Errorf("%s: %d tokens are left after a settlement, want 70", name, e.left())
 			}
 		}
 		id, _ = e.reserve(costing(50))
-		if e.settle(id, -1000); e.left() > 70 {
+		e.settle(id, -1000)
+		if e.left() > 70 {
 			t.Errorf("%s: %d tokens are left after a negative settlement, want at most 70", name, e.left())
 		}
 		if _, ans := e.reserve(costing(math.MaxInt64)); ans.Outcome != request.Denied {

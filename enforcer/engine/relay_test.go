@@ -11,7 +11,8 @@ import (
 // Probes should find a relay in about half a second.
 func TestABrokenLinkIsBypassedWithinASecond(t *testing.T) {
 	exact := perClient("exact", 1000, "24h", 1000)
-	exact.Sharing, exact.OnUnreachable = "Exact", "Deny"
+	exact.Sharing = "Exact"
+	exact.OnUnreachable = "Deny"
 	for _, l := range []policy.Limit{exact, longExports()} {
 		for _, both := range []int{1, 2} {
 			p := newRevisedPool(t, 3, l)

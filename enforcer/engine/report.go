@@ -126,10 +126,13 @@ func (e *Engine) Report() Report {
 	if e.protocols.isRunning(hitcount.Version) {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.hitCounts.Stats()
 	}
-	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
+	r.Gossip = e.gossip.Stats()
+	r.Joined = e.gossip.Joined()
+	r.Peers = e.gossip.Peers(nil)
 	r.Records = e.records.Stats()
 	r.Holds = e.holdStatsLocked(&r.Records)
-	r.Store.Keys, r.Store.Evicted = max(r.Store.Keys, r.Records.Records), r.Store.Evicted+r.Records.Evicted
+	r.Store.Keys = max(r.Store.Keys, r.Records.Records)
+	r.Store.Evicted += r.Records.Evicted
 	for id, tokens := range r.Records.Over {
 		r.Gossip.Over[id] += tokens
 	}

@@ -20,16 +20,20 @@ func TestADeniedCallReportsWhatOtherDescriptorsHaveLeft(t *testing.T) {
 		"record":            {Rate: policy.Rate{Requests: 5, Per: "24h"}},
 	}
 	named := func(l policy.Limit, name string) policy.Limit {
-		l.Name, l.Algorithm, l.Key = name, cmp.Or(l.Algorithm, policy.TokenBucket), []string{fmt.Sprintf("descriptor['%s']", name)}
+		l.Name = name
+		l.Algorithm = cmp.Or(l.Algorithm, policy.TokenBucket)
+		l.Key = []string{fmt.Sprintf("descriptor['%s']", name)}
 		return l
 	}
-	free, usedUp := request.Descriptor{Entries: []request.Entry{{Key: "free"}}}, request.Descriptor{Entries: []request.Entry{{Key: "used-up"}}}
+	free := request.Descriptor{Entries: []request.Entry{{Key: "free"}}}
+	usedUp := request.Descriptor{Entries: []request.Entry{{Key: "used-up"}}}
 	for first, a := range kinds {
 		for second, b := range kinds {
 			e := newEngine(t, compile(t, named(a, "free"), named(b, "used-up")))
 			ask(e, start, &request.Request{Domain: "web", Cost: 5, Descriptors: []request.Descriptor{usedUp}})
 			want := ask(e, start, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{free}}).Descriptors[0]
-			both, tried := &request.Request{Domain: "web", Cost: 2, Descriptors: []request.Descriptor{free, usedUp}}, &request.Answer{}
+			both := &request.Request{Domain: "web", Cost: 2, Descriptors: []request.Descriptor{free, usedUp}}
+			tried := &request.Answer{}
 			e.Try(start, both, tried)
 			for _, ans := range []*request.Answer{tried, ask(e, start, both)} {
 				if got := ans.Descriptors[0]; ans.Outcome != request.Denied || got != want {

@@ -63,7 +63,9 @@ func (s *scratch) awaitsResponse(m *match.Charge) bool {
 func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
 	for i := range s.matched {
 		if m := &s.matched[i]; s.awaitsResponse(m) {
-			if estimates, m.Cost = true, e.estimate(s, m, req); m.Cost == 1 {
+			estimates = true
+			m.Cost = e.estimate(s, m, req)
+			if m.Cost == 1 {
 				continue
 			}
 			left := max(1, e.backends.tokensLeft(now, s.rules, m))
@@ -117,7 +119,8 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 		if !m.ResponseCost || r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
 			continue
 		}
-		b, needed := e.records.Balance(now, m.Key, r.rule), max(1, m.Cost)
+		b := e.records.Balance(now, m.Key, r.rule)
+		needed := max(1, m.Cost)
 		if m.Awaited {
 			needed = 1
 		}
@@ -137,9 +140,13 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():
-		h.ID, h.IsTicket, h.charge = hold.ID(ticket.ID()), true, billCharge(m)
+		h.ID = hold.ID(ticket.ID())
+		h.IsTicket = true
+		h.charge = billCharge(m)
 	case ticket != nil:
-		h.ID, h.IsTicket, h.countedAsOne = hold.ID(ticket.ID()), true, s.expects(m)
+		h.ID = hold.ID(ticket.ID())
+		h.IsTicket = true
+		h.countedAsOne = s.expects(m)
 	default:
 		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.grant.responses)), Lo: r.Hold.Lo}
 	}

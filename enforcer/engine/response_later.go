@@ -28,7 +28,8 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 // UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
 // count if the limit has records.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
-	rules, key := e.meters.rules(), h.charge.Counter.Key
+	rules := e.meters.rules()
+	key := h.charge.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
 	if l == nil || l.Shadow() || h.charge.onBill {
 		return false
@@ -40,7 +41,8 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 		}
 	}
 	rule := e.records.LastKnown(now, key, rules.RecordRules[m.Meter])
-	if m.Quota = rules.Snapshot.Meters[m.Meter].Quota; rule == nil {
+	m.Quota = rules.Snapshot.Meters[m.Meter].Quota
+	if rule == nil {
 		return e.read(now, rules, m).Remaining == 0
 	}
 	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the entries of other nodes
@@ -95,7 +97,8 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 // nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
 func (h *ResponseHold) nameOf(id string) uint64 {
 	hash := fnv.New64a()
-	if hash.Write([]byte(id)); h.charge.onBill {
+	hash.Write([]byte(id))
+	if h.charge.onBill {
 		return ^hash.Sum64()
 	}
 	return hash.Sum64()

@@ -19,7 +19,8 @@ var monthlyName = policy.Name{Namespace: "shop", Policy: "month", Limit: "once"}
 // oncePer returns a policy that admits one request of each client in a period. The period is also its domain.
 func oncePer(per, sharing string) policy.Policy {
 	l := perClient("once", 1, per, 0)
-	l.Algorithm, l.Sharing = policy.FixedWindow, sharing
+	l.Algorithm = policy.FixedWindow
+	l.Sharing = sharing
 	return policy.Policy{Namespace: "shop", Name: strings.ToLower(per), Domain: per, Generation: 1, Limits: []policy.Limit{l}}
 }
 
@@ -58,7 +59,8 @@ func TestAFloodOfAShorterLimitResetsNoCustomer(t *testing.T) {
 		const early, late = crowdedKeys * 3 / 4, crowdedKeys / 5
 		got := p.visit("Month", 0, early, 0)
 		p.visit("1h", 0, 10*crowdedKeys, 0)
-		if got += p.visit("Month", early, late, 0); got != early+late {
+		got += p.visit("Month", early, late, 0)
+		if got != early+late {
 			t.Errorf("%d of %d new customers are admitted", got, early+late)
 		}
 		for turn := range 3 {

@@ -49,7 +49,8 @@ func TestOnlyARouteHasTheDomainOfARoute(t *testing.T) {
 	e := newEngine(t, compileAll(t, attachedTo(request.HTTPRoute, "shop", "cart", total("cart", 3, "1h"))))
 	var ans request.Answer
 	plain, empty := client("a"), client("a")
-	plain.Domain, empty.Domain = through("cart", client("a")).Domain, ""
+	plain.Domain = through("cart", client("a")).Domain
+	empty.Domain = ""
 	plain.HTTP.Route = &request.Route{Namespace: "shop", Name: "cart"} // as an application can send it
 	// The second time, the Answer has the last domain.
 	for range 2 {
@@ -63,7 +64,8 @@ func TestOnlyARouteHasTheDomainOfARoute(t *testing.T) {
 			{through("other", client("a")), true, request.NotLimited},
 			{plain, false, request.NotLimited},
 		} {
-			if e.Decide(start, c.req, &ans); ans.KnownDomain != c.known || ans.Outcome != c.outcome {
+			e.Decide(start, c.req, &ans)
+			if ans.KnownDomain != c.known || ans.Outcome != c.outcome {
 				t.Errorf("domain %q: known is %v and the outcome %v, want %v and %v", c.req.Domain, ans.KnownDomain, ans.Outcome, c.known, c.outcome)
 			}
 		}
@@ -105,7 +107,9 @@ func TestARouteNeedsNoAllocation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, req, ans := newEngine(t, snapshot), client("a"), &request.Answer{}
+	e := newEngine(t, snapshot)
+	req := client("a")
+	ans := &request.Answer{}
 	decide := func() {
 		for _, name := range []string{"main", "httproute/shop/cart/rule/0/match/0/*"} {
 			req.HTTP.Route = e.Snapshot().Route("edge/public", name, req.HTTP.Host)
@@ -125,7 +129,8 @@ func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const gateways, routes, caches = 30, 1000, 12 << 20
 	var measurer policy.Measurer
-	document, estimate := policy.New("default", nil), int64(0)
+	document := policy.New("default", nil)
+	estimate := int64(0)
 	for n := range gateways + routes {
 		p := attachedTo(request.Gateway, "edge", fmt.Sprint("g", n), ordinary(n)...)
 		if n >= gateways {
@@ -135,13 +140,15 @@ func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
 				route.Rules = append(route.Rules, fmt.Sprint("rule-", i))
 				p.Targets = append(p.Targets, policy.Target{Kind: request.HTTPRoute, Name: p.Name, Rule: route.Rules[i]})
 			}
-			document.Routes, estimate = append(document.Routes, route), estimate+route.Memory()
+			document.Routes = append(document.Routes, route)
+			estimate += route.Memory()
 		}
 		size, err := measurer.Measure(&p)
 		if err != nil {
 			t.Fatal(err)
 		}
-		document.Policies, estimate = append(document.Policies, p), estimate+size.Memory
+		document.Policies = append(document.Policies, p)
+		estimate += size.Memory
 	}
 	encoded, err := policy.Encode(document)
 	if err != nil {

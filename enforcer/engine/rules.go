@@ -17,7 +17,8 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
-	rules.Uncounted, rules.Capacities = e.losses.SetLimits(snapshot), e.setCapacitiesLocked(snapshot)
+	rules.Uncounted = e.losses.SetLimits(snapshot)
+	rules.Capacities = e.setCapacitiesLocked(snapshot)
 	e.startedAt.CompareAndSwap(0, int64(now))
 	e.memory.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
@@ -47,7 +48,8 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 // setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
 // that count prices, or nil without any.
 func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
-	rates, slots := map[uint64]*fair.Rule{}, map[uint64]*fair.Rule{}
+	rates := map[uint64]*fair.Rule{}
+	slots := map[uint64]*fair.Rule{}
 	for i := range s.Meters {
 		switch m := &s.Meters[i]; {
 		case m.Fair == nil:
@@ -88,7 +90,8 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 func slotQueueOf(s *policy.Snapshot, m *policy.Meter) hold.QueueRule {
 	rule := hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
 	if m.Shadow != nil {
-		rule.Rule, rule.Shadow = m.Shadow.Rule, true
+		rule.Rule = m.Shadow.Rule
+		rule.Shadow = true
 	}
 	return rule
 }
@@ -132,7 +135,8 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	} else if changed {
 		e.store.ReportAll(nil)
 	}
-	if e.protocols.setView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
+	e.protocols.setView(now, v)
+	if e.records.Len() > 0 { // such as imported ones, which no policy needs
 		e.protocols.start(now, record.Version)
 	}
 }

@@ -344,7 +344,8 @@ func TestGossipTraffic(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newPool(t, 1, 3, sim.Link{Max: limit.Millisecond}, compile(t, perClient("client", 100, "1s", 100)))
-			frames, bytes := p.Frames, p.Bytes
+			frames := p.Frames
+			bytes := p.Bytes
 			for i := range c.keys {
 				req := client(fmt.Sprint("client-", i))
 				rate := c.offered / float64(c.keys)

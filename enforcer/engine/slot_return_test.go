@@ -18,7 +18,8 @@ func TestReturningASlotChangesNoRate(t *testing.T) {
 	} {
 		rate := perClient("hourly", 10, "1h", 10)
 		change(&rate)
-		e, served := newEngine(t, compile(t, exports(), rate)), 0
+		e := newEngine(t, compile(t, exports(), rate))
+		served := 0
 		now := start.Add(limit.Second)
 		e.Tick(now, nil)
 		for i := range 40 {
@@ -35,10 +36,14 @@ func TestReturningASlotChangesNoRate(t *testing.T) {
 
 // Envoy sends the cost of a response and the return of its slot in one call.
 func TestACostBesideAReturnedSlotCounts(t *testing.T) {
-	parallel, tokens := exports(), tokenBudget(policy.Gossip)
-	parallel.Key, parallel.InFlight.Slot, tokens.Key = nil, "descriptor['id']", []string{"descriptor['user']"}
+	parallel := exports()
+	tokens := tokenBudget(policy.Gossip)
+	parallel.Key = nil
+	parallel.InFlight.Slot = "descriptor['id']"
+	tokens.Key = []string{"descriptor['user']"}
 	e := newEngine(t, compile(t, parallel, tokens))
-	user, id := request.Entry{Key: "user", Value: "a"}, request.Entry{Key: "id", Value: "1"}
+	user := request.Entry{Key: "user", Value: "a"}
+	id := request.Entry{Key: "id", Value: "1"}
 	slot := request.Descriptor{Entries: []request.Entry{user, id}, Cost: -1, HasCost: true}
 	cost := request.Descriptor{Entries: []request.Entry{user}}
 	ans := ask(e, start, &request.Request{Domain: "web", Cost: 500, Descriptors: []request.Descriptor{slot, cost}})

@@ -20,7 +20,8 @@ const (
 // its slot.
 func exports() policy.Limit {
 	l := perClient("exports", 0, "", 0)
-	l.Rate, l.InFlight = policy.Rate{}, &policy.InFlight{Requests: slots, Timeout: "3s", Slot: "request.headers['x-request-id']"}
+	l.Rate = policy.Rate{}
+	l.InFlight = &policy.InFlight{Requests: slots, Timeout: "3s", Slot: "request.headers['x-request-id']"}
 	return l
 }
 
@@ -53,13 +54,15 @@ func (s *traffic) send() {
 		return
 	}
 	s.number++
-	id, began := fmt.Sprint(s.number), s.Now()
+	id := fmt.Sprint(s.number)
+	began := s.Now()
 	s.askAndWait(s.anyNode(), identified(id, 1), func(ans *request.Answer, _ limit.Span) {
 		if ans.Outcome != request.Admitted {
 			s.At(s.Now().Add(50*limit.Millisecond), s.send)
 			return
 		}
-		s.inUse, s.served = s.inUse+1, s.served+1
+		s.inUse++
+		s.served++
 		s.highest = max(s.highest, s.inUse)
 		if s.Rand().IntN(5) == 0 {
 			s.At(began.Add(slotTimeout), func() { s.inUse-- })
@@ -128,7 +131,8 @@ func TestAnIDIsUsedAgain(t *testing.T) {
 // Callers that send no ID are limited too.
 func TestASlotMayLackItsDescriptor(t *testing.T) {
 	l := exports()
-	l.Key, l.InFlight.Slot = []string{"descriptor['customer']"}, "descriptor['request_id']"
+	l.Key = []string{"descriptor['customer']"}
+	l.InFlight.Slot = "descriptor['request_id']"
 	e := newEngine(t, compile(t, l))
 	call := func(entries ...request.Entry) request.Outcome {
 		return ask(e, start, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{{Entries: entries}}}).Outcome
@@ -157,10 +161,12 @@ func TestRequestsWithoutAnID(t *testing.T) {
 		}
 	}
 	var tried request.Answer
-	if e.Try(start, client("a"), &tried); tried.Outcome != request.Denied {
+	e.Try(start, client("a"), &tried)
+	if tried.Outcome != request.Denied {
 		t.Errorf("Try with all slots in use: %v", tried.Outcome)
 	}
-	if e.Try(start, client("b"), &tried); tried.Outcome != request.Admitted {
+	e.Try(start, client("b"), &tried)
+	if tried.Outcome != request.Admitted {
 		t.Errorf("Try for another client: %v", tried.Outcome)
 	}
 	for _, req := range []*request.Request{client("a"), identified("another", 1)} {

@@ -64,7 +64,9 @@ func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later)
 // selectMatches removes the matches that belong to the other reservation, and reports whether any are left.
 func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	if !st.second {
-		st.Later, st.Skipped, st.counted = nil, nil, nil // of an earlier attempt
+		st.Later = nil
+		st.Skipped = nil
+		st.counted = nil // of an earlier attempt
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
@@ -99,7 +101,8 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 		return false
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.BodyFollows && st.Expected == nil:
-		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
+		st.Later = append(st.Later, limitFor(l, m))
+		m.Awaited = false
 		return !l.Shadow() && e.backends.tokensLeft(now, s.rules, m) <= 0
 	}
 	return true
@@ -141,7 +144,8 @@ func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 			e.store.TallyCall(s.rules.Refs[l.Meter], false, 0, true)
 		}
 	}
-	ans.KnownDomain, ans.Applied = true, slices.Insert(ans.Applied, 0, st.earlier...)
+	ans.KnownDomain = true
+	ans.Applied = slices.Insert(ans.Applied, 0, st.earlier...)
 	for i := 0; ans.Outcome != request.Denied && i < len(st.earlier); i++ {
 		if v := &st.earlier[i]; !v.Quota.Shadow {
 			ans.Outcome = request.Admitted

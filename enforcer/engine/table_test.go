@@ -45,16 +45,23 @@ func TestRowsGiveClientsTheirKeysAndNumbers(t *testing.T) {
 	var ans request.Answer // one request must not see the row of the last one
 	got := func(key string) (n int) {
 		for range 20 {
-			if e.Decide(start, client(key), &ans); ans.Outcome == request.Admitted {
+			e.Decide(start, client(key), &ans)
+			if ans.Outcome == request.Admitted {
 				n++
 			}
 		}
 		return n
 	}
-	if a, b, c, x, y := got("a"), got("b"), got("c"), got("x"), got("y"); a != 5 || b != 0 || c != 7 || x != 2 || y != 0 {
+	a := got("a")
+	b := got("b")
+	c := got("c")
+	x := got("x")
+	y := got("y")
+	if a != 5 || b != 0 || c != 7 || x != 2 || y != 0 {
 		t.Errorf("admitted %d and %d of one organisation, %d of another, and %d and %d unknown ones; want 5, 0, 7, 2 and 0", a, b, c, x, y)
 	}
-	if setCustomers(t, s, [3]string{"b", "acme", "8"}); got("b") != 3 {
+	setCustomers(t, s, [3]string{"b", "acme", "8"})
+	if got("b") != 3 {
 		t.Error("a higher number in the table does not add the difference")
 	}
 }
@@ -67,7 +74,8 @@ func TestAQuietClientGetsTheBillingDayOfItsRow(t *testing.T) {
 	for _, seen := range []bool{true, false} { // whether the engine sees the rows change
 		s := compileAll(t, withTable("shop", l))
 		setCustomers(t, s, [3]string{"a", "acme", "10"}, [3]string{"b", "globex", "10"})
-		e, old := newEngine(t, s), s.Tables.Of(name).Load()
+		e := newEngine(t, s)
+		old := s.Tables.Of(name).Load()
 		admitted(e, noon(time.January, 8), client("a"), 80)
 		setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "globex", "20"})
 		if !seen {
@@ -100,7 +108,8 @@ func TestAClientKeepsItsBillingDayWhileItsRowsDisagree(t *testing.T) {
 	name := table.Name{Namespace: "shop", Name: "customers"}
 	s := compileAll(t, withTable("shop", l))
 	setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "acme", "20"})
-	e, old := newEngine(t, s), s.Tables.Of(name).Load()
+	e := newEngine(t, s)
+	old := s.Tables.Of(name).Load()
 	admitted(e, noon(time.January, 8), client("a"), 80)
 	setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "acme", "10"})
 	for _, before := range []*table.Table{old, nil} {
@@ -131,7 +140,8 @@ func TestAResponseCostReadsTheRow(t *testing.T) {
 	l.Cost = "usage.output * int(row['quota'])"
 	s := compileAll(t, withTable("shop", l))
 	setCustomers(t, s, [3]string{"a", "acme", "5"})
-	e, r := newEngine(t, s), &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
+	e := newEngine(t, s)
+	r := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
 	if _, err := e.Reserve(start, client("a"), new(request.Answer), r, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +176,9 @@ func TestAMissingTableMakesNoCustomerUnknown(t *testing.T) {
 				t.Errorf("%s: %v, unavailable %v; want %v, %v", name, ans.Outcome, ans.Unavailable(), c.want, c.unavailable)
 			}
 		}
-		if got, billed := e.Report().WithoutTable, (&pool{nodes: []*engine.Engine{e}}).billed(); got != 5 || billed != c.billed {
+		got := e.Report().WithoutTable
+		billed := (&pool{nodes: []*engine.Engine{e}}).billed()
+		if got != 5 || billed != c.billed {
 			t.Errorf("%s: %d checks without a table and %d billed tokens, want 5 and %d", name, got, billed, c.billed)
 		}
 		if _, _, lacks := e.AccountsAt(start, client(c.client)); !lacks {

@@ -22,7 +22,8 @@ func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(l
 		if meter.Sharing == policy.Exact && meter.OnUnreachable == policy.LocalShare && !admits(now, &c) {
 			m.Quota = meter.Quota
 			m.Unlimited = false
-			m.Deny, m.Unavailable = true, true
+			m.Deny = true
+			m.Unavailable = true
 		} else if latest := e.records.LatestRule(now, m.Key); latest != nil {
 			m.BillDay = uint8(latest.Params.StartDay())
 		}

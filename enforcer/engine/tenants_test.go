@@ -55,7 +55,8 @@ func spanOf(seconds float64) limit.Span { return limit.Span(seconds * float64(li
 // turn. The first client asks for 100 times its part. Clients that ask for 0.8 of it do so at random.
 func mixedTenants(total float64, demands ...float64) (all []*tenant) {
 	for i := range 20 {
-		weight, demand := []float64{1, 2, 4, 1}[i%4], demands[i%len(demands)]
+		weight := []float64{1, 2, 4, 1}[i%4]
+		demand := demands[i%len(demands)]
 		if i == 0 {
 			demand = 100
 		}
@@ -70,7 +71,9 @@ func mixedTenants(total float64, demands ...float64) (all []*tenant) {
 func (p *pool) serve(tenants ...*tenant) {
 	for _, c := range tenants {
 		c.skew = []float64{0, .5, .9, 1}[p.Rand().IntN(4)]
-		req, ans, favourite := client(c.name), &request.Answer{}, p.Rand().IntN(len(p.nodes))
+		req := client(c.name)
+		ans := &request.Answer{}
+		favourite := p.Rand().IntN(len(p.nodes))
 		var send func()
 		send = func() {
 			if c.stopped {
@@ -155,5 +158,6 @@ func (g goals) wantWithCeiling(name string, got, lowest, goal, ceiling float64) 
 			}
 		})
 	}
-	r[0], r[1] = math.Min(r[0], got), math.Max(r[1], got)
+	r[0] = math.Min(r[0], got)
+	r[1] = math.Max(r[1], got)
 }

@@ -83,7 +83,8 @@ func TestAStrictWindowInAPool(t *testing.T) {
 		{"Gossip", 5, 200, time.Second, .8, .79, 1},
 	} {
 		t.Run(fmt.Sprintf("%s/%d nodes/%d per %v/%v times", c.sharing, c.nodes, c.requests, c.per, c.demand), func(t *testing.T) {
-			p, per := newCurrentPool(t, c.nodes, strictWindow(c.sharing, int64(c.requests), c.per.String())), limit.Span(c.per)
+			p := newCurrentPool(t, c.nodes, strictWindow(c.sharing, int64(c.requests), c.per.String()))
+			per := limit.Span(c.per)
 			var times []limit.Instant
 			for end := p.Now().Add(periods * per); p.Now() < end; p.Run(limit.Span(float64(per) / float64(c.requests) / c.demand)) {
 				p.askAndWait(p.Rand().IntN(c.nodes), client("a"), func(ans *request.Answer, _ limit.Span) {
@@ -92,8 +93,10 @@ func TestAStrictWindowInAPool(t *testing.T) {
 					}
 				})
 			}
-			all, most := float64(len(times))/float64(periods*c.requests), float64(fullest(times, per))/float64(c.requests)
-			if t.Logf("admitted %.3f of the limit, and %.3f in the fullest period", all, most); all < c.least || most > c.most {
+			all := float64(len(times)) / float64(periods*c.requests)
+			most := float64(fullest(times, per)) / float64(c.requests)
+			t.Logf("admitted %.3f of the limit, and %.3f in the fullest period", all, most)
+			if all < c.least || most > c.most {
 				t.Errorf("want at least %v, and at most %v", c.least, c.most)
 			}
 		})
@@ -159,7 +162,8 @@ func TestAPoolCountsEachTokenOfALargeWindow(t *testing.T) {
 // Nodes lease tokens ahead by their demand, and that may be a fraction of a costly request.
 func TestLeasesLeaveRoomForTheLastCostlyRequest(t *testing.T) {
 	const requests, cost = 100, 1_000_000_000_000
-	p, admitted := newCurrentPool(t, 3, window(policy.FixedWindow, "Exact", policy.Rate{Requests: requests * cost, Per: "Month"})), 0
+	p := newCurrentPool(t, 3, window(policy.FixedWindow, "Exact", policy.Rate{Requests: requests * cost, Per: "Month"}))
+	admitted := 0
 	req := client("a")
 	req.Cost = cost
 	for i := range 2 * requests {

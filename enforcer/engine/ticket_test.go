@@ -17,7 +17,8 @@ import (
 // yearly returns a limit with records that refills nothing during a test.
 func yearly(name string, tokens int64, sharing string) policy.Limit {
 	l := perClient(name, tokens, "8760h", 0)
-	l.Algorithm, l.Sharing = policy.FixedWindow, sharing
+	l.Algorithm = policy.FixedWindow
+	l.Sharing = sharing
 	return l
 }
 

@@ -16,8 +16,13 @@ import (
 // keeps the behaviour, compare the output of `SLUICE_SUITE=long go test -run SameTrace -v` before and after it.
 func TestTheSameSeedGivesTheSameTrace(t *testing.T) {
 	suite.Only(t, suite.Long)
-	exact, always, shadow := perClient("exact", 30, "1s", 0), perClient("always", 40, "1s", 0), perClient("shadow", 5, "1s", 0)
-	exact.Sharing, always.Sharing, always.Charge, shadow.Mode = "Exact", "Exact", policy.Always, policy.Shadow
+	exact := perClient("exact", 30, "1s", 0)
+	always := perClient("always", 40, "1s", 0)
+	shadow := perClient("shadow", 5, "1s", 0)
+	exact.Sharing = "Exact"
+	always.Sharing = "Exact"
+	always.Charge = policy.Always
+	shadow.Mode = policy.Shadow
 	plain := perClient("plain", 35, "1s", 0)
 	plain.Overrides = []policy.Override{{Key: []string{"1-0"}, Deny: true}, {Key: []string{"1-1"}, Unlimited: true}}
 	for i, limits := range [][]policy.Limit{
@@ -42,9 +47,11 @@ func traceOf(t *testing.T, limits []policy.Limit) uint64 {
 	n := uint64(0)
 	p.Every(p.Now(), 3*limit.Millisecond, func() bool {
 		n++
-		node, req := 1+int(n%2), costing(limit.Amount(n%3))
+		node := 1 + int(n%2)
+		req := costing(limit.Amount(n % 3))
 		req.HTTP.Headers = request.Values{"x-api-key": fmt.Sprint("1-", n%5), "x-request-id": fmt.Sprint(n)}
-		e, ans := p.nodes[node], &request.Answer{}
+		e := p.nodes[node]
+		ans := &request.Answer{}
 		switch id := (hold.ID{Hi: n * 0x9e3779b97f4a7c15, Lo: n << 4}); n % 7 {
 		case 0:
 			e.Try(p.Now(), req, ans)

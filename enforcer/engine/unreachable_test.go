@@ -27,7 +27,8 @@ func newRevisedPool(t *testing.T, n int, l policy.Limit) *pool {
 func (p *pool) seePeersAs(node int, state gossip.MemberState) {
 	v := p.view(node)
 	for i := range v.Members {
-		v.Members[i].Revision, v.Members[i].State = gossip.NewestRevision(), state
+		v.Members[i].Revision = gossip.NewestRevision()
+		v.Members[i].State = state
 	}
 	p.nodes[node].SetView(p.Now(), v)
 }
@@ -97,7 +98,8 @@ func TestSlotsInAMinorityFollowOnUnreachable(t *testing.T) {
 func TestExactLimitsAndSlotsWorkAcrossABrokenLink(t *testing.T) {
 	const clients, requests = 12, slots + 5
 	exact := perClient("exact", slots, "24h", slots)
-	exact.Sharing, exact.OnUnreachable = "Exact", "Deny"
+	exact.Sharing = "Exact"
+	exact.OnUnreachable = "Deny"
 	for _, l := range []policy.Limit{exact, longExports()} {
 		t.Run(l.Name, func(t *testing.T) {
 			p := newRevisedPool(t, 3, l)

@@ -40,10 +40,12 @@ func (u *upgradeProgress) see(now limit.Instant, v *pool.View) {
 		u.reachedAt = now
 	}
 	known := u.old
-	u.old, u.reachable = nil, false
+	u.old = nil
+	u.reachable = false
 	for _, p := range v.Peers {
 		if p.Revision < record.Revision && (p.Reachable || slices.Contains(known, p.Name)) { // else its release is unknown
-			u.old, u.reachable = append(u.old, p.Name), u.reachable || p.Reachable
+			u.old = append(u.old, p.Name)
+			u.reachable = u.reachable || p.Reachable
 		}
 	}
 	switch {
@@ -64,7 +66,8 @@ func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
 // prepare reports whether the cut-over is near, and whether that has changed since the last call.
 func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 	near = u.mixed && u.cutOverAt.Sub(now) <= cutOverDelay
-	changed, u.preparing = near != u.preparing, near
+	changed = near != u.preparing
+	u.preparing = near
 	return near, changed
 }
 

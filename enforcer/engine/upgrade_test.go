@@ -38,7 +38,8 @@ func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
 			for seed := range seeds(3) {
 				t.Run(fmt.Sprint(sharing, algorithm, seed), func(t *testing.T) {
 					l := perClient("quota", quota, "8760h", 0)
-					l.Sharing, l.Algorithm = sharing, algorithm
+					l.Sharing = sharing
+					l.Algorithm = algorithm
 					p := newPool(t, seed, 3, lan, compile(t, l))
 					used := map[string]int{}
 					use := func(name string, perSecond float64, d limit.Span) {
@@ -52,7 +53,8 @@ func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
 					}
 					p.Run(3 * limit.Second)
 					before := p.Frames
-					if p.Run(limit.Second); p.Frames-before > 20 {
+					p.Run(limit.Second)
+					if p.Frames-before > 20 {
 						t.Errorf("the idle pool sends %d frames a second", p.Frames-before)
 					}
 					for _, name := range []string{"idle", "busy"} {
@@ -93,7 +95,8 @@ func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		windowOf := func(per string) *policy.Snapshot {
 			l := perClient("quota", 100, per, 0)
-			l.Sharing, l.Algorithm = sharing, policy.SlidingWindow
+			l.Sharing = sharing
+			l.Algorithm = policy.SlidingWindow
 			return compile(t, l)
 		}
 		p := newPool(t, 1, 3, lan, windowOf("1m"))
@@ -107,7 +110,8 @@ func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
 				e.SetPolicy(p.Now(), windowOf(per))
 			}
 		}
-		if used += p.offerPatiently(client("alice"), 20, 3*limit.Second); used < 98 || used > 102 {
+		used += p.offerPatiently(client("alice"), 20, 3*limit.Second)
+		if used < 98 || used > 102 {
 			t.Errorf("%s: the client got %d of 100", sharing, used)
 		}
 	}
@@ -120,7 +124,9 @@ func TestABusyClientGetsItsBudget(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		for _, algorithm := range []string{policy.TokenBucket, policy.FixedWindow} {
 			l := perClient("budget", perSecond*period, fmt.Sprint(period, "s"), 0)
-			l.Sharing, l.Algorithm, l.Charge = sharing, algorithm, policy.Always
+			l.Sharing = sharing
+			l.Algorithm = algorithm
+			l.Charge = policy.Always
 			p := newPool(t, 1, 5, lan, compile(t, l))
 			p.setRevision(gossip.NewestRevision())
 			p.Run(4 * limit.Second)
@@ -133,7 +139,8 @@ func TestABusyClientGetsItsBudget(t *testing.T) {
 					if e.DecideOrWait(p.Now(), costing(0), &ans, wakeFunc(func() { p.At(p.Now(), try) })) || ans.Outcome != request.Admitted {
 						return
 					}
-					if ask(e, p.Now(), costing(1)); i >= period*10*perSecond {
+					ask(e, p.Now(), costing(1))
+					if i >= period*10*perSecond {
 						served++
 					}
 				}
@@ -161,7 +168,8 @@ func TestALongLimitOfTheCallerHasARecord(t *testing.T) {
 			t.Errorf("node %d has %d records, want 1", i, e.Records().Len())
 		}
 	}
-	if used += p.offerPatiently(req, 100, 7*limit.Second); used < quota*98/100 || used > quota*102/100 {
+	used += p.offerPatiently(req, 100, 7*limit.Second)
+	if used < quota*98/100 || used > quota*102/100 {
 		t.Errorf("the client got %d of %d", used, quota)
 	}
 }
@@ -183,7 +191,8 @@ func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
 			p.Run(100 * limit.Millisecond)
 		}
 	}
-	if used += p.offerPatiently(client("alice"), 40, 4*limit.Second); used != 200 {
+	used += p.offerPatiently(client("alice"), 40, 4*limit.Second)
+	if used != 200 {
 		t.Errorf("the client got %d of 200", used)
 	}
 }
@@ -192,7 +201,8 @@ func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
 func TestARollbackGivesNoConcurrentRequestANewQuota(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		l := perClient("quota", 1, "8760h", 0)
-		l.Sharing, l.OnUnreachable = sharing, map[string]string{"Exact": "Deny"}[sharing]
+		l.Sharing = sharing
+		l.OnUnreachable = map[string]string{"Exact": "Deny"}[sharing]
 		e := newEngine(t, compile(t, l))
 		if sharing == "Exact" {
 			e.SetView(start, gossip.View{Expected: 1})
@@ -214,7 +224,8 @@ func TestARollbackGivesNoConcurrentRequestANewQuota(t *testing.T) {
 			e.SetView(start, gossip.View{Members: []gossip.Member{{Name: "old", Address: "old", State: gossip.Alive}}})
 		})
 		again := admitted()
-		if rollback.Wait(); again+admitted() > 0 {
+		rollback.Wait()
+		if again+admitted() > 0 {
 			t.Errorf("%s: clients are admitted again", sharing)
 		}
 	}

@@ -28,7 +28,8 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		if r.kind == ruleset.InStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
 			continue
 		}
-		takes, tokens := r.admits || r.incurred, r.tokens
+		takes := r.admits || r.incurred
+		tokens := r.tokens
 		if s.expected != nil && r.rule != nil && s.expects(m) {
 			tokens = 1 // see ResponseHold.countedAsOne
 		}
@@ -80,12 +81,15 @@ func (s *scratch) billsUnlimited(i int) bool {
 // noteBills is noteCharges for the bills. A hold gets a ticket of its own, which is settled like that of the counter.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
-		switch m, result := &s.matched[i], &s.results[i]; {
+		m := &s.matched[i]
+		result := &s.results[i]
+		switch {
 		case result.bill == nil || !result.admits || m.Cost < 0:
 		case result.billsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
 			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)
-			if r.grant.tickets = append(r.grant.tickets, *h.Ticket); p.response {
+			r.grant.tickets = append(r.grant.tickets, *h.Ticket)
+			if p.response {
 				r.noteResponseHold(s, m, h.Ticket)
 			}
 		case undoable && (!r.Stage.defers() || !s.countsAfterDenial(m)):
@@ -100,7 +104,9 @@ func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
 	if !m.Unlimited {
 		return l
 	}
-	shadow, quota := *l, *l.Quota
-	shadow.Quota, quota.Shadow = &quota, true
+	shadow := *l
+	quota := *l.Quota
+	shadow.Quota = &quota
+	quota.Shadow = true
 	return &shadow
 }

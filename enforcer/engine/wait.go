@@ -45,7 +45,8 @@ func hasQueue(s *scratch, m *match.Charge) bool {
 
 // placeOf returns where a request can wait for the limit of a match.
 func (q *queues) placeOf(s *scratch, i int) waitPlace {
-	m, kind := &s.matched[i], s.results[i].kind
+	m := &s.matched[i]
+	kind := s.results[i].kind
 	switch {
 	case kind >= ruleset.Backends || !hasQueue(s, m):
 		return nowhere
@@ -83,7 +84,8 @@ func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcom
 }
 
 func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
-	turn, mayWait := s.turn, holdWaiter(w) != nil
+	turn := s.turn
+	mayWait := holdWaiter(w) != nil
 	if turn.Stage == queueing.Arriving && mayWait && q.hasPlace(s) {
 		if outcome := q.checkLimits(now, s, w); outcome != outcomeAdmitted {
 			return outcome
@@ -175,7 +177,8 @@ func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
 		q.backends.returnSlots(now, s)
 	}
 	q.leaveStops(now, s.turn, queueing.Served)
-	s.turn.Stage, s.slotsReturned = queueing.Arriving, true
+	s.turn.Stage = queueing.Arriving
+	s.slotsReturned = true
 }
 
 // waitsAgain reports whether a denied request goes back to waiting, because another one has been faster after its turn. It

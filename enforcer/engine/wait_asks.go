@@ -37,7 +37,8 @@ func askOfStop(stop *queueing.Stop) hold.Ask {
 func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queueing.Stop, wait limit.Span, w lease.Waiter) hold.Result {
 	b.holds.open(now)
 	defer b.holds.close()
-	a, minority := askOfStop(stop), b.holds.protocols.view.Minority
+	a := askOfStop(stop)
+	minority := b.holds.protocols.view.Minority
 	a.Wait = wait
 	if !stop.ForSlot {
 		if minority { // no owner would ever call it
@@ -46,8 +47,11 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 		m := &s.matched[i]
 		return b.holds.Do(now, a.ForTokens(counterID(m.Key, s.meterOf(m)), max(1, m.Cost)), holdWaiter(w))
 	}
-	slots, c := slotBackend{b}, s.slots[s.results[i].index]
-	c.ask.Op, c.ask.Number, c.ask.Wait = a.Op, a.Number, a.Wait
+	slots := slotBackend{b}
+	c := s.slots[s.results[i].index]
+	c.ask.Op = a.Op
+	c.ask.Number = a.Number
+	c.ask.Wait = a.Wait
 	if minority && slots.onUnreachable(&c) != policy.Deny {
 		w = nil
 	}
@@ -58,7 +62,8 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
 	b.holds.Lock()
 	defer b.holds.close()
-	a, result := askOfStop(stop), hold.Done // the answer may be on its way
+	a := askOfStop(stop)
+	result := hold.Done // the answer may be on its way
 	if stop.PushedOut {
 		result = hold.PushedOut
 	}

@@ -22,7 +22,8 @@ func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcom
 // awaitTokens puts a request into the line of a bucket that denies it, or has a line. If the request cannot wait there, it
 // must not take the tokens that others are waiting for.
 func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waiter) outcome {
-	m, r := &s.matched[i], &s.results[i]
+	m := &s.matched[i]
+	r := &s.results[i]
 	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)
 	switch {

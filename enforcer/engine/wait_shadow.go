@@ -17,7 +17,8 @@ func (q *queues) judgeShadows(now limit.Instant, s *scratch) (found bool) {
 			q.backends.peekRates(now, s)
 			found = true
 		}
-		shadow, mayWait := s.meterOf(m).Shadow, limit.Span(0)
+		shadow := s.meterOf(m).Shadow
+		mayWait := limit.Span(0)
 		if s.turn != nil {
 			mayWait = min(s.turn.MaxWait, shadow.UpTo)
 		}

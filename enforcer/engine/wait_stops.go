@@ -106,7 +106,8 @@ func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 
 // awaitStop asks the owner at a position of the plan, unless the request has had its turn there.
 func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.Waiter) outcome {
-	turn, i := s.turn, s.stopPlan[position]
+	turn := s.turn
+	i := s.stopPlan[position]
 	stop := &turn.Stops[position]
 	if stop.HadTurn {
 		return outcomeAdmitted

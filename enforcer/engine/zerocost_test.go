@@ -15,12 +15,16 @@ func TestACostOfZeroSkipsCostExpressions(t *testing.T) {
 	for _, sharing := range []policy.Sharing{policy.Gossip, policy.Exact, policy.Local} {
 		for _, per := range []string{"1m", "1h"} {
 			requests, tokens := perClient("requests", 10, per, 10), perClient("tokens", 100_000, per, 100_000)
-			requests.Cost, requests.Sharing, tokens.Charge = "1", sharing.String(), policy.Always
-			e, served := newEngine(t, compile(t, requests, tokens)), 0
+			requests.Cost = "1"
+			requests.Sharing = sharing.String()
+			tokens.Charge = policy.Always
+			e := newEngine(t, compile(t, requests, tokens))
+			served := 0
 			now := start.Add(limit.Second)
 			e.Tick(now, nil)
 			before, after := client("a"), client("a")
-			before.Cost, after.Cost = 0, 300
+			before.Cost = 0
+			after.Cost = 300
 			for range 20 {
 				if admitted(e, now, before, 1) == 1 {
 					served++
@@ -38,7 +42,8 @@ func TestACostOfZeroSkipsCostExpressions(t *testing.T) {
 func TestAReservationOfZeroChargesCostExpressions(t *testing.T) {
 	requests := perClient("requests", 10, "1h", 10)
 	requests.Cost = "1"
-	e, req := newEngine(t, compile(t, requests)), client("a")
+	e := newEngine(t, compile(t, requests))
+	req := client("a")
 	req.Cost = 0
 	var ans request.Answer
 	_, err := e.Reserve(start, req, &ans, &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute}, nil)

@@ -13,7 +13,8 @@ import (
 
 // holdWithoutBody makes a condition true if it reads a field of an unknown body, so that its limit applies.
 func holdWithoutBody(c *compiled[bool]) {
-	native, interpreted := c.native, c.cel
+	native := c.native
+	interpreted := c.cel
 	if native != nil {
 		c.native = func(in *Input) bool {
 			in.noBody = false
@@ -52,7 +53,8 @@ func declareNesting() cel.EnvOption {
 		parent, named := literalString(outer[1])
 		child, literal := literalString(args[1])
 		if position, ok := literalInt(args[1]); ok {
-			child, literal = strconv.FormatInt(position, 10), true
+			child = strconv.FormatInt(position, 10)
+			literal = true
 		}
 		if !named || !literal || !isBody(outer[0]) {
 			return nil, nil

@@ -71,7 +71,9 @@ func CostOf(p Place) Cost {
 
 // Add adds another cost to c.
 func (c *Cost) Add(o Cost) {
-	c.Fixed, c.Queries, c.Entries = c.Fixed+o.Fixed, c.Queries+o.Queries, c.Entries+o.Entries
+	c.Fixed += o.Fixed
+	c.Queries += o.Queries
+	c.Entries += o.Entries
 }
 
 // Steps returns the number of steps for an input.

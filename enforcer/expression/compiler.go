@@ -84,7 +84,8 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 		dropPatterns(tree)
 	}
 	root := tree.NativeRep().Expr()
-	if e.native = native(root); e.native == nil {
+	e.native = native(root)
+	if e.native == nil {
 		e.size.interpreted(c.env, tree)
 		e.cel, err = interpret[T](c.env, tree)
 	}
@@ -97,14 +98,16 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 		e.columns = columnsOf(root)
 	}
 	if c.DryRun {
-		e.native, e.cel = nil, nil
+		e.native = nil
+		e.cel = nil
 	}
 	return e, root, err
 }
 
 // before makes the expression prepare its input first.
 func (c *compiled[T]) before(prepare func(*Input)) {
-	native, interpreted := c.native, c.cel
+	native := c.native
+	interpreted := c.cel
 	if native != nil {
 		c.native = func(in *Input) T {
 			prepare(in)
@@ -227,7 +230,8 @@ func errorAll(tree *ast.AST, format string, args ...any) *Error {
 	for _, e := range ast.MatchDescendants(ast.NavigateAST(tree), ast.AllMatcher()) {
 		line, column := place(tree, e)
 		if line < fault.Line || line == fault.Line && column < fault.Column {
-			fault.Line, fault.Column = line, column
+			fault.Line = line
+			fault.Column = column
 		}
 	}
 	return fault

@@ -33,7 +33,8 @@ func (in *Input) cookie(name string) (value string) {
 			in.fail(ErrAmbiguousCookie)
 			return ""
 		}
-		value, found = text, true
+		value = text
+		found = true
 	}
 	return value
 }

@@ -192,7 +192,9 @@ func (c *compiled[T]) Eval(in *Input) (value T, err error) {
 	}
 	if in.failure != nil {
 		var zero T
-		value, err, in.failure = zero, in.failure, nil
+		value = zero
+		err = in.failure
+		in.failure = nil
 	}
 	return value, err
 }

@@ -23,9 +23,11 @@ const (
 
 // checkSearch checks the variable of keysFunction or anyCaseFunction.
 func checkSearch(tree *ast.AST, e ast.Expr) error {
-	place, usage := DescriptorEntry, "descriptor.keys()"
+	place := DescriptorEntry
+	usage := "descriptor.keys()"
 	if e.AsCall().FunctionName() == anyCaseFunction {
-		place, usage = Query, "request.query.anyCase('name')"
+		place = Query
+		usage = "request.query.anyCase('name')"
 	}
 	if target := e.AsCall().Target(); target.Kind() != ast.IdentKind || placeOf(target.AsIdent()) != place {
 		return errorAt(tree, e, "this value has no function %s: write %s", e.AsCall().FunctionName(), usage)

@@ -282,7 +282,9 @@ func nativeTexts[T any](a func(*Input) string, second ast.Expr, function func(a,
 		return nil
 	}
 	return func(in *Input) (value T) {
-		if x, y := a(in), b(in); in.spendOn(len(x) + len(y)) {
+		x := a(in)
+		y := b(in)
+		if in.spendOn(len(x) + len(y)) {
 			value = function(x, y)
 		}
 		return value

@@ -172,7 +172,8 @@ func programMemory(program *syntax.Prog) int64 {
 		perCopiedRune = 8   // 4, and 4 for the target of each range, rounded up by the allocator
 		perMergedRune = 12  // the same in slices that grow by doubling
 	)
-	total, allRunes := fixed+perInstruction*int64(len(program.Inst)), int64(0)
+	total := fixed + perInstruction*int64(len(program.Inst))
+	allRunes := int64(0)
 	classes := map[*rune]bool{} // repetitions share them
 	for i := range program.Inst {
 		if in := &program.Inst[i]; len(in.Rune) > 0 && !classes[&in.Rune[0]] {

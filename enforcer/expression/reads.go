@@ -44,15 +44,18 @@ func (r *Reads) add(p Place) {
 	case DescriptorEntry:
 		r.Descriptor = true
 	case Claim:
-		r.HTTP, r.JWT = true, true
+		r.HTTP = true
+		r.JWT = true
 	case JSON:
-		r.HTTP, r.JSON = true, true
+		r.HTTP = true
+		r.JSON = true
 	case Row:
 		r.Row = true
 	case PeriodStart:
 		r.Period = true
 	case RouteName, RouteNamespace, RouteRule:
-		r.HTTP, r.Route = true, true
+		r.HTTP = true
+		r.Route = true
 	case ResponseStatus, ResponseHeader, ResponseTrailer:
 		r.Response = true
 	case UsageInput, UsageCachedInput, UsageCacheWrite, UsageOutput, UsageTotal, UsageModel:

@@ -32,7 +32,10 @@ type foundRow struct {
 }
 
 // KeepRow makes the expressions of one request share the search for its row. Call it again for the next request.
-func (in *Input) KeepRow() { in.keepsRow, in.found.table = true, nil }
+func (in *Input) KeepRow() {
+	in.keepsRow = true
+	in.found.table = nil
+}
 
 // SetRow makes the expressions of an input without a request read a row.
 func (in *Input) SetRow(t *Table, row table.Row) {
@@ -56,7 +59,8 @@ func (in *Input) rowOf(t *Table) *foundRow {
 		earlier := in.failure // of the expression that reads the row
 		in.failure = nil
 		var key string
-		if key, f.err = t.Key.Eval(in); len(key) <= table.MaxKeyBytes {
+		key, f.err = t.Key.Eval(in)
+		if len(key) <= table.MaxKeyBytes {
 			f.row, _ = rows.Find(key)
 		}
 		in.failure = earlier
@@ -79,7 +83,8 @@ func (in *Input) column(name string) string {
 // selectTable makes the expression read the rows of a table. It then also reads what the table's key does.
 func (c *compiled[T]) selectTable(t *Table) {
 	c.onlyRow = !c.reads.HTTP && !c.reads.Descriptor
-	c.reads, c.lookups = c.reads.Union(t.Key.reads), NewLookups(slices.Concat(c.lookups, t.Key.lookups))
+	c.reads = c.reads.Union(t.Key.reads)
+	c.lookups = NewLookups(slices.Concat(c.lookups, t.Key.lookups))
 	c.size.Cost.Add(t.Key.size.Cost)
 	c.size.Typical += t.Key.size.Typical
 	c.before(func(in *Input) { in.table = t })

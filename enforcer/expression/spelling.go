@@ -28,7 +28,8 @@ func neverMatches(value ast.Expr, how string, other ast.Expr) string {
 	if literal == "" {
 		return ""
 	}
-	c, remedy := comparison{how, literal}, ""
+	c := comparison{how, literal}
+	remedy := ""
 	lookup, _ := lookupOf(value)
 	switch {
 	case value.Kind() == ast.CallKind && value.AsCall().IsMemberFunction():
@@ -86,7 +87,8 @@ func (c comparison) forHost() string {
 	if _, rest, ok := strings.Cut(host, "://"); ok {
 		host = rest
 	}
-	if host, _, _ = strings.Cut(host, "/"); strings.Contains(host, "*") {
+	host, _, _ = strings.Cut(host, "/")
+	if strings.Contains(host, "*") {
 		return fmt.Sprintf("* is no wildcard here: write request.host.endsWith(%s)", quote(host[strings.LastIndexByte(host, '*')+1:]))
 	}
 	right := strings.ToLower(host)
@@ -100,7 +102,8 @@ func (c comparison) forHost() string {
 
 // forTarget checks what both variables for the path have in common.
 func (c comparison) forTarget(variable string) string {
-	start, pattern := c.literal, strings.IndexAny(c.literal, "*{^")
+	start := c.literal
+	pattern := strings.IndexAny(c.literal, "*{^")
 	if pattern >= 0 {
 		start = c.literal[:pattern]
 	}

@@ -9,7 +9,8 @@ import (
 
 func TestAllNodesFollowAnAdoptedSeed(t *testing.T) {
 	p := newPoolWithGuests(t)
-	k, value := p.keyOwnedBy(0, 1), [16]byte{0xff} // at the same age, a large value would lose
+	k := p.keyOwnedBy(0, 1)
+	value := [16]byte{0xff} // at the same age, a large value would lose
 	p.request(3, k, daily, 600)
 	p.Run(limit.Second)
 	p.Link = func(string, string) sim.Link { return sim.Link{Loss: .1, Max: 10 * limit.Millisecond} }

@@ -42,7 +42,9 @@ func (p outboxOf) Send(to string, frame []byte) {
 		p.queue = append(p.queue, queuedFrame{})
 	}
 	s := &p.queue[n]
-	s.from, s.to, s.frame = p.i, int(to[0]-'0'), append(s.frame[:0], frame...)
+	s.from = p.i
+	s.to = int(to[0] - '0')
+	s.frame = append(s.frame[:0], frame...)
 }
 
 // deliver delivers all frames, including the answers to them.
@@ -99,7 +101,8 @@ func (c sharing) run(b *testing.B) {
 	step := func() {
 		now = now.Add(limit.Millisecond)
 		for range c.perMilli {
-			i, id := random.IntN(clients), uint64(1)
+			i := random.IntN(clients)
+			id := uint64(1)
 			if c.overEvery > 0 && i%c.overEvery == 0 {
 				id = 2
 			}
@@ -114,8 +117,10 @@ func (c sharing) run(b *testing.B) {
 	for range 10_000 {
 		step()
 	}
-	w.bytes, w.frames = 0, 0
-	entries, used := w.entries(), cpu(b)
+	w.bytes = 0
+	w.frames = 0
+	entries := w.entries()
+	used := cpu(b)
 	b.ResetTimer()
 	for range b.N {
 		step()
@@ -137,7 +142,8 @@ func (c sharing) pool(b *testing.B, clients int) (w *network, all []*counters) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		w.nodes, all = append(w.nodes, n), append(all, k)
+		w.nodes = append(w.nodes, n)
+		all = append(all, k)
 	}
 	for i, n := range w.nodes {
 		v := gossip.View{Expected: c.nodes}

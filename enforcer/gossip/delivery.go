@@ -19,7 +19,8 @@ func (r *receivedFrames) note(seq uint32) {
 	case *r == receivedFrames{}: // the first one
 		r.last = seq
 	case ahead > 32:
-		r.last, r.mask = seq, 0
+		r.last = seq
+		r.mask = 0
 	case ahead > 0:
 		r.mask = uint32(uint64(r.mask)<<ahead | 1<<(ahead-1))
 		r.last = seq
@@ -73,7 +74,8 @@ func (p *peer) recordSent(now limit.Instant) {
 		p.unacknowledged = new([window]sentFrame)
 	}
 	f := &p.unacknowledged[p.seq%window]
-	f.seq, f.at = p.seq, now
+	f.seq = p.seq
+	f.at = now
 	p.inFlight++
 	p.backoff.Sent(now)
 	f.entries, p.pending = p.pending, f.entries[:0]
@@ -143,7 +145,8 @@ func (n *Node) delivered(now limit.Instant, p *peer, e sentEntry, arrived bool) 
 	switch {
 	case e.isHandOver:
 		if l := n.ledgers.byKey[e.Key]; l != nil && l.moving.to == p.number {
-			l.moving.inFlight, l.moving.arrived = false, arrived
+			l.moving.inFlight = false
+			l.moving.arrived = arrived
 		}
 	case !arrived:
 		n.sendAgain(now, p, e)
@@ -205,6 +208,7 @@ func (n *Node) acknowledge(now limit.Instant, p *peer, out Outbox) {
 	}
 	n.begin(&n.scratch, kindCounts)
 	n.scratch.acknowledge(p.received)
-	p.ackAt, p.unacked = 0, 0
+	p.ackAt = 0
+	p.unacked = 0
 	n.send(now, p, &n.scratch, out)
 }

@@ -95,7 +95,8 @@ func TestAcknowledgements(t *testing.T) {
 		t.Errorf("the answer acknowledges %+v, want frame %d", got, n.seq)
 	}
 	h := n.header(7)
-	h.Acks, h.Ack = true, 1
+	h.Acks = true
+	h.Ack = 1
 	if err := n.receive(start.Add(2*limit.Second), "b", gossip.NewCounts(h)); err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +172,8 @@ func TestMissingAcknowledgementShowsLoss(t *testing.T) {
 			first := n.out.reports(t, k)[0].seq
 			ack := func(now limit.Instant) {
 				h := n.header(7)
-				h.Acks, h.Ack = true, first
+				h.Acks = true
+				h.Ack = first
 				if err := n.receive(now, "b", gossip.NewCounts(h)); err != nil {
 					t.Fatal(err)
 				}
@@ -237,7 +239,9 @@ func (n *singleNode) acknowledge(now limit.Instant, from string, frame []byte, e
 		n.t.Fatal(err)
 	}
 	ack := n.header(7)
-	ack.Acks, ack.Ack, ack.Mask = true, h.Seq, ^uint32(1<<(h.Seq-except-1))
+	ack.Acks = true
+	ack.Ack = h.Seq
+	ack.Mask = ^uint32(1 << (h.Seq - except - 1))
 	if err := n.receive(now, from, gossip.NewCounts(ack)); err != nil {
 		n.t.Fatal(err)
 	}

@@ -100,7 +100,9 @@ func Decode(b []byte) (h Header, entries []Entry, err error) {
 		h.Route = Route{f.route.from, f.route.to}
 	}
 	if f.acks {
-		h.Acks, h.Ack, h.Mask = true, f.ack.last, f.ack.mask
+		h.Acks = true
+		h.Ack = f.ack.last
+		h.Mask = f.ack.mask
 	}
 	return h, entries, nil
 }

@@ -136,9 +136,14 @@ func (f *frame) decode(b []byte) error {
 		return fmt.Errorf("%w: version %d, this is version %d", ErrMalformed, b[0], version)
 	}
 	flags := b[2]
-	f.kind, f.joined, f.silentLink = kind(b[1]), flags&flagJoined != 0, flags&flagSilentLink != 0
-	f.incarnation, f.seq, f.tag = binary.BigEndian.Uint64(b[3:]), binary.BigEndian.Uint32(b[11:]), binary.BigEndian.Uint32(b[15:])
-	f.entries, f.awaits = f.entries[:0], flags&flagAwaits != 0
+	f.kind = kind(b[1])
+	f.joined = flags&flagJoined != 0
+	f.silentLink = flags&flagSilentLink != 0
+	f.incarnation = binary.BigEndian.Uint64(b[3:])
+	f.seq = binary.BigEndian.Uint32(b[11:])
+	f.tag = binary.BigEndian.Uint32(b[15:])
+	f.entries = f.entries[:0]
+	f.awaits = flags&flagAwaits != 0
 	body, ok := f.decodeOptions(flags, b[headerSize:])
 	if !ok {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
@@ -152,7 +157,8 @@ func (f *frame) decode(b []byte) error {
 
 // decodeOptions reads the fields that flags announce at both ends of b. It returns what is left.
 func (f *frame) decodeOptions(flags byte, b []byte) (body []byte, ok bool) {
-	f.routed, f.acks = flags&flagRouted != 0, flags&flagAck != 0
+	f.routed = flags&flagRouted != 0
+	f.acks = flags&flagAck != 0
 	if f.routed {
 		end := len(b) - routeSize
 		if end < 0 {
@@ -183,7 +189,8 @@ func (f *frame) decodeBody(b []byte) error {
 		f.number = binary.BigEndian.Uint32(b)
 		return nil
 	case f.kind == kindFetch && len(b) == 8:
-		if f.number, f.index = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]); f.index < maxPages {
+		f.number, f.index = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])
+		if f.index < maxPages {
 			return nil
 		}
 	case f.kind == kindTunnel && len(b) > 0:
@@ -192,7 +199,9 @@ func (f *frame) decodeBody(b []byte) error {
 	case f.kind >= kindProbe && f.kind <= kindLeave && len(b) == 0:
 		return nil
 	case f.kind == kindPage && len(b) >= pageSize:
-		f.number, f.index, f.pages = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]), binary.BigEndian.Uint32(b[8:])
+		f.number = binary.BigEndian.Uint32(b)
+		f.index = binary.BigEndian.Uint32(b[4:])
+		f.pages = binary.BigEndian.Uint32(b[8:])
 		if f.index < f.pages && f.pages <= maxPages {
 			return f.decodeEntries(b[pageSize:])
 		}
@@ -221,15 +230,18 @@ func (r *reader) entry(last *estimate.ID) (e entry) {
 	flags := r.Byte()
 	var window estimate.Window
 	if flags == windowMark {
-		window, flags = r.window(), r.Byte()
+		window = r.window()
+		flags = r.Byte()
 	}
 	if flags&entryLimit != 0 {
-		last.Limit, last.Variant = r.Uint64(), uint16(r.Uvarint(math.MaxUint16))
+		last.Limit = r.Uint64()
+		last.Variant = uint16(r.Uvarint(math.MaxUint16))
 	} else {
 		r.Require(!last.Key.IsZero()) // there is a last entry
 	}
 	last.Key = r.Key()
-	e.ID, e.isUpdate = *last, flags&entryUpdate != 0
+	e.ID = *last
+	e.isUpdate = flags&entryUpdate != 0
 	if e.isUpdate {
 		e.update.Window = window
 		r.update(&e.update, flags)
@@ -250,9 +262,13 @@ func (r *reader) window() (w estimate.Window) {
 }
 
 func (r *reader) report(rep *estimate.Report, flags byte) {
-	rep.Fresh, rep.Register, rep.HandOver = flags&entryFresh != 0, flags&entryRegister != 0, flags&entryHandOver != 0
-	if rep.Raise = flags&entryRaise == entryRaise; rep.Raise {
-		rep.Fresh, rep.HandOver = false, false
+	rep.Fresh = flags&entryFresh != 0
+	rep.Register = flags&entryRegister != 0
+	rep.HandOver = flags&entryHandOver != 0
+	rep.Raise = flags&entryRaise == entryRaise
+	if rep.Raise {
+		rep.Fresh = false
+		rep.HandOver = false
 	}
 	rep.Used = r.Varint(maxUsed)
 	rep.Level = r.level()
@@ -269,7 +285,9 @@ func (r *reader) report(rep *estimate.Report, flags byte) {
 
 func (r *reader) update(u *estimate.Update, flags byte) {
 	r.Require(flags&entryAge == 0)
-	u.Precise, u.KnowsNode, u.Backup = flags&entryPrecise != 0, flags&entryKnowsNode != 0, flags&entryBackup != 0
+	u.Precise = flags&entryPrecise != 0
+	u.KnowsNode = flags&entryKnowsNode != 0
+	u.Backup = flags&entryBackup != 0
 	u.Level = r.level()
 	u.Others = int32(r.Uvarint(math.MaxInt32))
 	u.Rate, u.Demand = r.rate(flags&entryRate != 0), r.rate(flags&entryDemand != 0)

@@ -142,7 +142,9 @@ func entries(t *rapid.T) []gossip.Entry {
 		}
 		r.Register = rapid.Bool().Draw(t, "register")
 		if r.Fresh && r.HandOver && r.Register { // no hand-over is fresh, so these flags stand for Raise
-			r.Fresh, r.HandOver, r.Raise = false, false, true
+			r.Fresh = false
+			r.HandOver = false
+			r.Raise = true
 		}
 		if r.Register {
 			r.OthersRate, r.OthersDemand = rate("others' rate"), rate("others' demand")
@@ -190,7 +192,9 @@ func TestLargestEntry(t *testing.T) {
 
 func TestMalformedFramesAreRejected(t *testing.T) {
 	all := samples()
-	counts, page, hello := all["a full report"].frame, all["a page"].frame, all["a hello"].frame
+	counts := all["a full report"].frame
+	page := all["a page"].frame
+	hello := all["a hello"].frame
 	edit := func(frame []byte, at int, bytes ...byte) []byte {
 		b := append([]byte(nil), frame...)
 		if at < 0 {
@@ -241,7 +245,9 @@ func TestTruncatedFramesAreRejected(t *testing.T) {
 				valid[len(c.frame)-n-1] = true
 			}
 		case strings.Contains(name, "two of other"): // a frame may end after any entry
-			valid[19], valid[len(c.frame)-29], valid[len(c.frame)-29-20] = true, true, true
+			valid[19] = true
+			valid[len(c.frame)-29] = true
+			valid[len(c.frame)-29-20] = true
 		case strings.Contains(name, "pull"), strings.Contains(name, "acknowledgement"):
 		case strings.Contains(name, "page"):
 			valid[31] = true

@@ -194,7 +194,8 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	next = n.nextTick()
 	n.unchanged = true
 	n.counters.Changed(now, maxChecks, func(c *estimate.Counter) bool {
-		next, n.unchanged = Urgent, false
+		next = Urgent
+		n.unchanged = false
 		return n.checkCounter(now, c, true, out)
 	})
 	n.checkDirty(now, out)

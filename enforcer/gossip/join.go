@@ -22,7 +22,9 @@ type join struct {
 // restartFlush discards the results of earlier flushes when the node begins to leave. Counters
 // that they have passed may have new usage.
 func (j *join) restartFlush() {
-	j.flushed, j.foundAll, j.outdated = false, false, j.flushing
+	j.flushed = false
+	j.foundAll = false
+	j.outdated = j.flushing
 }
 
 // ReportUsage makes the node report the usage that its allowances have kept back.
@@ -47,7 +49,8 @@ func (n *Node) Left() bool {
 func (n *Node) Start(now limit.Instant) {
 	j := &n.join
 	if !j.limitsKnown {
-		j.limitsKnown, j.since = true, now
+		j.limitsKnown = true
+		j.since = now
 	}
 	if !j.joined {
 		for _, p := range n.peers {
@@ -69,7 +72,8 @@ func (n *Node) checkJoined(now limit.Instant) {
 	if incomplete && now.Sub(j.since) < joinWait {
 		return
 	}
-	j.joined, n.stats.Incomplete = true, incomplete
+	j.joined = true
+	n.stats.Incomplete = incomplete
 	n.rebuildRing(now)
 	n.greetAll(now)
 }
@@ -110,8 +114,11 @@ func (n *Node) flushUsage(now limit.Instant) {
 	}
 	j.foundAll = j.foundAll && n.unchanged // the next Tick reports what is found now
 	if j.foundAll {
-		j.flushing, j.flushed, j.foundAll = false, true, false
+		j.flushing = false
+		j.flushed = true
+		j.foundAll = false
 	} else if n.counters.Flush(now, flushKeys) {
-		j.foundAll, j.outdated = !j.outdated, false
+		j.foundAll = !j.outdated
+		j.outdated = false
 	}
 }

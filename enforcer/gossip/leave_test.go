@@ -41,7 +41,9 @@ func TestARolloutKeepsUsageWithinTheAllowance(t *testing.T) {
 		p.Run(limit.Second)
 	}
 	for k := range uint64(keys) {
-		if admitted, want := p.drain(0, key(k)), 1000-3*used; admitted > want || admitted < want-1 { // a predicted fraction can cost the last token
+		admitted := p.drain(0, key(k))
+		want := 1000 - 3*used
+		if admitted > want || admitted < want-1 { // a predicted fraction can cost the last token
 			t.Errorf("client %d gets %d more tokens, want %d", k, admitted, want)
 		}
 	}

@@ -95,7 +95,8 @@ func (ls *ledgers) open(now limit.Instant, id estimate.ID, rep *estimate.Report,
 	l = &ledger{Ledger: *estimate.NewLedger(rule, now, ready), ID: id, memory: part, index: len(ls.list), levelFraction: 1}
 	part.Add(1)
 	ls.byKey[id.Key] = l
-	ls.list, ls.nextChecks = append(ls.list, l), append(ls.nextChecks, 0)
+	ls.list = append(ls.list, l)
+	ls.nextChecks = append(ls.nextChecks, 0)
 	return l, true
 }
 
@@ -128,8 +129,11 @@ func (ls *ledgers) close(l *ledger) {
 	delete(ls.byKey, l.Key)
 	end := len(ls.list) - 1
 	last := ls.list[end]
-	ls.list[l.index], ls.nextChecks[l.index], last.index = last, ls.nextChecks[end], l.index
-	ls.list, ls.nextChecks = ls.list[:end], ls.nextChecks[:end]
+	ls.list[l.index] = last
+	ls.nextChecks[l.index] = ls.nextChecks[end]
+	last.index = l.index
+	ls.list = ls.list[:end]
+	ls.nextChecks = ls.nextChecks[:end]
 }
 
 // updateNode tells every ledger that the state of a node changed, through one of the Ledger's

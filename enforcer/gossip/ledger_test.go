@@ -217,7 +217,8 @@ func TestSplitDoesNotAffectClientBelowLimit(t *testing.T) {
 	if got, want := use(9*limit.Second), requested(9*limit.Second); got < want {
 		t.Errorf("%d of %d requests admitted during the split, want all", got, want)
 	}
-	p.Link, p.stateOf = lan, nil
+	p.Link = lan
+	p.stateOf = nil
 	use(500 * limit.Millisecond) // until the nodes notice the end
 	p.updateViews()
 	if got, want := use(5*limit.Second), requested(5*limit.Second); got < want {

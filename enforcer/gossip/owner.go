@@ -131,7 +131,8 @@ func (n *Node) checkOrHandOver(now limit.Instant, l *ledger, out Outbox) (keep b
 // handOver sends a ledger to its new owner, and reports whether to keep it. Other nodes, or the
 // new owner itself, may not know the new ring yet. So this node passes on what it still receives.
 func (n *Node) handOver(now limit.Instant, l *ledger, owner int32, out Outbox) (keep bool) {
-	m, to := &l.moving, n.byNumber(owner)
+	m := &l.moving
+	to := n.byNumber(owner)
 	if m.began == 0 || m.to != owner {
 		*m = moving{to: owner, began: now}
 	}
@@ -139,7 +140,10 @@ func (n *Node) handOver(now limit.Instant, l *ledger, owner int32, out Outbox) (
 	if !complete && !m.inFlight && (!m.arrived || now.Sub(m.sentAt) >= handOverEvery) && n.hasRoom(to, false) {
 		p, r, _ := n.counters.Rule(now, l.Limit, l.Variant)
 		rep := l.HandOver(p, r, now)
-		m.sentAt, m.late, m.inFlight, m.arrived = now, rep.Used, true, false
+		m.sentAt = now
+		m.late = rep.Used
+		m.inFlight = true
+		m.arrived = false
 		n.addEntry(now, to, out, sentEntry{ID: l.ID, isHandOver: true}, 0)
 		to.out.report(&l.ID, &rep, now)
 	}

@@ -17,7 +17,8 @@ type pauses struct {
 // note records a call of the driver.
 func (p *pauses) note(now limit.Instant) {
 	if p.ranAt != 0 && now.Sub(p.ranAt) > longPause {
-		p.pausedAt, p.resumedAt = p.ranAt, now
+		p.pausedAt = p.ranAt
+		p.resumedAt = now
 	}
 	p.ranAt = now
 }

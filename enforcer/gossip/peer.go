@@ -55,7 +55,8 @@ func (p *peer) isLeaving() bool { return p.State == Leaving || p.leaving }
 func (n *Node) greetAll(now limit.Instant) {
 	for _, p := range n.peers {
 		if p != nil {
-			p.greetAt, p.greetings = now, joinGreetings
+			p.greetAt = now
+			p.greetings = joinGreetings
 		}
 	}
 }
@@ -72,7 +73,8 @@ func (n *Node) greet(now limit.Instant, out Outbox) {
 func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	p.greetAt = now.Add(greetEvery)
 	if p.greetings > 0 {
-		if p.greetAt = now.Add(greetAgain); n.leaving && p.Revision > 0 && p.greetings == joinGreetings {
+		p.greetAt = now.Add(greetAgain)
+		if n.leaving && p.Revision > 0 && p.greetings == joinGreetings {
 			p.greetAt = now.Add(leaveAgain)
 		}
 		p.greetings--
@@ -101,14 +103,18 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 	case f.incarnation == p.formerIncarnation:
 		return false
 	case p.incarnation == 0:
-		p.incarnation, n.poolView = f.incarnation, nil
+		p.incarnation = f.incarnation
+		n.poolView = nil
 	default: // the peer has restarted, and has lost its ledgers
 		p.formerIncarnation, p.incarnation = p.incarnation, f.incarnation
-		p.greetAt, p.serving = now, serving{}
+		p.greetAt = now
+		p.serving = serving{}
 		n.renumber(now, p)
 		n.rebuildRing(now)
 	}
-	p.heard, p.lastHeard, p.unansweredSince = true, now, 0
+	p.heard = true
+	p.lastHeard = now
+	p.unansweredSince = 0
 	p.link.noteFrame(now, f)
 	sameSeed := f.tag == n.seed.tag()
 	switch {
@@ -119,7 +125,8 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 		p.greetAt = min(p.greetAt, now.Add(greetAgain))
 	}
 	if joined := (f.joined || p.joined) && sameSeed; joined != p.joined { // a frame from before the join may be late
-		p.joined, p.greetAt = joined, now // the peer may not know yet that this node has joined
+		p.joined = joined
+		p.greetAt = now // the peer may not know yet that this node has joined
 		n.rebuildRing(now)
 	}
 	if f.kind == kindHello && (sameSeed || n.mayYieldTo(f)) {
@@ -177,7 +184,8 @@ func (n *Node) sendCounts(now limit.Instant, p *peer, out Outbox) {
 	p.seq++
 	p.out.updateAcknowledged(p.received)
 	p.out.writeAges(now)
-	p.ackAt, p.unacked = 0, 0
+	p.ackAt = 0
+	p.unacked = 0
 	p.recordSent(now)
 	n.watched.add(p.number)
 	n.send(now, p, &p.out, out)

@@ -29,7 +29,8 @@ type Carrier struct {
 
 // Send implements Outbox.
 func (c *Carrier) Send(to string, frame []byte) {
-	n, p := c.Node, c.Node.byAddr[to]
+	n := c.Node
+	p := c.Node.byAddr[to]
 	if p == nil || p.Revision == 0 || p.State == Unreachable {
 		c.Out.Send(to, frame)
 		return
@@ -71,7 +72,8 @@ func (n *Node) await(now limit.Instant, p *peer) {
 
 // probe sends the probes that are due, and finds out whether this node is cut off.
 func (n *Node) probe(now limit.Instant, out Outbox) {
-	suspicious, silent := false, 0
+	suspicious := false
+	silent := 0
 	n.probes = 0
 	n.awaited.each(func(number int32) (stays bool) {
 		p := n.byNumber(number)
@@ -95,13 +97,15 @@ func (n *Node) probe(now limit.Instant, out Outbox) {
 		n.probeAll(now)
 	}
 	if cutOff := silent > 0 && 2*(n.voters.expected-n.voters.reachable+silent) > n.voters.expected; cutOff != n.cutOff {
-		n.cutOff, n.poolView = cutOff, nil
+		n.cutOff = cutOff
+		n.poolView = nil
 	}
 }
 
 // sendProbe sends one probe, and reports whether the last one is lost.
 func (n *Node) sendProbe(now limit.Instant, p *peer, out Outbox) (lost bool) {
-	if lost = p.probing.unanswered > 0; lost {
+	lost = p.probing.unanswered > 0
+	if lost {
 		p.link.noteLoss(now, p.probing.sentAt)
 	}
 	p.probing.sentAt = now
@@ -127,9 +131,12 @@ func (n *Node) receiveSignal(now limit.Instant, p *peer, f *frame, out Outbox) {
 		n.begin(&n.scratch, kindProbeAck)
 		n.send(now, p, &n.scratch, out)
 	case kindProbeAck:
-		p.probing, p.link.losingSince = probing{heardAt: p.probing.heardAt}, 0
+		p.probing = probing{heardAt: p.probing.heardAt}
+		p.link.losingSince = 0
 	case kindTunnel:
-		p.probing, n.tunneled.from, n.tunneled.frame = probing{heardAt: now}, p.Address, f.payload
+		p.probing = probing{heardAt: now}
+		n.tunneled.from = p.Address
+		n.tunneled.frame = f.payload
 	case kindLeave:
 		if !p.leaving {
 			p.leaving = true

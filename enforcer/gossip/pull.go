@@ -42,7 +42,8 @@ const perPage = (MaxFrame - headerSize - pageSize - routeSize - maxWindowSize) /
 
 // requestPages asks a peer for its counters, or for the next window of them.
 func (n *Node) requestPages(now limit.Instant, p *peer, out Outbox) {
-	w, r := &n.scratch, &p.pull
+	w := &n.scratch
+	r := &p.pull
 	if p.Revision == 0 {
 		*r = pull{number: r.number + 1, repeatAt: now.Add(pullAgain)}
 		n.begin(w, kindPull)
@@ -54,7 +55,9 @@ func (n *Node) requestPages(now limit.Instant, p *peer, out Outbox) {
 		r.number++
 	}
 	r.backoff.Sent(now)
-	r.askedAt, r.repeatAt, r.until = now, now.Add(r.backoff.Timeout(now, fetchAgain)), r.missing+pageWindow
+	r.askedAt = now
+	r.repeatAt = now.Add(r.backoff.Timeout(now, fetchAgain))
+	r.until = r.missing + pageWindow
 	n.begin(w, kindFetch)
 	w.buf = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(w.buf, r.number), r.missing)
 	n.send(now, p, w, out)
@@ -67,7 +70,8 @@ func (n *Node) startServing(p *peer, f *frame) {
 		*s = serving{number: f.number, requested: true, until: maxPages}
 	}
 	if f.kind == kindFetch {
-		s.page, s.until = f.index, f.index+pageWindow
+		s.page = f.index
+		s.until = f.index + pageWindow
 	}
 }
 
@@ -88,7 +92,9 @@ func (n *Node) selectLedgers(now limit.Instant, s *serving) {
 			s.ledgers = append(s.ledgers, l)
 		}
 	}
-	s.requested, s.pages, s.selectedAt = false, max(1, min(maxPages, uint32((len(s.ledgers)+perPage-1)/perPage))), now
+	s.requested = false
+	s.pages = max(1, min(maxPages, uint32((len(s.ledgers)+perPage-1)/perPage)))
+	s.selectedAt = now
 }
 
 // serve sends the next pages to a joining node.
@@ -132,7 +138,8 @@ func (n *Node) applyPage(now limit.Instant, p *peer, f *frame) {
 		return
 	}
 	if len(r.received) != int(f.pages) {
-		r.received, r.missing = make([]bool, f.pages), 0
+		r.received = make([]bool, f.pages)
+		r.missing = 0
 	}
 	r.received[f.index] = true
 	for r.missing < f.pages && r.received[r.missing] {

@@ -112,7 +112,8 @@ func keyFor(owner string) limit.Key { return keysFor(owner, 0) }
 func keysFor(owner string, n int) limit.Key {
 	for i := uint64(0); ; i++ {
 		if ownerAmong(key(i), "a", "b", "c") == owner {
-			if n--; n < 0 {
+			n--
+			if n < 0 {
 				return key(i)
 			}
 		}
@@ -290,7 +291,9 @@ func FuzzReceive(f *testing.F) {
 				t.Fatalf("sent a malformed frame: %x, %v", l.frame, err)
 			}
 		}
-		if s, most := n.Stats(), (len(first)+len(second))/16+2; s.Homes > most || s.Shared > most {
+		s := n.Stats()
+		most := (len(first)+len(second))/16 + 2
+		if s.Homes > most || s.Shared > most {
 			t.Fatalf("%d owned and %d shared counters after frames with %d bytes", s.Homes, s.Shared, len(first)+len(second))
 		}
 		for _, id := range []estimate.ID{mine, theirs} {

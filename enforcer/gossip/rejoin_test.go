@@ -52,7 +52,9 @@ func TestAPeerThatWasOutOfTheViewAcceptsLaterFrames(t *testing.T) {
 	p.updateViews()
 	p.Run(2 * limit.Second)
 	spend(20)
-	if got, lost := p.level(owner, k, daily), p.nodes[sender].Stats().Lost; got != 80 || lost > 0 {
+	got := p.level(owner, k, daily)
+	lost := p.nodes[sender].Stats().Lost
+	if got != 80 || lost > 0 {
 		t.Errorf("%d tokens are left at the owner, and %d entries count as lost; want 80 and 0", got, lost)
 	}
 }

@@ -49,7 +49,8 @@ func (l *link) noteLoss(now, sent limit.Instant) {
 		if l.isBroken(now) {
 			l.relayIndex++
 		}
-		l.relayUntil, l.losingSince = now.Add(relayTime), now
+		l.relayUntil = now.Add(relayTime)
+		l.losingSince = now
 	}
 }
 

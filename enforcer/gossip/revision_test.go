@@ -29,7 +29,9 @@ const (
 func newRevisedPool(t *testing.T, seed uint64, n int, guests map[int]bool, old ...int) *pool {
 	t.Helper()
 	p := startPool(t, seed, n)
-	p.revisions, p.guests, p.trace = map[int]uint8{}, guests, &bytes.Buffer{}
+	p.revisions = map[int]uint8{}
+	p.guests = guests
+	p.trace = &bytes.Buffer{}
 	for i := range n {
 		if !slices.Contains(old, i) {
 			p.revisions[i] = gossip.NewestRevision()
@@ -60,7 +62,8 @@ func (p *pool) takeTrace() (all []tracedFrame) {
 		if _, err := fmt.Sscanf(line, "%d %d -> %s %x", &f.at, &f.from, &to, &data); err != nil {
 			p.t.Fatal(err)
 		}
-		f.to, f.kind = slices.Index(p.addrs, to), data[1]
+		f.to = slices.Index(p.addrs, to)
+		f.kind = data[1]
 		all = append(all, f)
 	}
 	p.trace.Reset()
@@ -153,7 +156,8 @@ func TestBytesOfRevision1OnTheWire(t *testing.T) {
 }
 
 func TestTheLargestPayloadFitsIntoATunnel(t *testing.T) {
-	n, out := newRevisedNode(t), &outbox{}
+	n := newRevisedNode(t)
+	out := &outbox{}
 	reportSilentLink(t, n)
 	(&gossip.Carrier{Node: n, Now: start, Out: out}).Send("b", make([]byte, wire.MaxPayload))
 	if got := out.drain()[0].frame; got[1] != tunnelKind || len(got) > gossip.MaxFrame {
@@ -188,7 +192,8 @@ func FuzzRevision1(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		const headerSize = 19
-		n, out := newRevisedNode(t), &outbox{}
+		n := newRevisedNode(t)
+		out := &outbox{}
 		err := n.Receive(start, "b", frame, out)
 		if sent := out.drain(); err != nil && len(sent) > 0 {
 			t.Errorf("%d answers to a frame with the error %v", len(sent), err)
@@ -218,7 +223,8 @@ func TestPeersOfRevision0GetNoNewKinds(t *testing.T) {
 
 	seen := map[byte]bool{}
 	for _, f := range p.takeTrace() {
-		if seen[f.kind] = true; f.kind > pageKind && p.revisions[f.to] == 0 {
+		seen[f.kind] = true
+		if f.kind > pageKind && p.revisions[f.to] == 0 {
 			t.Fatalf("node %d sends a frame of kind %d to node %d", f.from, f.kind, f.to)
 		}
 	}

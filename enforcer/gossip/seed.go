@@ -84,7 +84,8 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	if f.seed != n.seed {
 		takes, answers := n.compareSeed(p, f)
 		if !takes {
-			if n.stats.Foreign++; answers {
+			n.stats.Foreign++
+			if answers {
 				n.hello(now, p, out)
 			}
 			return false
@@ -105,7 +106,8 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 // newcomer's clock says, except after KeepSeed. Otherwise the oldest seed wins. All nodes join in the end, so all get the
 // same seed.
 func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
-	otherKeys, older := f.seed.Value != n.seed.Value, f.seed.before(n.seed)
+	otherKeys := f.seed.Value != n.seed.Value
+	older := f.seed.before(n.seed)
 	switch {
 	case n.guest && !n.mixed && !f.joined && n.otherOwners > 0:
 		return false, false // a guest's frames do not say that it has joined, so the owners convince the sender
@@ -124,16 +126,22 @@ func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 
 // takeSeed changes the seed, and deletes all counters. It comes from a node that has joined, or not.
 func (n *Node) takeSeed(now limit.Instant, seed Seed, joined bool) {
-	n.keepsSeed, n.foundRunningPool = n.keepsSeed && seed.Value == n.seed.Value, joined && !n.mayOwn()
-	n.seed, n.poolView = seed, nil
+	n.keepsSeed = n.keepsSeed && seed.Value == n.seed.Value
+	n.foundRunningPool = joined && !n.mayOwn()
+	n.seed = seed
+	n.poolView = nil
 	n.stats.Reseeded++
 	n.ledgers.clear()
 	for _, q := range n.peers {
 		if q != nil {
-			q.out.entries, q.pending, q.unacknowledged, q.inFlight = 0, nil, nil, 0
+			q.out.entries = 0
+			q.pending = nil
+			q.unacknowledged = nil
+			q.inFlight = 0
 			q.serving = serving{number: q.serving.number}
 			q.pull = pull{number: q.pull.number}
-			q.greetAt, q.joined = now, false
+			q.greetAt = now
+			q.joined = false
 		}
 	}
 	n.counters.Reset(now)

@@ -126,7 +126,8 @@ func TestHelloWithAnotherSeed(t *testing.T) {
 			}
 			n.out.drain()
 			h := n.header(7)
-			h.Joined, h.Tag = c.peerJoined, c.seed.Tag()
+			h.Joined = c.peerJoined
+			h.Tag = c.seed.Tag()
 			if err := n.receive(start.Add(limit.Hour), "b", gossip.NewHello(h, c.seed, "b")); err != nil {
 				t.Fatal(err)
 			}
@@ -156,7 +157,8 @@ func TestStoredUsageKeepsItsSeed(t *testing.T) {
 		n.KeepSeed()
 		n.out.drain()
 		h := n.header(7)
-		h.Joined, h.Tag = true, c.seed.Tag()
+		h.Joined = true
+		h.Tag = c.seed.Tag()
 		if err := n.receive(start, "b", gossip.NewHello(h, c.seed, "b")); err != nil {
 			t.Fatal(err)
 		}
@@ -184,7 +186,8 @@ func TestAnEstablishedNodeMeetsAnOlderSeed(t *testing.T) {
 		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive, Revision: c.revision}}})
 		n.Establish(start)
 		h := n.header(7)
-		h.Joined, h.Tag = true, c.tag
+		h.Joined = true
+		h.Tag = c.tag
 		if err := n.receive(start, "b", gossip.NewHello(h, older, "b")); err != nil {
 			t.Fatal(err)
 		}

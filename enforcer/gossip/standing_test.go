@@ -8,10 +8,12 @@ import (
 
 func TestStandingChangesWithZones(t *testing.T) {
 	p := newPool(t, 1, 2)
-	n, v := p.nodes[0], p.view(0)
+	n := p.nodes[0]
+	v := p.view(0)
 	var version uint32
 	for _, zones := range [][2]string{{"", ""}, {"", "b"}, {"a", "b"}, {"a", "c"}} {
-		v.Zone, v.Members = zones[0], []gossip.Member{v.Members[0]}
+		v.Zone = zones[0]
+		v.Members = []gossip.Member{v.Members[0]}
 		v.Members[0].Zone = zones[1]
 		n.SetView(p.Now(), v)
 		s, changed := n.Standing(&version)

@@ -52,7 +52,8 @@ func (s *Stats) over(id estimate.ID, tokens float64) {
 // Stats returns the counts so far.
 func (n *Node) Stats() Stats {
 	s := n.stats
-	s.Homes, s.Shared = len(n.ledgers.list), n.counters.Shared()
+	s.Homes = len(n.ledgers.list)
+	s.Shared = n.counters.Shared()
 	s.Over = maps.Clone(n.stats.Over)
 	if s.Over == nil {
 		s.Over = map[uint64]float64{}

@@ -9,15 +9,18 @@ import (
 // noteLevel lists a ledger for TakeLevels.
 func (n *Node) noteLevel(l *ledger, p *decide.Params) {
 	if n.keepsLevels && !l.unsaved && estimate.IsStored(p) {
-		l.unsaved, n.ledgers.unsaved = true, append(n.ledgers.unsaved, l)
+		l.unsaved = true
+		n.ledgers.unsaved = append(n.ledgers.unsaved, l)
 	}
 }
 
 // TakeLevels calls f for the stored counters that this node owns: for all, or for those with a report since its last call.
 // It needs Options.KeepLevels.
 func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *decide.Params, decide.State)) {
-	ls, listed := &n.ledgers, n.ledgers.unsaved
-	if ls.unsaved = nil; all {
+	ls := &n.ledgers
+	listed := n.ledgers.unsaved
+	ls.unsaved = nil
+	if all {
 		listed = ls.list
 	}
 	for _, l := range listed {

@@ -119,11 +119,15 @@ func TestStatsAddUp(t *testing.T) {
 	p := newPool(t, 1, 3)
 	k := p.keyOwnedBy(0, 1)
 	p.use(k, daily, 10, 500*limit.Millisecond, 1, 2)
-	sent, received, bytes := uint64(0), uint64(0), uint64(0)
+	sent := uint64(0)
+	received := uint64(0)
+	bytes := uint64(0)
 	p.Run(limit.Second)
 	for _, n := range p.nodes {
 		s := n.Stats()
-		sent, received, bytes = sent+s.Sent, received+s.Frames, bytes+s.SentBytes
+		sent += s.Sent
+		received += s.Frames
+		bytes += s.SentBytes
 		if s.Malformed+s.Strange+s.Clashing+s.Misplaced > 0 || len(n.errs) > 0 {
 			t.Errorf("%+v and errors %v, want no rejected frame", s, n.errs)
 		}

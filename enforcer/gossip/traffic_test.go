@@ -29,13 +29,15 @@ func TestAPullInWindowsSurvivesLoss(t *testing.T) {
 			t.Fatalf("the new node has %d tokens of key %d, want %d", got, k, 1000-used)
 		}
 	}
-	fetches, pages := 0, 0
+	fetches := 0
+	pages := 0
 	for _, f := range p.takeTrace() {
 		switch f.kind {
 		case fetchKind:
 			fetches++
 		case pageKind:
-			if pages++; pages > fetches*pageWindow {
+			pages++
+			if pages > fetches*pageWindow {
 				t.Fatalf("%d pages after %d fetches, want at most %d for each", pages, fetches, pageWindow)
 			}
 		}

@@ -31,15 +31,18 @@ func (v *volumes) awaits() bool { return v.enforcers > 0 || v.loading }
 
 // reseed notes that the node has taken another seed. A running pool needs no volume. Otherwise the node loads its own again.
 func (v *volumes) reseed(running bool) {
-	if v.loading = v.awaits(); running {
-		v.enforcers, v.loading = 0, false
+	v.loading = v.awaits()
+	if running {
+		v.enforcers = 0
+		v.loading = false
 	}
 }
 
 // AwaitVolumes tells a node without a view how many enforcers with volumes its pool had. Call VolumeLoaded afterwards.
 func (n *Node) AwaitVolumes(enforcers int) {
 	if enforcers > 1 {
-		n.volumes, n.poolView = volumes{enforcers: enforcers, loading: true, missing: true}, nil
+		n.volumes = volumes{enforcers: enforcers, loading: true, missing: true}
+		n.poolView = nil
 	}
 }
 

@@ -27,7 +27,9 @@ type age struct {
 
 // begin writes the header. The caller appends what comes before the entries.
 func (w *writer) begin(k kind, joined bool, incarnation uint64, tag uint32) {
-	w.entries, w.last, w.ages = 0, estimate.ID{}, w.ages[:0]
+	w.entries = 0
+	w.last = estimate.ID{}
+	w.ages = w.ages[:0]
 	w.buf = append(w.buf[:0], version, byte(k), flagIf(joined, flagJoined))
 	w.buf = binary.BigEndian.AppendUint64(w.buf, incarnation)
 	w.buf = append(w.buf, 0, 0, 0, 0) // method number writes it
@@ -130,7 +132,9 @@ func (w *writer) update(id *estimate.ID, u *estimate.Update) {
 func (w *writer) writeAges(now limit.Instant) {
 	for _, a := range w.ages {
 		ms := min(max(0, now.Sub(a.since)+limit.Millisecond/2)/limit.Millisecond, 1<<21-1)
-		w.buf[a.place], w.buf[a.place+1], w.buf[a.place+2] = byte(ms)|0x80, byte(ms>>7)|0x80, byte(ms>>14)
+		w.buf[a.place] = byte(ms) | 0x80
+		w.buf[a.place+1] = byte(ms>>7) | 0x80
+		w.buf[a.place+2] = byte(ms >> 14)
 	}
 	w.ages = w.ages[:0]
 }

@@ -110,7 +110,8 @@ func (s *asks) relist(a *pendingAsk) {
 	delete(a.parkedIn, a.Number)
 	a.parkedIn = nil
 	if a.unlisted {
-		a.unlisted, s.list = false, append(s.list, a)
+		a.unlisted = false
+		s.list = append(s.list, a)
 	} else if a.result == Waiting {
 		s.examined = 0
 	}
@@ -129,8 +130,10 @@ func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 			return result
 		}
 		pending = &pendingAsk{Ask: a, began: now}
-		n.asks.list, n.asks.byNumber[a.Number] = append(n.asks.list, pending), pending
-		if n.asks.open++; result == Queued {
+		n.asks.list = append(n.asks.list, pending)
+		n.asks.byNumber[a.Number] = pending
+		n.asks.open++
+		if result == Queued {
 			n.park(pending, nil)
 		}
 	}
@@ -178,7 +181,8 @@ func (n *Node) Drop(number uint64) {
 // For a request that has waited, an earlier call of Do may have returned Done: pass that.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
 	asked := n.asks.byNumber[take.Number]
-	if n.Drop(take.Number); asked == nil && result != Done && n.holds[take.Hold] == nil {
+	n.Drop(take.Number)
+	if asked == nil && result != Done && n.holds[take.Hold] == nil {
 		return
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
@@ -199,7 +203,8 @@ func (n *Node) InUse(a Ask) limit.Amount {
 // forgetAsks removes the Asks that were answered some time ago.
 func (n *Node) forgetAsks(now limit.Instant) {
 	n.asks.list = slices.DeleteFunc(n.asks.list, func(a *pendingAsk) bool {
-		if a.unlisted = a.parkedIn != nil; a.unlisted { // thousands may wait, so they are not visited
+		a.unlisted = a.parkedIn != nil
+		if a.unlisted { // thousands may wait, so they are not visited
 			return true
 		}
 		over := a.result != Waiting && now.Sub(a.doneAt) > answerTime
@@ -216,7 +221,8 @@ func (n *Node) forgetAsks(now limit.Instant) {
 func (n *Node) sendAsks(now limit.Instant) {
 	for n.asks.examined < len(n.asks.list) {
 		a := n.asks.list[n.asks.examined]
-		if n.asks.examined++; a.result != Waiting || a.parkedIn != nil {
+		n.asks.examined++
+		if a.result != Waiting || a.parkedIn != nil {
 			continue
 		}
 		owner, _ := n.keepers(a.Hold)
@@ -239,7 +245,9 @@ func (n *Node) sendAsks(now limit.Instant) {
 		case p != nil && p.Revision < keepRevision && a.needsKeepRevision():
 			n.finish(now, a, Full, 0)
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
-			a.sentTo, a.sentAt, a.sends = p, now, a.sends+1
+			a.sentTo = p
+			a.sentAt = now
+			a.sends++
 			p.asks++
 			p.backoff.Sent(now)
 			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
@@ -286,7 +294,9 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 // finish stores the result, and wakes the callers.
 func (n *Node) finish(now limit.Instant, a *pendingAsk, r Result, inUse int) {
 	a.leaveWindow()
-	a.result, a.doneAt, a.inUse = r, now, inUse
+	a.result = r
+	a.doneAt = now
+	a.inUse = inUse
 	n.asks.open--
 	n.asks.relist(a)
 	a.wake()

@@ -12,7 +12,8 @@ func testLateTake(t *testing.T, repeated bool) {
 	now := began
 	asker, owner := New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
 	first, take := takeOfClient(0), takeOfClient(0)
-	take.Hold.Lo, take.Number = 7, 70
+	take.Hold.Lo = 7
+	take.Number = 70
 	owner.Do(now, first, nil)
 	asker.SetView(now, viewOfTwo("a", "b", false))
 	owner.SetView(now, viewOfTwo("b", "a", true))
@@ -22,7 +23,8 @@ func testLateTake(t *testing.T, repeated bool) {
 	}
 	asker.Do(now, take, nil)
 	var late recorder
-	for asker.Tick(now, &late); late.count(t, kindAsk) == 0; asker.Tick(now, &late) {
+	asker.Tick(now, &late)
+	for ; late.count(t, kindAsk) == 0; asker.Tick(now, &late) {
 		now = now.Add(interval)
 	}
 	if repeated {

@@ -128,18 +128,22 @@ func (r *reader) ask(waits bool) Ask {
 	a.Parts, a.Terms = r.parts()
 	r.Require(a.Number > expired && a.Op >= Reserve && a.Op <= Count)
 	if a.Op == Settle {
-		a.keepsEstimate, a.Timeout = a.Timeout > 0, 0
+		a.keepsEstimate = a.Timeout > 0
+		a.Timeout = 0
 	}
 	if a.Op == Settle || a.Op == Renew {
-		a.leavesNoTrace, a.Most = a.Most > 0, 0
+		a.leavesNoTrace = a.Most > 0
+		a.Most = 0
 	}
 	if a.Op == Take {
-		a.couldWait, a.Cost = limit.Span(min(uint64(a.Cost), maxMillis))*limit.Millisecond, 0
+		a.couldWait = limit.Span(min(uint64(a.Cost), maxMillis)) * limit.Millisecond
+		a.Cost = 0
 	}
 	if !waits {
 		return a
 	}
-	a.round, a.age = r.revision(), r.span()
+	a.round = r.revision()
+	a.age = r.span()
 	a.Wait = limit.Forever // the asker ends the wait of a Take, so the owner only needs to know that there is one
 	if a.Op != Take {
 		a.Wait = r.span()
@@ -152,23 +156,34 @@ func (r *reader) entry() (e entry) {
 	e.kind = kind(r.Byte())
 	switch e.kind {
 	case kindPut:
-		e.id, e.revision, e.endedBy, e.slot, e.left = ID(r.Key()), r.revision(), r.Uint64(), r.Byte() == 1, r.span()
+		e.id = ID(r.Key())
+		e.revision = r.revision()
+		e.endedBy = r.Uint64()
+		e.slot = r.Byte() == 1
+		e.left = r.span()
 		e.parts, e.terms = r.parts()
 		r.Require(e.revision > 0)
 	case kindAck:
-		e.id, e.revision = ID(r.Key()), r.revision()
+		e.id = ID(r.Key())
+		e.revision = r.revision()
 	case kindAsk, kindWait:
 		e.ask = r.ask(e.kind == kindWait)
 	case kindQueued:
-		e.ask.Number, e.ask.round, e.epoch = r.Uint64(), r.revision(), r.Uint32()
+		e.ask.Number = r.Uint64()
+		e.ask.round = r.revision()
+		e.epoch = r.Uint32()
 	case kindTurn:
-		e.ask.Number, e.ask.round = r.Uint64(), r.revision()
+		e.ask.Number = r.Uint64()
+		e.ask.round = r.revision()
 	case kindPoll:
 	case kindAnswer:
-		e.ask.Number, e.result, e.inUse = r.Uint64(), Result(r.Byte()), r.Uvarint(math.MaxUint32)
+		e.ask.Number = r.Uint64()
+		e.result = Result(r.Byte())
+		e.inUse = r.Uvarint(math.MaxUint32)
 		r.Require(e.result >= Done && e.result <= Unknown || e.result == PushedOut)
 	case kindClaim:
-		e.epoch, e.digest = r.Uint32(), r.Uint64()
+		e.epoch = r.Uint32()
+		e.digest = r.Uint64()
 	case kindConfirm:
 		e.epoch = r.Uint32()
 	default:
@@ -211,7 +226,10 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 }
 
 func appendAsk(b []byte, a *Ask, waits bool) []byte {
-	k, cost, timeout, most := kindAsk, uint64(a.Cost), millis(a.Timeout), uint64(a.Most)
+	k := kindAsk
+	cost := uint64(a.Cost)
+	timeout := millis(a.Timeout)
+	most := uint64(a.Most)
 	if a.Op == Settle {
 		timeout = bit(a.keepsEstimate)
 	}

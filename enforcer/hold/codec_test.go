@@ -47,7 +47,8 @@ func TestTheBytesOnTheWire(t *testing.T) {
 }
 
 func TestTheMarksOfAnAskOnTheWire(t *testing.T) {
-	keep, renew := KeepEstimate(), Ask{Op: Renew, Timeout: limit.Second}
+	keep := KeepEstimate()
+	renew := Ask{Op: Renew, Timeout: limit.Second}
 	for want, a := range map[string]Ask{ // operation | cost | timeout | most | parts
 		"02" + "07" + "00" + "00" + "00":   {Op: Settle, Cost: 7},
 		"02" + "01" + "01" + "00" + "00":   keep,
@@ -56,7 +57,8 @@ func TestTheMarksOfAnAskOnTheWire(t *testing.T) {
 		"04" + "e807" + "00" + "03" + "00": {Op: Take, Most: 3, couldWait: limit.Second},
 		"03" + "00" + "e807" + "01" + "00": renew.WithoutMemory(),
 	} {
-		a.Hold, a.Number = ID{Hi: 1, Lo: 2}, 9
+		a.Hold = ID{Hi: 1, Lo: 2}
+		a.Number = 9
 		b := appendAsk(nil, &a, false)
 		if got := hex.EncodeToString(b[1+16+8:]); got != want {
 			t.Errorf("%+v is encoded as %s, want %s", a, got, want)

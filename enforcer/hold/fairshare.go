@@ -41,7 +41,8 @@ func (n *Node) admits(a Ask) bool {
 	}
 	if c, ok := clientOf(a.Hold, a.Parts); ok && n.capacities[c.Limit] != nil {
 		admits := n.sharesOf(c.Limit).Admits(n.capacities[c.Limit], c.Key, c.Variant)
-		if n.denied = 0; !admits {
+		n.denied = 0
+		if !admits {
 			n.denied = a.Number
 		}
 		return admits

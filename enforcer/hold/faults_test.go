@@ -25,7 +25,8 @@ func (m *member) viewWith(c changes) *sharing.View {
 	v.Self.Number = sharing.Self
 	for _, o := range m.nodes {
 		if o != m && !o.down {
-			v.Peers, v.Expected = append(v.Peers, describe(o)), v.Expected+1
+			v.Peers = append(v.Peers, describe(o))
+			v.Expected++
 		}
 	}
 	return v
@@ -106,7 +107,9 @@ func TestFinishedRequestsDoNotFillTheTable(t *testing.T) {
 // The owner and the backup each learn of their own departure first, so each expects the other to keep the slots.
 func TestTwoNodesThatLeaveTogetherLoseNoSlot(t *testing.T) {
 	p := newClaimingPool(t)
-	owner, backup, last := p.nodes[0], p.nodes[1], p.nodes[2]
+	owner := p.nodes[0]
+	backup := p.nodes[1]
+	last := p.nodes[2]
 	counters := countersOf(owner, backup, 20)
 	for _, k := range counters {
 		last.mustTake(take(k, 1, 2))

@@ -150,7 +150,8 @@ func New(o Options) *Node {
 // forget removes all holds.
 func (n *Node) forget() {
 	n.memory.Clear()
-	n.table, n.shares = newTable(), map[uint64]*fair.Slots{}
+	n.table = newTable()
+	n.shares = map[uint64]*fair.Slots{}
 	n.header = newHeader(n.incarnation, n.seedTag)
 	n.dropQueues()
 }
@@ -170,7 +171,10 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 			n.store(r, self)
 		}
 	}
-	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
+	old := n.owners
+	oldPeers := n.peers
+	oldDigest := n.digest
+	wasMinority := n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
 	if wasApart || n.hasUnreachablePeer() {
 		n.apartAt = now
@@ -178,7 +182,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if n.losesPeerIn(v) {
 		n.doubtSlots()
 	}
-	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
+	n.peers = map[int32]*peer{}
+	n.byAddr = map[string]*peer{}
+	n.sorted = nil
 	stayed := 0
 	for _, m := range v.Peers {
 		n.hadGuests = n.hadGuests || m.Guest
@@ -186,10 +192,16 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		if oldPeers[m.Number] != nil && p.Incarnation == m.Incarnation {
 			stayed++
 		}
-		p.Member, n.peers[m.Number], n.byAddr[m.Address], n.sorted = m, p, p, append(n.sorted, p)
+		n.sorted = append(n.sorted, p)
+		n.peers[m.Number] = p
+		n.byAddr[m.Address] = p
+		p.Member = m
 	}
 	n.hasOlderPeer.Store(slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Reachable && p.Revision < keepRevision }))
-	n.owners, n.digest, n.minority, n.poolSize = pool.Alone().Table(), v.Digest(), v.Minority, limit.Amount(max(1, v.Expected))
+	n.owners = pool.Alone().Table()
+	n.digest = v.Digest()
+	n.minority = v.Minority
+	n.poolSize = limit.Amount(max(1, v.Expected))
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
 	}
@@ -296,14 +308,16 @@ func (n *Node) busy() bool {
 func (n *Node) NeedsTick() bool {
 	needs := n.idle && n.busy() || n.nextRefill() < n.tickAt
 	if needs {
-		n.idle, n.tickAt = false, 0
+		n.idle = false
+		n.tickAt = 0
 	}
 	return needs
 }
 
 // Flush sends the messages that callers wait for.
 func (n *Node) Flush(now limit.Instant, out Outbox) {
-	for n.sendAsks(now); len(n.changed) > 0; n.sendAsks(now) {
+	n.sendAsks(now)
+	for ; len(n.changed) > 0; n.sendAsks(now) {
 		n.dispatch(now)
 	}
 	for _, p := range n.sorted {
@@ -359,7 +373,9 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 	case kindPoll:
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
 	case kindClaim:
-		p.claimed, p.epoch, p.digest = true, e.epoch, e.digest
+		p.claimed = true
+		p.epoch = e.epoch
+		p.digest = e.digest
 	case kindConfirm:
 		p.confirmed = p.confirmed || e.epoch == n.takeover.epoch
 		n.finishTakeover(now)

@@ -179,7 +179,9 @@ func TestSettleAtAnyNode(t *testing.T) {
 
 func TestExpiryAndRenewal(t *testing.T) {
 	p := newPool(t, 1, 3)
-	forgotten, renewed, cancelled := p.nodes[0].reserve(2*sec), p.nodes[1].reserve(2*sec), p.nodes[2].reserve(2*sec)
+	forgotten := p.nodes[0].reserve(2 * sec)
+	renewed := p.nodes[1].reserve(2 * sec)
+	cancelled := p.nodes[2].reserve(2 * sec)
 	p.world.Run(sec)
 	if got := p.nodes[2].do(hold.Ask{Op: hold.Renew, Hold: renewed, Timeout: 5 * sec}); got != hold.Done {
 		t.Errorf("renewal: %v, want Done", got)

@@ -25,7 +25,8 @@ func (n *Node) memoryOf(parts []Part, terms Terms) *memquota.Limit {
 func (n *Node) occupy(r *hold) {
 	r.withTokens = r.awaitsSettlement()
 	n.countReservation(r, 1)
-	r.memory, r.weight = n.memoryOf(r.parts, r.terms), uint8(weightOf(r.parts, r.terms))
+	r.memory = n.memoryOf(r.parts, r.terms)
+	r.weight = uint8(weightOf(r.parts, r.terms))
 	r.memory.Add(int(r.weight))
 	n.occupied += int(r.weight)
 }

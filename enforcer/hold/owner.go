@@ -42,7 +42,8 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.granted(r)
 	case a.Op == Renew:
 		next := *r
-		next.endsAt, next.revision = max(r.endsAt, now.Add(a.Timeout)), r.revision+1
+		next.endsAt = max(r.endsAt, now.Add(a.Timeout))
+		next.revision = r.revision + 1
 		n.store(&next, self)
 	default:
 		n.settle(now, r, a)
@@ -120,7 +121,8 @@ func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 		return Full
 	}
 	r := n.newHold(now, a)
-	r.asker, r.number = from, a.Number
+	r.asker = from
+	r.number = a.Number
 	return n.granted(n.store(r, self))
 }
 

@@ -50,7 +50,8 @@ func TestALateTakeGetsNoSlotAfterACrash(t *testing.T) {
 	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1, Peers: []lease.Peer{{Name: "b", Number: 1, Address: "b"}}})
 	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
 	n.Do(start, hold.Ask{Op: hold.Settle, Hold: take.Hold, Number: 3}, nil)
-	if n.Do(start.Add(limit.Millisecond), take, nil); n.InUse(take) != 0 {
+	n.Do(start.Add(limit.Millisecond), take, nil)
+	if n.InUse(take) != 0 {
 		t.Error("the late Take got a slot that no caller will return")
 	}
 }

@@ -18,7 +18,8 @@ type searches map[uint64]limit.Instant
 func (n *Node) search(now limit.Instant, a *Ask) Result {
 	began, known := n.searches[a.Number]
 	if !known && len(n.searches) < maxAsks {
-		began, n.searches[a.Number] = now, now
+		began = now
+		n.searches[a.Number] = now
 	}
 	t := &n.takeover
 	switch {
@@ -29,7 +30,8 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 	case now.Sub(began) > searchTime, n.hasUnreachablePeer():
 		return Full
 	case t.partitions == nil && now.Sub(t.changedAt) >= searchGap:
-		t.partitions, t.began = new(pool.Partitions), now
+		t.partitions = new(pool.Partitions)
+		t.began = now
 		n.claim(now)
 	}
 	return Waiting

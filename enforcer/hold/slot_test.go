@@ -48,11 +48,14 @@ func (v *visitor) start() {
 	v.number++
 	v.at = v.anyNode()
 	v.ask = hold.Ask{Op: hold.Take, Hold: hold.Slot(counter, v.number), Number: v.number<<8 | 2, Timeout: slotTimeout, Most: most}
-	v.gone, v.asking, v.began = false, true, v.world.Now()
+	v.gone = false
+	v.asking = true
+	v.began = v.world.Now()
 	number := v.number
 	v.world.At(v.world.Now().Add(50*limit.Millisecond), func() {
 		if v.asking && v.ask.Number == number<<8|2 {
-			v.gone, v.asking = true, false
+			v.gone = true
+			v.asking = false
 			v.world.At(v.world.Now().Add(slotTimeout+sec), v.start) // its slot may be in use until then
 		}
 	})

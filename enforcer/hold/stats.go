@@ -15,7 +15,8 @@ func (n *Node) countSlot(r *hold, by int) {
 	if !existed && len(r.parts) > 0 {
 		c.limit = r.parts[0].Counter.Limit
 	}
-	if c.inUse += by; c.inUse > 0 {
+	c.inUse += by
+	if c.inUse > 0 {
 		n.slots[r.id.Hi] = c
 	} else {
 		delete(n.slots, r.id.Hi)

@@ -10,7 +10,9 @@ import (
 )
 
 func TestTheOwnedHoldsAreCountedThroughAllChanges(t *testing.T) {
-	n, now, random := New(Options{Life: 1, MaxHolds: 1000}), began, rand.New(rand.NewPCG(1, 2))
+	n := New(Options{Life: 1, MaxHolds: 1000})
+	now := began
+	random := rand.New(rand.NewPCG(1, 2))
 	for step := range uint64(3000) {
 		client := 1 + random.Uint64N(20)
 		id := ID{Hi: client * 0x9e3779b97f4a7c15, Lo: 1 + random.Uint64N(3)}
@@ -29,7 +31,8 @@ func TestTheOwnedHoldsAreCountedThroughAllChanges(t *testing.T) {
 		now = now.Add(10 * limit.Millisecond)
 		n.Tick(now, &recorder{})
 		got := n.owned
-		if n.recountOwned(); !maps.Equal(got.counters, n.owned.counters) || got.reservations != n.owned.reservations {
+		n.recountOwned()
+		if !maps.Equal(got.counters, n.owned.counters) || got.reservations != n.owned.reservations {
 			t.Fatalf("step %d: the node owns %v, but a new count gives %v", step, got, n.owned)
 		}
 	}

@@ -61,7 +61,8 @@ func (n *Node) target(id ID) (to int32, keeps bool) {
 func (n *Node) retarget(r *hold, to int32) {
 	if r.sentTo != to {
 		n.setMoving(r, false)
-		r.sentTo, r.confirmed = to, 0
+		r.sentTo = to
+		r.confirmed = 0
 	}
 }
 
@@ -70,7 +71,8 @@ func (n *Node) retarget(r *hold, to int32) {
 func (n *Node) sync(r *hold, prio priority) {
 	to, keeps := n.target(r.id)
 	n.retarget(r, to)
-	p, owns := n.peers[to], n.owns(r.id)
+	p := n.peers[to]
+	owns := n.owns(r.id)
 	arrived := p != nil && r.confirmed >= r.revision
 	if r.alone && (owns || arrived) {
 		n.count(r, -1)
@@ -86,7 +88,8 @@ func (n *Node) sync(r *hold, prio priority) {
 	default:
 		n.setMoving(r, r.moving || !owns && prio != history)
 		if !r.queued {
-			r.queued, p.queues[prio] = true, append(p.queues[prio], r)
+			r.queued = true
+			p.queues[prio] = append(p.queues[prio], r)
 		}
 	}
 }
@@ -109,7 +112,8 @@ func (n *Node) resync(old *ring.Table, all bool) {
 		p.outbound = outbound{}
 	}
 	for _, r := range n.all {
-		r.queued, r.moving = false, false
+		r.queued = false
+		r.moving = false
 	}
 	for _, r := range slices.Backward(n.all) { // sync may remove a hold
 		owner, backup := old.At(r.id.partition())
@@ -139,8 +143,11 @@ func (n *Node) sendPuts(now limit.Instant, p *peer) {
 		queue := &p.queues[prio]
 		for ; len(*queue) > 0 && len(p.inFlight) < putWindow; *queue = (*queue)[1:] {
 			r := (*queue)[0]
-			if r.queued = false; r.position >= 0 && r.confirmed < r.revision {
-				r.offered, r.sentAt, p.inFlight = true, now, append(p.inFlight, put{r, r.revision, now})
+			r.queued = false
+			if r.position >= 0 && r.confirmed < r.revision {
+				r.offered = true
+				r.sentAt = now
+				p.inFlight = append(p.inFlight, put{r, r.revision, now})
 				p.backoff.Sent(now)
 				n.send(p, appendPut(n.message[:0], now, r))
 			}
@@ -210,7 +217,8 @@ func (n *Node) receiveAck(now limit.Instant, from *peer, e *entry) {
 		return
 	}
 	from.backoff.Answered(now, r.sentAt)
-	if r.confirmed = min(e.revision, r.revision); r.confirmed == r.revision {
+	r.confirmed = min(e.revision, r.revision)
+	if r.confirmed == r.revision {
 		r.replicated = true
 		n.answerAsker(now, r)
 		n.sync(r, changes)

@@ -99,16 +99,25 @@ func (n *Node) store(next *hold, from int32) *hold {
 	r := n.holds[next.id]
 	if r == nil {
 		r = &hold{id: next.id, position: len(n.all), endedBy: expired}
-		n.holds[r.id], n.all = r, append(n.all, r)
+		n.all = append(n.all, r)
+		n.holds[r.id] = r
 	}
 	if !r.open() {
 		r.since = next.since
 	}
 	n.close(r)
-	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
+	r.slot = next.slot
+	r.parts = next.parts
+	r.revision = next.revision
+	r.endedBy = next.endedBy
+	r.endsAt = next.endsAt
 	r.terms = next.terms
-	r.endedAt, r.asker, r.number, r.alone = next.endedAt, next.asker, next.number, next.alone
-	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
+	r.endedAt = next.endedAt
+	r.asker = next.asker
+	r.number = next.number
+	r.alone = next.alone
+	r.confirmed = min(r.confirmed, r.revision-1)
+	r.replicated = from != self
 	if r.open() {
 		heap.Push(&n.expiries, r)
 		n.occupy(r)
@@ -151,7 +160,8 @@ func (n *Node) count(r *hold, by int) {
 }
 
 func addTo[K comparable](counts map[K]int, key K, by int) {
-	if counts[key] += by; counts[key] == 0 {
+	counts[key] += by
+	if counts[key] == 0 {
 		delete(counts, key)
 	}
 }
@@ -160,8 +170,10 @@ func (n *Node) remove(r *hold) {
 	n.close(r)
 	n.setMoving(r, false)
 	last := n.all[len(n.all)-1]
-	n.all[r.position], last.position = last, r.position
-	n.all, r.position = n.all[:len(n.all)-1], -1
+	n.all[r.position] = last
+	last.position = r.position
+	n.all = n.all[:len(n.all)-1]
+	r.position = -1
 	delete(n.holds, r.id)
 	n.noteChange(r.id)
 }
@@ -230,19 +242,22 @@ func (h expiryHeap) Less(i, j int) bool { return h[i].endsAt < h[j].endsAt }
 
 func (h expiryHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].heapIndex, h[j].heapIndex = i, j
+	h[i].heapIndex = i
+	h[j].heapIndex = j
 }
 
 // Push implements heap.Interface.
 func (h *expiryHeap) Push(x any) {
 	r := x.(*hold)
-	r.heapIndex, *h = len(*h), append(*h, r)
+	r.heapIndex = len(*h)
+	*h = append(*h, r)
 }
 
 // Pop implements heap.Interface.
 func (h *expiryHeap) Pop() any {
 	end := len(*h) - 1
 	last := (*h)[end]
-	(*h)[end], *h = nil, (*h)[:end]
+	(*h)[end] = nil
+	*h = (*h)[:end]
 	return last
 }

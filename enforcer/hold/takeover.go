@@ -45,7 +45,8 @@ func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 			continue
 		}
 		if t.partitions == nil {
-			t.partitions, t.began = new(pool.Partitions), now
+			t.partitions = new(pool.Partitions)
+			t.began = now
 		}
 		t.partitions.Add(uint16(i))
 	}
@@ -55,9 +56,11 @@ func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 // claim asks all peers for a new confirmation.
 func (n *Node) claim(now limit.Instant) {
 	t := &n.takeover
-	t.epoch, t.changedAt = t.epoch+1, now
+	t.epoch++
+	t.changedAt = now
 	for _, p := range n.sorted {
-		p.confirmed, p.claimAt = false, now
+		p.confirmed = false
+		p.claimAt = now
 	}
 	n.finishTakeover(now)
 }
@@ -82,7 +85,8 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {
-		t.partitions, t.afterPause = nil, 0
+		t.partitions = nil
+		t.afterPause = 0
 		return
 	}
 	missing := slices.ContainsFunc(n.sorted, func(p *peer) bool {
@@ -92,14 +96,16 @@ func (n *Node) finishTakeover(now limit.Instant) {
 		t.confirmedAt = t.changedAt
 	}
 	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt, t.afterPause)) {
-		t.partitions, t.afterPause = nil, 0
+		t.partitions = nil
+		t.afterPause = 0
 	}
 }
 
 // watchPauses claims all partitions again after a pause of this node. Call it before the node decides anything.
 func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
-		n.takeover.partitions, n.takeover.afterPause = nil, pool.AfterPause(now)
+		n.takeover.partitions = nil
+		n.takeover.afterPause = pool.AfterPause(now)
 		n.startTakeover(now, n.owners, true)
 	}
 	n.watchdog.Feed(now, len(n.sorted) > 0)

@@ -39,7 +39,8 @@ func (n *Node) call(now limit.Instant, e *queued, why status) {
 	n.setStatus(e, why)
 	e.calledAt = now
 	if p := n.peers[e.asker]; p != nil {
-		p.calls, e.sentAt = append(p.calls, e), now
+		p.calls = append(p.calls, e)
+		e.sentAt = now
 		n.send(p, appendTurn(n.message[:0], e.ask.Number, e.round))
 	} else if !n.receiveTurn(e.ask.Number, e.round) {
 		n.dequeue(e)
@@ -84,7 +85,9 @@ func (n *Node) dropAsksOf(asker int32) {
 // dropQueues forgets all waiting Asks, which their askers then repeat.
 func (n *Node) dropQueues() {
 	n.withdrawPromises()
-	n.byLimit, n.byHold, n.changed = map[uint64]*queue{}, map[ID]*queued{}, nil
+	n.byLimit = map[uint64]*queue{}
+	n.byHold = map[ID]*queued{}
+	n.changed = nil
 	n.unpark(n.asks.parked)
 	for _, p := range n.sorted {
 		n.beginEpoch(p)
@@ -132,7 +135,9 @@ func (n *Node) park(a *pendingAsk, p *peer) {
 		*in = map[uint64]*pendingAsk{}
 	}
 	a.leaveWindow()
-	a.parkedIn, a.wasQueued, a.alerted = *in, true, false
+	a.parkedIn = *in
+	a.wasQueued = true
+	a.alerted = false
 	a.parkedIn[a.Number] = a
 }
 
@@ -178,7 +183,8 @@ func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
 	case a != nil && a.result == Waiting && a.sentTo == p && a.round == e.ask.round && e.epoch == p.heard:
 		p.backoff.Answered(now, a.sentAt)
 		if len(p.parked) == 0 {
-			p.polledAt, p.polling = now, false
+			p.polledAt = now
+			p.polling = false
 		}
 		n.park(a, p)
 	}
@@ -195,7 +201,8 @@ func (n *Node) poll(now limit.Instant, p *peer) {
 	case p.backoff.Silence(now) > silentAfter:
 		n.unpark(p.parked)
 	case now.Sub(p.polledAt) >= pause:
-		p.polledAt, p.polling = now, true
+		p.polledAt = now
+		p.polling = true
 		p.backoff.Sent(now)
 		n.send(p, append(n.message[:0], byte(kindPoll)))
 	}

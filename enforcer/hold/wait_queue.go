@@ -83,7 +83,8 @@ type queues struct {
 func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 	n.queueRules = rules
 	for _, id := range slices.Sorted(maps.Keys(n.byLimit)) {
-		q, rule := n.byLimit[id], rules[id]
+		q := n.byLimit[id]
+		rule := rules[id]
 		if rule.UpTo == 0 || rule.Shadow != q.Shadow || rule.hasSlots() != q.hasSlots() {
 			n.dropQueues()
 			return
@@ -114,7 +115,8 @@ func (n *Node) queueOf(id uint64) *queue {
 	}
 	q := &queue{QueueRule: rule, limit: id, lines: queueing.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
 	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
-		q.order, q.setAside = queueing.NewOrder(capacity), map[limit.Key]int{}
+		q.order = queueing.NewOrder(capacity)
+		q.setAside = map[limit.Key]int{}
 	}
 	n.byLimit[id] = q
 	return q
@@ -146,7 +148,8 @@ func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 
 // applyInQueue is apply for an Ask that concerns a queue. The result is Queued while it waits.
 func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
-	r, q := n.holds[a.Hold], n.queueOf(a.Parts[0].Counter.Limit)
+	r := n.holds[a.Hold]
+	q := n.queueOf(a.Parts[0].Counter.Limit)
 	switch {
 	case r != nil && r.open():
 		return n.granted(r)
@@ -193,7 +196,8 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 // serve gives an Ask what it wants, or else a place in its line. Even a called Ask can be unlucky: the limit may have shrunk,
 // or a node may have granted slots alone. Since is when it began to wait at this node.
 func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
-	client, amount := a.Parts[0].Counter, q.amountOf(a)
+	client := a.Parts[0].Counter
+	amount := q.amountOf(a)
 	switch {
 	case n.timeUntil(now, q, client, amount) > 0:
 	case a.Op == Count:

@@ -22,7 +22,8 @@ func (u *usage) update(now limit.Instant, spent limit.Amount) {
 	if u.at != 0 {
 		u.perSecond = float64(max(0, spent-u.spent)) / now.Sub(u.at).Duration().Seconds()
 	}
-	u.spent, u.at = spent, now
+	u.spent = spent
+	u.at = now
 }
 
 // rateStatus describes a SharedRate. The owner knows only the clients that have had to wait.
@@ -40,7 +41,8 @@ func (n *Node) withQueue(limitID uint64, s fair.Status) fair.Status {
 	if q == nil || q.lines.Len() == 0 {
 		return s
 	}
-	s.HeldBack, s.Level = int64(q.lines.Clients()), s.Guaranteed
+	s.HeldBack = int64(q.lines.Clients())
+	s.Level = s.Guaranteed
 	for key, line := range q.lines.All {
 		s.Level = max(s.Level, n.sharesOf(limitID).LevelOf(n.capacities[limitID], key, line.Newest.Value.client().Variant))
 	}

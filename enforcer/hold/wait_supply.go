@@ -122,7 +122,8 @@ func (n *Node) comesTooLate(now limit.Instant, q *queue, a *Ask) bool {
 	if !q.keepsArrivalOrder() {
 		return false
 	}
-	client, ahead := a.Parts[0].Counter, limit.Amount(0)
+	client := a.Parts[0].Counter
+	ahead := limit.Amount(0)
 	if s := q.supplies[client.Key]; s != nil {
 		ahead = s.wanted + s.aside
 	}
@@ -222,7 +223,9 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 		d.InUse = n.sharesOf(q.limit).InUse(client.Key) - n.doubted[client.Key] + q.setAside[client.Key]
 	}
 	if line := q.lines.Of(client.Key); line != nil {
-		d.Waits, d.Since, d.Variant = true, line.Oldest.Value.since, line.Newest.Value.client().Variant
+		d.Waits = true
+		d.Since = line.Oldest.Value.since
+		d.Variant = line.Newest.Value.client().Variant
 		d.Cost = line.Next().Value.ask.Parts[0].Tokens
 	}
 	q.order.Set(now, client.Key, d)
@@ -257,7 +260,8 @@ func (n *Node) callNext(now limit.Instant, s *supply) bool {
 }
 
 func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
-	q, key := s.queue, s.client.Key
+	q := s.queue
+	key := s.client.Key
 	if q.order == nil {
 		e := q.lines.Of(key).Next().Value
 		if n.freeSlots(q, e.client()) <= 0 {
@@ -276,7 +280,8 @@ func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
 }
 
 func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
-	q, key := s.queue, s.client.Key
+	q := s.queue
+	key := s.client.Key
 	var free, missing limit.Amount
 	if q.order != nil {
 		level, full := n.buckets.Level(now, q.counterOf(s.client))

@@ -85,7 +85,8 @@ func (s *scratch) describe(received *canonical.Received, r *http.Request) (err e
 		return fmt.Errorf("the proxy reports the path %q: begin it with '/'", s.http.RawPath)
 	}
 	s.headers = fields{r.Header, received.Authority(), s.keys}
-	s.http.Headers, s.http.Query = &s.headers, &s.query
+	s.http.Headers = &s.headers
+	s.http.Query = &s.query
 	return nil
 }
 
@@ -100,7 +101,8 @@ func (h *handler) client(r *http.Request, hops int) string {
 		if !ok {
 			break
 		}
-		client, list = entry, rest
+		client = entry
+		list = rest
 		if entries == hops || hops == 0 && !h.trusted(addr) {
 			break
 		}
@@ -133,7 +135,8 @@ const maxHeaderKeys, maxHeaderKey = 64, 64
 func (k headerKeys) of(name string) string {
 	key, ok := k[name]
 	if !ok {
-		if key = http.CanonicalHeaderKey(name); len(k) < maxHeaderKeys && len(name) <= maxHeaderKey {
+		key = http.CanonicalHeaderKey(name)
+		if len(k) < maxHeaderKeys && len(name) <= maxHeaderKey {
 			k[strings.Clone(name)] = strings.Clone(key)
 		}
 	}

@@ -23,9 +23,11 @@ type header []string
 // It also returns the reported problems.
 func ask(o httpcheck.Options, method, target, peer string, fields header) (seen string, problems []string) {
 	d := &decider{}
-	o.Decider, o.Report = d, func(p httpcheck.Problem, proxy netip.Addr) { problems = append(problems, string(p)+" "+proxy.String()) }
+	o.Decider = d
+	o.Report = func(p httpcheck.Problem, proxy netip.Addr) { problems = append(problems, string(p)+" "+proxy.String()) }
 	r := httptest.NewRequest(method, target, nil)
-	r.RemoteAddr, r.Host = peer, "enforcer:8080"
+	r.RemoteAddr = peer
+	r.Host = "enforcer:8080"
 	for _, field := range fields {
 		name, value, _ := strings.Cut(field, ": ")
 		if name == "Host" {

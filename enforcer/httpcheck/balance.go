@@ -34,7 +34,10 @@ func balanceOf(b *request.Balance) balanceJSON {
 		out.Descriptor = &b.Descriptor
 	}
 	if !b.Deny && !b.Unlimited {
-		out.Quota, out.Used, out.Held, out.Left = new(int64(b.Quota.Burst)), new(int64(b.Used)), new(int64(b.Held)), new(int64(b.Left))
+		out.Quota = new(int64(b.Quota.Burst))
+		out.Used = new(int64(b.Used))
+		out.Held = new(int64(b.Held))
+		out.Left = new(int64(b.Left))
 		out.ResetAt = b.ResetTime()
 	}
 	return out

@@ -51,9 +51,11 @@ func writeCheck(w http.ResponseWriter, s *scratch) {
 
 // writeAnswer is writeCheck with more members in the body.
 func writeAnswer(w http.ResponseWriter, s *scratch, extend func(body []byte) []byte) {
-	code, mediaType := http.StatusOK, jsonhttp.Type
+	code := http.StatusOK
+	mediaType := jsonhttp.Type
 	if s.ans.Outcome == request.Denied {
-		code, mediaType = s.status(&s.ans), jsonhttp.ProblemType
+		code = s.status(&s.ans)
+		mediaType = jsonhttp.ProblemType
 		s.body = appendOnDeny(quotafields.AppendProblem(s.body[:0], &s.ans, code), &s.ans, code)
 	} else {
 		s.body = quotafields.AppendAnswer(s.body[:0], &s.ans)

@@ -28,7 +28,9 @@ func (h *handler) serveRoute(w http.ResponseWriter, r *http.Request, began time.
 		return
 	}
 	h.serve(w, r, began, route.Domain(), "", func(r *http.Request, s *scratch) error {
-		s.route, s.http.Route, s.req.Counted = route, &s.route, beyondForwardAuth
+		s.http.Route = &s.route
+		s.route = route
+		s.req.Counted = beyondForwardAuth
 		return h.readAuth(r, s)
 	}, writeRoute)
 }
@@ -58,7 +60,8 @@ func withGateways(r request.Route, list string) (request.Route, error) {
 	var others []request.Route
 	for gateway := range strings.SplitSeq(list, ",") {
 		namespace, name, _ := strings.Cut(gateway, "/")
-		if others = append(others, request.Route{Kind: request.Gateway, Namespace: namespace, Name: name}); !isName(namespace) || !isName(name) || len(others) >= request.MaxRoutes {
+		others = append(others, request.Route{Kind: request.Gateway, Namespace: namespace, Name: name})
+		if !isName(namespace) || !isName(name) || len(others) >= request.MaxRoutes {
 			return r, fmt.Errorf("also=%.100s: name up to %d further Gateways as NAMESPACE/NAME, with commas between them", list, request.MaxRoutes-1)
 		}
 	}
@@ -71,7 +74,8 @@ func gatewayRoute(path, gateway string) (request.Route, error) {
 	kind, path, _ := strings.Cut(path, "/")
 	r.Namespace, path, _ = strings.Cut(path, "/")
 	r.Name, r.Rule, _ = strings.Cut(path, "/")
-	if r.Kind = request.RouteKind(kind); r.Kind == "" || !isName(r.Namespace) || !isName(r.Name) || r.Rule != "" && !isName(r.Rule) {
+	r.Kind = request.RouteKind(kind)
+	if r.Kind == "" || !isName(r.Namespace) || !isName(r.Name) || r.Rule != "" && !isName(r.Rule) {
 		return r, errors.New("the path names no route: call /v1/route/httproute/NAMESPACE/NAME, or the same with grpcroute, in lower case")
 	}
 	if namespace, name, _ := strings.Cut(gateway, "/"); !isName(namespace) || !isName(name) {

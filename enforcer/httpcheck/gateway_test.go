@@ -41,7 +41,9 @@ type routeSpy struct {
 }
 
 func (s *routeSpy) Decide(req *request.Request, _ *request.Answer) {
-	if s.route, s.cookie = nil, request.Find(req.HTTP.Headers, "cookie"); req.HTTP.Route != nil {
+	s.cookie = request.Find(req.HTTP.Headers, "cookie")
+	s.route = nil
+	if req.HTTP.Route != nil {
 		s.route = request.NewRoute(*req.HTTP.Route)
 	}
 }
@@ -57,7 +59,8 @@ func TestLimitsReadTheRouteOfAnAuthorizedCall(t *testing.T) {
 	spy := &routeSpy{}
 	handler := httpcheck.New(httpcheck.Options{Decider: spy, Authorizer: spy})
 	status := func(target string) int {
-		r, w := httptest.NewRequest(http.MethodGet, target, nil), httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodGet, target, nil)
+		w := httptest.NewRecorder()
 		r.Header["Cookie"] = []string{"a=1", "b=2"}
 		handler.ServeHTTP(w, r)
 		return w.Code
@@ -69,7 +72,8 @@ func TestLimitsReadTheRouteOfAnAuthorizedCall(t *testing.T) {
 	if code := status("/v1/route/httproute/shop/cart?gateway=edge/public"); code != http.StatusOK || spy.route == nil || !spy.route.Equal(want) || spy.cookie != "a=1; b=2" {
 		t.Errorf("the status is %d, and the limits see %+v with the cookies %q", code, spy.route, spy.cookie)
 	}
-	if status("/v1/auth/shop"); spy.route != nil {
+	status("/v1/auth/shop")
+	if spy.route != nil {
 		t.Errorf("the next call has the route %+v", spy.route)
 	}
 }

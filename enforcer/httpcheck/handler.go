@@ -220,7 +220,10 @@ func (h *handler) serve(
 	}
 	s := h.scratch.Get().(*scratch)
 	defer h.scratch.Put(s)
-	s.http, s.path, s.timeout, s.hold = request.HTTP{}, path, 0, ""
+	s.http = request.HTTP{}
+	s.path = path
+	s.timeout = 0
+	s.hold = ""
 	s.req = request.Request{Domain: domain, Cost: 1, HTTP: &s.http, Caller: r.Context(), Descriptors: s.req.Descriptors[:0]}
 	if deadline, ok := r.Context().Deadline(); ok {
 		s.req.Patience = max(1, limit.Span(deadline.Sub(began)))
@@ -257,7 +260,8 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, s *scratch, wri
 	if !s.ans.KnownDomain {
 		s.fields = append(s.fields, quotafields.Field{Name: "X-Sluice-Domain", Value: "unknown"})
 	}
-	header, values := w.Header(), make([]string, len(s.fields)) // Header.Set would allocate twice for each field
+	header := w.Header()
+	values := make([]string, len(s.fields)) // Header.Set would allocate twice for each field
 	for i, f := range s.fields {
 		values[i] = f.Value
 		header[s.keys.of(f.Name)] = values[i : i+1 : i+1]

@@ -99,7 +99,8 @@ func readReserve(r *http.Request, s *scratch) error {
 	if c.Timeout != "" { // the default says nothing about the request
 		s.req.MaxDuration = limit.Span(s.timeout)
 	}
-	s.req.UnknownCost, s.req.KeepEstimate = c.Cost == nil, c.KeepEstimate
+	s.req.UnknownCost = c.Cost == nil
+	s.req.KeepEstimate = c.KeepEstimate
 	if err := s.fill(&c.Request, c.Wait); err != nil {
 		return err
 	}

@@ -39,11 +39,15 @@ func (d *decider) Decide(req *request.Request, ans *request.Answer) {
 	d.asked = asked{Domain: req.Domain, Cost: req.Cost, HTTP: req.HTTP != nil}
 	d.asked.Descriptors = append(d.asked.Descriptors, req.Descriptors...)
 	if h := req.HTTP; h != nil {
-		d.asked.Method, d.asked.Path, d.asked.Host, d.asked.Source = h.Method, h.Path, h.Host, h.Source
+		d.asked.Method = h.Method
+		d.asked.Path = h.Path
+		d.asked.Host = h.Host
+		d.asked.Source = h.Source
 		d.asked.APIKey, d.asked.HostHeader = request.Find(h.Headers, "x-api-key"), request.Find(h.Headers, "host")
 		d.asked.Page = request.Find(h.Query, "page")
 	}
-	d.timeout, d.maxWait = req.Patience, req.MaxWait
+	d.timeout = req.Patience
+	d.maxWait = req.MaxWait
 	*ans = d.answer
 }
 
@@ -121,7 +125,9 @@ func TestForwardAuthDescribesTheRequest(t *testing.T) {
 			if w := call(d, method, "/v1/auth/shop", tc.peer, "", tc.header); w.Code != http.StatusOK || w.Body.Len() != 0 {
 				t.Errorf("answer %d %q, want an empty 200", w.Code, w.Body)
 			}
-			tc.want.Domain, tc.want.Cost, tc.want.HTTP = "shop", 1, true
+			tc.want.Domain = "shop"
+			tc.want.Cost = 1
+			tc.want.HTTP = true
 			if diff := cmp.Diff(tc.want, d.asked); diff != "" {
 				t.Errorf("asked (-want +got):\n%s", diff)
 			}

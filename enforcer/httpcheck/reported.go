@@ -65,7 +65,9 @@ func join(a, b *canonical.Received) error {
 			return err
 		}
 	}
-	a.Method, a.Host, a.Target = cmp.Or(a.Method, b.Method), cmp.Or(a.Authority(), b.Authority()), cmp.Or(a.Target, b.Target)
+	a.Method = cmp.Or(a.Method, b.Method)
+	a.Host = cmp.Or(a.Authority(), b.Authority())
+	a.Target = cmp.Or(a.Target, b.Target)
 	return nil
 }
 

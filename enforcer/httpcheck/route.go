@@ -37,7 +37,8 @@ func route(u *url.URL) (e endpoint, domain, path string) {
 	rest := ""
 	for _, p := range callPaths {
 		if after, ok := strings.CutPrefix(sent, p.prefix); ok {
-			rest, e = after, p.endpoint
+			rest = after
+			e = p.endpoint
 			break
 		}
 	}

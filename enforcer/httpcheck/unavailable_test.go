@@ -33,10 +33,12 @@ func TestALimitThatCannotBeChecked(t *testing.T) {
 // The shortest timeout in config/proxies is 150 ms. After it, the proxy admits the request unchecked.
 func TestForwardAuthIsDecidedBeforeAProxyGivesUp(t *testing.T) {
 	d := &decider{}
-	if call(d, http.MethodGet, "/v1/auth/web", proxy, "", nil); d.timeout <= 0 || d.timeout > 100*limit.Millisecond {
+	call(d, http.MethodGet, "/v1/auth/web", proxy, "", nil)
+	if d.timeout <= 0 || d.timeout > 100*limit.Millisecond {
 		t.Errorf("forward auth has the timeout %v", d.timeout.Duration())
 	}
-	if call(d, http.MethodPost, "/v1/check/web", proxy, "{}", nil); d.timeout != 0 {
+	call(d, http.MethodPost, "/v1/check/web", proxy, "{}", nil)
+	if d.timeout != 0 {
 		t.Errorf("a check has the timeout %v", d.timeout.Duration())
 	}
 }

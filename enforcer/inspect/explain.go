@@ -168,9 +168,11 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 	out := &Explanation{Domain: r.Domain, Limits: []Finding{}}
 	records := s.Records()
 	for _, f := range match.ExplainAt(limit.InstantOf(time.Now()), domain, req) {
-		finding, r := findingOf(s, &f), records[s.Meters[f.Limit.Meter].Limit]
+		finding := findingOf(s, &f)
+		r := records[s.Meters[f.Limit.Meter].Limit]
 		if finding.Applies {
-			finding.Records, finding.RecordsReason = r.Kept, r.Reason
+			finding.Records = r.Kept
+			finding.RecordsReason = r.Reason
 		}
 		out.Limits = append(out.Limits, finding)
 	}
@@ -200,7 +202,9 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		if c.Rule != nil && c.Rule.Params.Calendar().LastStartDay() > 1 {
 			out.StartDay = int32(c.Rule.Params.StartDay())
 		}
-		out.Applies, out.Rate, out.Cost = true, RateOf(c.Quota), int64(c.Cost)
+		out.Applies = true
+		out.Rate = RateOf(c.Quota)
+		out.Cost = int64(c.Cost)
 		out.BeyondForwardAuth = c.Quota.BeyondForwardAuth
 		out.setOptions(&s.Meters[f.Limit.Meter])
 		if f.Slot != nil {
@@ -210,7 +214,9 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 			out.CostFrom = f.Limit.Cost.Source()
 		}
 		if f.Limit.ResponseCost != nil {
-			out.CostFrom, out.AfterResponse, out.Cost = f.Limit.ResponseCost.Source(), true, 0
+			out.CostFrom = f.Limit.ResponseCost.Source()
+			out.AfterResponse = true
+			out.Cost = 0
 		}
 		if f.Override >= 0 {
 			out.Override = &Override{f.Override, f.Patterns, f.Limit.Exception(f.Override).Deny, c.Unlimited, f.OverrideWhen}

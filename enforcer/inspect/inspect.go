@@ -187,7 +187,8 @@ func verdictOf(v *request.Verdict) Verdict {
 		return out
 	}
 	remaining := int64(v.Remaining)
-	out.Remaining, out.ResetAfter = &remaining, resetAfter(v.Quota, v.Remaining, v.ResetAfter)
+	out.Remaining = &remaining
+	out.ResetAfter = resetAfter(v.Quota, v.Remaining, v.ResetAfter)
 	if v.Denied && v.RetryAfter != limit.Forever {
 		out.RetryAfter = v.RetryAfter.Duration().String()
 	}

@@ -179,7 +179,8 @@ func TestCounter(t *testing.T) {
 		`"remaining":0,"unlimited":true}`: {match.Charge{Quota: &request.Quota{Requests: limit.MaxAmount}, Unlimited: true}, decide.Reading{}},
 	} {
 		got, err := json.Marshal(client.Counter(&c.charge, c.reading))
-		if want = `{"namespace":"shop","policy":"web","limit":"client","key":["a"],` + want; err != nil || string(got) != want {
+		want = `{"namespace":"shop","policy":"web","limit":"client","key":["a"],` + want
+		if err != nil || string(got) != want {
 			t.Errorf("%s, %v, want %s", got, err, want)
 		}
 	}

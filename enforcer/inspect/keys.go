@@ -111,7 +111,8 @@ var ErrNoCounter = errors.New("an override denies or admits all requests of this
 func (c *Client) Counter(charge *match.Charge, reading decide.Reading) *Counter {
 	out := &Counter{Client: *c, Rate: RateOf(charge.Quota), Deny: charge.Deny, Unlimited: charge.Unlimited}
 	if out.Rate != nil {
-		out.Remaining, out.ResetAfter = int64(reading.Remaining), resetAfter(charge.Quota, reading.Remaining, reading.ResetAfter)
+		out.Remaining = int64(reading.Remaining)
+		out.ResetAfter = resetAfter(charge.Quota, reading.Remaining, reading.ResetAfter)
 	}
 	return out
 }

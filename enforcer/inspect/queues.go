@@ -20,7 +20,8 @@ func JoinQueues(queues []Queue, sampled []Share) []Queue {
 		counter string
 	}
 	var out []Queue
-	queueAt, clientAt := map[Name]int{}, map[id]int{}
+	queueAt := map[Name]int{}
+	clientAt := map[id]int{}
 	add := func(clients []Share) {
 		for i := range clients {
 			c := &clients[i]
@@ -32,13 +33,15 @@ func JoinQueues(queues []Queue, sampled []Share) []Queue {
 			if j, known := clientAt[id{c.Name, c.CounterID}]; known {
 				q.Clients[j].add(c)
 			} else {
-				clientAt[id{c.Name, c.CounterID}], q.Clients = len(q.Clients), append(q.Clients, *c)
+				clientAt[id{c.Name, c.CounterID}] = len(q.Clients)
+				q.Clients = append(q.Clients, *c)
 			}
 		}
 	}
 	for _, q := range queues {
 		if _, known := queueAt[q.Name]; !known {
-			queueAt[q.Name], out = len(out), append(out, Queue{Name: q.Name, Clients: []Share{}})
+			queueAt[q.Name] = len(out)
+			out = append(out, Queue{Name: q.Name, Clients: []Share{}})
 		}
 		add(q.Clients)
 	}
@@ -54,8 +57,11 @@ func JoinQueues(queues []Queue, sampled []Share) []Queue {
 
 // add adds what another enforcer knows of the same client.
 func (s *Share) add(o *Share) {
-	s.Asked, s.Denied = s.Asked+o.Asked, s.Denied+o.Denied
-	s.Slots, s.Waiting, s.WaitSeconds = s.Slots+o.Slots, s.Waiting+o.Waiting, max(s.WaitSeconds, o.WaitSeconds)
+	s.Asked += o.Asked
+	s.Denied += o.Denied
+	s.Slots += o.Slots
+	s.Waiting += o.Waiting
+	s.WaitSeconds = max(s.WaitSeconds, o.WaitSeconds)
 	if s.Key == nil {
 		s.Key = o.Key
 	}

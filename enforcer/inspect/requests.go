@@ -33,7 +33,8 @@ type Seen struct {
 
 // SetAnswer copies an answer, with at most the given number of limits.
 func (s *Seen) SetAnswer(ans *request.Answer, most int) {
-	s.KnownDomain, s.Outcome = ans.KnownDomain, ans.Outcome.String()
+	s.KnownDomain = ans.KnownDomain
+	s.Outcome = ans.Outcome.String()
 	if q := ans.Verdict.Quota; q != nil {
 		decided := nameOf(q)
 		s.Decided = &decided
@@ -59,7 +60,8 @@ func Latest(all []Seen, most int) []Seen {
 	}
 	byTime := func(a, b Seen) int { return a.Time.Compare(b.Time) }
 	all = slices.SortedStableFunc(slices.Values(all), byTime)
-	counts, ranks := map[kind]int{}, make([]ranked, 0, len(all))
+	counts := map[kind]int{}
+	ranks := make([]ranked, 0, len(all))
 	for _, s := range slices.Backward(all) {
 		k := kind{s.Outcome, s.KnownDomain}
 		ranks = append(ranks, ranked{s, counts[k]})

@@ -32,7 +32,8 @@ func (e *Explanation) addWritten(s *policy.Snapshot) {
 			}
 		}
 		for _, f := range byPolicy[Name{Namespace: p.Namespace, Policy: p.Name}] {
-			if f.Targets = targets; f.Row != nil {
+			f.Targets = targets
+			if f.Row != nil {
 				f.Row.Table = p.Table.Name
 			}
 			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && f.Applies {
@@ -52,10 +53,15 @@ func (f *Finding) addWritten(l *policy.Limit) {
 	if f.Row == nil || !f.Row.TableMissing {
 		f.RateFrom = rate.From
 	}
-	if f.OnDeny = l.OnDeny; f.Rate == nil { // all requests are denied or admitted
+	f.OnDeny = l.OnDeny
+	if f.Rate == nil { // all requests are denied or admitted
 		return
 	}
-	f.Ban, f.Strict, f.NotifyAt, f.TimeZone, f.StartDay = l.Ban, l.Strict, l.NotifyAt, rate.TimeZone, cmp.Or(f.StartDay, rate.StartDay)
+	f.Ban = l.Ban
+	f.Strict = l.Strict
+	f.NotifyAt = l.NotifyAt
+	f.TimeZone = rate.TimeZone
+	f.StartDay = cmp.Or(f.StartDay, rate.StartDay)
 	if l.InFlight != nil {
 		f.PerEndpointOf = l.InFlight.PerEndpointOf
 	}

@@ -24,11 +24,13 @@ func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	params := c.Params
 	state := params.Debit(decide.State{}, now, params.Burst()-min(left, params.Burst()))
 	if s := h.standalone; s != nil { // a bucket, whatever the algorithm of the limit
-		params, state = &s.params, s.state
+		params = &s.params
+		state = s.state
 		s.state = params.Debit(state, now, c.Cost)
 	}
 	next, admitted := params.Take(state, now, c.Cost)
-	c.Outcome, c.Reading = Denied, params.Describe(next, now)
+	c.Outcome = Denied
+	c.Reading = params.Describe(next, now)
 	if admitted && now >= h.denyUntil || h.standalone != nil && c.OnUnreachable == Admit {
 		c.Outcome = Admitted
 	} else {

@@ -15,7 +15,8 @@ func TestUndoWithChargeAlways(t *testing.T) {
 			p := newPool(t, 1, 3, daily.ChargeAlways())
 			m := p.nodes[i]
 			c := lease.Charge{ID: id(7), Params: &p.params, Cost: 300, Reserve: reserve}
-			for m.node.Take(m.sim.Now(), &c, &request{}); c.Outcome == lease.Pending; m.node.Take(m.sim.Now(), &c, nil) {
+			m.node.Take(m.sim.Now(), &c, &request{})
+			for ; c.Outcome == lease.Pending; m.node.Take(m.sim.Now(), &c, nil) {
 				p.world.Run(5 * ms)
 			}
 			if c.Outcome != lease.Admitted {

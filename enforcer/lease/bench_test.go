@@ -57,10 +57,12 @@ func BenchmarkIdle(b *testing.B) {
 				m.request(k, 1)
 			}
 			p.world.Run(sec)
-			now, rested := m.sim.Now(), limit.Span(0)
+			now := m.sim.Now()
+			rested := limit.Span(0)
 			for b.Loop() {
 				next := m.node.Tick(now, p.world.Outbox(m.name))
-				now, rested = now.Add(next), rested+next
+				now = now.Add(next)
+				rested += next
 			}
 			b.ReportMetric(100*float64(b.Elapsed())/float64(rested.Duration()), "%core")
 		})

@@ -90,7 +90,11 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	c.chargedTo, c.Unavailable, c.recorded, c.onlyBilled, c.long = notCharged, false, 0, 0, false
+	c.chargedTo = notCharged
+	c.Unavailable = false
+	c.recorded = 0
+	c.onlyBilled = 0
+	c.long = false
 	c.deferred = 0
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
@@ -152,7 +156,9 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 	switch {
 	case c.Outcome == Admitted:
 		d.Leased++
-		c.chargedTo, c.generation, c.long = toLease, h.generation, h.long
+		c.chargedTo = toLease
+		c.generation = h.generation
+		c.long = h.long
 	case c.Outcome == Denied && h.ownerFull:
 		d.Full++
 		c.Unavailable = true
@@ -165,7 +171,8 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 		h.wait(w, c.Cost)
 	default:
 		d.Late++
-		c.Outcome, c.Unavailable = Denied, true
+		c.Outcome = Denied
+		c.Unavailable = true
 	}
 	c.Reading = h.reading(now, c.Outcome == Denied, c.Cost)
 	return true
@@ -175,7 +182,9 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge, poolSize limit.Amount) {
 	h.usedAt = now
 	if c.OnUnreachable == Deny {
-		c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: silentAfter}, true
+		c.Outcome = Denied
+		c.Reading = decide.Reading{RetryAfter: silentAfter}
+		c.Unavailable = true
 		return
 	}
 	if h.standalone == nil {
@@ -191,11 +200,13 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 		if n.keepsDebt(c.ID) { // clients need not repay what OnUnreachable has allowed
 			s.unreported = 0
 		}
-		c.Outcome, c.chargedTo = Admitted, toStandalone
+		c.Outcome = Admitted
+		c.chargedTo = toStandalone
 	}
 	c.Reading = s.params.DescribeNext(s.state, now)
 	if c.Outcome == Denied {
-		c.Reading.RetryAfter, c.Unavailable = min(s.params.RetryAfter(s.state, now, c.Cost), maxDenial), true
+		c.Reading.RetryAfter = min(s.params.RetryAfter(s.state, now, c.Cost), maxDenial)
+		c.Unavailable = true
 	}
 }
 
@@ -206,13 +217,17 @@ func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amo
 	l := sh.ledgers.find(h.id.Key)
 	if h.rule != nil {
 		used := h.params.Used(n.records.Look(now, h.id.Key, h.rule), now)
-		l, left, known = nil, max(0, left-used), used > 0
+		l = nil
+		left = max(0, left-used)
+		known = used > 0
 	} else if l != nil { // this node was the owner, or is the backup
 		l.rescale(now, h.params)
-		left, known = max(0, l.left(now)), true
+		left = max(0, l.left(now))
+		known = true
 	}
 	if (l == nil || l.isCopy) && h.answeredAt != 0 && h.params.WindowEnd(h.answeredAt) > now {
-		left, known = min(left, h.left), true
+		left = min(left, h.left)
+		known = true
 	}
 	return left, known
 }
@@ -224,18 +239,21 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 		c.denyFull(sh)
 		return
 	}
-	if l.activate(now); l.rule != nil && n.awaitRecall(now, sh, l, c, w) {
+	l.activate(now)
+	if l.rule != nil && n.awaitRecall(now, sh, l, c, w) {
 		return
 	}
 	sh.decided.Here++
-	c.Outcome, c.taken = Denied, takenBy(c.Cost, l.params, l.state, now)
+	c.Outcome = Denied
+	c.taken = takenBy(c.Cost, l.params, l.state, now)
 	switch {
 	case c.isDone():
 		if l.chargeDone(now, c.Cost) {
 			c.Outcome = Admitted
 		}
 	case l.take(now, c.Cost):
-		c.Outcome, c.chargedTo = Admitted, toLedger
+		c.Outcome = Admitted
+		c.chargedTo = toLedger
 	}
 	c.Reading = c.Params.DescribeNext(l.visibleState(now), now)
 	if c.Outcome == Denied {
@@ -250,25 +268,30 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	left, visible := c.Params.Burst(), decide.State{}
+	left := c.Params.Burst()
+	visible := decide.State{}
 	l, h := sh.ledgers.find(c.ID.Key), sh.holders.find(c.ID.Key)
 	switch {
 	case l != nil && (c.Rule == nil || !l.isCopy):
 		l = n.ledger(now, sh, c.ID, c.Params, c.Rule)
-		left, visible = l.left(now), l.visibleState(now)
+		left = l.left(now)
+		visible = l.visibleState(now)
 	default:
-		if l = nil; c.Rule != nil {
+		l = nil
+		if c.Rule != nil {
 			visible = n.records.Look(now, c.ID.Key, c.Rule)
 			left = left.Sub(c.Params.Used(visible, now))
 		}
 		if h != nil && now < h.resetAt {
 			h.expire(now)
 			told := min(left, max(0, h.left.Add(h.held())+c.Params.Burst()-h.burst))
-			left, visible = told, c.Params.Debit(visible, now, left-told)
+			visible = c.Params.Debit(visible, now, left-told)
+			left = told
 		}
 	}
 	if c.needs() > left && c.Cost >= 0 {
-		c.Outcome, c.Reading = Denied, c.Params.Describe(visible, now)
+		c.Outcome = Denied
+		c.Reading = c.Params.Describe(visible, now)
 		if l != nil {
 			c.Reading.RetryAfter = l.retryAfter(now, c.needs())
 		} else {
@@ -276,7 +299,8 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 		}
 		return
 	}
-	c.Outcome, c.Reading = Admitted, c.Params.DescribeNext(c.Params.Move(visible, now, c.Cost), now)
+	c.Outcome = Admitted
+	c.Reading = c.Params.DescribeNext(c.Params.Move(visible, now, c.Cost), now)
 }
 
 // needs returns the tokens that must be left to admit the charge.
@@ -290,7 +314,9 @@ func (c *Charge) needs() limit.Amount {
 // denyFull denies a request because the store has no space to count it.
 func (c *Charge) denyFull(sh *shard) {
 	sh.decided.Full++
-	c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: Patience}, true
+	c.Outcome = Denied
+	c.Reading = decide.Reading{RetryAfter: Patience}
+	c.Unavailable = true
 }
 
 // takenBy returns by how many tokens a cost changes a state.
@@ -325,5 +351,7 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 		n.records.Bill(now, c.ID.Key, c.Rule, -c.onlyBilled)
 		n.records.CancelRefund(c.ID.Key, c.deferred)
 	}
-	c.chargedTo, c.recorded, c.onlyBilled = notCharged, 0, 0
+	c.chargedTo = notCharged
+	c.recorded = 0
+	c.onlyBilled = 0
 }

@@ -99,8 +99,11 @@ func (f *frame) decode(b []byte) error {
 	if b[0] != Version {
 		return fmt.Errorf("%w: version %d, this is version %d", ErrMalformed, b[0], Version)
 	}
-	f.incarnation, f.seedTag, f.seq = binary.BigEndian.Uint64(b[1:]), binary.BigEndian.Uint32(b[9:]), binary.BigEndian.Uint32(b[seqOffset:])
-	f.acks, f.entries = f.acks[:0], f.entries[:0]
+	f.incarnation = binary.BigEndian.Uint64(b[1:])
+	f.seedTag = binary.BigEndian.Uint32(b[9:])
+	f.seq = binary.BigEndian.Uint32(b[seqOffset:])
+	f.acks = f.acks[:0]
+	f.entries = f.entries[:0]
 	r := reader{wire.NewReader(b[headerSize:])}
 	if b[17] > maxAcks {
 		return fmt.Errorf("%w: %d acknowledgements", ErrMalformed, b[17])
@@ -131,8 +134,11 @@ func (r *reader) id() estimate.ID {
 func (r *reader) entry() (e entry) {
 	var requests limit.Amount
 	var startDay uint8
-	if e.kind = kind(r.Byte()); e.kind == kindTerms {
-		requests, startDay, e.kind = r.amount(), r.Byte(), kind(r.Byte())
+	e.kind = kind(r.Byte())
+	if e.kind == kindTerms {
+		requests = r.amount()
+		startDay = r.Byte()
+		e.kind = kind(r.Byte())
 		r.Require(requests > 0 && (e.kind == kindRecordedAsk || e.kind == kindLongAsk))
 	}
 	switch e.kind {
@@ -142,24 +148,30 @@ func (r *reader) entry() (e entry) {
 	case kindRecordedAsk, kindLongAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-		e.ask.Recorded, e.cells = true, r.Bytes(int(r.Uvarint(maxAskCells)))
-		e.ask.wantsLong, e.ask.requests, e.ask.startDay = e.kind == kindLongAsk, requests, startDay
+		e.ask.Recorded = true
+		e.cells = r.Bytes(int(r.Uvarint(maxAskCells)))
+		e.ask.wantsLong = e.kind == kindLongAsk
+		e.ask.requests = requests
+		e.ask.startDay = startDay
 	case kindRecall:
 		e.id = r.id()
 	case kindGrant:
 		e.id.Key = r.Key()
 		e.grant = r.grant()
 	case kindCopy, kindHandover:
-		e.id, e.summary = r.id(), r.summary()
+		e.id = r.id()
+		e.summary = r.summary()
 	case kindClaim:
-		e.epoch, e.chunk = r.Uint32(), r.Uint16()
+		e.epoch = r.Uint32()
+		e.chunk = r.Uint16()
 		count := r.Byte()
 		r.Require(count > 0 && count <= maxClaimed)
 		for range min(count, maxClaimed) {
 			e.partitions = append(e.partitions, r.Uint16())
 		}
 	case kindConfirm:
-		e.epoch, e.chunk = r.Uint32(), r.Uint16()
+		e.epoch = r.Uint32()
+		e.chunk = r.Uint16()
 	default:
 		r.Require(false)
 	}
@@ -259,7 +271,8 @@ func (w *writer) recordedAsk(id estimate.ID, a *Ask, cells []byte) {
 	}
 	start := len(w.buf)
 	w.ask(id, a)
-	if w.buf[start] = byte(kindRecordedAsk); a.wantsLong {
+	w.buf[start] = byte(kindRecordedAsk)
+	if a.wantsLong {
 		w.buf[start] = byte(kindLongAsk)
 	}
 	w.uvarints(uint64(len(cells)))

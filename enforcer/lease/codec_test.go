@@ -222,7 +222,8 @@ func FuzzReceive(f *testing.F) {
 		for i := range uint64(50) {
 			c := Charge{ID: wireID, Params: &p, Cost: 1, OnUnreachable: Deny}
 			c.ID.Key.Hi += i / 25
-			if n.Take(now, &c, nil); c.Outcome == Admitted {
+			n.Take(now, &c, nil)
+			if c.Outcome == Admitted {
 				admitted++
 			}
 		}

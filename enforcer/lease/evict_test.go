@@ -79,9 +79,11 @@ func TestAnOwnerWithoutSpaceAnswers(t *testing.T) {
 	}
 	p.sendViews()
 	p.world.Run(2 * sec)
-	owner, next := p.nodes[0], uint64(0)
+	owner := p.nodes[0]
+	next := uint64(0)
 	newClient := func() uint64 {
-		for next++; !owner.node.Owns(id(next).Key); next++ {
+		next++
+		for ; !owner.node.Owns(id(next).Key); next++ {
 		}
 		return next
 	}

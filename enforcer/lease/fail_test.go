@@ -56,7 +56,8 @@ func TestACrashThatSomeNodesNoticeLate(t *testing.T) {
 		for _, lag := range []limit.Span{0, 50 * ms, 300 * ms} {
 			for seed := range uint64(4) {
 				p := newPool(t, seed, 10, bucket(1, limit.Hour, 1000))
-				p.policy, p.lag = policy, lag
+				p.policy = policy
+				p.lag = lag
 				p.load(2000, oneKey, p.anywhere)
 				p.world.Run(200 * ms)
 				crashed := p.world.Now()
@@ -201,7 +202,8 @@ func TestStandaloneEndsOnASlowNetwork(t *testing.T) {
 	for _, delay := range []limit.Span{1 * ms, 20 * ms, 100 * ms} {
 		p := newPool(t, 1, 3, bucket(6, limit.Hour, 6))
 		p.world.Link = func(string, string) sim.Link { return sim.Link{Min: delay, Max: delay + ms} }
-		owner, other := p.owner(7), p.nodes[0]
+		owner := p.owner(7)
+		other := p.nodes[0]
 		if other == owner {
 			other = p.nodes[1]
 		}
@@ -216,7 +218,8 @@ func TestStandaloneEndsOnASlowNetwork(t *testing.T) {
 		other.request(7, -6)
 		p.world.Run(sec)
 		seen := lease.Charge{ID: id(7), Params: &p.params}
-		if owner.node.Look(owner.sim.Now(), &seen); seen.Reading.Remaining != 6 {
+		owner.node.Look(owner.sim.Now(), &seen)
+		if seen.Reading.Remaining != 6 {
 			t.Errorf("delay %v: the owner has %d tokens left after a refund at another node, want 6", delay.Duration(), seen.Reading.Remaining)
 		}
 	}
@@ -285,7 +288,8 @@ func TestUndoneChargesCanBeUsedAgain(t *testing.T) {
 	p.load(3000, oneKey, func(i int) *member {
 		m := p.anywhere(i)
 		c := lease.Charge{ID: id(7), Params: &p.params, Cost: 3}
-		if m.node.Take(m.sim.Now(), &c, nil); c.Outcome == lease.Admitted {
+		m.node.Take(m.sim.Now(), &c, nil)
+		if c.Outcome == lease.Admitted {
 			m.node.Undo(m.sim.Now(), &c)
 		}
 		return m

@@ -14,7 +14,9 @@ func TestSimultaneousRequestsShareOneFrame(t *testing.T) {
 	key := uint64(0)
 	for _, asks := range []int{1, 8} {
 		p.world.Run(sec)
-		admitted, out, back := len(p.admissions), from.sim.Traffic().FramesOut, owner.sim.Traffic().FramesOut
+		admitted := len(p.admissions)
+		out := from.sim.Traffic().FramesOut
+		back := owner.sim.Traffic().FramesOut
 		for asked := 0; asked < asks; key++ {
 			if p.owner(key) == owner {
 				from.request(key, 1)
@@ -40,7 +42,8 @@ func TestSimultaneousRequestsShareOneFrame(t *testing.T) {
 func TestOnlyAnIdleDriverIsWoken(t *testing.T) {
 	p := newPool(t, 1, 2, bucket(100, sec, 100))
 	p.world.Run(sec)
-	m, key := p.nodes[0], uint64(0)
+	m := p.nodes[0]
+	key := uint64(0)
 	for p.owner(key) != m {
 		key++
 	}
@@ -53,7 +56,8 @@ func TestOnlyAnIdleDriverIsWoken(t *testing.T) {
 		t.Errorf("woken %d times while a ledger changed 20 times, want once", m.woken)
 	}
 	p.world.Run(sec)
-	if m.request(key, 1); m.woken != 2 {
+	m.request(key, 1)
+	if m.woken != 2 {
 		t.Errorf("woken %d times, want once more after an idle time", m.woken)
 	}
 }
@@ -62,7 +66,9 @@ func TestOnlyAnIdleDriverIsWoken(t *testing.T) {
 // third node does not.
 func TestNodesWithWaitingRequestsStayPrompt(t *testing.T) {
 	p := newPool(t, 1, 3, bucket(100, sec, 100))
-	from, owner, other := p.nodes[0], p.nodes[1], p.nodes[2]
+	from := p.nodes[0]
+	owner := p.nodes[1]
+	other := p.nodes[2]
 	prompt := func(m *member) bool { return m.node.Prompt(m.sim.Now()) }
 	key := uint64(0)
 	for range 10 {

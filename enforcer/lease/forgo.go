@@ -35,7 +35,8 @@ func (n *Node) returnForgone(sh *shard, h *holder) {
 
 // returnLastTokens returns tokens that the node holds, if the owner has only few others.
 func (n *Node) returnLastTokens(sh *shard, h *holder, tokens limit.Amount) {
-	if tokens = min(tokens, h.held()); tokens > 0 && h.left/lastTokens < tokens {
+	tokens = min(tokens, h.held())
+	if tokens > 0 && h.left/lastTokens < tokens {
 		h.returned += uint64(tokens)
 		h.mustAsk = true
 		n.queueAsk(sh, h)

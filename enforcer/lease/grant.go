@@ -14,20 +14,24 @@ import (
 func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a *Ask) Grant {
 	inFlight := limit.Amount(excess(b.granted, a.Granted)) // in grants that have not arrived
 	needed, least := max(0, a.Want-inFlight), max(1, a.Least-inFlight)
-	left, granted := l.left(now), limit.Amount(0)
+	left := l.left(now)
+	granted := limit.Amount(0)
 	if needed > 0 && left >= least {
 		most := l.mostAtOnce(needed, least, left)
 		granted = min(needed, most-most%least) // no request can use a fraction of its cost
 	}
 	unmet := needed > 0 && granted == 0
 
-	spare, totalDemand := left-granted, l.totalDemand(now)
+	spare := left - granted
+	totalDemand := l.totalDemand(now)
 	expected := tokens(b.demand, prefetchTime(l.params))
 	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
 	kept := l.keptTokens(now, totalDemand)
 	if missing > 0 && expected >= 1 && spare > kept && !unmet {
 		ahead := l.prefetch(now, sinceLastAsk, b, missing, l.mostAhead(spare, kept), totalDemand)
-		granted, spare, l.ahead = granted+ahead, spare-ahead, l.ahead || ahead > 0
+		granted += ahead
+		spare -= ahead
+		l.ahead = l.ahead || ahead > 0
 	}
 	b.granted += uint64(granted)
 	l.leased += granted

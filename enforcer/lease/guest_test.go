@@ -23,7 +23,8 @@ func (p *pool) makeGuest(guest *member) {
 		v := view.View(limit.NodeID(m.name))
 		v.Self.Guest = m == guest
 		for i := range v.Peers {
-			v.Peers[i].Revision, v.Peers[i].Guest = gossip.NewestRevision(), v.Peers[i].Number == guest.number
+			v.Peers[i].Revision = gossip.NewestRevision()
+			v.Peers[i].Guest = v.Peers[i].Number == guest.number
 		}
 		m.node.SetView(m.sim.Now(), v)
 	}
@@ -35,7 +36,8 @@ func TestGuestsGetNoLongLease(t *testing.T) {
 	guest := p.nodes[3]
 	p.makeGuest(guest)
 	p.world.Run(5 * sec)
-	owner, enforcer := p.owner(slowClient), p.nodes[0]
+	owner := p.owner(slowClient)
+	enforcer := p.nodes[0]
 	if owner == enforcer {
 		enforcer = p.nodes[1]
 	}

@@ -42,7 +42,9 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 
 // resend queues a ledger, whether it has changed or not.
 func (n *Node) resend(sh *shard, l *ledger) {
-	l.changed, l.sentAt, l.ahead = true, 0, true
+	l.changed = true
+	l.sentAt = 0
+	l.ahead = true
 	n.queueCopy(sh, l)
 }
 
@@ -73,9 +75,11 @@ func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) pro
 	partition := ring.Partition(l.id.Key)
 	owner, backup := v.table.At(partition)
 	state := n.ownership(v, partition)
-	message, to := kindCopy, v.peers[backup]
+	message := kindCopy
+	to := v.peers[backup]
 	if state == leaving {
-		message, to = kindHandover, v.peers[owner]
+		message = kindHandover
+		to = v.peers[owner]
 	}
 	switch {
 	case to == nil, message == kindCopy && state != owned:
@@ -91,7 +95,9 @@ func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) pro
 	to.pending.sentAt = now
 	to.pending.ledgers = append(to.pending.ledgers, l.id.Key)
 	to.pending.handover = to.pending.handover || message == kindHandover
-	l.changed, l.sentAt, l.ahead = false, now, l.leased > 0 || l.lapsed != decide.State{}
+	l.changed = false
+	l.sentAt = now
+	l.ahead = l.leased > 0 || l.lapsed != decide.State{}
 	return sent
 }
 
@@ -187,7 +193,9 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	e.summary = e.summary.arrived(params, now)
 	n.adoptUsed(now, l, &e.summary)
 	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
-	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now
+	l.copySource = from.Number
+	l.copySeq = seq
+	l.usedAt = now
 	_, backup := v.table.At(partition)
 	l.earlyCopy = e.kind == kindCopy && backup != self
 	if e.kind == kindHandover && state == awaited {
@@ -210,7 +218,8 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 		// The sender has another view. Forward the ledger to the owner, but only after
 		// ackTimeout: two nodes with different views would send it back and forth.
 		n.startHandover(partition)
-		l.changed, l.sentAt = true, now
+		l.changed = true
+		l.sentAt = now
 		n.queueCopy(sh, l)
 	}
 }

@@ -114,7 +114,8 @@ func linearizableKey(p *decide.Params, all []admission) bool {
 		for len(all) > 0 && clock(all[0].began) <= now {
 			j := job{work(all[0].cost), clock(all[0].at) + work(p.Burst())}
 			at, _ := slices.BinarySearchFunc(jobs, j, func(a, b job) int { return cmp.Compare(a.due, b.due) })
-			jobs, all = slices.Insert(jobs, at, j), all[1:]
+			jobs = slices.Insert(jobs, at, j)
+			all = all[1:]
 		}
 		until := now + jobs[0].left
 		if len(all) > 0 {

@@ -107,7 +107,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	h.usedAt = now
 	// A request that has waited counts twice for a bucket, so that its node gets a share of a scarce refill.
 	counted := h.retries > 0 && h.params.Algorithm() != decide.Bucket
-	if h.retries -= min(1, h.retries); !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead
+	h.retries -= min(1, h.retries)
+	if !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead
 		h.demand.count(now, max(0, cost))
 	}
 	switch {
@@ -144,7 +145,8 @@ func (h *holder) followBurst() {
 	if above := h.aboveOwnBurst(); above != 0 && h.burst != 0 {
 		h.newBurst = true
 		h.returned += uint64(max(0, h.held()-h.leftInAll()))
-		if h.left = max(0, h.left-above); above < 0 && !h.ownerFull {
+		h.left = max(0, h.left-above)
+		if above < 0 && !h.ownerFull {
 			h.denyUntil = 0
 		}
 	}
@@ -188,7 +190,8 @@ func (h *holder) wait(w Waiter, cost limit.Amount) {
 	if len(h.waiters) == 0 || cost < h.leastCost {
 		h.leastCost = max(1, cost) // a request with cost 0 is admitted if a token is left
 	}
-	h.waiters, h.retries = append(h.waiters, w), min(h.retries, math.MaxUint16-1)+1
+	h.waiters = append(h.waiters, w)
+	h.retries = min(h.retries, math.MaxUint16-1) + 1
 	h.waitingCost = h.waitingCost.Add(max(1, cost))
 	h.mustAsk = true
 }
@@ -204,7 +207,8 @@ func (h *holder) wake() {
 		w.Wake()
 		h.waiters[i] = nil
 	}
-	h.waiters, h.waitingCost = h.waiters[:0], 0
+	h.waiters = h.waiters[:0]
+	h.waitingCost = 0
 }
 
 // shouldAsk reports whether it is time for an Ask.
@@ -245,19 +249,31 @@ func (h *holder) reportDue(poolSize limit.Amount) bool {
 // frame, before the owner may forget it, and when unanswered standalone tokens no longer count: its counts cannot fall.
 func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomic.Uint32) {
 	if s := h.standalone; s != nil && s.reported > s.stillCounting(now) {
-		s.reported, h.generation = s.stillCounting(now), 0
+		s.reported = s.stillCounting(now)
+		h.generation = 0
 	}
 	if h.owner == owner && h.generation != 0 && max(h.granted, h.refunded, h.owed) < maxCount/2 && !h.outlivesBalance(now) {
 		return
 	}
 	h.expire(now)
 	held := uint64(h.held())
-	h.owner, h.generation, h.expiresAt = owner, generations.Add(1), max(h.expiresAt, now)
-	h.carried, h.granted, h.settled, h.returned, h.refunded, h.owed = held, held, 0, 0, 0, h.unconfirmed
+	h.owner = owner
+	h.generation = generations.Add(1)
+	h.expiresAt = max(h.expiresAt, now)
+	h.carried = held
+	h.granted = held
+	h.settled = 0
+	h.returned = 0
+	h.refunded = 0
+	h.owed = h.unconfirmed
 	if h.standalone != nil {
 		h.owed += uint64(h.standalone.reported)
 	}
-	h.denyUntil, h.attempts, h.askedAt, h.reported, h.confirmed = 0, 0, 0, 0, 0
+	h.denyUntil = 0
+	h.attempts = 0
+	h.askedAt = 0
+	h.reported = 0
+	h.confirmed = 0
 	h.mustAsk = h.mustAsk || held > 0 || len(h.waiters) > 0 || h.unconfirmed > 0
 }
 
@@ -279,7 +295,8 @@ func (h *holder) reportStandalone(now limit.Instant) {
 	}
 	owed := h.standalone.owed(now)
 	h.owed += uint64(owed)
-	h.standalone.reported, h.standalone.unreported = h.standalone.reported.Add(owed), 0
+	h.standalone.reported = h.standalone.reported.Add(owed)
+	h.standalone.unreported = 0
 }
 
 // newAsk returns the next message to the owner. It returns unused tokens.
@@ -292,7 +309,10 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 		h.returned += uint64(h.held())
 	}
 	h.followBurst()
-	h.askedAt, h.mustAsk, h.reported, h.unconfirmedAsked = now, false, h.settled, h.unconfirmed
+	h.askedAt = now
+	h.mustAsk = false
+	h.reported = h.settled
+	h.unconfirmedAsked = h.unconfirmed
 	h.attempts = min(h.attempts+1, maxAttempts)
 	h.askedCost = min(h.leastCost, h.waitingCost)
 	return Ask{
@@ -327,7 +347,8 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	if gone := h.settled + h.returned; gone < g.Gone {
 		h.settled += min(g.Gone, h.granted) - gone
 	}
-	outdated, term := askedAt < timeOf(stampOf(h.askedAt), now), g.Term // there is a later Ask without an answer
+	outdated := askedAt < timeOf(stampOf(h.askedAt), now) // there is a later Ask without an answer
+	term := g.Term
 	if outdated {
 		term = min(term, Term) // the view of its Ask is unknown
 	}
@@ -336,23 +357,32 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	h.expire(now)
 	if h.standalone != nil { // any answer proves that the owner can be reached
 		h.reportStandalone(now)
-		h.standalone, h.mustAsk = nil, true
+		h.standalone = nil
+		h.mustAsk = true
 	}
 	if outdated {
 		if bringsTokens && !h.newBurst { // the waiting requests tell their clients what remains
-			h.left, h.resetAt = g.Left, now.Add(g.Reset)
+			h.left = g.Left
+			h.resetAt = now.Add(g.Reset)
 		}
 		h.wake()
 		return
 	}
-	h.unconfirmed, h.unconfirmedAsked, h.confirmed = h.unconfirmed-h.unconfirmedAsked, 0, h.reported
-	h.attempts, h.denyUntil, h.ownerFull, h.newBurst = 0, 0, false, false
+	h.unconfirmed -= h.unconfirmedAsked
+	h.unconfirmedAsked = 0
+	h.confirmed = h.reported
+	h.attempts = 0
+	h.denyUntil = 0
+	h.ownerFull = false
+	h.newBurst = false
 	if g.Deny > 0 {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
 		h.deniedCost = h.askedCost
 	}
 	h.retryAt = now.Add(g.Retry)
-	h.answeredAt, h.left, h.resetAt = now, g.Left, now.Add(g.Reset)
+	h.answeredAt = now
+	h.left = g.Left
+	h.resetAt = now.Add(g.Reset)
 	h.wake()
 }
 
@@ -360,7 +390,9 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 // not registered the lease, so the next Ask reports the same counts again.
 func (h *holder) receiveFull(now limit.Instant, g *Grant) {
 	h.reportStandalone(now)
-	h.standalone, h.attempts, h.ownerFull = nil, 0, true
+	h.standalone = nil
+	h.attempts = 0
+	h.ownerFull = true
 	h.denyUntil = now.Add(g.Deny)
 	h.retryAt = h.denyUntil
 	h.wake()
@@ -371,11 +403,13 @@ func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) deci
 	r := decide.Reading{Remaining: min(h.leftInAll(), h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}
 	switch {
 	case denied && cost > h.params.Burst():
-		r.Remaining, r.RetryAfter = h.held(), limit.Forever
+		r.Remaining = h.held()
+		r.RetryAfter = limit.Forever
 	case denied && h.held() > r.Remaining: // the lease is for a higher burst
 		r.RetryAfter = max(minDenial, h.params.NextAfter(now, r.ResetAfter))
 	case denied:
-		r.Remaining, r.RetryAfter = h.held(), max(minDenial, h.retryAt.Sub(now))
+		r.Remaining = h.held()
+		r.RetryAfter = max(minDenial, h.retryAt.Sub(now))
 	case r.Remaining == 0:
 		r.RetryAfter = h.params.NextAfter(now, r.ResetAfter)
 	}

@@ -138,7 +138,8 @@ func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	if cost != 0 {
 		l.state = l.params.Move(l.state, now, cost)
 		l.spent += cost
-		l.changed, l.pureCopy = l.changed || l.rule == nil, false
+		l.changed = l.changed || l.rule == nil
+		l.pureCopy = false
 	}
 }
 
@@ -198,7 +199,10 @@ func (l *ledger) register(now limit.Instant, node int32, a *Ask) *balance {
 	*b = balance{node: node, generation: a.Life, granted: a.Granted, settled: a.Settled, returned: a.Returned, refunded: a.Refunded, owed: a.Owed}
 	b.expiresAt = l.termEnd(now)
 	if isNew {
-		b.settled, b.returned, b.refunded, b.owed = 0, 0, 0, 0 // answer charges them
+		b.settled = 0
+		b.returned = 0
+		b.refunded = 0
+		b.owed = 0 // answer charges them
 		if carried > 0 && l.params.WindowEnd(l.startedAt) <= now {
 			b.settled = carried // the window of these tokens is over
 		}
@@ -224,7 +228,8 @@ func (l *ledger) release(node int32, n uint64) uint64 {
 // balance is nil for an Ask of an older generation of the lease.
 func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used, refunded limit.Amount) {
 	l.expireLeases(now)
-	switch b = l.balance(node); {
+	b = l.balance(node)
+	switch {
 	case b == nil || int32(a.Life-b.generation) > 0:
 		b = l.register(now, node, a)
 	case a.Life != b.generation:
@@ -246,7 +251,9 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 // respond returns the grant for an Ask that report has applied.
 func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
-	b.demand, b.askedAt, l.usedAt = a.Demand, now, now
+	b.demand = a.Demand
+	b.askedAt = now
+	l.usedAt = now
 	if a.Want > 0 {
 		l.lastCost = a.Least.Add(a.held())
 	}
@@ -282,11 +289,15 @@ func (l *ledger) summary(now limit.Instant) summary {
 // restore replaces the ledger by a copy from another node. Leased tokens do not expire in a
 // copy, because only the owner knows when their leases end.
 func (l *ledger) restore(now limit.Instant, s summary) {
-	l.state, l.balances, l.leased = s.past.state(l.params, s.used, now), l.balances[:0], s.leased
+	l.state = s.past.state(l.params, s.used, now)
+	l.balances = l.balances[:0]
+	l.leased = s.leased
 	if s.leased > 0 {
 		l.balances = append(l.balances, balance{node: unregistered, granted: uint64(s.leased), expiresAt: limit.Never})
 	}
-	l.isCopy, l.startedAt, l.lapsed = true, now, decide.State{}
+	l.isCopy = true
+	l.startedAt = now
+	l.lapsed = decide.State{}
 }
 
 // activate turns a copy into the ledger of the owner. From now on the leases of the
@@ -295,7 +306,8 @@ func (l *ledger) activate(now limit.Instant) {
 	if !l.isCopy {
 		return
 	}
-	l.isCopy, l.pureCopy = false, false
+	l.isCopy = false
+	l.pureCopy = false
 	if b := l.balance(unregistered); b != nil {
 		b.expiresAt = min(now.Add(Term), l.params.WindowEnd(l.startedAt))
 	}

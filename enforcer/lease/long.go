@@ -72,10 +72,12 @@ func (c *Charge) wantsLong() bool {
 // extend turns the grant for a waiting request into a long lease of up to share tokens, if the client is far below its
 // limit. A busy node gets its tokens by demand instead.
 func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share limit.Amount) {
-	burst, held := l.params.Burst(), l.heldAfterRequests(b, a)
+	burst := l.params.Burst()
+	held := l.heldAfterRequests(b, a)
 	ahead := min(share-held, burst/longFraction-(l.leased-a.Want))
 	expected := tokens(b.demand, prefetchTime(l.params))
-	term, suits := longTerm, expected < 1 && l.left(now) >= burst-burst/farFraction
+	term := longTerm
+	suits := expected < 1 && l.left(now) >= burst-burst/farFraction
 	if l.rule != nil {
 		term = min(recordedTerm, l.params.WindowEnd(now).Sub(now))
 		suits = b.demand < maxLongRate*float64(max(1, a.Least)) && term >= longTerm
@@ -85,7 +87,9 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	}
 	b.granted += uint64(ahead)
 	l.leased += ahead
-	l.changed, l.ahead, b.expiresAt = true, true, now.Add(term)
+	l.changed = true
+	l.ahead = true
+	b.expiresAt = now.Add(term)
 	*g = l.newGrant(now, b, a.Stamp, max(1, a.Least))
 	g.Term = term
 }
@@ -118,7 +122,9 @@ func (h *holder) endLong(now limit.Instant) {
 	}
 	h.expire(now)
 	h.returned += uint64(h.held())
-	h.long, h.mustAsk, h.expiresAt = false, true, min(h.expiresAt, now)
+	h.long = false
+	h.mustAsk = true
+	h.expiresAt = min(h.expiresAt, now)
 }
 
 // returnLongLeases ends the long leases of a shard that are old, or that belong to an earlier view.

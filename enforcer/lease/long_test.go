@@ -49,7 +49,8 @@ func TestSomeCountersGetNoLongLease(t *testing.T) {
 func withLongLeases(t *testing.T) (p *pool, owner *member, others []*member) {
 	t.Helper()
 	p = newPool(t, 1, 3, bucket(1600, sec, 1600))
-	p.policy, owner = lease.Deny, p.owner(slowClient)
+	p.policy = lease.Deny
+	owner = p.owner(slowClient)
 	others = slices.DeleteFunc(p.alive(), func(m *member) bool { return m == owner })
 	for _, m := range append([]*member{owner}, others...) {
 		m.request(slowClient, 1)
@@ -122,7 +123,8 @@ func TestANodeThatIsCutOffStopsUsingItsLongLease(t *testing.T) {
 func TestAPausedNodeStopsUsingItsLongLease(t *testing.T) {
 	p, _, others := withLongLeases(t)
 	c := lease.Charge{ID: id(slowClient), Params: &p.params, Cost: 1}
-	if others[0].node.Take(others[0].sim.Now().Add(3*sec), &c, nil); c.Outcome == lease.Admitted {
+	others[0].node.Take(others[0].sim.Now().Add(3*sec), &c, nil)
+	if c.Outcome == lease.Admitted {
 		t.Error("the node admits a request before its driver has run")
 	}
 }

@@ -144,8 +144,13 @@ type Decided struct {
 }
 
 func (d *Decided) add(o *Decided) {
-	d.Here, d.Leased, d.Asked = d.Here+o.Here, d.Leased+o.Leased, d.Asked+o.Asked
-	d.Late, d.Alone, d.Full, d.Answered = d.Late+o.Late, d.Alone+o.Alone, d.Full+o.Full, d.Answered+o.Answered
+	d.Here += o.Here
+	d.Leased += o.Leased
+	d.Asked += o.Asked
+	d.Late += o.Late
+	d.Alone += o.Alone
+	d.Full += o.Full
+	d.Answered += o.Answered
 }
 
 // New returns a Node without a pool. Until SetPool it decides standalone.
@@ -154,14 +159,18 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("lease needs a Name, Params, and MaxKeys of at least %d", minKeys)
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
-	n.rule, n.records, n.keepsLevels = o.Rule, o.Records, o.KeepLevels
+	n.rule = o.Rule
+	n.records = o.Records
+	n.keepsLevels = o.KeepLevels
 	n.keepsDebt = o.KeepsDebt
 	if n.keepsDebt == nil {
 		n.keepsDebt = func(estimate.ID) bool { return false }
 	}
-	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTieredTable() // a long limit loses nothing with its ledger
+	n.ledgerRoom = o.Room.NewTable() // a long limit loses nothing with its ledger
+	n.holderRoom = o.Room.NewTieredTable()
 	for i := range n.shards {
-		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount
+		n.shards[i].ledgers.total = &n.ledgerCount
+		n.shards[i].holders.total = &n.holderCount
 	}
 	n.view.Store(&view{table: &ring.Table{}, owned: new(pool.Partitions), poolSize: 1})
 	return n, nil

@@ -111,7 +111,8 @@ func TestTheWindowBoundsFramesToASilentOwner(t *testing.T) {
 	}
 	sentWithin := func(d limit.Span) (frames uint64) {
 		p.world.Run(d)
-		frames, before = asker.sim.Traffic().FramesOut-before, asker.sim.Traffic().FramesOut
+		frames = asker.sim.Traffic().FramesOut - before
+		before = asker.sim.Traffic().FramesOut
 		return frames
 	}
 	const window = 45 // frames for 1024 Asks

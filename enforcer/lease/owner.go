@@ -62,7 +62,8 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			if !n.sendAsk(now, v, h, out) {
 				return blocked
 			}
-			if h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize) || h.hasUnreported(); h.queued {
+			h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize) || h.hasUnreported()
+			if h.queued {
 				return notDue
 			}
 			return sent
@@ -94,7 +95,9 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 	owner, _ := v.table.At(ring.Partition(h.id.Key))
 	p := v.peers[owner]
 	if p == nil || v.minority || n.lacksRecord(h.rule) {
-		h.mustAsk, h.attempts, h.reported = false, 0, h.settled // the sweep retries this later
+		h.mustAsk = false // the sweep retries this later
+		h.attempts = 0
+		h.reported = h.settled
 		return true
 	}
 	h.registerWith(now, owner, &n.generations)
@@ -157,7 +160,8 @@ func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Out
 	}
 	if n.mustKeep(now, v, e.id) {
 		if now.Sub(n.takeover.resumedAt) < Interval { // it has waited in the socket, and its requests have not
-			e.ask.Want, e.ask.Demand = 0, 0
+			e.ask.Want = 0
+			e.ask.Demand = 0
 		}
 		n.takeover.keep(p.Number, e.id, &e.ask)
 	} else if g, ok := n.answerAsk(now, v, p.Number, e.id, &e.ask); ok {
@@ -202,8 +206,10 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		n.recordReport(now, l, a, used, refunded)
 		if l.rule != nil && l.runsShort(now, a) && n.recall(now, v, sh, l) {
 			report := *a
-			report.Want, report.Demand = 0, 0
-			a, ok = &report, false
+			report.Want = 0
+			report.Demand = 0
+			a = &report
+			ok = false
 		}
 		g = l.respond(now, b, a)
 		l.extend(now, b, a, &g, share)
@@ -226,7 +232,8 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	if wasLong || !n.acceptsLong(sh, h, &e.grant) {
 		e.grant.Term = min(e.grant.Term, Term)
 	}
-	if h.receiveGrant(now, &e.grant); h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
+	h.receiveGrant(now, &e.grant)
+	if h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
 		n.records.Delivered(now, e.id.Key, h.stamp)
 		h.stamp = 0
 	}
@@ -258,7 +265,8 @@ func (n *Node) Stats() Stats {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		s.Books, s.Leases = s.Books+sh.ledgers.len(), s.Leases+sh.holders.len()
+		s.Books += sh.ledgers.len()
+		s.Leases += sh.holders.len()
 		s.Evicted += sh.evicted
 		s.add(&sh.decided)
 		sh.mu.Unlock()

@@ -78,7 +78,9 @@ func (p *pool) join() *member {
 	p.starts++
 	m := &member{pool: p, name: fmt.Sprint("node-", len(p.nodes)), number: int32(len(p.nodes) + 1), start: p.starts, up: true}
 	m.sim = p.world.Node(m.name)
-	woken, hurried, next := false, false, uint64(0)
+	woken := false
+	hurried := false
+	next := uint64(0)
 	out := p.world.Outbox(m.name)
 	hurry := func() {
 		if !hurried {
@@ -281,7 +283,8 @@ func (r *request) try(w lease.Waiter) {
 // load sends requests at a constant rate. Key and where select the key and the node of each
 // one.
 func (p *pool) load(perSecond float64, key func(i int) uint64, where func(i int) *member) (stop func()) {
-	i, going := 0, true
+	i := 0
+	going := true
 	p.world.Every(p.world.Now(), limit.Span(float64(sec)/perSecond), func() bool {
 		if m := where(i); going && m.up {
 			m.request(key(i), 1)

@@ -42,7 +42,8 @@ func (n *Node) recall(now limit.Instant, v *view, sh *shard, l *ledger) (wait bo
 		return false
 	}
 	if l.recall == notRecalled {
-		l.recall, sh.recalls = recalled, append(sh.recalls, recall{key: l.id.Key, since: now})
+		l.recall = recalled
+		sh.recalls = append(sh.recalls, recall{key: l.id.Key, since: now})
 		n.queueWork(sh)
 	}
 	return l.recall == recalled
@@ -67,7 +68,8 @@ func (n *Node) awaitRecall(now limit.Instant, sh *shard, l *ledger, c *Charge, w
 	}
 	h.wait(w, c.Cost)
 	sh.decided.Asked++
-	c.Outcome, c.Reading = Pending, c.Params.Describe(l.visibleState(now), now)
+	c.Outcome = Pending
+	c.Reading = c.Params.Describe(l.visibleState(now), now)
 	return true
 }
 
@@ -87,10 +89,12 @@ func (n *Node) sendRecalls(now limit.Instant, v *view, sh *shard, out Outbox) {
 // sendRecall sends or repeats the Recalls of one ledger, and reports whether any lease is still out.
 func (n *Node) sendRecall(now limit.Instant, v *view, l *ledger, r *recall, out Outbox) (open bool) {
 	l.expireLeases(now)
-	due, age := now >= r.nextAt, now.Sub(r.since)
+	due := now >= r.nextAt
+	age := now.Sub(r.since)
 	for i := range l.balances {
 		if b := &l.balances[i]; v.canRecall(now, b) {
-			if open = true; due {
+			open = true
+			if due {
 				n.frameFor(v.peers[b.node], out).beginNamed(kindRecall, l.id)
 			}
 		}
@@ -118,7 +122,8 @@ func (n *Node) receiveRecall(now limit.Instant, p *peer, e *entry, out Outbox) {
 		n.frameFor(p, out).ask(e.id, &Ask{Life: n.generations.Add(1), Stamp: stampOf(now)})
 		return
 	}
-	if h.expire(now); len(h.waiters) == 0 { // also if the lease is short here, because its Grant came late
+	h.expire(now)
+	if len(h.waiters) == 0 { // also if the lease is short here, because its Grant came late
 		h.returned += uint64(h.held())
 	}
 	h.mustAsk = true

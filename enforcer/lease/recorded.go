@@ -36,7 +36,8 @@ const termsRevision = 9
 // rateOf returns the rate of a counter that another node has sent a message about, or nil if this node does not know its limit.
 // The message is an Ask, or else nil. A client with its own number has the one of the request that waits, or else the last known one.
 func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params, *record.Rule) {
-	params, rule := n.params(now, id.Limit, id.Variant), n.ruleOf(id)
+	params := n.params(now, id.Limit, id.Variant)
+	rule := n.ruleOf(id)
 	if params == nil || rule == nil || !rule.PerClient {
 		return params, rule
 	}
@@ -60,7 +61,8 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 	case rule != nil && l.rule == nil:
 		l.expireLeases(now)
 		n.records.Raise(now, l.id.Key, rule, l.withoutCells(now))
-		l.ahead, l.lapsed = l.leased > 0, decide.State{}
+		l.ahead = l.leased > 0
+		l.lapsed = decide.State{}
 	case rule == nil && l.rule != nil:
 		n.leaveRecord(now, l)
 	}
@@ -88,7 +90,9 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 // leaveRecord gives a ledger that ceases to use a record the level of that record.
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
-	l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, rule), decide.State{}, true
+	l.state = n.records.Look(now, l.id.Key, rule)
+	l.lapsed = decide.State{}
+	l.changed = true
 }
 
 // SetAdopting says whether Adopt is about to be called. Meanwhile a new ledger begins with the level of its record.
@@ -110,11 +114,13 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 
 // forgiveLapsed ends the leases that are over, and forgets lapsed tokens when all cells have arrived.
 func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
-	if l.expireLeases(now); l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
+	l.expireLeases(now)
+	if l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
 		return
 	}
 	if n.records.Confirmed(now, l.id.Key, l.rule, l.lapsedAt) && now.Sub(l.lapsedAt) > lapseTime {
-		l.lapsed, l.changed = decide.State{}, true
+		l.lapsed = decide.State{}
+		l.changed = true
 	}
 }
 
@@ -134,8 +140,12 @@ func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
 
 // lapse charges tokens that a node may or may not have used.
 func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
-	if l.charge(now, tokens); l.rule != nil && tokens > 0 {
-		l.lapsed, l.lapsedAt, l.changed, l.ahead = l.params.Debit(l.lapsed, now, tokens), now, true, true
+	l.charge(now, tokens)
+	if l.rule != nil && tokens > 0 {
+		l.lapsed = l.params.Debit(l.lapsed, now, tokens)
+		l.lapsedAt = now
+		l.changed = true
+		l.ahead = true
 	}
 }
 
@@ -219,18 +229,23 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 // leased until package record has delivered them.
 func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
 	reported := h.reported
-	if a = h.newAsk(now); h.rule == nil || p.Revision < record.Revision {
+	a = h.newAsk(now)
+	if h.rule == nil || p.Revision < record.Revision {
 		n.frameFor(p, out).ask(h.id, &a)
 		return a
 	}
 	a.wantsLong = h.wantsLong && p.Revision >= recallRevision && n.hasLongRoom(n.shardOf(h.id.Key))
 	terms := 0 // bytes
 	if h.rule.PerClient && p.Revision >= termsRevision {
-		a.requests, a.startDay, terms = h.rule.Params.Requests(), uint8(h.rule.Params.StartDay()), maxTermsSize
+		a.requests = h.rule.Params.Requests()
+		a.startDay = uint8(h.rule.Params.StartDay())
+		terms = maxTermsSize
 	}
 	var fits bool
-	if n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-terms); !fits {
-		a.Settled, h.reported = min(a.Settled, reported), reported
+	n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-terms)
+	if !fits {
+		a.Settled = min(a.Settled, reported)
+		h.reported = reported
 	}
 	if p.frame.entries > 0 && len(p.frame.buf)+len(n.cells)+2+maxEntrySize+terms > wire.MaxPayload {
 		n.send(p, out)
@@ -259,7 +274,8 @@ func (n *Node) UpdateRules(now limit.Instant) {
 			}
 		})
 		sh.holders.each(0, sh.holders.slots, func(h *holder) {
-			if n.setHolderRule(now, h, n.ruleOf(h.id).Like(h.rule)); h.mustAsk {
+			n.setHolderRule(now, h, n.ruleOf(h.id).Like(h.rule))
+			if h.mustAsk {
 				n.queueAsk(sh, h)
 			}
 		})
@@ -305,7 +321,9 @@ func (n *Node) Refresh(k limit.Key) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if h := sh.holders.find(k); h != nil {
-		h.denyUntil, h.answeredAt, h.resetAt = 0, 0, 0
+		h.denyUntil = 0
+		h.answeredAt = 0
+		h.resetAt = 0
 		if h.hasUnreported() || h.long && h.rule != nil {
 			h.mustAsk = true
 			n.queueAsk(sh, h)

@@ -42,7 +42,9 @@ func askOnce(t *testing.T, nodes, keys int) footprint {
 	p.world.Run(limit.Span(float64(keys) / 500_000 * float64(sec)))
 	stop()
 	p.world.Run(sec) // until all requests are decided and all copies have arrived
-	if asked, admitted := len(p.arrivals), len(p.admissions); admitted != asked {
+	asked := len(p.arrivals)
+	admitted := len(p.admissions)
+	if admitted != asked {
 		t.Errorf("%d nodes: %d of %d requests were admitted, want all", nodes, admitted, asked)
 	}
 	p.history = history{}
@@ -50,8 +52,10 @@ func askOnce(t *testing.T, nodes, keys int) footprint {
 	var ledgers, leases, answered, decided []int
 	for _, m := range p.nodes {
 		s := m.node.Stats()
-		ledgers, leases = append(ledgers, s.Books), append(leases, s.Leases)
-		answered, decided = append(answered, int(s.Answered)), append(decided, int(s.Here+s.Answered))
+		ledgers = append(ledgers, s.Books)
+		leases = append(leases, s.Leases)
+		answered = append(answered, int(s.Answered))
+		decided = append(decided, int(s.Here+s.Answered))
 	}
 	t.Logf("%4d nodes, %d clients: a node answers %.0f Asks, at most %d; it stores %.0f ledgers and copies, at most %d, and %.0f leases, in %.0f KB",
 		nodes, keys, mean(answered), slices.Max(answered), mean(ledgers), slices.Max(ledgers), mean(leases), perNode/1000)

@@ -60,7 +60,10 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 		return nil
 	}
 	l = sh.ledgers.add(id.Key, part)
-	l.id, l.params, l.usedAt, l.startedAt = id, p, now, now
+	l.id = id
+	l.params = p
+	l.usedAt = now
+	l.startedAt = now
 	l.keepsDebt = n.keepsDebt(id)
 	if rule == nil && n.adopting.Load() {
 		n.leaveRecord(now, l)
@@ -98,7 +101,8 @@ func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *memquota.L
 		Limit: func(i int) *memquota.Limit {
 			s := sh.ledgers.at(uint32(i))
 			if s.value.leased > 0 && !s.memory.Deleted() {
-				if s.value.expireLeases(now); s.value.leased > 0 {
+				s.value.expireLeases(now)
+				if s.value.leased > 0 {
 					return nil
 				}
 			}
@@ -145,7 +149,9 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 		h = sh.holders.add(c.ID.Key, part)
 	}
 	changed := h.long && *h.params != *c.Params
-	h.id, h.params, h.wantsLong = c.ID, c.Params, c.wantsLong()
+	h.id = c.ID
+	h.params = c.Params
+	h.wantsLong = c.wantsLong()
 	n.setHolderRule(now, h, c.Rule)
 	if changed { // the limit may be lower now
 		h.endLong(now)

@@ -10,7 +10,8 @@ import (
 // noteLevel lists a ledger for TakeLevels.
 func (n *Node) noteLevel(sh *shard, l *ledger) {
 	if n.keepsLevels && l.rule == nil && !l.unsaved && estimate.IsStored(l.params) {
-		l.unsaved, sh.unsaved = true, append(sh.unsaved, l.id.Key)
+		l.unsaved = true
+		sh.unsaved = append(sh.unsaved, l.id.Key)
 	}
 }
 
@@ -25,7 +26,8 @@ func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *deci
 		}
 		for _, k := range sh.unsaved {
 			if l := sh.ledgers.find(k); l != nil {
-				if l.unsaved = false; l.rule == nil {
+				l.unsaved = false
+				if l.rule == nil {
 					f(l.id, l.params, l.leasedState(now))
 				}
 			}
@@ -46,9 +48,12 @@ func (n *Node) Raise(now limit.Instant, id estimate.ID, p *decide.Params, s deci
 		return
 	}
 	if p.Level(s, now) < p.Level(l.leasedState(now), now) {
-		l.state, l.pureCopy = p.Move(s, now, -l.leased), false
+		l.state = p.Move(s, now, -l.leased)
+		l.pureCopy = false
 	}
-	if v, partition := n.view.Load(), ring.Partition(id.Key); !v.minority && n.ownership(v, partition) == foreign {
+	v := n.view.Load()
+	partition := ring.Partition(id.Key)
+	if !v.minority && n.ownership(v, partition) == foreign {
 		n.startHandover(partition)
 	}
 	n.resend(sh, l)

@@ -21,7 +21,8 @@ func (n *Node) sweep(now limit.Instant, v *view) {
 	s.at = max(s.at, now.Add(-sweepPeriod))
 	for ; s.at.Add(sweepPeriod/shardCount) <= now; s.at = s.at.Add(sweepPeriod / shardCount) {
 		n.sweepShard(now, v, &n.shards[s.next], s.whole > 0)
-		s.next, s.whole = (s.next+1)%shardCount, max(0, s.whole-1)
+		s.next = (s.next + 1) % shardCount
+		s.whole = max(0, s.whole-1)
 	}
 }
 
@@ -52,7 +53,8 @@ func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
 	slots += sweepSlotsPerNew * t.added
 	t.added = 0
 	if whole {
-		t.swept, slots = 0, t.slots
+		t.swept = 0
+		slots = t.slots
 	}
 	t.swept = t.each(t.swept, slots, f)
 }

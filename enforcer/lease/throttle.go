@@ -38,9 +38,11 @@ func (l *ledger) refillShare(demand, totalDemand float64) float64 {
 
 // allowsLocal reports whether a request at the owner may take some of the tokens that are left.
 func (l *ledger) allowsLocal(now limit.Instant, left, cost limit.Amount) bool {
-	f, localDemand := &l.throttle, l.localDemand.rate(now)
+	f := &l.throttle
+	localDemand := l.localDemand.rate(now)
 	if now.Sub(f.remoteDemandAt) >= limit.Millisecond { // adding up all balances for each request is slow
-		f.remoteDemand, f.remoteDemandAt = l.remoteDemand(now), now
+		f.remoteDemand = l.remoteDemand(now)
+		f.remoteDemandAt = now
 	}
 	totalDemand := localDemand + f.remoteDemand
 	if f.remoteDemand == 0 || !l.scarce(now, left, totalDemand) {

@@ -8,14 +8,16 @@ import (
 
 func TestUndoOfARefundChargesOnlyWhatItGaveBack(t *testing.T) {
 	p := newPool(t, 1, 1, bucket(100, 10*sec, 100))
-	node, now := p.nodes[0].node, p.world.Now()
+	node := p.nodes[0].node
+	now := p.world.Now()
 	c := lease.Charge{ID: id(1), Params: &p.params, Cost: 1}
 	node.Take(now, &c, nil)
 	c.Cost = -80
 	node.Take(now, &c, nil)
 	node.Undo(now, &c)
 	c.Cost = 0
-	if node.Look(now, &c); c.Reading.Remaining != 99 {
+	node.Look(now, &c)
+	if c.Reading.Remaining != 99 {
 		t.Errorf("%d tokens are left, want 99", c.Reading.Remaining)
 	}
 }

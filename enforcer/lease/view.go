@@ -174,7 +174,8 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	n.startTakeover(now, next, n.assignPartitions(old, next, fromZero))
 	n.view.Store(next)
-	n.rescan, n.sweeper.whole = rescan{}, shardCount
+	n.rescan = rescan{}
+	n.sweeper.whole = shardCount
 	n.finishTakeover(now)
 	if len(next.sorted) > 0 {
 		n.wakeDriver()

@@ -37,7 +37,8 @@ func (q *askQueue) answered(now, askedAt limit.Instant) {
 	q.dropBefore(askedAt.Add(-microsecond))
 	if len(q.batches) > 0 && q.batches[0].at <= askedAt.Add(microsecond) {
 		q.inFlight--
-		if q.batches[0].count--; q.batches[0].count == 0 {
+		q.batches[0].count--
+		if q.batches[0].count == 0 {
 			q.batches = q.batches[1:]
 		}
 	}
@@ -74,14 +75,16 @@ const (
 // drain calls send for the counters of a queue, and returns those that stay. After maxBlocked it stops, and
 // the next call begins with the rest.
 func drain(queue []limit.Key, send func(limit.Key) progress) []limit.Key {
-	kept, skipped := 0, 0
+	kept := 0
+	skipped := 0
 	for i, k := range queue {
 		if skipped == maxBlocked {
 			return append(queue[i:], queue[:kept]...)
 		}
 		result := send(k)
 		if result != sent {
-			queue[kept], kept = k, kept+1
+			queue[kept] = k
+			kept++
 		}
 		if result == blocked {
 			skipped++

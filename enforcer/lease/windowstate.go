@@ -62,7 +62,8 @@ func (s summary) arrived(p *decide.Params, now limit.Instant) summary {
 // subWindow returns the length of a sub-window, and the time until the present one ends. If the
 // window is not divisible by three, some sub-windows are a nanosecond longer.
 func subWindow(p *decide.Params, now limit.Instant) (length, left limit.Span) {
-	per, at := p.Per(), limit.Span(now)%p.Per()
+	per := p.Per()
+	at := limit.Span(now) % p.Per()
 	end := per
 	for n := limit.Span(subWindows - 1); n > 0; n-- {
 		if begin := (n*per + subWindows - 1) / subWindows; at < begin {
@@ -87,7 +88,8 @@ func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past wind
 		_, toEnd := subWindow(p, until) // a nanosecond before that end, one more token would count
 		until = until.Add(toEnd)
 		left := p.Used(s, until)
-		past.expiring[i], used = used-left, left
+		past.expiring[i] = used - left
+		used = left
 	}
 	return past
 }

@@ -18,7 +18,8 @@ func TestPastUsageExpiresAtTheNewOwner(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		now, old := limit.Instant(limit.Day), decide.State{}
+		now := limit.Instant(limit.Day)
+		old := decide.State{}
 		wait := func(name string, most limit.Span) {
 			now = now.Add(limit.Span(rapid.Int64Range(0, int64(most)).Draw(t, name)))
 		}
@@ -26,7 +27,8 @@ func TestPastUsageExpiresAtTheNewOwner(t *testing.T) {
 			wait("time", per/2)
 			old = p.Debit(old, now, limit.Amount(rapid.IntRange(0, 300).Draw(t, "used")))
 		}
-		used, past := p.Used(old, now), pastUsageOf(&p, old, now)
+		used := p.Used(old, now)
+		past := pastUsageOf(&p, old, now)
 		quick := rapid.Bool().Draw(t, "quick")
 		if quick {
 			wait("delay", Patience)
@@ -68,7 +70,8 @@ func TestALateLedgerGainsNoTokens(t *testing.T) {
 	sent, arrived := boundary.Add(-14*limit.Millisecond), boundary.Add(2*Patience)
 	old := p.Debit(decide.State{}, sent.Add(-limit.Second), 5)
 	old = p.Debit(old, sent, 4)
-	past, used := pastUsageOf(&p, old, sent), p.Used(old, sent)
+	past := pastUsageOf(&p, old, sent)
+	used := p.Used(old, sent)
 	if got := p.Used(past.state(&p, used, arrived), arrived); got > used {
 		t.Errorf("%d tokens are used at the new owner, and %d were at the old one", got, used)
 	}

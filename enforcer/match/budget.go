@@ -42,7 +42,8 @@ func (m *Matcher) affords(c *expression.Cost, out []Charge) bool {
 	m.parts = m.parts[:0]
 	steps := c.Steps(&m.in)
 	if 2*steps >= expression.MaxCallCost/2-m.spent-chargeSteps*int64(len(out)-m.first) {
-		m.spent, m.short = m.spent+skipSteps, true
+		m.spent += skipSteps
+		m.short = true
 		return false
 	}
 	m.spent += steps
@@ -71,7 +72,8 @@ func (m *Matcher) failRequest(domain *policy.Domain, cost limit.Amount, out []Ch
 // failDescriptors applies the limits for the descriptors from a position on, which the call cannot afford. All their keys
 // are empty, so each limit has one charge, with the highest of their costs.
 func (m *Matcher) failDescriptors(domain *policy.Domain, req *request.Request, from int, out []Charge) []Charge {
-	present, cost := map[string]bool{}, limit.Amount(0)
+	present := map[string]bool{}
+	cost := limit.Amount(0)
 	for i := from; i < len(req.Descriptors); i++ {
 		if d := &req.Descriptors[i]; d.Own == nil {
 			cost = max(cost, costOf(req, d))
@@ -111,7 +113,9 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 	parts := empty[:len(l.Key)]
 	c := Charge{Quota: l.Quota, Meter: l.Meter, Cost: max(0, cost), Descriptor: descriptor, Limit: l.ID, Group: l.Group, Deny: full}
 	if l.ResponseCost != nil {
-		c.Cost, c.ResponseCost, c.Awaited = 0, true, true
+		c.Cost = 0
+		c.ResponseCost = true
+		c.Awaited = true
 	}
 	if at, _ := l.Select(parts, nil, nil); at >= 0 && !full {
 		c.apply(l.Exception(at))

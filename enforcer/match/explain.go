@@ -117,20 +117,26 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 	before := m.budget
 	if t := l.Table; t != nil {
 		key, err := t.Key.Eval(in)
-		f.RowKey, f.RowFound, f.WithoutTable = &Value[string]{t.Key.Source(), strings.Clone(key), err}, in.Found(t.Table), in.Lacks(t.Table)
+		f.RowKey = &Value[string]{t.Key.Source(), strings.Clone(key), err}
+		f.RowFound = in.Found(t.Table)
+		f.WithoutTable = in.Lacks(t.Table)
 	}
 	for _, when := range l.When {
 		holds, err := when.Eval(in)
 		f.When = append(f.When, Value[bool]{when.Source(), holds || err != nil, err})
 	}
 	spent := m.spent
-	m.budget, m.spent = before, 0 // apply counts the same work again
-	m.override, m.failures = -1, nil
+	m.budget = before
+	m.spent = 0 // apply counts the same work again
+	m.override = -1
+	m.failures = nil
 	charges := m.apply(l, cost, descriptor, nil)
-	if m.spent = spent; len(charges) == 0 {
+	m.spent = spent
+	if len(charges) == 0 {
 		return f
 	}
-	f.Charge, f.Key = &charges[0], m.keyOf(l)
+	f.Charge = &charges[0]
+	f.Key = m.keyOf(l)
 	f.Charge.Key = limit.Key{}
 	if l.Slot != nil {
 		value, err := m.slotValue(l.Slot)
@@ -143,7 +149,8 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 }
 
 func (f *Finding) setOverride(at int) {
-	if f.Override = at; at >= 0 {
+	f.Override = at
+	if at >= 0 {
 		f.Patterns, f.OverrideWhen = f.Limit.Selectors(at)
 	}
 }
@@ -180,7 +187,9 @@ func Applied(domain *policy.Domain, req *request.Request) []Finding { return App
 func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (out []Finding) {
 	m := Matcher{Now: now}
 	charges, _ := m.Match(domain, Seed{}, req, nil)
-	m.in.HTTP, m.budget, m.spent = req.HTTP, expression.Budget{}, 0
+	m.in.HTTP = req.HTTP
+	m.budget = expression.Budget{}
+	m.spent = 0
 	for i := range charges[:min(len(charges), maxApplied)] {
 		c := &charges[i]
 		if c.Meter == OwnMeter || req.Counted != nil && req.Counted(c.Quota) {

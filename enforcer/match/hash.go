@@ -102,7 +102,8 @@ func (r *recentKey) store(id uint64, parts []string) {
 		end += copy(r.text[end:], p)
 		r.ends[i] = uint8(end)
 	}
-	r.id, r.parts = id, len(parts)+1
+	r.id = id
+	r.parts = len(parts) + 1
 }
 
 // encodeKey appends the limit's ID and the parts. Each part follows its length, so different

@@ -19,12 +19,15 @@ func decodeKey(t fataler, text []byte) (id uint64, parts []string) {
 		id |= uint64(text[i]) << (8 * i)
 	}
 	for text = text[8:]; len(text) > 0; {
-		n, shift := 0, 0
+		n := 0
+		shift := 0
 		for more := true; more; shift += 7 {
 			n |= int(text[0]&0x7f) << shift
-			more, text = text[0]&0x80 != 0, text[1:]
+			more = text[0]&0x80 != 0
+			text = text[1:]
 		}
-		parts, text = append(parts, string(text[:n])), text[n:]
+		parts = append(parts, string(text[:n]))
+		text = text[n:]
 	}
 	return id, parts
 }

@@ -128,12 +128,19 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	if m.in.Budget == nil {
 		m.init()
 	}
-	m.failed, m.returnsSlot, m.first, m.parts = 0, false, len(out), m.parts[:0]
-	m.budget, m.spent, m.short = expression.Budget{}, 0, false
-	m.refuses, m.unreadable.Quota = req.Body != request.BodyUnseen && req.HTTP != nil, nil
+	m.failed = 0
+	m.returnsSlot = false
+	m.first = len(out)
+	m.parts = m.parts[:0]
+	m.budget = expression.Budget{}
+	m.spent = 0
+	m.short = false
+	m.refuses = req.Body != request.BodyUnseen && req.HTTP != nil
+	m.unreadable.Quota = nil
 	m.keys.begin(seed)
 	in := &m.in
-	in.HTTP, in.Descriptor = req.HTTP, nil
+	in.HTTP = req.HTTP
+	in.Descriptor = nil
 	in.KeepRow()
 	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
 		for _, at := range domain.PerRequest(in, &m.positions) {
@@ -155,10 +162,12 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 				out = m.apply(domain.Limits[at], cost, i, out)
 			}
 		default:
-			out, exhausted = m.failDescriptors(domain, req, i, out), true
+			out = m.failDescriptors(domain, req, i, out)
+			exhausted = true
 		}
 	}
-	in.HTTP, in.Descriptor = nil, nil // the caller may reuse the request
+	in.HTTP = nil
+	in.Descriptor = nil // the caller may reuse the request
 	if m.returnsSlot {
 		out = out[:m.first+len(withoutRefunds(req, out[m.first:]))]
 	}
@@ -166,7 +175,9 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 }
 
 func (m *Matcher) init() {
-	m.positions, m.parts, m.keys.text = m.room.positions[:0], m.room.parts[:0], m.room.text[:0]
+	m.positions = m.room.positions[:0]
+	m.parts = m.room.parts[:0]
+	m.keys.text = m.room.text[:0]
 	m.in.Budget = &m.budget
 }
 
@@ -217,7 +228,8 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		m.parts = append(m.parts, part)
 	}
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
-	responseCost, awaited := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost), false
+	responseCost := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost)
+	awaited := false
 	failed := false
 	if responseCost {
 		cost, awaited = m.responseCostOf(l.ResponseCost, cost)
@@ -226,10 +238,23 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
 	out, c := next(out)
-	c.Quota, c.Meter, c.Own, c.Rule = l.Quota, l.Meter, nil, nil
-	c.Cost, c.Descriptor, c.Limit, c.Group = cost, descriptor, l.ID, l.Group
-	c.Deny, c.Unlimited, c.Unavailable, c.Slot, c.ResponseCost, c.Awaited = false, false, false, 0, responseCost, awaited
-	c.WithoutTable, c.Unidentified, c.BillDay = false, false, 0
+	c.Quota = l.Quota
+	c.Meter = l.Meter
+	c.Own = nil
+	c.Rule = nil
+	c.Cost = cost
+	c.Descriptor = descriptor
+	c.Limit = l.ID
+	c.Group = l.Group
+	c.Deny = false
+	c.Unlimited = false
+	c.Unavailable = false
+	c.Slot = 0
+	c.ResponseCost = responseCost
+	c.Awaited = awaited
+	c.WithoutTable = false
+	c.Unidentified = false
+	c.BillDay = 0
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
@@ -260,7 +285,10 @@ func (m *Matcher) noteName(c *Charge, parts []string) {
 
 // apply gives the charge the effect of an override.
 func (c *Charge) apply(e *policy.Exception) {
-	c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
+	c.Quota = e.Quota
+	c.Meter = e.Meter
+	c.Deny = e.Deny
+	c.Unlimited = e.Unlimited
 }
 
 // next extends out by one Charge. The caller must set all its fields, because they may have

@@ -21,7 +21,8 @@ func compile(t interface{ Fatal(...any) }, limits ...policy.Limit) *policy.Snaps
 		if l.Name == "" {
 			l.Name = fmt.Sprint("l", i)
 		}
-		l.Algorithm, l.Rate = policy.FixedWindow, policy.Rate{Requests: 10, Per: "1s"}
+		l.Algorithm = policy.FixedWindow
+		l.Rate = policy.Rate{Requests: 10, Per: "1s"}
 	}
 	var policies []policy.Policy
 	for i := 0; i*policy.MaxLimits < len(limits); i++ {
@@ -54,7 +55,8 @@ func TestChargesOfARequest(t *testing.T) {
 		return d
 	}
 	costly := entries("user", "u")
-	costly.Cost, costly.HasCost = 5, true
+	costly.Cost = 5
+	costly.HasCost = true
 	own := entries("user", "u")
 	own.Own = &request.OwnLimit{Quota: request.Quota{Limit: "own", Requests: 1}}
 	overridden := policy.Limit{Name: "client", Key: []string{"request.headers['x-api-key']"}, Overrides: []policy.Override{{Key: []string{"ac*"}, Unlimited: true}, {Key: []string{"*"}, Deny: true}}}
@@ -257,7 +259,8 @@ func BenchmarkMatch(b *testing.B) {
 				var out []match.Charge
 				b.ReportAllocs()
 				for b.Loop() {
-					if out, _ = m.Match(domain, match.Seed{1}, &shape.req, out[:0]); len(out) != 1 {
+					out, _ = m.Match(domain, match.Seed{1}, &shape.req, out[:0])
+					if len(out) != 1 {
 						b.Fatalf("%d limits apply, want 1", len(out))
 					}
 				}

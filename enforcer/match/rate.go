@@ -14,7 +14,8 @@ func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
 // selectRate gives a charge the rate of its client: that of an override, and the numbers of rate.from.
 func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 	from := l.From
-	if m.override, m.failures = l.Select(m.parts, &m.in, m.failures[:0]); m.override >= 0 {
+	m.override, m.failures = l.Select(m.parts, &m.in, m.failures[:0])
+	if m.override >= 0 {
 		e := l.Exception(m.override)
 		c.apply(e)
 		from = e.From
@@ -38,7 +39,11 @@ func (m *Matcher) setBillDay(from *policy.From, c *Charge) {
 	c.BillDay = uint8(day)
 }
 
-func (c *Charge) setTerms(t *policy.Terms) { c.Quota, c.Rule, c.Deny = &t.Quota, t.Rule, t.Rule == nil }
+func (c *Charge) setTerms(t *policy.Terms) {
+	c.Quota = &t.Quota
+	c.Rule = t.Rule
+	c.Deny = t.Rule == nil
+}
 
 // withoutTable completes the charge of a limit whose table is missing, and reports whether to keep it. Paying clients must
 // not look like unknown ones, so no row decides: onUnreachable decides an Exact limit, and the others admit. It bills a client that it can identify.
@@ -50,11 +55,13 @@ func (m *Matcher) withoutTable(l *policy.CompiledLimit, c *Charge) (keep bool) {
 	case matches && e.Deny && !l.Table.ForCounting:
 		c.apply(&e)
 	case l.Table.Denies:
-		c.Deny, c.Unavailable = true, true
+		c.Deny = true
+		c.Unavailable = true
 	case l.Table.ForCounting && !l.Table.Exact:
 		return false
 	default:
-		c.Quota, c.Unlimited = l.Table.Unlimited, true
+		c.Quota = l.Table.Unlimited
+		c.Unlimited = true
 		c.WithoutTable = true
 		c.Unidentified = l.Table.ForCounting
 	}

@@ -25,8 +25,11 @@ type attributes interface {
 // addAttributes gives the request its claims and its route, if a limit reads them. Reading them costs a call into Envoy.
 // A value that Envoy cannot supply stays nil.
 func (c *call) addAttributes(p *enforcer.Inline, from attributes) {
-	c.http.JWT, c.http.Route, c.http.JSON = nil, nil, nil
-	readsClaims, readsRoute := false, false
+	c.http.JWT = nil
+	c.http.Route = nil
+	c.http.JSON = nil
+	readsClaims := false
+	readsRoute := false
 	for _, l := range slices.Backward(p.Lookups(c.Request.Domain)) {
 		if l.From < expression.Claim { // they are sorted
 			break

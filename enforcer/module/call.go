@@ -46,7 +46,8 @@ func (l *lastHandle[T]) of(h cgo.Handle) *T {
 		return nil
 	}
 	if h != l.handle {
-		l.handle, l.value = h, h.Value().(*T)
+		l.handle = h
+		l.value = h.Value().(*T)
 	}
 	return l.value
 }
@@ -54,7 +55,9 @@ func (l *lastHandle[T]) of(h cgo.Handle) *T {
 // reset prepares a call for a new request.
 func (c *call) reset() {
 	c.Reset()
-	c.text, c.headers, c.before = c.text[:0], c.headers[:0], nil
+	c.text = c.text[:0]
+	c.headers = c.headers[:0]
+	c.before = nil
 }
 
 // keep copies a text, because Envoy's memory is valid only for a short time.
@@ -75,7 +78,8 @@ func (c *call) describe(s *settings, route *routeSettings, client string) {
 	received := c.headers.Received(c.keep(client))
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	c.query, _ = received.Describe(&c.http)
-	c.http.Headers, c.http.Query = &c.headers, &c.query
+	c.http.Headers = &c.headers
+	c.http.Query = &c.query
 
 	domain := s.Domain
 	c.cost = s.Cost
@@ -87,8 +91,10 @@ func (c *call) describe(s *settings, route *routeSettings, client string) {
 	}
 	c.Request = request.Request{Domain: domain, HTTP: &c.http, Cost: 1, MaxWait: limit.Span(maxwait.Longest)} // the module has no timeout
 	if c.cost != nil {
-		c.Request.Cost, c.Request.UnknownCost = limit.Amount(max(1, c.cost.Estimate)), c.cost.Estimate == 0
-		c.ReserveFor, c.Request.KeepEstimate = c.cost.timeout, c.cost.KeepEstimate
+		c.Request.Cost = limit.Amount(max(1, c.cost.Estimate))
+		c.Request.UnknownCost = c.cost.Estimate == 0
+		c.ReserveFor = c.cost.timeout
+		c.Request.KeepEstimate = c.cost.KeepEstimate
 	}
 	c.KeptAlive = true // see hold
 	c.writer.OmitXRateLimit = s.OmitXRateLimit

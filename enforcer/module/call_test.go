@@ -52,7 +52,8 @@ func TestDescribe(t *testing.T) {
 	if err != nil || c.Request.KeepEstimate || !asked(s, route, "/chat").Request.KeepEstimate {
 		t.Errorf("only cost.keepEstimate should keep the estimate: %v", err)
 	}
-	if c = asked(s, &routeSettings{Cost: &cost{}}, "/chat"); !c.Request.UnknownCost || c.Request.Domain != "shop" {
+	c = asked(s, &routeSettings{Cost: &cost{}}, "/chat")
+	if !c.Request.UnknownCost || c.Request.Domain != "shop" {
 		t.Errorf("without an estimate, the request is %+v", c.Request)
 	}
 }
@@ -73,7 +74,8 @@ func TestDecisions(t *testing.T) {
 			if d != want {
 				t.Fatalf("decision %d is %d, want %d", i+1, d, want)
 			}
-			if fields, body = c.answer(d); len(fields) == 0 || (len(body) > 0) != (d == denied) {
+			fields, body = c.answer(d)
+			if len(fields) == 0 || (len(body) > 0) != (d == denied) {
 				t.Errorf("decision %d has the fields %v and the body %s", i+1, fields, body)
 			}
 		}
@@ -112,7 +114,8 @@ func TestTheResponseHasTheCost(t *testing.T) {
 }
 
 func TestACallFollowsTheSettingsOfEachRequest(t *testing.T) {
-	shop, models := &routeSettings{Domain: "shop"}, &routeSettings{Domain: "models"}
+	shop := &routeSettings{Domain: "shop"}
+	models := &routeSettings{Domain: "models"}
 	handles := map[*routeSettings]cgo.Handle{shop: cgo.NewHandle(shop), models: cgo.NewHandle(models)}
 	defer handles[shop].Delete()
 	defer handles[models].Delete()
@@ -168,7 +171,9 @@ func TestARequestThatWaitsIsNotAdmittedWhenTheEnforcerStops(t *testing.T) {
 		if err := p.add(s); err != nil {
 			t.Fatal(err)
 		}
-		e, first, second := p.current.Load(), asked(s, nil, "/queue"), asked(s, nil, "/queue")
+		e := p.current.Load()
+		first := asked(s, nil, "/queue")
+		second := asked(s, nil, "/queue")
 		if a, b := first.decide(e, &first.waiter), second.decide(e, &second.waiter); a != admitted || b != waits {
 			t.Errorf("the decisions are %d and %d", a, b)
 		}

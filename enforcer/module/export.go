@@ -123,7 +123,8 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 		c.addHeader(stringOf(f.name), stringOf(f.value))
 	}
 	c.describe(config, c.route.of(cgo.Handle(r.route)), stringOf(r.client))
-	if c.Request.Body = request.BodyFollows; r.end {
+	c.Request.Body = request.BodyFollows
+	if r.end {
 		c.Request.Body = request.BodyAbsent
 	}
 	c.addAttributes(p, envoyAttributes{r.filter})
@@ -234,7 +235,9 @@ func keep(s *C.stream, h *held) {
 		return
 	}
 	s.held = C.uintptr_t(cgo.NewHandle(h))
-	s.reads_request, s.reads_response, s.reads_usage = h.upload != nil, h.download != nil, C.bool(h.readsUsage())
+	s.reads_request = h.upload != nil
+	s.reads_response = h.download != nil
+	s.reads_usage = C.bool(h.readsUsage())
 	s.holds_request = C.bool(h.upload != nil && h.upload.HoldsRequest())
 }
 
@@ -247,7 +250,9 @@ func (c *call) release() {
 
 // undecided writes the answer to a request that the enforcer cannot decide. Status 0 admits it.
 func undecided(config *settings, s *C.stream) C.int {
-	s.status, s.n, s.holds_request = 0, 0, false
+	s.status = 0
+	s.n = 0
+	s.holds_request = false
 	if config.OnFailure == "Deny" {
 		write(s, http.StatusServiceUnavailable, failureFields(), []byte(failureBody), "")
 	}
@@ -280,14 +285,16 @@ func write(s *C.stream, status int, fields []quotafields.Field, body []byte, den
 		s.more = (*C.char)(C.malloc(C.size_t(size)))
 		room = unsafe.Slice((*byte)(unsafe.Pointer(s.more)), size)
 	}
-	s.fields, room = (*C.field)(unsafe.Pointer(unsafe.SliceData(room))), room[table:]
+	s.fields = (*C.field)(unsafe.Pointer(unsafe.SliceData(room)))
+	room = room[table:]
 	put := func(text string) C.text {
 		n := copy(room, text)
 		t := C.text{at: (*C.char)(unsafe.Pointer(unsafe.SliceData(room))), length: C.size_t(n)}
 		room = room[n:]
 		return t
 	}
-	s.status, s.n = C.uint32_t(status), C.size_t(len(fields))
+	s.status = C.uint32_t(status)
+	s.n = C.size_t(len(fields))
 	out := unsafe.Slice(s.fields, len(fields))
 	for i, f := range fields {
 		out[i] = C.field{name: put(f.Name), value: put(f.Value)}

@@ -58,7 +58,8 @@ func sluiceReadBody(filter unsafe.Pointer, s *C.stream, which C.int, chunks *C.t
 	case C.no_body:
 		read = func([]byte, bool) ([]byte, bool, core.Action) { return nil, false, h.upload.Trailers() }
 	}
-	parts, length := make([][]byte, max(1, n)), 0
+	parts := make([][]byte, max(1, n))
+	length := 0
 	for i, chunk := range unsafe.Slice(chunks, n) {
 		parts[i] = unsafe.Slice((*byte)(unsafe.Pointer(chunk.at)), chunk.length)
 		length += len(parts[i])
@@ -82,7 +83,8 @@ func sluiceReadBody(filter unsafe.Pointer, s *C.stream, which C.int, chunks *C.t
 //
 //export sluiceBeginResponse
 func sluiceBeginResponse(filter unsafe.Pointer, s *C.stream) (result C.int) {
-	h, headers := heldOf(s), envoyHeaders{filter, C.response_headers}
+	h := heldOf(s)
+	headers := envoyHeaders{filter, C.response_headers}
 	defer recoverTo(&result, cgo.Handle(s.config.settings).Value().(*settings), s)
 	changesBody, next := h.download.BeginResponse(statusOf(headers), headers)
 	if changesBody {

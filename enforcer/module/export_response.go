@@ -66,7 +66,9 @@ func (r envoyResponse) fields(set C.int) request.Lookup {
 
 // metadata first tries the type of the last value, because Envoy may log an error for the wrong one.
 func (r envoyResponse) metadata(m *metadata) string {
-	namespace, key, wasText := viewOf(m.Namespace), viewOf(m.Key), m.isText.Load()
+	namespace := viewOf(m.Namespace)
+	key := viewOf(m.Key)
+	wasText := m.isText.Load()
 	var number C.double
 	var text C.text
 	for _, asText := range [...]bool{wasText, !wasText} {

@@ -34,7 +34,8 @@ func (c *call) hold(p *enforcer.Inline) *held {
 		bodies = own.Bodies()
 		h = &held{Held: own, by: p, cost: c.cost, before: h}
 		if own.ReadsRequest() {
-			h.request, c.kept = &c.Request, true
+			h.request = &c.Request
+			c.kept = true
 		}
 	}
 	if h != nil {

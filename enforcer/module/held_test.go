@@ -88,7 +88,8 @@ func TestARedirectedRequestCountsOnceForEachLimit(t *testing.T) {
 		redirect := func(from *call, route *routeSettings, path string) *call {
 			r := &redirected{held: from.hold(e), counted: make([]uint32, 8)}
 			r.counted = r.counted[:from.listCounted(r.counted)]
-			token, next := redirects.park(r), asked(s, route, path)
+			token := redirects.park(r)
+			next := asked(s, route, path)
 			next.follow(redirects.claim(token))
 			if redirects.claim(token) != nil || redirects.any() {
 				t.Error("a token can be used twice")
@@ -101,7 +102,8 @@ func TestARedirectedRequestCountsOnceForEachLimit(t *testing.T) {
 			c = redirect(c, nil, "/cart")
 			admit(t, e, c)
 		}
-		if c = redirect(c, nil, "/chat"); admit(t, e, c) != 99 {
+		c = redirect(c, nil, "/chat")
+		if admit(t, e, c) != 99 {
 			t.Errorf("the limit of the new path has the verdict %+v", c.Answer.Verdict)
 		}
 

@@ -56,7 +56,8 @@ type process struct {
 // add starts the enforcer for the first filter, and waits until it is ready. The error says what is
 // wrong with the settings.
 func (p *process) add(filter *settings) error {
-	s, failOpen := filter.processSettings, filter.OnFailure == "Admit"
+	s := filter.processSettings
+	failOpen := filter.OnFailure == "Admit"
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.filters > 0 {
@@ -78,7 +79,10 @@ func (p *process) add(filter *settings) error {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p.settings, p.filters, p.stop, p.stopped = s, 1, stop, make(chan struct{})
+	p.settings = s
+	p.filters = 1
+	p.stop = stop
+	p.stopped = make(chan struct{})
 	go func() {
 		defer close(p.stopped)
 		defer panics.Recover()
@@ -95,7 +99,8 @@ func (p *process) remove() {
 	if p.filters == 0 { // envoy --mode validate starts no enforcer
 		return
 	}
-	if p.filters--; p.filters > 0 {
+	p.filters--
+	if p.filters > 0 {
 		return
 	}
 	p.stop()
@@ -150,7 +155,8 @@ func (p *process) supervise(ctx context.Context, s processSettings, e *enforcer.
 				return
 			}
 			if time.Since(began) > maxRestart {
-				pause, began = minRestart, time.Now()
+				pause = minRestart
+				began = time.Now()
 			}
 			p.log.Error("the enforcer has failed and starts again; until then, onFailure decides", "pause", pause, "error", err)
 			select {

@@ -131,7 +131,8 @@ func TestLimitsWorkWhileThePoolIsAway(t *testing.T) {
 // checkRealCosts spends a budget of 100 tokens in requests of 30, which reserve 1.
 func checkRealCosts(t *testing.T, p *process, s *settings) {
 	t.Helper()
-	e, served := p.current.Load(), 0
+	e := p.current.Load()
+	served := 0
 	s.Cost = &cost{ResponseHeader: "x-cost", Estimate: 1, timeout: defaultTimeout}
 	for range 12 {
 		if c := asked(s, nil, "/chat"); c.decide(e, nil) == admitted {

@@ -66,7 +66,8 @@ const maxBlock = 200 * time.Millisecond
 
 // decideNow is decide for a request that Envoy cannot pause. It blocks until the other enforcers have answered.
 func (c *call) decideNow(p *enforcer.Inline) decision {
-	woken, deadline := make(signal, 1), time.Now().Add(maxBlock)
+	woken := make(signal, 1)
+	deadline := time.Now().Add(maxBlock)
 	for time.Now().Before(deadline) {
 		if d := c.decide(p, woken); d != waits {
 			return d

@@ -31,7 +31,8 @@ func (c *call) beginWatch(own *core.Bodies) (w watch) {
 	if own.ReadsRequest() {
 		w.upload = own
 	}
-	w.call, w.config = c, c.settings.value
+	w.call = c
+	w.config = c.settings.value
 	return w
 }
 
@@ -40,8 +41,10 @@ func (w *watch) readsUsage() bool { return w.download != nil && w.download.Model
 
 // describe returns a response that has ended as costs read it.
 func (w *watch) describe(r response) *request.Response {
-	out, details := &request.Response{}, r.details()
-	out.Headers, out.Trailers = r.headers(), r.trailers()
+	out := &request.Response{}
+	details := r.details()
+	out.Headers = r.headers()
+	out.Trailers = r.trailers()
 	out.Status = statusOf(out.Headers)
 	out.NeverSent = neverSent(details)
 	out.Aborted = !r.complete() || !out.NeverSent && gaveUp(details)

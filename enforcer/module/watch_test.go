@@ -72,7 +72,8 @@ func TestAttributes(t *testing.T) {
 func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		p, s := newTestProcess(t)
-		e, models := started(t, p, s), &routeSettings{Domain: "models"}
+		e := started(t, p, s)
+		models := &routeSettings{Domain: "models"}
 		chat := func() *call {
 			c := asked(s, models, "/chat")
 			c.Request.Body = request.BodyAbsent
@@ -83,7 +84,8 @@ func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
 		next := asked(s, nil, "/unlimited")
 		next.follow(&redirected{held: first.hold(e)})
 		admit(t, e, next)
-		h, r := next.hold(e), answered{status: "200"}
+		h := next.hold(e)
+		r := answered{status: "200"}
 		if !first.kept || next.kept {
 			t.Error("the module must keep the first call, and only that one")
 		}

@@ -19,7 +19,8 @@ func banOf(l *Limit) limit.Span {
 
 // checkBan reports errors in the ban of a limit.
 func checkBan(f *faults, field string, l *Limit) {
-	switch field += ".ban"; {
+	field += ".ban"
+	switch {
 	case l.Ban == "":
 	case banOf(l) == 0:
 		f.add(field, "%q: use a duration from 1s to 8784h, such as 10m", l.Ban)

@@ -12,9 +12,13 @@ import (
 func TestLimitsThatCannotReadTheBody(t *testing.T) {
 	const model = "request.json['model']"
 	for want, change := range map[string]func(*policy.Limit){
-		"remove wait": func(l *policy.Limit) { l.Key, l.Wait = []string{model}, &policy.Wait{UpTo: "1s"} },
+		"remove wait": func(l *policy.Limit) {
+			l.Key = []string{model}
+			l.Wait = &policy.Wait{UpTo: "1s"}
+		},
 		"remove slot": func(l *policy.Limit) {
-			l.Rate, l.InFlight = policy.Rate{}, &policy.InFlight{Requests: 1, Timeout: "1m", Slot: model}
+			l.Rate = policy.Rate{}
+			l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1m", Slot: model}
 		},
 	} {
 		p := plain()
@@ -30,7 +34,8 @@ func TestTheIndexKeepsLimitsWhoseBodyIsUnknown(t *testing.T) {
 	first := p.Limits[0]
 	p.Limits = nil
 	for _, model := range strings.Split("abcdefghijklmnopqrst", "") { // enough for an index
-		first.Name, first.When = model, []string{"request.json['model'] == '" + model + "'"}
+		first.Name = model
+		first.When = []string{"request.json['model'] == '" + model + "'"}
 		p.Limits = append(p.Limits, first)
 	}
 	s, err := policy.Compile(policy.New("default", []policy.Policy{p}))

@@ -118,7 +118,8 @@ func (c *compiler) add(p *Policy) error {
 	c.selectTable(f, p)
 	limits := make([]*CompiledLimit, 0, len(p.Limits))
 	for i := range p.Limits {
-		l, field := &p.Limits[i], fmt.Sprintf("spec.limits[%d]", i)
+		l := &p.Limits[i]
+		field := fmt.Sprintf("spec.limits[%d]", i)
 		if slices.ContainsFunc(p.Limits[:i], func(o Limit) bool { return o.Name == l.Name }) {
 			f.add(field+".name", "%q is the name of another limit of this policy: use another one", l.Name)
 		}
@@ -176,7 +177,8 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	out.Work = out.work()
 	out.Parameters, _ = lookups.Names(expression.Query)
 	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
-		out.warnings, c.snapshot.warned = &warnings, append(c.snapshot.warned, out)
+		out.warnings = &warnings
+		c.snapshot.warned = append(c.snapshot.warned, out)
 	}
 	return out
 }
@@ -190,7 +192,8 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 		out.overrides = &overrides{all: make([]override, 0, len(l.Overrides))}
 	}
 	for i := range l.Overrides {
-		o, at := &l.Overrides[i], fmt.Sprintf("%s.overrides[%d]", field, i)
+		o := &l.Overrides[i]
+		at := fmt.Sprintf("%s.overrides[%d]", field, i)
 		if selectsAll := len(o.Key) == 0 && len(o.When) > 0; !selectsAll && (len(o.Key) != len(l.Key) || len(o.Key) == 0) {
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
@@ -203,7 +206,8 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 
 // override compiles the effect of the override with an index.
 func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit, index int) Exception {
-	o, variant := &l.Overrides[index], uint16(index+1)
+	o := &l.Overrides[index]
+	variant := uint16(index + 1)
 	e := Exception{Unlimited: o.Unlimited, Deny: o.Deny, ForgetsUsage: o.Unlimited}
 	switch {
 	case o.hasShare() && (l.Algorithm != FairShare || o.Unlimited || o.Deny):
@@ -215,7 +219,8 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 	case o.Rate != nil && l.InFlight != nil:
 		f.add(field+".rate", "a limit with inFlight has no rates: use inFlight, unlimited: true or deny: true")
 	case o.hasShare():
-		e.Meter, e.Quota = c.classMeter(out.Meter, variant), out.Quota
+		e.Meter = c.classMeter(out.Meter, variant)
+		e.Quota = out.Quota
 	case o.InFlight != nil && !o.Unlimited && !o.Deny:
 		timeout := c.snapshot.Meters[out.Meter].Params.Per()
 		e.Meter, e.Quota = c.meter(p, l, variant, slotParams(f, field+".inFlight", o.InFlight.Requests, timeout))
@@ -224,7 +229,8 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 		e.From = c.compileFrom(f, field, out, l, o.Rate.From, e.Meter)
 		e.ForgetsUsage = e.Quota.Per > 0 && c.snapshot.Meters[e.Meter].Params.Period() <= limit.Minute
 	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
-		e.Meter, e.Quota = out.Meter, exceptionQuota(p, l, o.Unlimited)
+		e.Meter = out.Meter
+		e.Quota = exceptionQuota(p, l, o.Unlimited)
 	default:
 		f.add(field, "an override needs exactly one of rate, inFlight, unlimited: true and deny: true")
 	}

@@ -73,7 +73,8 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 		return
 	}
 	// Every such cost needs the headers: their status tells a failed request from one whose usage is missing.
-	out.ResponseCost, out.Needs = e, request.Needs{Headers: true, Trailers: e.Lookups().Uses(expression.ResponseTrailer)}
+	out.ResponseCost = e
+	out.Needs = request.Needs{Headers: true, Trailers: e.Lookups().Uses(expression.ResponseTrailer)}
 	if reads.Usage {
 		out.Needs.Usage = p.Usage
 		out.AddsStreamOptions = p.Usage != Anthropic && !p.KeepsStreamOptions
@@ -123,10 +124,14 @@ func (l *CompiledLimit) Features() capability.Feature { return l.features }
 // markQuotas notes in all quotas of a limit what it needs, and what its clients get.
 func markQuotas(out *CompiledLimit, onDeny *request.OnDeny) {
 	beyond := out.features.Has(capability.BeyondForwardAuth)
-	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage, out.Quota.OnDeny = beyond, out.Reads.Usage, onDeny
+	out.Quota.BeyondForwardAuth = beyond
+	out.Quota.ReadsUsage = out.Reads.Usage
+	out.Quota.OnDeny = onDeny
 	for _, o := range out.overrides.list() {
 		if q := o.exception.Quota; q != nil { // nil in an invalid override
-			q.BeyondForwardAuth, q.ReadsUsage, q.OnDeny = beyond, out.Reads.Usage, onDeny
+			q.BeyondForwardAuth = beyond
+			q.ReadsUsage = out.Reads.Usage
+			q.OnDeny = onDeny
 		}
 	}
 }

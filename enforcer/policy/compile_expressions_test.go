@@ -18,13 +18,16 @@ func TestACostFromTheResponse(t *testing.T) {
 	} {
 		p := plain()
 		l := &p.Limits[0]
-		p.Usage, l.Cost, l.Key = policy.Anthropic, cost, []string{"source.address"}
+		p.Usage = policy.Anthropic
+		l.Cost = cost
+		l.Key = []string{"source.address"}
 		l.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 5, Per: "1s"}}}
 		s, err := policy.Compile(policy.New("default", []policy.Policy{p}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, late := s.Domain(p.Domain).Limits[0], want.Headers
+		got := s.Domain(p.Domain).Limits[0]
+		late := want.Headers
 		if got.Needs != want || (got.Cost == nil) != late || (got.ResponseCost != nil) != late {
 			t.Errorf("%s: needs %+v, Cost %v, ResponseCost %v", cost, got.Needs, got.Cost, got.ResponseCost)
 		}
@@ -83,14 +86,17 @@ func TestPoliciesOfTwoIssuersShareNoClaims(t *testing.T) {
 	var policies []policy.Policy
 	for _, issuer := range []string{"a", "b"} {
 		p := plain()
-		p.Name, p.Issuer, p.Limits[0].When = issuer, issuer, []string{"jwt['sub'] == 'alice'"}
+		p.Name = issuer
+		p.Issuer = issuer
+		p.Limits[0].When = []string{"jwt['sub'] == 'alice'"}
 		policies = append(policies, p)
 	}
 	s, err := policy.Compile(policy.New("default", policies))
 	if err != nil {
 		t.Fatal(err)
 	}
-	domain, in := s.Domain(policies[0].Domain), &expression.Input{HTTP: &request.HTTP{JWT: issued{"b", "alice"}}}
+	domain := s.Domain(policies[0].Domain)
+	in := &expression.Input{HTTP: &request.HTTP{JWT: issued{"b", "alice"}}}
 	if got := domain.PerRequest(in, new([]int)); len(got) != 1 || got[0] != 1 {
 		t.Errorf("the index selects the limits %v, want only that of issuer b", got)
 	}

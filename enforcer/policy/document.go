@@ -252,7 +252,8 @@ func (d *Document) Digest() string { return d.Digests().Document }
 
 // Digests returns the digests of the document and of its policies.
 func (d *Document) Digests() Digests {
-	all, whole := Digests{Policies: make([]uint64, 0, len(d.Policies))}, sha256.New()
+	all := Digests{Policies: make([]uint64, 0, len(d.Policies))}
+	whole := sha256.New()
 	// This cannot fail: JSON can represent all these types, and writing to a hash never fails.
 	_ = d.write(whole, func(text []byte) {
 		one := sha256.Sum256(text)

@@ -59,7 +59,9 @@ func (f *faults) addErr(field string, err error) {
 	fault := &Error{Policy: f.policy, Field: field, Message: err.Error()}
 	var in *expression.Error
 	if errors.As(err, &in) {
-		fault.Line, fault.Column, fault.Message = in.Line, in.Column, strings.TrimSpace(in.Message)
+		fault.Line = in.Line
+		fault.Column = in.Column
+		fault.Message = strings.TrimSpace(in.Message)
 	}
 	f.all = append(f.all, fault)
 }

@@ -30,7 +30,8 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 		return // the rate is invalid
 	}
 	checkShares(f, field, l, int64(total.Requests()))
-	m.Quota.FairShare, m.Fair = true, &fair.Rule{Classes: []fair.Class{{Weight: 1}}}
+	m.Quota.FairShare = true
+	m.Fair = &fair.Rule{Classes: []fair.Class{{Weight: 1}}}
 	per := 1.0 // seconds
 	if !m.InFlight {
 		per = total.Per().Duration().Seconds()
@@ -52,7 +53,8 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 			m.Params = m.Params.ChargeAlways()
 		}
 		bucket := totalMeter(m, &total)
-		m.Fair.Burst, m.TotalMeter = float64(bucket.Params.Burst()), len(c.snapshot.Meters)
+		m.Fair.Burst = float64(bucket.Params.Burst())
+		m.TotalMeter = len(c.snapshot.Meters)
 		c.snapshot.Meters = append(c.snapshot.Meters, bucket)
 	}
 }

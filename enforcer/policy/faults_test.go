@@ -36,7 +36,10 @@ func TestErrorsNameTheirField(t *testing.T) {
 		"one name twice": {func(p *policy.Policy) { p.Limits = append(p.Limits, p.Limits[0]) }, []string{`spec.limits[1].name: "per-client" is the name of another limit`}},
 		"a ban in days":  {func(p *policy.Policy) { p.Limits[0].Ban = "Day" }, []string{`spec.limits[0].ban: "Day": use a duration`}},
 		"a local ban": {
-			func(p *policy.Policy) { p.Limits[0].Ban, p.Limits[0].Sharing = "1m", "Local" }, []string{"spec.limits[0].ban: a ban applies at all enforcers"},
+			func(p *policy.Policy) {
+				p.Limits[0].Ban = "1m"
+				p.Limits[0].Sharing = "Local"
+			}, []string{"spec.limits[0].ban: a ban applies at all enforcers"},
 		},
 		"an unknown mode": {
 			func(p *policy.Policy) { p.Limits[0].Mode = "Try" }, []string{`spec.limits[0].mode: "Try": use Enforce or Shadow`},
@@ -68,7 +71,8 @@ func TestErrorsNameTheirField(t *testing.T) {
 		},
 		"an override of FairShare with inFlight": {
 			func(p *policy.Policy) {
-				p.Limits[0].Algorithm, p.Limits[0].InFlight = policy.FairShare, &policy.InFlight{Requests: 1, Timeout: "1m"}
+				p.Limits[0].Algorithm = policy.FairShare
+				p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"}
 				p.Limits[0].Overrides = []policy.Override{{Key: []string{"a"}, InFlight: &policy.InFlightOverride{Requests: 1}}}
 			},
 			[]string{"spec.limits[0].overrides[0].inFlight: a client of algorithm FairShare has no slots of its own"},
@@ -94,15 +98,24 @@ func TestErrorsNameTheirField(t *testing.T) {
 			func(p *policy.Policy) { p.Limits[0].Sharing = "Global" }, []string{`spec.limits[0].sharing: "Global": use Gossip, Exact or Local`},
 		},
 		"firstBurst with sharing Local": {
-			func(p *policy.Policy) { p.Limits[0].Sharing, p.Limits[0].FirstBurst = "Local", policy.Share },
+			func(p *policy.Policy) {
+				p.Limits[0].Sharing = "Local"
+				p.Limits[0].FirstBurst = policy.Share
+			},
 			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove it, or use Gossip"},
 		},
 		"firstBurst with sharing Exact": {
-			func(p *policy.Policy) { p.Limits[0].Sharing, p.Limits[0].FirstBurst = "Exact", policy.Full },
+			func(p *policy.Policy) {
+				p.Limits[0].Sharing = "Exact"
+				p.Limits[0].FirstBurst = policy.Full
+			},
 			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove it, or use Gossip"},
 		},
 		"an unknown onUnreachable": {
-			func(p *policy.Policy) { p.Limits[0].Sharing, p.Limits[0].OnUnreachable = "Exact", "Wait" },
+			func(p *policy.Policy) {
+				p.Limits[0].Sharing = "Exact"
+				p.Limits[0].OnUnreachable = "Wait"
+			},
 			[]string{`spec.limits[0].onUnreachable: "Wait": use LocalShare, Deny or Admit`},
 		},
 		"onUnreachable with sharing Gossip": {
@@ -120,7 +133,10 @@ func TestErrorsNameTheirField(t *testing.T) {
 			func(p *policy.Policy) { p.Limits[0].Rate.Per = "Day" }, []string{"spec.limits[0].rate: a rate per Day needs algorithm FixedWindow"},
 		},
 		"a burst with a window": {
-			func(p *policy.Policy) { p.Limits[0].Algorithm, p.Limits[0].Burst = policy.SlidingWindow, 5 }, []string{"spec.limits[0].rate: burst belongs to algorithm TokenBucket"},
+			func(p *policy.Policy) {
+				p.Limits[0].Algorithm = policy.SlidingWindow
+				p.Limits[0].Burst = 5
+			}, []string{"spec.limits[0].rate: burst belongs to algorithm TokenBucket"},
 		},
 		"errors in expressions, with positions": {
 			func(p *policy.Policy) {

@@ -63,7 +63,8 @@ type Failure struct {
 //
 // A value that is missing must not favour the client. So without a valid day, the client gets at most the stated number.
 func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) (*Terms, []Failure) {
-	stated, most := &f.Rule.Params, decide.MaxFixedRequests
+	stated := &f.Rule.Params
+	most := decide.MaxFixedRequests
 	requests := stated.Requests()
 	day, err := f.Day(in)
 	if err != nil {
@@ -117,10 +118,13 @@ func (f *From) Terms(requests limit.Amount, startDay int) *Terms {
 		return t
 	}
 	t := &Terms{Quota: *f.quota, from: f, requests: requests, startDay: startDay}
-	if t.Quota.Requests, t.Quota.Burst = requests, requests; requests > 0 {
+	t.Quota.Requests = requests
+	t.Quota.Burst = requests
+	if requests > 0 {
 		t.Rule = f.Rule.With(requests, startDay)
 	} else {
-		t.Quota.Per, t.Quota.Calendar = 0, "" // as for an override with deny
+		t.Quota.Per = 0
+		t.Quota.Calendar = "" // as for an override with deny
 	}
 	slot.terms.Store(t)
 	slot.hash.Store(hash)

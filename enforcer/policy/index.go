@@ -77,7 +77,8 @@ func (x *index) lookup(lookup expression.Lookup) *lookupIndex {
 // add adds the limit at a position, which has requirement r.
 func (l *lookupIndex) add(at int, r *expression.Requirement) {
 	if l.equal == nil {
-		l.equal, l.prefix = map[string][]int{}, map[string][]int{}
+		l.equal = map[string][]int{}
+		l.prefix = map[string][]int{}
 	}
 	for _, value := range r.Values {
 		if !r.Prefix {
@@ -192,7 +193,8 @@ func (x *index) firstEntries(entries []request.Entry) (firsts []request.Entry) {
 	seen := map[*entryIndex]bool{nil: true}
 	for _, entry := range entries {
 		if e := x.byEntry[entry.Key]; !seen[e] {
-			seen[e], firsts = true, append(firsts, entry)
+			seen[e] = true
+			firsts = append(firsts, entry)
 		}
 	}
 	return firsts
@@ -207,7 +209,8 @@ func (x *index) findEntries(entries []request.Entry, out []int, sources int) ([]
 			continue
 		}
 		if len(e.any) > 0 {
-			out, sources = append(out, e.any...), sources+1
+			out = append(out, e.any...)
+			sources++
 		}
 		if e.value.equal != nil {
 			out, sources = e.value.find(entries[i].Value, out, sources)
@@ -229,14 +232,16 @@ func hasKey(entries []request.Entry, key string) bool {
 // they came from to sources.
 func (l *lookupIndex) find(text string, out []int, sources int) ([]int, int) {
 	if found := l.equal[text]; len(found) > 0 {
-		out, sources = append(out, found...), sources+1
+		out = append(out, found...)
+		sources++
 	}
 	for _, n := range l.lengths {
 		if n > len(text) {
 			break
 		}
 		if found := l.prefix[text[:n]]; len(found) > 0 {
-			out, sources = append(out, found...), sources+1
+			out = append(out, found...)
+			sources++
 		}
 	}
 	return out, sources

@@ -23,7 +23,9 @@ func TestOptionsOfInFlight(t *testing.T) {
 	} {
 		p := plain()
 		l := &p.Limits[0]
-		l.InFlight, l.OnUnreachable, l.Overrides = &policy.InFlight{Requests: 2, Timeout: "1m"}, c.onUnreachable, c.overrides
+		l.InFlight = &policy.InFlight{Requests: 2, Timeout: "1m"}
+		l.OnUnreachable = c.onUnreachable
+		l.Overrides = c.overrides
 		d := policy.New("default", []policy.Policy{p})
 		s, err := policy.Compile(d)
 		if err != nil {

@@ -11,7 +11,8 @@ import (
 func domainWith(t *testing.T, limits ...policy.Limit) *policy.Domain {
 	t.Helper()
 	for i := range limits {
-		limits[i].Name, limits[i].Algorithm = string(rune('a'+i)), policy.TokenBucket
+		limits[i].Name = string(rune('a' + i))
+		limits[i].Algorithm = policy.TokenBucket
 		if limits[i].InFlight == nil {
 			limits[i].Rate = policy.Rate{Requests: 1, Per: "1s"}
 		}

@@ -24,7 +24,8 @@ func (e *expressions) begin() {
 	e.bools.rotate()
 	e.strings.rotate()
 	e.ints.rotate()
-	e.earlier, e.tables = e.tables, nil
+	e.earlier = e.tables
+	e.tables = nil
 }
 
 // useTable makes the next expressions read a table. Equal tables have the same address, so that their expressions are reused.
@@ -70,7 +71,10 @@ func (e *expressions) keyOf(source string) memoKey {
 // memo caches compiled expressions, for the current document and the one before.
 type memo[E any] struct{ before, now map[memoKey]E }
 
-func (m *memo[E]) rotate() { m.before, m.now = m.now, nil }
+func (m *memo[E]) rotate() {
+	m.before = m.now
+	m.now = nil
+}
 
 func (m *memo[E]) get(key memoKey, compile func(string) (E, error)) (compiled E, err error) {
 	if compiled, ok := m.now[key]; ok {

@@ -31,7 +31,8 @@ func TestWarnings(t *testing.T) {
 		{func(p *policy.Policy) { p.Limits[0].Cost = "10" }, ""},
 		{func(p *policy.Policy) { p.Limits[0].Cost = "11" }, ".cost: a request costs 11 tokens"},
 		{func(p *policy.Policy) {
-			p.Limits[0].Key, p.Targets = []string{"descriptor['a']"}, []policy.Target{{Kind: "Gateway", Name: "public"}}
+			p.Limits[0].Key = []string{"descriptor['a']"}
+			p.Targets = []policy.Target{{Kind: "Gateway", Name: "public"}}
 		}, ": the limit reads descriptor"},
 		{overrides("ab", "ab*", "a*", "10.1.0.0/16", "10.0.0.0/8", "/a/1", "*"), ""},
 		{overrides("a*", "ab"), ".overrides[1]: it never applies, because overrides[0]"},

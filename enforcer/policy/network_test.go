@@ -122,7 +122,8 @@ func BenchmarkManyOverrides(b *testing.B) {
 			for i := range policy.MaxOverrides {
 				patterns = append(patterns, []string{fmt.Sprintf(pattern, i)})
 			}
-			l, key := keyed(b, 1, patterns...), []string{"10.255.0.1"}
+			l := keyed(b, 1, patterns...)
+			key := []string{"10.255.0.1"}
 			b.ReportAllocs()
 			for b.Loop() {
 				if _, ok := l.Override(key); !ok {

@@ -28,7 +28,8 @@ func TestErrorsInOnDeny(t *testing.T) {
 func TestOverridesHaveTheOnDenyOfTheirLimit(t *testing.T) {
 	p := plain()
 	l := &p.Limits[0]
-	l.Key, l.OnDeny = []string{"request.path"}, &policy.OnDeny{Status: 402, Message: "Pay.", Format: policy.Anthropic, QuotaHeaders: policy.QuotaHide}
+	l.Key = []string{"request.path"}
+	l.OnDeny = &policy.OnDeny{Status: 402, Message: "Pay.", Format: policy.Anthropic, QuotaHeaders: policy.QuotaHide}
 	l.Overrides = []policy.Override{{Key: []string{"/a"}, Deny: true}, {Key: []string{"/b"}, Rate: &policy.Rate{Requests: 5, Per: "1s"}}}
 	s, err := policy.Compile(policy.New("default", []policy.Policy{p}))
 	if err != nil || s.Document.Version != 11 {
@@ -45,7 +46,8 @@ func TestOverridesHaveTheOnDenyOfTheirLimit(t *testing.T) {
 
 func TestALimitThatAnswersCallsCannotWait(t *testing.T) {
 	p := plain()
-	p.Limits[0].OnDeny, p.Limits[0].Wait = &policy.OnDeny{Format: policy.JSONRPC}, &policy.Wait{UpTo: "1s"}
+	p.Limits[0].OnDeny = &policy.OnDeny{Format: policy.JSONRPC}
+	p.Limits[0].Wait = &policy.Wait{UpTo: "1s"}
 	if err := policy.CompilePolicy(&p); err == nil || !strings.Contains(err.Error(), "could not have its id") {
 		t.Errorf("the error is %v", err)
 	}

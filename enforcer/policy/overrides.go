@@ -78,13 +78,15 @@ func (o *overrides) compared() []int {
 func (o *overrides) add(source *Override, e Exception, plan *plan) {
 	at := len(o.all)
 	next := override{exception: e, plan: plan}
-	star, network := false, false
+	star := false
+	network := false
 	for i, p := range source.Key {
 		parsed := parsePattern(p, source.Networks)
 		next.parts = append(next.parts, parsed)
 		star = star || parsed.prefix
 		if parsed.network != nil {
-			network, o.addressParts[i] = true, true
+			network = true
+			o.addressParts[i] = true
 		}
 	}
 	o.all = append(o.all, next)

@@ -78,7 +78,8 @@ func (l *CompiledLimit) Select(parts []string, in *expression.Input, failures []
 			break
 		}
 		if holds := false; o.all[at].matchClient(parts) {
-			if holds, failures = o.all[at].plan.holds(in, failures); holds {
+			holds, failures = o.all[at].plan.holds(in, failures)
+			if holds {
 				return at, failures
 			}
 		}
@@ -93,7 +94,8 @@ func (p *plan) holds(in *expression.Input, failures []Failure) (bool, []Failure)
 	for _, when := range p.when {
 		holds, err := when.EvalWithBody(in)
 		if err != nil {
-			holds, failures = p.strict, append(failures, Failure{when.Source(), err})
+			holds = p.strict
+			failures = append(failures, Failure{when.Source(), err})
 		}
 		if !holds {
 			return false, failures

@@ -23,13 +23,16 @@ func paid() policy.Policy {
 func TestErrorsInPlans(t *testing.T) {
 	plan := func(when string) []policy.Override { return []policy.Override{{When: []string{when}, Deny: true}} }
 	for want, change := range map[string]func(*policy.Policy, *policy.Limit){
-		"only the limits of a policy with spec.table":   func(p *policy.Policy, _ *policy.Limit) { p.Table = nil },
-		"spec.table.key: 1:1: only the limits":          func(p *policy.Policy, _ *policy.Limit) { p.Table.Key = "row['x']" },
-		"spec.table.key: the row must be known":         func(p *policy.Policy, _ *policy.Limit) { p.Table.Key = "request.json['user']" },
-		"spec.table.name: a table needs":                func(p *policy.Policy, _ *policy.Limit) { p.Table.Name = "" },
-		"rate.from: with sharing Local":                 func(_ *policy.Policy, l *policy.Limit) { l.Sharing = "Local" },
-		"rate.from: this field needs a period":          func(_ *policy.Policy, l *policy.Limit) { l.Rate.Per = "1m" },
-		"rate.from: this field needs a rate":            func(_ *policy.Policy, l *policy.Limit) { l.Algorithm, l.Rate.Per = policy.TokenBucket, "1h" },
+		"only the limits of a policy with spec.table": func(p *policy.Policy, _ *policy.Limit) { p.Table = nil },
+		"spec.table.key: 1:1: only the limits":        func(p *policy.Policy, _ *policy.Limit) { p.Table.Key = "row['x']" },
+		"spec.table.key: the row must be known":       func(p *policy.Policy, _ *policy.Limit) { p.Table.Key = "request.json['user']" },
+		"spec.table.name: a table needs":              func(p *policy.Policy, _ *policy.Limit) { p.Table.Name = "" },
+		"rate.from: with sharing Local":               func(_ *policy.Policy, l *policy.Limit) { l.Sharing = "Local" },
+		"rate.from: this field needs a period":        func(_ *policy.Policy, l *policy.Limit) { l.Rate.Per = "1m" },
+		"rate.from: this field needs a rate": func(_ *policy.Policy, l *policy.Limit) {
+			l.Algorithm = policy.TokenBucket
+			l.Rate.Per = "1h"
+		},
 		"from.startDay: startDay belongs":               func(_ *policy.Policy, l *policy.Limit) { l.Rate.Per = "Day" },
 		"from.startDay: period.start depends":           func(_ *policy.Policy, l *policy.Limit) { l.Rate.From.StartDay = "size(period.start)" },
 		"from.requests: the rate must be known":         func(_ *policy.Policy, l *policy.Limit) { l.Rate.From.Requests = "usage.total" },
@@ -40,11 +43,14 @@ func TestErrorsInPlans(t *testing.T) {
 		"overrides[0].key: 0 patterns":                  func(_ *policy.Policy, l *policy.Limit) { l.Overrides = []policy.Override{{Deny: true}} },
 		"notifyAt: [80 101]":                            func(_ *policy.Policy, l *policy.Limit) { l.NotifyAt = []int32{80, 101} },
 		"wait": func(_ *policy.Policy, l *policy.Limit) {
-			l.Algorithm, l.Rate, l.Wait = policy.TokenBucket, policy.Rate{Requests: 10, Per: "1s"}, &policy.Wait{UpTo: "1s"}
+			l.Algorithm = policy.TokenBucket
+			l.Rate = policy.Rate{Requests: 10, Per: "1s"}
+			l.Wait = &policy.Wait{UpTo: "1s"}
 			l.Overrides = plan("request.json['model'] == 'large'")
 		},
 		"a condition matches any number": func(_ *policy.Policy, l *policy.Limit) {
-			l.Algorithm, l.Rate = policy.FairShare, policy.Rate{Requests: 10, Per: "1s"}
+			l.Algorithm = policy.FairShare
+			l.Rate = policy.Rate{Requests: 10, Per: "1s"}
 			l.Overrides = []policy.Override{{When: []string{"row['plan'] == 'pro'"}, Minimum: 2}}
 		},
 	} {
@@ -80,7 +86,9 @@ func TestALimitReadsWhatItsPlansAndItsTableRead(t *testing.T) {
 func TestEachNamespaceReadsItsOwnTable(t *testing.T) {
 	shop, other := paid(), paid()
 	shop.Table.Key = "'a'"
-	other.Namespace, other.Domain, other.Table.Key = "other", "other", "'a'"
+	other.Namespace = "other"
+	other.Domain = "other"
+	other.Table.Key = "'a'"
 	compiler := policy.Compiler{Tables: new(table.Set)}
 	for _, namespace := range []string{"shop", "other"} {
 		e := table.New()

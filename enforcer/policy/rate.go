@@ -64,7 +64,8 @@ func compileRate(f *faults, field string, l *Limit, r Rate, burst int64) (decide
 		f.addErr(field+".rate.per", err)
 		return decide.Params{}, nil
 	}
-	requests, algorithm := limit.Amount(r.Requests), l.Algorithm
+	requests := limit.Amount(r.Requests)
+	algorithm := l.Algorithm
 	if algorithm == FairShare {
 		algorithm = TokenBucket // for the total, see divide
 	}

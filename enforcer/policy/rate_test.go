@@ -32,9 +32,11 @@ func TestOverridesAreStrictTooAndHaveTheirOwnCalendar(t *testing.T) {
 	p := plain()
 	p.Limits = append(p.Limits, p.Limits[0])
 	logins, spend := &p.Limits[0], &p.Limits[1]
-	logins.Algorithm, logins.Strict = policy.SlidingWindow, true
+	logins.Algorithm = policy.SlidingWindow
+	logins.Strict = true
 	logins.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 5, Per: "1m"}}}
-	spend.Name, spend.Algorithm = "spend", policy.FixedWindow
+	spend.Name = "spend"
+	spend.Algorithm = policy.FixedWindow
 	spend.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 1e15, Per: "Month", TimeZone: "Asia/Kolkata", StartDay: 15}}}
 	s, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Policies: []policy.Policy{p}})
 	if err != nil {

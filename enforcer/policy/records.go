@@ -53,7 +53,8 @@ func (m *Measurer) Records(p *Policy) ([]Records, error) {
 	if err := c.add(p); err != nil {
 		return nil, err
 	}
-	byID, all := c.snapshot.Records(), make([]Records, len(p.Limits))
+	byID := c.snapshot.Records()
+	all := make([]Records, len(p.Limits))
 	for i := range p.Limits {
 		all[i] = byID[LimitID(p, &p.Limits[i])]
 	}

@@ -12,24 +12,38 @@ func TestWhichLimitsHaveRecordsAndWhy(t *testing.T) {
 		kept   bool
 		change func(*policy.Limit)
 	}{
-		"it refills within a minute":            {false, func(*policy.Limit) {}},
-		"it has sharing Local":                  {false, func(l *policy.Limit) { l.Sharing, l.Rate = "Local", hourly }},
-		"it has algorithm FairShare":            {false, func(l *policy.Limit) { l.Algorithm, l.Burst = policy.FairShare, 1000 }},
+		"it refills within a minute": {false, func(*policy.Limit) {}},
+		"it has sharing Local": {false, func(l *policy.Limit) {
+			l.Sharing = "Local"
+			l.Rate = hourly
+		}},
+		"it has algorithm FairShare": {false, func(l *policy.Limit) {
+			l.Algorithm = policy.FairShare
+			l.Burst = 1000
+		}},
 		"it takes more than a minute to refill": {true, func(l *policy.Limit) { l.Burst = 101 }},
 		"it has a ban":                          {true, func(l *policy.Limit) { l.Ban = "1h" }},
 		"it has charge Always":                  {true, func(l *policy.Limit) { l.Charge = policy.Always }},
 		"it has a cost from the response":       {true, func(l *policy.Limit) { l.Cost = "response.status == 401 ? 1 : 0" }},
-		"it is strict":                          {true, func(l *policy.Limit) { l.Algorithm, l.Strict = policy.SlidingWindow, true }},
-		"it has a rate above 10^9":              {true, func(l *policy.Limit) { l.Algorithm, l.Rate.Requests = policy.FixedWindow, 2e9 }},
+		"it is strict": {true, func(l *policy.Limit) {
+			l.Algorithm = policy.SlidingWindow
+			l.Strict = true
+		}},
+		"it has a rate above 10^9": {true, func(l *policy.Limit) {
+			l.Algorithm = policy.FixedWindow
+			l.Rate.Requests = 2e9
+		}},
 		"it limits requests in flight": {false, func(l *policy.Limit) {
-			l.Rate, l.InFlight = policy.Rate{}, &policy.InFlight{Requests: 1, Timeout: "1h"}
+			l.Rate = policy.Rate{}
+			l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1h"}
 		}},
 		"overrides[1] takes more than a minute to refill, which gives records to all clients": {true, func(l *policy.Limit) {
 			l.Overrides = []policy.Override{{Key: []string{"a"}, Deny: true}, {Key: []string{"b"}, Rate: &hourly}, {Key: []string{"c"}, Rate: &hourly}}
 		}},
 	} {
 		p := plain()
-		p.Limits[0].Rate, p.Limits[0].Key = policy.Rate{Requests: 100, Per: "1m"}, []string{"request.path"}
+		p.Limits[0].Rate = policy.Rate{Requests: 100, Per: "1m"}
+		p.Limits[0].Key = []string{"request.path"}
 		c.change(&p.Limits[0])
 		got, err := new(policy.Measurer).Records(&p)
 		if want := (policy.Records{Kept: c.kept, Reason: reason}); err != nil || got[0] != want {

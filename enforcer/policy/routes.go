@@ -106,9 +106,11 @@ func checkTarget(f *faults, field string, t Target) bool {
 // of returns a target, and adds it if it is new.
 func (a *attachments) of(namespace string, t Target) *Attached {
 	if a.gateways == nil {
-		a.gateways, a.routes = map[string]*Attached{}, map[string]*Attached{}
+		a.gateways = map[string]*Attached{}
+		a.routes = map[string]*Attached{}
 	}
-	key, byKey := t.Key(namespace), a.routes
+	key := t.Key(namespace)
+	byKey := a.routes
 	if t.Kind == request.Gateway {
 		byKey = a.gateways
 	}
@@ -125,7 +127,8 @@ func (a *attachments) finish(routes []Route) {
 			t.domain.finish()
 		}
 	}
-	a.names, a.none = newRouteNames(routes), Domain{attached: true}
+	a.names = newRouteNames(routes)
+	a.none = Domain{attached: true}
 }
 
 // Attached reports whether the domain is that of a route. Its Name is then empty.

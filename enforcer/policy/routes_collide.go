@@ -83,7 +83,8 @@ func possible(candidates []candidate, path string) (rules []rule) {
 			continue
 		}
 		if !seen[c.route] {
-			seen[c.route], rules = true, append(rules, c.rule)
+			seen[c.route] = true
+			rules = append(rules, c.rule)
 		}
 		if !fitsNone && !c.Conditional {
 			break
@@ -114,7 +115,8 @@ type Collision struct {
 
 // Collisions returns one Collision for each rule that has any, in the order of the routes.
 func Collisions(routes []Route) (all []Collision) {
-	n, found := newRouteNames(routes), map[rule]Collision{}
+	n := newRouteNames(routes)
+	found := map[rule]Collision{}
 	for key := range n.rules {
 		candidates := n.candidates(key)
 		if !slices.ContainsFunc(candidates, func(c candidate) bool { return c.Conditional }) {
@@ -164,7 +166,8 @@ func noteCollisions(found map[rule]Collision, rules []rule) {
 // SharedNames returns the routes with a rule that has the same name in Istio as one of another route, for a common host.
 // Only these need their Matches in a document.
 func SharedNames(routes []Route) map[*Route]bool {
-	n, shared := newRouteNames(routes), map[*Route]bool{}
+	n := newRouteNames(routes)
+	shared := map[*Route]bool{}
 	for key := range n.rules {
 		if all := n.candidates(key); slices.ContainsFunc(all, func(c candidate) bool { return c.route != all[0].route }) {
 			for _, c := range all {

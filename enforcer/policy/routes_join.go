@@ -22,15 +22,19 @@ func join(targets []*Domain) (d *Domain, bytes int) {
 	var all, enforced []expression.Lookup
 	for _, part := range targets {
 		if rest := without(part, d.Limits); rest != part {
-			part, bytes = rest, bytes+domainBytes
+			part = rest
+			bytes += domainBytes
 			for _, l := range rest.Limits {
 				bytes += memberBytes + int(l.indexMemory())
 			}
 		}
-		d.Parts, d.Limits = append(d.Parts, part), slices.Concat(d.Limits, part.Limits)
-		d.hasSlots, d.refusesRefunds = d.hasSlots || part.hasSlots, d.refusesRefunds || part.refusesRefunds
+		d.Parts = append(d.Parts, part)
+		d.Limits = slices.Concat(d.Limits, part.Limits)
+		d.hasSlots = d.hasSlots || part.hasSlots
+		d.refusesRefunds = d.refusesRefunds || part.refusesRefunds
 		d.readsBodies = d.readsBodies || part.readsBodies
-		all, enforced = append(all, part.lookups...), append(enforced, part.enforcedLookups...)
+		all = append(all, part.lookups...)
+		enforced = append(enforced, part.enforcedLookups...)
 		d.headerReaders = joinReaders(d.headerReaders, part.headerReaders)
 	}
 	d.lookups, d.enforcedLookups = expression.NewLookups(all), expression.NewLookups(enforced)

@@ -171,7 +171,8 @@ func (n *routeNames) resolve(key routeName) *resolved {
 		all := possible(candidates, "?") // no path
 		r := &resolved{route: routeOf(key.gateway, applying(all))}
 		for i := 0; len(all) > 1 && all[0].route.Matches != nil && i < len(candidates); i++ {
-			r.candidates, r.routes = candidates, append(r.routes, request.NewRoute(candidates[i].describe()))
+			r.candidates = candidates
+			r.routes = append(r.routes, request.NewRoute(candidates[i].describe()))
 		}
 		return r
 	}

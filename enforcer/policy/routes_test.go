@@ -80,7 +80,8 @@ func TestARouteGetsThePoliciesOfAllItsTargets(t *testing.T) {
 
 func TestAJoinedDomainDescribesAllItsLimits(t *testing.T) {
 	gateway, route := attached("edge/all", "Gateway/public"), attached("shop/cart", "HTTPRoute/cart")
-	gateway.Limits[0].Key, gateway.Limits[0].Refunds = []string{"request.headers['a']"}, policy.RefundsDeny
+	gateway.Limits[0].Key = []string{"request.headers['a']"}
+	gateway.Limits[0].Refunds = policy.RefundsDeny
 	route.Limits = []policy.Limit{
 		{Name: "slots", Key: []string{"request.headers['b']"}, InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"}},
 		{
@@ -88,7 +89,8 @@ func TestAJoinedDomainDescribesAllItsLimits(t *testing.T) {
 			Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"},
 		},
 	}
-	gateway.Domain, route.Domain = "both", "both"
+	gateway.Domain = "both"
+	route.Domain = "both"
 	s := compileWith(t, nil, gateway, route)
 	describe := func(d *policy.Domain) []any {
 		return []any{d.HasSlots(), d.RefusesRefunds(), d.Lookups(), d.EnforcedLookups(), d.HeaderReader("a") != nil, d.HeaderReader("b") != nil, d.HeaderReader("c") != nil}
@@ -171,7 +173,8 @@ func TestCollisions(t *testing.T) {
 }
 
 func TestTheMostSpecificOfManyCollidingRoutesApply(t *testing.T) {
-	routes, policies := istioRoutes(), []policy.Policy{attached("shop/cart", "HTTPRoute/cart"), attached("edge/all", "Gateway/public")}
+	routes := istioRoutes()
+	policies := []policy.Policy{attached("shop/cart", "HTTPRoute/cart"), attached("edge/all", "Gateway/public")}
 	for i := range 3 * policy.MaxColliding {
 		name := fmt.Sprint("r", i)
 		routes = append(routes, policy.Route{Gateway: "edge/public", Kind: request.HTTPRoute, Namespace: "a", Name: name, Rules: []string{"main"}})

@@ -26,7 +26,8 @@ func (p *Policy) GlobalLimits() (names []string) {
 
 // checkScope reports errors in the scope of a limit, apart from those in its rates.
 func checkScope(f *faults, field string, l *Limit) {
-	switch field += ".scope"; {
+	field += ".scope"
+	switch {
 	case l.Scope == "" || l.Scope == ScopePool:
 	case l.Scope != ScopeGlobal:
 		f.add(field, "%q: use Pool or Global", l.Scope)

@@ -10,7 +10,8 @@ import (
 // global returns a valid policy with a Global limit of 6,000 an hour.
 func global() policy.Policy {
 	p := plain()
-	p.Limits[0].Scope, p.Limits[0].Rate = policy.ScopeGlobal, policy.Rate{Requests: 6000, Per: "1h"}
+	p.Limits[0].Scope = policy.ScopeGlobal
+	p.Limits[0].Rate = policy.Rate{Requests: 6000, Per: "1h"}
 	return p
 }
 
@@ -22,11 +23,24 @@ func TestWhichLimitsCanBeGlobal(t *testing.T) {
 	}{
 		"Exact":              {func(l *policy.Limit) { l.Sharing = "Exact" }, ""},
 		"just over a minute": {func(l *policy.Limit) { l.Burst = 101 }, ""},
-		"a large burst":      {func(l *policy.Limit) { l.Rate.Per, l.Burst = "1s", 600_000 }, ""},
-		"a small burst":      {func(l *policy.Limit) { l.Burst = 100 }, short},
-		"a short window":     {func(l *policy.Limit) { l.Algorithm, l.Strict, l.Rate.Per = policy.SlidingWindow, true, "1m" }, short},
-		"a short budget":     {func(l *policy.Limit) { l.Charge, l.Rate.Per = policy.Always, "1m" }, short},
-		"a long ban":         {func(l *policy.Limit) { l.Ban, l.Rate.Per = "1h", "1m" }, short},
+		"a large burst": {func(l *policy.Limit) {
+			l.Rate.Per = "1s"
+			l.Burst = 600_000
+		}, ""},
+		"a small burst": {func(l *policy.Limit) { l.Burst = 100 }, short},
+		"a short window": {func(l *policy.Limit) {
+			l.Algorithm = policy.SlidingWindow
+			l.Strict = true
+			l.Rate.Per = "1m"
+		}, short},
+		"a short budget": {func(l *policy.Limit) {
+			l.Charge = policy.Always
+			l.Rate.Per = "1m"
+		}, short},
+		"a long ban": {func(l *policy.Limit) {
+			l.Ban = "1h"
+			l.Rate.Per = "1m"
+		}, short},
 		"a short override": {
 			func(l *policy.Limit) {
 				l.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 1, Per: "1m"}}}
@@ -36,11 +50,15 @@ func TestWhichLimitsCanBeGlobal(t *testing.T) {
 		"an invalid rate": {func(l *policy.Limit) { l.Rate.Per = "soon" }, "rate.per"},
 		"inFlight": {
 			func(l *policy.Limit) {
-				l.Rate, l.InFlight = policy.Rate{}, &policy.InFlight{Requests: 1, Timeout: "1s"}
+				l.Rate = policy.Rate{}
+				l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1s"}
 			},
 			"scope: pools do not share the slots",
 		},
-		"FairShare":             {func(l *policy.Limit) { l.Algorithm, l.Rate.Per = policy.FairShare, "1s" }, "scope: algorithm FairShare divides"},
+		"FairShare": {func(l *policy.Limit) {
+			l.Algorithm = policy.FairShare
+			l.Rate.Per = "1s"
+		}, "scope: algorithm FairShare divides"},
 		"Local":                 {func(l *policy.Limit) { l.Sharing = "Local" }, "scope: with sharing Local"},
 		"an unknown scope":      {func(l *policy.Limit) { l.Scope = "World" }, `scope: "World": use Pool or Global`},
 		"an unknown visibility": {func(l *policy.Limit) { l.KeyVisibility = "Text" }, `keyVisibility: "Text": use Hash or Plain`},

@@ -100,7 +100,8 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	for i := range c.snapshot.Meters {
 		s.Memory += c.snapshot.Meters[i].extraMemory()
 	}
-	counted, selected := map[any]bool{}, map[string]int64{}
+	counted := map[any]bool{}
+	selected := map[string]int64{}
 	var warnings []string
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
 		warnings = append(warnings, l.Warnings()...)
@@ -115,7 +116,8 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 			s.SomeCalls = max(s.SomeCalls, selected[by])
 		}
 	}
-	if s.Warnings = strings.Join(warnings[:min(len(warnings), maxWarnings)], "; "); len(warnings) > maxWarnings {
+	s.Warnings = strings.Join(warnings[:min(len(warnings), maxWarnings)], "; ")
+	if len(warnings) > maxWarnings {
 		s.Warnings += fmt.Sprintf("; and %d more", len(warnings)-maxWarnings)
 	}
 	text, _ := json.Marshal(p) // JSON can represent all its types
@@ -170,10 +172,14 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Memory += size.Memory
 		}
 		if size.Memory > s.Largest {
-			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
+			s.Largest = size.Memory
+			s.LargestField = fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
-		s.Extended, s.NewVariables, s.InNetwork = s.Extended || size.Extended, s.NewVariables || size.NewVariables, s.InNetwork || size.InNetwork
-		s.JSON, s.SHA256 = s.JSON || size.JSON, s.SHA256 || size.SHA256
+		s.Extended = s.Extended || size.Extended
+		s.NewVariables = s.NewVariables || size.NewVariables
+		s.InNetwork = s.InNetwork || size.InNetwork
+		s.JSON = s.JSON || size.JSON
+		s.SHA256 = s.SHA256 || size.SHA256
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed
@@ -255,7 +261,8 @@ func (l *CompiledLimit) rateExpressions(yield func(field, sized) bool) {
 	}
 	yieldFrom("", l.From)
 	for at := range l.overrides.list() {
-		o, prefix := &l.overrides.all[at], fmt.Sprintf("overrides[%d].", at)
+		o := &l.overrides.all[at]
+		prefix := fmt.Sprintf("overrides[%d].", at)
 		for i, e := range o.conditions() {
 			more = more && yield(field{prefix + "when", i}, e)
 		}

@@ -181,7 +181,8 @@ func (d *Domain) ReadsBodies() bool { return d.readsBodies }
 func (d *Domain) buildIndexes() {
 	var perRequest, perDescriptor []int
 	for at, l := range d.Limits {
-		d.hasSlots, d.readsBodies = d.hasSlots || l.Quota.InFlight, d.readsBodies || l.ReadsBody()
+		d.hasSlots = d.hasSlots || l.Quota.InFlight
+		d.readsBodies = d.readsBodies || l.ReadsBody()
 		if l.Reads.Descriptor {
 			perDescriptor = append(perDescriptor, at)
 		} else {

@@ -45,7 +45,8 @@ func (d *Document) TableNames() (names []table.Name) {
 
 // selectTable makes the next expressions read the table of a policy.
 func (c *compiler) selectTable(f *faults, p *Policy) {
-	c.expressions.compiler.Issuer, c.expressions.compiler.Table = p.Issuer, nil
+	c.expressions.compiler.Issuer = p.Issuer
+	c.expressions.compiler.Table = nil
 	name, ok := p.TableName()
 	if !ok {
 		return

@@ -110,7 +110,8 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 		return
 	}
 	upTo, calendar, err := ParsePer(l.Wait.UpTo)
-	switch field += ".wait"; {
+	field += ".wait"
+	switch {
 	case err != nil || calendar != 0 || upTo > LongestWait:
 		f.add(field+".upTo", "%q: use a duration from 1ms to 60s, such as 5s", l.Wait.UpTo)
 	case l.Wait.Requests < 0 || l.Wait.Requests > MaxWaiting:

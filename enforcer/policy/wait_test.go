@@ -7,18 +7,25 @@ import (
 
 func TestErrorsInAWait(t *testing.T) {
 	for want, change := range map[string]func(*Limit){
-		"":                          func(*Limit) {},
-		`wait.upTo: "61s"`:          func(l *Limit) { l.Wait.UpTo = "61s" },
-		`wait.upTo: "Day"`:          func(l *Limit) { l.Wait.UpTo = "Day" },
-		"wait.requests: 10001":      func(l *Limit) { l.Wait.Requests = 10_001 },
-		"algorithm FixedWindow":     func(l *Limit) { l.Algorithm = FixedWindow },
-		"FairShare with wait":       func(l *Limit) { l.Algorithm, l.Wait, l.OnUnreachable = FairShare, nil, "Deny" },
+		"":                      func(*Limit) {},
+		`wait.upTo: "61s"`:      func(l *Limit) { l.Wait.UpTo = "61s" },
+		`wait.upTo: "Day"`:      func(l *Limit) { l.Wait.UpTo = "Day" },
+		"wait.requests: 10001":  func(l *Limit) { l.Wait.Requests = 10_001 },
+		"algorithm FixedWindow": func(l *Limit) { l.Algorithm = FixedWindow },
+		"FairShare with wait": func(l *Limit) {
+			l.Algorithm = FairShare
+			l.Wait = nil
+			l.OnUnreachable = "Deny"
+		},
 		"either waits or is banned": func(l *Limit) { l.Ban = "1m" },
 		"waiting cannot slow it":    func(l *Limit) { l.Charge = Always },
 		"work that is already done": func(l *Limit) { l.Cost = "response.status" },
 		"belong to algorithm Fair":  func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}} },
 		"use High, Normal or Low":   func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: "low"}} },
-		"add wait to the limit":     func(l *Limit) { l.Wait, l.Overrides = nil, []Override{{Key: []string{"a"}, Priority: PriorityLow}} },
+		"add wait to the limit": func(l *Limit) {
+			l.Wait = nil
+			l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}}
+		},
 	} {
 		l := Limit{Name: "l", Key: []string{"request.path"}, Algorithm: TokenBucket, Rate: Rate{Requests: 1, Per: "1s"}, Wait: &Wait{UpTo: "60s"}}
 		change(&l)

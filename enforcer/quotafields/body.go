@@ -59,13 +59,15 @@ func AppendLimits(b []byte, ans *request.Answer) []byte {
 
 // appendWait appends a time, rounded up to a convenient unit.
 func appendWait(b []byte, seconds int64) []byte {
-	n, unit := seconds, " second"
+	n := seconds
+	unit := " second"
 	for _, larger := range [...]struct {
 		name    string
 		seconds int64
 	}{{" minute", 60}, {" hour", 60 * 60}, {" day", 24 * 60 * 60}} {
 		if seconds > 2*larger.seconds || seconds == larger.seconds {
-			n, unit = (seconds+larger.seconds-1)/larger.seconds, larger.name
+			n = (seconds + larger.seconds - 1) / larger.seconds
+			unit = larger.name
 		}
 	}
 	b = append(strconv.AppendInt(b, n, 10), unit...)

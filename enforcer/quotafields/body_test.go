@@ -16,8 +16,11 @@ import (
 
 func TestProblem(t *testing.T) {
 	quota := request.Quota{Policy: "shop", Limit: "per-client", Requests: 10, Burst: 10, Per: limit.Second}
-	other, trial := quota, quota
-	other.Limit, trial.Limit, trial.Shadow = "per-route", "trial", true
+	other := quota
+	trial := quota
+	other.Limit = "per-route"
+	trial.Limit = "trial"
+	trial.Shadow = true
 	denied := request.Verdict{Quota: &quota, Denied: true, ResetAfter: 2 * limit.Second, RetryAfter: 100 * limit.Millisecond}
 	ans := request.Answer{
 		Outcome: request.Denied, Verdict: denied,

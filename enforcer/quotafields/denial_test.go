@@ -19,7 +19,8 @@ func verdictOf(name string, left limit.Amount, on *request.OnDeny) request.Verdi
 		Remaining: left, ResetAfter: 50 * limit.Second,
 	}
 	if left == 0 {
-		v.Denied, v.RetryAfter = true, 30*limit.Second
+		v.Denied = true
+		v.RetryAfter = 30 * limit.Second
 	}
 	return v
 }
@@ -38,7 +39,8 @@ func TestTheBodyOfADenial(t *testing.T) {
 		exceeded = `{"type":"https://iana.org/assignments/http-problem-types#quota-exceeded","title":"Quota exceeded",`
 		noRoom   = "has no room for this request: retry after 30 seconds"
 	)
-	openAI, anthropic := request.OnDeny{Status: 402, Message: "Pay.", Format: request.FormatOpenAI}, request.OnDeny{Format: request.FormatAnthropic}
+	openAI := request.OnDeny{Status: 402, Message: "Pay.", Format: request.FormatOpenAI}
+	anthropic := request.OnDeny{Format: request.FormatAnthropic}
 	unavailable := func(a *request.Answer) { a.Verdict.Unavailable = true }
 	tooLarge := func(a *request.Answer) { a.Refusal = &request.Refusal{Status: 413, Detail: "Send less."} }
 	for name, tc := range map[string]struct {
@@ -95,7 +97,8 @@ func TestTheLimitThatDecidesChoosesTheAnswer(t *testing.T) {
 }
 
 func TestTheHeadersOfAProvider(t *testing.T) {
-	openAI, anthropic := &request.OnDeny{Format: request.FormatOpenAI}, &request.OnDeny{Format: request.FormatAnthropic}
+	openAI := &request.OnDeny{Format: request.FormatOpenAI}
+	anthropic := &request.OnDeny{Format: request.FormatAnthropic}
 	hidden := &request.OnDeny{Format: request.FormatOpenAI, HideQuota: true}
 	shadow := verdictOf("trial", 1, openAI)
 	shadow.Quota.Shadow = true
@@ -126,7 +129,9 @@ func TestTheHeadersOfAProvider(t *testing.T) {
 					got = append(got, f.Name+"="+strings.Trim(value, `"`))
 				}
 			}
-			if text, replaces := strings.Join(got, " "), quotafields.Replaces(tc.ans); text != tc.want || replaces != tc.replaces {
+			text := strings.Join(got, " ")
+			replaces := quotafields.Replaces(tc.ans)
+			if text != tc.want || replaces != tc.replaces {
 				t.Errorf("%s: replaces is %t, with\n%s, want\n%s", name, replaces, text, tc.want)
 			}
 		}
@@ -150,7 +155,8 @@ func TestAnSDKRetriesOnlyAShortWait(t *testing.T) {
 		{limit.Forever, true, quotafields.Field{Name: "x-should-retry", Value: "false"}},
 	} {
 		v := verdictOf("a", 0, &request.OnDeny{Format: request.FormatOpenAI, HideQuota: true})
-		v.RetryAfter, v.Quota.InFlight = tc.wait, tc.inFlight
+		v.RetryAfter = tc.wait
+		v.Quota.InFlight = tc.inFlight
 		if got := new(quotafields.Writer).Of(decidedBy(v)); len(got) != 2 || got[1] != tc.want {
 			t.Errorf("%+v: the headers are %v", tc, got)
 		}

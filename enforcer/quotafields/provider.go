@@ -62,7 +62,8 @@ func providerOf(on *request.OnDeny) request.ErrorFormat {
 // appendProvider appends the fields that the SDK of a provider reads.
 func appendProvider(fields []Field, ans *request.Answer, format request.ErrorFormat) []Field {
 	if v := &ans.Verdict; ans.Outcome == request.Denied {
-		if fields = appendRetry(fields, v); v.Quota.Hidden() {
+		fields = appendRetry(fields, v)
+		if v.Quota.Hidden() {
 			return fields // the other limits would claim that quota is left
 		}
 	}
@@ -81,7 +82,8 @@ func appendProvider(fields []Field, ans *request.Answer, format request.ErrorFor
 				Field{"x-ratelimit-reset-" + unit, (time.Duration(ceilMilliseconds(reset)) * time.Millisecond).String()})
 			continue
 		}
-		name, at := "anthropic-ratelimit-"+unit, time.Now().Add(reset.Duration()).Add(time.Second-1) // the format rounds down
+		name := "anthropic-ratelimit-" + unit
+		at := time.Now().Add(reset.Duration()).Add(time.Second - 1) // the format rounds down
 		fields = append(fields, Field{name + "-limit", total}, Field{name + "-remaining", remaining}, Field{name + "-reset", at.UTC().Format(time.RFC3339)})
 	}
 	return fields

@@ -14,16 +14,21 @@ import (
 
 func TestFields(t *testing.T) {
 	plain := request.Quota{Policy: "shop", Limit: "per-client", Requests: 10, Burst: 10, Per: limit.Second}
-	burst, short, odd := plain, plain, plain
-	burst.Burst, burst.Per = 50, 90*limit.Minute
+	burst := plain
+	short := plain
+	odd := plain
+	burst.Burst = 50
+	burst.Per = 90 * limit.Minute
 	short.Per = 250 * limit.Millisecond
 	odd.Limit = "é"
 	banned := request.Quota{Policy: "shop", Limit: "per-client"}
 	unlimited := request.Quota{Requests: limit.MaxAmount}
 	huge := plain
-	huge.Requests, huge.Burst = 1e15, 1e15
+	huge.Requests = 1e15
+	huge.Burst = 1e15
 	large := short
-	large.Requests, large.Burst = 1e12, 1e12
+	large.Requests = 1e12
+	large.Burst = 1e12
 	var writer quotafields.Writer // its cache must not change later answers
 	for name, tc := range map[string]struct {
 		verdict request.Verdict

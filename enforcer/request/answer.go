@@ -92,8 +92,15 @@ type Answer struct {
 
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
-	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
-	a.Waited, a.Refusal, a.CallID, a.Reserves = 0, nil, "", false
+	a.Outcome = NotLimited
+	a.KnownDomain = false
+	a.RefundRefused = false
+	a.AwaitsResponse = false
+	a.Conflict = ""
+	a.Waited = 0
+	a.Refusal = nil
+	a.CallID = ""
+	a.Reserves = false
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]

@@ -18,7 +18,8 @@ func (v Values) GetAnyCase(name string) (found string) {
 	var first string
 	for key, value := range v {
 		if value != "" && strings.EqualFold(key, name) && (found == "" || key < first) {
-			first, found = key, value
+			first = key
+			found = value
 		}
 	}
 	return found

@@ -18,7 +18,8 @@ type PerQuota[T any] struct {
 // Of returns the result of the function of for q, from the cache if possible.
 func (p *PerQuota[T]) Of(q *Quota, of func(*Quota) T) T {
 	if q != p.last || q == nil {
-		p.last, p.result = q, p.lookUp(q, of)
+		p.last = q
+		p.result = p.lookUp(q, of)
 	}
 	return p.result
 }

@@ -13,7 +13,8 @@ func TestPerQuotaCachesResults(t *testing.T) {
 		return q.Limit
 	}
 	var memo request.PerQuota[string]
-	a, b := request.Quota{Limit: "a"}, request.Quota{Limit: "b"}
+	a := request.Quota{Limit: "a"}
+	b := request.Quota{Limit: "b"}
 	for range 3 {
 		for _, q := range []*request.Quota{&a, &b} {
 			if got := memo.Of(q, of); got != q.Limit {

@@ -66,7 +66,8 @@ func (r *Route) Path() string {
 
 // Equal reports whether two routes have the same fields.
 func (r Route) Equal(o Route) bool {
-	r.domain, o.domain = "", ""
+	r.domain = ""
+	o.domain = ""
 	return r == o
 }
 

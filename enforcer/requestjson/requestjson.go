@@ -107,7 +107,8 @@ func wrongType(err *json.UnmarshalTypeError) error {
 	path := slices.DeleteFunc(strings.Split(err.Field, "."), func(name string) bool {
 		return name == "" || unicode.IsUpper(rune(name[0]))
 	})
-	field, found := cmp.Or(strings.Join(path, "."), "it"), "a "+err.Value
+	field := cmp.Or(strings.Join(path, "."), "it")
+	found := "a " + err.Value
 	if err.Value == "array" || err.Value == "object" {
 		found = "an " + err.Value
 	}
@@ -167,7 +168,8 @@ func (r *Request) Fill(req *request.Request, http *request.HTTP) error {
 			out.Entries = append(out.Entries, request.Entry(e))
 		}
 		if d.Cost != nil {
-			out.HasCost, out.Cost = true, limit.Amount(*d.Cost)
+			out.HasCost = true
+			out.Cost = limit.Amount(*d.Cost)
 		}
 		req.Descriptors = append(req.Descriptors, out)
 	}
@@ -182,14 +184,16 @@ func (r *Request) fillHTTP(http *request.HTTP) error {
 	}
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: r.Path, Client: r.Source.Address}
 	query, _ := received.Describe(http) // a decoded path may contain any '%'
-	http.Headers, http.Query = headers, request.Values(r.Query)
+	http.Headers = headers
+	http.Query = request.Values(r.Query)
 	if len(r.Conflicts) > 0 {
 		http.Headers = repeated{headers, r.Conflicts}
 	}
 	if query != "" {
 		http.Query = parameters{r.Query, query}
 	}
-	http.Route, http.JWT = nil, nil
+	http.Route = nil
+	http.JWT = nil
 	if r.Route != nil {
 		http.Route = &request.Route{Namespace: r.Route.Namespace, Name: r.Route.Name, Rule: r.Route.Rule}
 	}

@@ -24,7 +24,8 @@ func read(text string) (*request.Request, error) {
 
 func TestFill(t *testing.T) {
 	user := []request.Entry{{Key: "user", Value: "u"}}
-	nothing, login := request.Values(nil), request.HTTP{
+	nothing := request.Values(nil)
+	login := request.HTTP{
 		Method: "POST", Path: "/login", RawPath: "//login", Host: "shop.example", Source: "203.0.113.9", Headers: request.Values{}, Query: request.Values(nil),
 	}
 	for text, want := range map[string]request.Request{

@@ -101,7 +101,8 @@ func newBuilder(members []Member, quota int) *builder {
 // is that the other zones have a member that is up, and a fifth of all members. With fewer,
 // these members would hold the copies of almost the whole pool.
 func (b *builder) requireOtherZones() {
-	up, upIn := 0, make([]int, len(b.zones))
+	up := 0
+	upIn := make([]int, len(b.zones))
 	for _, m := range b.members {
 		if !m.Down {
 			up++
@@ -153,7 +154,8 @@ func (b *builder) endSearch(p *place) {
 
 // canBackUp reports whether a member may be the backup of an owner.
 func (b *builder) canBackUp(member, owner int32) bool {
-	m, from := &b.members[member], b.members[owner].zone
+	m := &b.members[member]
+	from := b.members[owner].zone
 	return member != owner && !m.Down && (m.zone != from || !b.zones[from].otherZone)
 }
 

@@ -50,12 +50,14 @@ func BenchmarkCompare(b *testing.B) {
 				start := time.Now()
 				owner, bytes := c.build(all)
 				built := time.Since(start)
-				owners, count := make([]int32, keys), make([]int, n)
+				owners := make([]int32, keys)
+				count := make([]int, n)
 				for i := range owners {
 					owners[i] = owner(key(uint64(i)))
 					count[owners[i]]++
 				}
-				moved, had := 0, 0
+				moved := 0
+				had := 0
 				for _, gone := range []int{0, n / 2, n - 1} {
 					had += count[gone]
 					after, _ := c.build(without(all, gone))
@@ -99,10 +101,12 @@ func weight(a, b uint64) uint64 {
 func rendezvous(all []ring.Member) (func(limit.Key) int32, int) {
 	hashes := hashes(all)
 	return func(k limit.Key) int32 {
-		best, top := 0, uint64(0)
+		best := 0
+		top := uint64(0)
 		for i, h := range hashes {
 			if w := weight(h, k.Hi); w >= top {
-				best, top = i, w
+				best = i
+				top = w
 			}
 		}
 		return all[best].Number
@@ -131,7 +135,9 @@ func virtualNodes(all []ring.Member) (func(limit.Key) int32, int) {
 // jump is jump consistent hashing by Lamping and Veach (2014). It numbers the members by name.
 func jump(all []ring.Member) (func(limit.Key) int32, int) {
 	return func(k limit.Key) int32 {
-		h, b, j := k.Hi, int64(-1), int64(0)
+		h := k.Hi
+		b := int64(-1)
+		j := int64(0)
 		for j < int64(len(all)) {
 			b = j
 			h = h*2862933555777941757 + 1
@@ -148,7 +154,8 @@ func maglev(all []ring.Member) (func(limit.Key) int32, int) {
 	for i := range table {
 		table[i] = -1
 	}
-	hashes, next := hashes(all), make([]uint64, len(all))
+	hashes := hashes(all)
+	next := make([]uint64, len(all))
 	for left := size; ; {
 		for i, h := range hashes {
 			at := func() uint64 { return (h>>32 + next[i]*(h&math.MaxUint32%(size-1)+1)) % size }
@@ -156,7 +163,8 @@ func maglev(all []ring.Member) (func(limit.Key) int32, int) {
 				next[i]++
 			}
 			table[at()] = all[i].Number
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return func(k limit.Key) int32 { return table[k.Hi%size] }, 4 * size
 			}
 		}
@@ -167,13 +175,17 @@ func maglev(all []ring.Member) (func(limit.Key) int32, int) {
 // that have not reached their quota: Mirrokni, Thorup and Zadimoghaddam (2016).
 func partitions(size int, bound float64) func([]ring.Member) (func(limit.Key) int32, int) {
 	return func(all []ring.Member) (func(limit.Key) int32, int) {
-		hashes, has, table := hashes(all), make([]int, len(all)), make([]int32, size)
+		hashes := hashes(all)
+		has := make([]int, len(all))
+		table := make([]int32, size)
 		most := share(size, len(all), bound)
 		for p := range table {
-			best, top := -1, uint64(0)
+			best := -1
+			top := uint64(0)
 			for i, h := range hashes {
 				if w := weight(h, uint64(p)); has[i] < most && (best < 0 || w > top) {
-					best, top = i, w
+					best = i
+					top = w
 				}
 			}
 			has[best]++

@@ -56,16 +56,20 @@ func New(nodes []Node) Ring {
 // Owner returns the numbers of the node that owns a key, and of its backup: the node that would
 // own the key without the owner. A number is -1 if there is no such node.
 func (r Ring) Owner(k limit.Key) (owner, backup int32) {
-	owner, backup = -1, -1
+	owner = -1
+	backup = -1
 	var highest, second uint64 // weights of the two nodes
 	for _, node := range r.nodes {
 		weight := mix(node.hash ^ k.Hi)
 		switch {
 		case owner < 0 || weight > highest:
-			backup, second = owner, highest
-			owner, highest = node.number, weight
+			backup = owner
+			second = highest
+			owner = node.number
+			highest = weight
 		case backup < 0 || weight > second:
-			backup, second = node.number, weight
+			backup = node.number
+			second = weight
 		}
 	}
 	return owner, backup

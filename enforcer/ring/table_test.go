@@ -37,7 +37,8 @@ func pool(t *rapid.T, maxMembers int, down bool) []ring.Member {
 
 // loads returns how many partitions each of n members owns, and how many it backs up.
 func loads(t *ring.Table, n int) (owned, copied []int) {
-	owned, copied = make([]int, n), make([]int, n)
+	owned = make([]int, n)
+	copied = make([]int, n)
 	for p := range ring.Partitions {
 		owner, backup := t.At(uint16(p))
 		owned[owner]++
@@ -87,7 +88,8 @@ func TestOwnersAreTheSameInEveryVersion(t *testing.T) {
 
 func TestAThousandMembersOwnAMillionKeysEvenly(t *testing.T) {
 	const n, keys = 1000, 1_000_000
-	table, count := ring.NewTable(members(n, 3)), make([]int, n)
+	table := ring.NewTable(members(n, 3))
+	count := make([]int, n)
 	for i := range uint64(keys) {
 		owner, _ := table.Owner(key(i))
 		count[owner]++
@@ -117,7 +119,8 @@ func TestTheBackupIsAnotherMemberInAnotherZone(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := pool(t, 100, true)
 		var up int
-		members, upIn := map[string]int{}, map[string]int{}
+		members := map[string]int{}
+		upIn := map[string]int{}
 		for _, m := range all {
 			members[m.Zone]++
 			if !m.Down {
@@ -222,7 +225,8 @@ func TestBackupsOwnMostKeysOfAMemberThatLeft(t *testing.T) {
 func takenOver(n, zones int) float64 {
 	all := members(n, zones)
 	before := ring.NewTable(all)
-	had, took := 0, 0
+	had := 0
+	took := 0
 	for _, gone := range []int{0, n / 2, n - 1} {
 		after := ring.NewTable(without(all, gone))
 		for p := range ring.Partitions {

@@ -16,7 +16,9 @@ import (
 type always struct{ answer request.Answer }
 
 func (a *always) Decide(_ *request.Request, ans *request.Answer) {
-	ans.Outcome, ans.KnownDomain, ans.Verdict = a.answer.Outcome, true, a.answer.Verdict
+	ans.Outcome = a.answer.Outcome
+	ans.KnownDomain = true
+	ans.Verdict = a.answer.Verdict
 	ans.Descriptors = append(ans.Descriptors[:0], a.answer.Descriptors...)
 }
 

@@ -125,7 +125,8 @@ func unmarshalFields(data []byte, m proto.Message, set func(field) (known bool, 
 	for len(data) > 0 {
 		var f field
 		var tag, size int
-		if f.number, f.kind, tag = protowire.ConsumeTag(data); tag < 0 {
+		f.number, f.kind, tag = protowire.ConsumeTag(data)
+		if tag < 0 {
 			return protowire.ParseError(tag)
 		}
 		switch f.kind {

@@ -62,7 +62,8 @@ func TestTextThatIsNotUTF8IsDecided(t *testing.T) {
 		want := request.Request{Domain: "edge", Cost: 2, Descriptors: []request.Descriptor{
 			{Entries: entries("remote_address", "203.0.113.9")}, {Entries: entries("agent", text)},
 		}}
-		d.asked.Patience, d.asked.Caller = 0, nil
+		d.asked.Patience = 0
+		d.asked.Caller = nil
 		if diff := cmp.Diff(want, d.asked); diff != "" {
 			t.Errorf("%q: asked (-want +got):\n%s", text, diff)
 		}
@@ -94,15 +95,18 @@ func FuzzUnmarshalCall(f *testing.F) {
 	own.Limit = &ratelimitv3.RateLimitDescriptor_RateLimitOverride{
 		RequestsPerUnit: 5, Unit: typev3.RateLimitUnit_MINUTE, UnitMultiplier: wrapperspb.UInt32(10),
 	}
-	own.HitsAddend, own.IsNegativeHits = wrapperspb.UInt64(3), true
+	own.HitsAddend = wrapperspb.UInt64(3)
+	own.IsNegativeHits = true
 	call := &rlsv3.RateLimitRequest{Domain: "edge", HitsAddend: 2, Descriptors: []*ratelimitv3.RateLimitDescriptor{own, descriptor("a", ""), descriptor()}}
 	f.Add(marshalAs(f, call, "cafX", "cafX"))
 	f.Add(marshalAs(f, call, "cafX", "caf\xe9"))
 	f.Add(marshalAs(f, call, "edge", "edg\xe9"))
 	f.Add(marshalAs(f, &rlsv3.RateLimitRequest{Descriptors: []*ratelimitv3.RateLimitDescriptor{descriptor("b", "")}}, "b", "b"))
 	f.Fuzz(func(t *testing.T, wire []byte) {
-		want, got := &rlsv3.RateLimitRequest{}, proto.CloneOf(call) // nothing of the previous call may remain
-		wantErr, err := proto.Unmarshal(wire, want), rls.UnmarshalCall(wire, got)
+		want := &rlsv3.RateLimitRequest{}
+		got := proto.CloneOf(call) // nothing of the previous call may remain
+		wantErr := proto.Unmarshal(wire, want)
+		err := rls.UnmarshalCall(wire, got)
 		switch {
 		case wantErr == nil && err != nil:
 			t.Fatalf("a valid call is an error: %v", err)

@@ -16,7 +16,8 @@ func TestAnIncompletePrefaceClosesTheConnection(t *testing.T) {
 	for name, preface := range map[string]string{"nothing": "", "a part": "PRI * HTTP/2.0\r\n"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				listener, server := bufconn.Listen(1<<10), rls.New(rls.Options{}).GRPC()
+				listener := bufconn.Listen(1 << 10)
+				server := rls.New(rls.Options{}).GRPC()
 				done := make(chan error)
 				go func() { done <- server.Serve(listener) }()
 				conn, err := listener.DialContext(t.Context())

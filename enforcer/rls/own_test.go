@@ -50,7 +50,8 @@ func TestUnitMultiplier(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tc.want.Limit, tc.want.Burst = "override", tc.want.Requests
+		tc.want.Limit = "override"
+		tc.want.Burst = tc.want.Requests
 		if diff := cmp.Diff(tc.want, d.asked.Descriptors[0].Own.Quota); diff != "" {
 			t.Errorf("%d per %d %v (-want +got):\n%s", tc.requests, tc.multiplier, tc.unit, diff)
 		}

@@ -50,7 +50,8 @@ func (d *decider) Decide(req *request.Request, ans *request.Answer) {
 // dial serves s in memory, and returns a connection to it.
 func dial(t *testing.T, s *rls.Server) *grpc.ClientConn {
 	t.Helper()
-	listener, server := bufconn.Listen(1<<16), s.GRPC()
+	listener := bufconn.Listen(1 << 16)
+	server := s.GRPC()
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(listener) }()
 	t.Cleanup(func() {
@@ -245,7 +246,8 @@ func TestTranslationOfAnAnswer(t *testing.T) {
 	short := request.Quota{Policy: "shop", Limit: "short", Requests: 5, Burst: 5, Per: 250 * limit.Millisecond}
 	free := request.Quota{Policy: "shop", Limit: "free", Requests: limit.MaxAmount, Burst: limit.MaxAmount}
 	denial := request.Verdict{Quota: &perSecond, Denied: true, ResetAfter: limit.Second, RetryAfter: 100 * limit.Millisecond}
-	ok, over := rlsv3.RateLimitResponse_OK, rlsv3.RateLimitResponse_OVER_LIMIT
+	ok := rlsv3.RateLimitResponse_OK
+	over := rlsv3.RateLimitResponse_OVER_LIMIT
 	type limitOf = rlsv3.RateLimitResponse_RateLimit
 
 	d := &decider{answer: request.Answer{

@@ -34,7 +34,8 @@ func (w *scratch) translate(in *rlsv3.RateLimitRequest) error {
 	}
 	descriptors := w.req.Descriptors[:0]
 	w.req = request.Request{Domain: in.GetDomain(), Cost: max(1, limit.Amount(in.GetHitsAddend()))}
-	w.unreadable, w.multiplies = w.unreadable[:0], false
+	w.unreadable = w.unreadable[:0]
+	w.multiplies = false
 	var first error
 	for i, d := range in.GetDescriptors() {
 		var next request.Descriptor
@@ -72,11 +73,13 @@ func translateDescriptor(d *ratelimitv3.RateLimitDescriptor, out *request.Descri
 	}
 	*out = request.Descriptor{Entries: entries}
 	if hits := d.GetHitsAddend(); hits != nil {
-		out.HasCost, out.Cost = true, limit.Amount(min(hits.GetValue(), math.MaxInt64))
+		out.HasCost = true
+		out.Cost = limit.Amount(min(hits.GetValue(), math.MaxInt64))
 	}
 	if d.GetIsNegativeHits() {
 		if !out.HasCost {
-			out.HasCost, out.Cost = true, cost
+			out.HasCost = true
+			out.Cost = cost
 		}
 		out.Cost = -out.Cost
 	}
@@ -107,17 +110,22 @@ func ownLimit(o *ratelimitv3.RateLimitDescriptor_RateLimitOverride) (*request.Ow
 	case typev3.RateLimitUnit_HOUR:
 		q.Per = limit.Hour
 	case typev3.RateLimitUnit_DAY:
-		q.Per, q.Calendar = limit.Day, "Day"
+		q.Per = limit.Day
+		q.Calendar = "Day"
 	case typev3.RateLimitUnit_MONTH:
-		q.Per, q.Calendar = 30*limit.Day, "Month"
+		q.Per = 30 * limit.Day
+		q.Calendar = "Month"
 	case typev3.RateLimitUnit_YEAR:
-		q.Per, q.Calendar = 365*limit.Day, "Year"
+		q.Per = 365 * limit.Day
+		q.Calendar = "Year"
 	default:
 		return nil, fmt.Errorf(".unit is %s: send SECOND, MINUTE, HOUR, DAY, MONTH or YEAR", o.GetUnit())
 	}
 	switch n := limit.Amount(o.GetUnitMultiplier().GetValue()); {
 	case q.Requests == unlimitedRequests:
-		q.Requests, q.Per, q.Calendar = limit.MaxAmount, 0, ""
+		q.Requests = limit.MaxAmount
+		q.Per = 0
+		q.Calendar = ""
 	case n > 1:
 		multiply(&q, n)
 	}
@@ -134,7 +142,8 @@ func multiply(q *request.Quota, n limit.Amount) {
 		n = longest
 	}
 	if n > 1 {
-		q.Per, q.Calendar = q.Per*limit.Span(n), ""
+		q.Per = q.Per * limit.Span(n)
+		q.Calendar = ""
 	}
 }
 
@@ -174,7 +183,8 @@ func headers(fields []quotafields.Field) []*corev3.HeaderValue {
 	all := make([]*corev3.HeaderValue, len(room))
 	for i := range room {
 		all[i] = &room[i]
-		all[i].Key, all[i].Value = fields[i].Name, fields[i].Value
+		all[i].Key = fields[i].Name
+		all[i].Value = fields[i].Value
 	}
 	return all
 }
@@ -188,7 +198,8 @@ type statusRoom struct {
 // statuses returns the status of each descriptor of the call. Invalid descriptors are OK and have
 // no limit.
 func (w *scratch) statuses() []*rlsv3.RateLimitResponse_DescriptorStatus {
-	verdicts, unreadable := w.ans.Descriptors, w.unreadable
+	verdicts := w.ans.Descriptors
+	unreadable := w.unreadable
 	room := make([]statusRoom, len(verdicts)+len(unreadable))
 	all := make([]*rlsv3.RateLimitResponse_DescriptorStatus, len(room))
 	for i := range room {
@@ -245,7 +256,8 @@ var units = []struct {
 func currentLimit(q *request.Quota) *rlsv3.RateLimitResponse_RateLimit {
 	out := multipliedLimit(q)
 	if out.GetUnitMultiplier() != nil {
-		out.Unit, out.UnitMultiplier = rlsv3.RateLimitResponse_RateLimit_UNKNOWN, nil
+		out.Unit = rlsv3.RateLimitResponse_RateLimit_UNKNOWN
+		out.UnitMultiplier = nil
 	}
 	return out
 }

@@ -24,7 +24,8 @@ func TestALimitThatCannotBeChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	status, headers := out.GetStatuses()[0], out.GetResponseHeadersToAdd()
+	status := out.GetStatuses()[0]
+	headers := out.GetResponseHeadersToAdd()
 	if out.GetOverallCode() != rlsv3.RateLimitResponse_OVER_LIMIT || status.GetCode() != rlsv3.RateLimitResponse_OVER_LIMIT || status.GetCurrentLimit() != nil {
 		t.Errorf("the answer is %v with the status %v", out.GetOverallCode(), status)
 	}

@@ -58,7 +58,9 @@ func NewHome(r *Rule, now, ready limit.Instant) *Home {
 // has arrived before.
 func (h *Home) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now limit.Instant) (fell float64, ok bool) {
 	report := *rep
-	report.Used, report.Generation, report.Unreported = rep.Taken, rep.Era, rep.Untold
+	report.Used = rep.Taken
+	report.Generation = rep.Era
+	report.Unreported = rep.Untold
 	return h.ledger.Apply(p, r, estimate.Sender{Node: from.Node, Incarnation: from.Life, Seq: from.Seq}, &report, now)
 }
 

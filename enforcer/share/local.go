@@ -25,7 +25,8 @@ type HomeRef struct {
 
 // synced returns the estimate, with the fields of l that the caller may have set.
 func (l *Local) synced() *estimate.Estimate {
-	l.Generation, l.Backup = l.Era, l.Heir
+	l.Generation = l.Era
+	l.Backup = l.Heir
 	return &l.Estimate
 }
 

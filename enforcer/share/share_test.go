@@ -76,7 +76,8 @@ func TestTwoNodesShareALimit(t *testing.T) {
 				rep := l.Report(p, r, s, now)
 				home.Apply(p, r, share.Sender{Node: int32(i), Life: 1, Seq: ms}, &rep, now)
 			}
-			states[i], in[i] = s, nil
+			states[i] = s
+			in[i] = nil
 		}
 		home.Check(p, r, now, share.Pool{Reached: 2}, 0, 1, &in)
 	}
@@ -106,7 +107,8 @@ func TestTheFieldsOfALocalTakeEffect(t *testing.T) {
 	if !l.Heir || l.Idle(start) {
 		t.Error("the backup's copy is not kept")
 	}
-	if l.Heir = false; !l.Idle(start) {
+	l.Heir = false
+	if !l.Idle(start) {
 		t.Error("an unused counter is not idle")
 	}
 	l.Count(p, r, start, 5, true)
@@ -131,7 +133,8 @@ func TestAStorePassesCounters(t *testing.T) {
 	take(100)
 	var rep share.Report
 	store.Changed(start, 10, func(c *share.Counter) bool {
-		if c.Settle(start); c.ID == id && c.Due(start) && c.Rule.MustTell(100) {
+		c.Settle(start)
+		if c.ID == id && c.Due(start) && c.Rule.MustTell(100) {
 			rep = c.Report(start)
 		}
 		c.Rest(start)

@@ -96,7 +96,8 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 		o.Note("Warning: " + warning)
 	}
 	o.Note(fmt.Sprintf("Read %s. Comparing the table with the file.", summary))
-	r.Rows, r.KeyColumn = summary.Rows, summary.Key
+	r.Rows = summary.Rows
+	r.KeyColumn = summary.Key
 	err = conn.QueryRow(ctx, "SELECT added, changed, deleted FROM sluice.replace_rows($1, $2, $3)", o.Namespace, o.Table, o.Force).Scan(&r.Added, &r.Changed, &r.Deleted)
 	if err != nil {
 		return Result{}, fmt.Errorf("%w\nNothing was written", explain(err))
@@ -132,7 +133,8 @@ func openInput(o *Options) (*input, error) {
 
 func (in *input) Read(p []byte) (int, error) {
 	n, err := in.ReadCloser.Read(p)
-	if in.read += int64(n); in.progress != nil {
+	in.read += int64(n)
+	if in.progress != nil {
 		in.progress(in.read, in.size)
 	}
 	return n, err
@@ -213,7 +215,8 @@ func copyRows(ctx context.Context, conn *pgx.Conn, in *input, keyColumn string) 
 		row, _ := next()
 		return row, nil
 	}))
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return summary, explain(err)
 	}
 	return summary, fileErr

@@ -92,7 +92,8 @@ func (s *stage) offerScenario(pods []*pod, c *scenario) (figures, error) {
 	for i := range c.clients {
 		l.Clients = append(l.Clients, fmt.Sprintf("%s %d", c.name, i))
 	}
-	alive, from := pods, warmUp
+	alive := pods
+	from := warmUp
 	l.To = func(r *rand.Rand, at time.Duration, client int) grpc.ClientConnInterface {
 		if c.crash > 0 && at > warmUp+c.crash && len(alive) == len(pods) {
 			alive = pods[:len(pods)-1] // the others get its calls, like with a load balancer
@@ -116,9 +117,15 @@ func (s *stage) offerScenario(pods []*pod, c *scenario) (figures, error) {
 
 func printLine(t *tabwriter.Writer, pods int, c *scenario, f *figures, verdict string) {
 	g := c.goals()
-	steady, exact, goal, refused := percent(f.steady), percent(f.exact), g.steady(), "-"
+	steady := percent(f.steady)
+	exact := percent(f.exact)
+	goal := g.steady()
+	refused := "-"
 	if c.kind == under {
-		steady, exact, goal, refused = "-", "-", "-", strconv.Itoa(f.refused)
+		steady = "-"
+		exact = "-"
+		goal = "-"
+		refused = strconv.Itoa(f.refused)
 	}
 	if c.kind == recovery {
 		verdict += fmt.Sprintf(", worst 2 s %s", percent(f.worstAfterKill))

@@ -79,7 +79,8 @@ func (s *stage) startAllowAll(n int, env []string, protocol string) (servers []*
 		}); err != nil {
 			return nil, nil, err
 		}
-		servers, addresses = append(servers, p), append(addresses, address)
+		servers = append(servers, p)
+		addresses = append(addresses, address)
 	}
 	return servers, addresses, nil
 }

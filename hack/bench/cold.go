@@ -90,7 +90,8 @@ func (s *stage) cold(pods []*pod, q quota, rate float64, round int) (latencies, 
 
 // printCold prints the medians of all rounds with the goal, and returns whether it was met.
 func printCold(t *tabwriter.Writer, what string, gossip, exact []latencies) (met bool) {
-	p50, p99 := func(l latencies) float64 { return float64(l.median) }, func(l latencies) float64 { return float64(l.p99) }
+	p50 := func(l latencies) float64 { return float64(l.median) }
+	p99 := func(l latencies) float64 { return float64(l.p99) }
 	added := func(of func(latencies) float64) time.Duration {
 		return time.Duration(median(exact, of) - median(gossip, of))
 	}

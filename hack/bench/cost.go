@@ -83,7 +83,8 @@ func idleCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 			return false, err
 		}
 		part := float64(after-before[i]) / float64(time.Since(began))
-		worst, total = max(worst, part), total+part
+		worst = max(worst, part)
+		total += part
 	}
 	traffic, err := gossipOf(pods)
 	if err != nil {

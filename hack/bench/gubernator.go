@@ -54,7 +54,8 @@ func (g gubernator) Invoke(ctx context.Context, _ string, args, reply any, _ ...
 		return fmt.Errorf("gubernator: %w", err)
 	}
 	resp := reply.(*rlsv3.RateLimitResponse)
-	if resp.OverallCode = rlsv3.RateLimitResponse_OK; over {
+	resp.OverallCode = rlsv3.RateLimitResponse_OK
+	if over {
 		resp.OverallCode = rlsv3.RateLimitResponse_OVER_LIMIT
 	}
 	return nil

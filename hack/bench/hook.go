@@ -41,7 +41,9 @@ func hookCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		return false, fmt.Errorf("hack/proxies/install.sh finds no Envoy: %w", err)
 	}
 	attached := farQuota
-	attached.domain, attached.route, attached.key = "attached", "cart", "request.headers['x-api-key']"
+	attached.domain = "attached"
+	attached.route = "cart"
+	attached.key = "request.headers['x-api-key']"
 	pods, err := s.startPool(1, []quota{farQuota, attached})
 	if err != nil {
 		return false, err
@@ -88,9 +90,11 @@ func printSides(t *tabwriter.Writer, sides []*side) (met bool) {
 			micros(one.inEnvoy)/float64(one.requests), micros(one.inEnforcer)/float64(one.requests)), "", true)
 	}
 	for i, one := range sides[1:] {
-		ratio, goal := float64(sides[0].inEnvoy+sides[0].inEnforcer)/float64(one.inEnvoy+one.inEnforcer), ""
+		ratio := float64(sides[0].inEnvoy+sides[0].inEnforcer) / float64(one.inEnvoy+one.inEnforcer)
+		goal := ""
 		if i == 0 {
-			met, goal = ratio <= maxHookRatio, fmt.Sprintf("≤ %.1f", maxHookRatio)
+			met = ratio <= maxHookRatio
+			goal = fmt.Sprintf("≤ %.1f", maxHookRatio)
 		}
 		line(t, "the hook, relative to "+one.name, fmt.Sprintf("%.2f", ratio), goal, met)
 	}
@@ -115,7 +119,9 @@ func (s *stage) alternate(sides []*side) error {
 				return fmt.Errorf("%s: %w", one.name, err)
 			}
 			if turn == 0 {
-				one.requests, one.inEnvoy, one.inEnforcer = 0, 0, 0
+				one.requests = 0
+				one.inEnvoy = 0
+				one.inEnforcer = 0
 			}
 		}
 		if turn%turnsPerRound == 0 && turn > 0 {

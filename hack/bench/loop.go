@@ -164,7 +164,9 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	if err != nil {
 		return err
 	}
-	n, denied, lasted := l.answered.Load(), l.denied.Load(), time.Since(began)
+	n := l.answered.Load()
+	denied := l.denied.Load()
+	lasted := time.Since(began)
 	after, err := cpuOf(l.server.processes)
 	if err != nil {
 		return err
@@ -177,6 +179,8 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	if n == 0 {
 		return fmt.Errorf("%s answered no call in %v", l.server.name, lasted)
 	}
-	r.perDecision, r.perSecond, r.denied = (after-before)/time.Duration(n), float64(n)/lasted.Seconds(), float64(denied)/float64(n)
+	r.perDecision = (after - before) / time.Duration(n)
+	r.perSecond = float64(n) / lasted.Seconds()
+	r.denied = float64(denied) / float64(n)
 	return nil
 }

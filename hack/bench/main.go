@@ -153,7 +153,8 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 		return nil, opts, err
 	}
 	commands := map[string]func(*stage) (bool, error){"accuracy": accuracy, "cost": cost, "clients": clientsCost, "database": database}
-	if command = commands[set.Arg(0)]; command == nil || set.NArg() != 1 {
+	command = commands[set.Arg(0)]
+	if command == nil || set.NArg() != 1 {
 		return nil, opts, fmt.Errorf("%q is no command: use accuracy, cost, clients or database", set.Args())
 	}
 	return command, opts, nil

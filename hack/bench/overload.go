@@ -96,7 +96,8 @@ func (s *stage) overload(t *tabwriter.Writer, name string, connections int) (met
 		return false, err
 	}
 
-	worst, growth := took[len(took)-1], float64(after)/float64(before)
+	worst := took[len(took)-1]
+	growth := float64(after) / float64(before)
 	describe := func(a *load.Answered) string {
 		return fmt.Sprintf("%.0f/s, p50 %s p99 %s ms; %d refused, %d failed", float64(len(a.Latencies))/overloadFor.Seconds(), millis(a.Quantile(.5)), millis(a.Quantile(.99)), a.Refused, a.Failed)
 	}
@@ -133,9 +134,10 @@ func (p *pod) probe(ctx context.Context) (took []time.Duration) {
 		began := time.Now()
 		resp, err := client.Get("http://" + p.Admin + []string{"/readyz", "/healthz"}[i%2])
 		one := time.Since(began)
-		if err != nil {
-			one = probeTimeout
-		} else if _ = resp.Body.Close(); resp.StatusCode != http.StatusOK {
+		if err == nil {
+			_ = resp.Body.Close()
+		}
+		if err != nil || resp.StatusCode != http.StatusOK {
 			one = probeTimeout
 		}
 		took = append(took, one)

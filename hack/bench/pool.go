@@ -42,7 +42,8 @@ const overPrefix = "over-"
 
 // shared returns the same quota with another domain and sharing.
 func (q quota) shared(domain, sharing string) quota {
-	q.domain, q.sharing = domain, sharing
+	q.domain = domain
+	q.sharing = sharing
 	return q
 }
 

@@ -192,11 +192,14 @@ func (c *scenario) figure(o *load.Offered, from, to time.Duration) figures {
 	f.beyond, f.debt = slices.Max(o.Beyond(c.quota.limit(), c.clients)), slices.Max(o.Debt(c.quota.limit(), c.clients))
 	rate := c.quota.perSecond()
 	f.offered = float64(len(o.Answers)) / (c.factor * rate * float64(c.clients) * to.Seconds())
-	exact, total, totalExact := o.Exact(c.quota.limit(), c.clients), 0, 0
+	exact := o.Exact(c.quota.limit(), c.clients)
+	total := 0
+	totalExact := 0
 	limit := rate * (to - from).Seconds()
 	for i, times := range o.Admissions(c.clients) {
 		n, best := load.Within(times, from, to), load.Within(exact[i], from, to)
-		total, totalExact = total+n, totalExact+best
+		total += n
+		totalExact += best
 		f.steady, f.exact = load.Farther(f.steady, float64(n)/limit), load.Farther(f.exact, float64(n)/float64(max(1, best)))
 		f.window = max(f.window, float64(load.WorstWindow(times, window))/(rate*window.Seconds()+float64(c.quota.burst)))
 		for at := from; c.kind == recovery && at+2*time.Second <= to; at += 100 * time.Millisecond {
@@ -204,7 +207,8 @@ func (c *scenario) figure(o *load.Offered, from, to time.Duration) figures {
 		}
 	}
 	if c.kind == together {
-		f.steady, f.exact = float64(total)/(limit*float64(c.clients)), float64(total)/float64(max(1, totalExact))
+		f.steady = float64(total) / (limit * float64(c.clients))
+		f.exact = float64(total) / float64(max(1, totalExact))
 	}
 	return f
 }

@@ -59,9 +59,11 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 
 // startServer starts a pool, or for 0 enforcers one server that allows every call.
 func (s *stage) startServer(name string, enforcers int, q quota, overHTTP bool) (one *server, end func(), err error) {
-	protocol, connect := overGRPC, dial
+	protocol := overGRPC
+	connect := dial
 	if overHTTP {
-		protocol, connect = overHTTP1, dialForwardAuth
+		protocol = overHTTP1
+		connect = dialForwardAuth
 	}
 	if enforcers == 0 {
 		all, addresses, err := s.startAllowAll(1, nil, protocol)
@@ -97,7 +99,8 @@ func dialForwardAuth(address string) (conn, error) {
 
 // Invoke implements grpc.ClientConnInterface for ShouldRateLimit.
 func (f *forwardAuth) Invoke(ctx context.Context, _ string, args, reply any, _ ...grpc.CallOption) error {
-	call, answer := args.(*rlsv3.RateLimitRequest), reply.(*rlsv3.RateLimitResponse)
+	call := args.(*rlsv3.RateLimitRequest)
+	answer := reply.(*rlsv3.RateLimitResponse)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+f.address+"/v1/auth/"+call.GetDomain()+"?headers=x-forwarded", http.NoBody)
 	if err != nil {
 		return err

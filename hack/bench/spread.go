@@ -25,7 +25,8 @@ func skewed(r *rand.Rand, _ time.Duration, _, n int) int {
 	}
 	at := r.Float64() * total
 	for i, w := range all {
-		if at -= w; at < 0 {
+		at -= w
+		if at < 0 {
 			return i
 		}
 	}

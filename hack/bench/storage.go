@@ -13,8 +13,12 @@ const mostStorageRatio = 1.05
 
 // longQuota is clientsQuota for a period of some days.
 func longQuota(per string, days float64) quota {
-	q, seconds := clientsQuota, days*86_400
-	q.requests, q.per, q.seconds, q.burst = 1_000_000, per, seconds, 1_000_000
+	q := clientsQuota
+	seconds := days * 86_400
+	q.requests = 1_000_000
+	q.per = per
+	q.seconds = seconds
+	q.burst = 1_000_000
 	q.over = &quota{requests: 10, per: per, seconds: seconds, burst: 10}
 	return q
 }

@@ -175,7 +175,9 @@ func (p *page) looks(name string, width int64, scheme string) {
 	if wide := value[int64](p, "document.documentElement.scrollWidth"); wide > width {
 		p.t.Errorf("at a width of %d pixels, the page is %d wide", width, wide)
 	}
-	if got, dark := value[string](p, "getComputedStyle(document.body).backgroundColor"), scheme == "dark"; dark != strings.HasPrefix(got, "rgb(18,") {
+	got := value[string](p, "getComputedStyle(document.body).backgroundColor")
+	dark := scheme == "dark"
+	if dark != strings.HasPrefix(got, "rgb(18,") {
 		p.t.Errorf("scheme %s has the background %s", scheme, got)
 	}
 	if folder := os.Getenv("SCREENSHOTS"); folder != "" {

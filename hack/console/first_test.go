@@ -31,7 +31,9 @@ func startStandalone(t *testing.T) (console, commands string) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "launcher"), "--bin", bin, "--base-port", "0", "standalone")
-	cmd.Dir, cmd.Stderr, cmd.Cancel = "../..", t.Output(), func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.Dir = "../.."
+	cmd.Stderr = t.Output()
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -45,7 +47,8 @@ func startStandalone(t *testing.T) (console, commands string) {
 		if address, ok := strings.CutPrefix(line, "Console: "); ok {
 			console = address + "/"
 		} else if commands != "" || strings.HasPrefix(line, "for ") {
-			if commands += line + "\n"; strings.HasPrefix(line, "done") {
+			commands += line + "\n"
+			if strings.HasPrefix(line, "done") {
 				return console, commands
 			}
 		}

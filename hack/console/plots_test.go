@@ -59,8 +59,10 @@ func inventHistory(resp *http.Response) error {
 	steps := len(history["coverage"].([]any))
 	history["coverage"] = slices.Concat(slices.Repeat([]string{"some"}, 5), slices.Repeat([]string{"all"}, steps-5))
 	for n, l := range figures["limits"].([]any) {
-		l, noise := l.(map[string]any), rand.New(rand.NewPCG(1, uint64(n)))
-		admitted, limited := make([]float64, steps), make([]float64, steps)
+		l := l.(map[string]any)
+		noise := rand.New(rand.NewPCG(1, uint64(n)))
+		admitted := make([]float64, steps)
+		limited := make([]float64, steps)
 		for i := range steps {
 			surge := 1 / (1 + math.Exp(float64(58-i)/1.5)) // a client begins to send too much
 			admitted[i] = max(1, l["admittedPerSecond"].(float64)) * (0.62 + 0.3*surge + 0.05*math.Sin(float64(i+9*n)/6) + 0.1*noise.Float64())
@@ -73,7 +75,8 @@ func inventHistory(resp *http.Response) error {
 		l["plot"] = map[string]any{"admitted": admitted, kind: limited}
 	}
 	text, err := json.Marshal(figures)
-	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(text)), -1
+	resp.Body = io.NopCloser(bytes.NewReader(text))
+	resp.ContentLength = -1
 	resp.Header.Del("Content-Length")
 	return err
 }

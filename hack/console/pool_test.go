@@ -49,7 +49,8 @@ func load(t *testing.T, pool program.Pool) {
 				return
 			case <-every.C:
 			}
-			domain, path := "storefront", "/"
+			domain := "storefront"
+			path := "/"
 			switch {
 			case i%12 == 5:
 				domain = "login"

@@ -19,7 +19,8 @@ import (
 // an attacker guesses passwords in the afternoon.
 func dayOfAShop() *bytes.Buffer {
 	var log bytes.Buffer
-	random, midnight := rand.New(rand.NewPCG(1, 2)), time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)
+	random := rand.New(rand.NewPCG(1, 2))
+	midnight := time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)
 	var now time.Time
 	request := func(chance float64, address, line string) {
 		for ; random.Float64() < chance; chance-- {

@@ -17,7 +17,8 @@ import (
 // visitorsOfAShop returns an access log of 600 browsers, 40 crawlers, and a scraper with an agent and a path.
 func visitorsOfAShop(agent, path string) *bytes.Buffer {
 	var log bytes.Buffer
-	random, midnight := rand.New(rand.NewPCG(1, 2)), time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)
+	random := rand.New(rand.NewPCG(1, 2))
+	midnight := time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)
 	send := func(address, agent, path string, requests int, apart time.Duration) {
 		start := midnight.Add(time.Duration(random.IntN(22*60)) * time.Minute)
 		for i := range requests {

@@ -110,7 +110,8 @@ func flagsIn(help string) []flag {
 	}
 	for i := range all {
 		if m := standard.FindStringSubmatch(all[i].help); m != nil {
-			all[i].help, all[i].standard = m[1], strings.Trim(m[2], `"`)
+			all[i].help = m[1]
+			all[i].standard = strings.Trim(m[2], `"`)
 		}
 	}
 	return all

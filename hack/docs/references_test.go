@@ -79,7 +79,8 @@ func checkLink(t *testing.T, page, target string) {
 		return
 	}
 	file, section, _ := strings.Cut(target, "#")
-	if file = path.Join(path.Dir(page), file); strings.HasPrefix(target, "#") {
+	file = path.Join(path.Dir(page), file)
+	if strings.HasPrefix(target, "#") {
 		file = page
 	}
 	switch {
@@ -106,7 +107,8 @@ func hasSection(text, anchor string) bool {
 func checkTests(t *testing.T, page, command string) {
 	t.Helper()
 	for _, selected := range testPattern.FindAllStringSubmatch(command, -1) {
-		pattern, found := regexp.MustCompile(strings.SplitN(selected[2], "/", 2)[0]), false
+		pattern := regexp.MustCompile(strings.SplitN(selected[2], "/", 2)[0])
+		found := false
 		for _, match := range repositoryPath.FindAllStringSubmatch(command, -1) {
 			files, err := filepath.Glob(filepath.Join(root, match[1], "*_test.go"))
 			if err != nil {

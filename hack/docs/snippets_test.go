@@ -83,7 +83,8 @@ func runningExamples(t *testing.T, file string) (bodies []string) {
 func withoutLayout(code string) string {
 	text := "\n"
 	for line := range strings.Lines(code) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			text += line + "\n"
 		}
 	}

@@ -23,7 +23,8 @@ func structOf(value object) object {
 
 // listener returns a listener with HTTP filters. Its routes lead to the cluster app.
 func listener(address string, host object, httpFilters ...object) object {
-	host["name"], host["domains"] = "all", []string{"*"}
+	host["name"] = "all"
+	host["domains"] = []string{"*"}
 	if host["routes"] == nil {
 		host["routes"] = []object{{"match": object{"prefix": "/"}, "route": object{"cluster": "app"}}}
 	}

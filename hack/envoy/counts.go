@@ -20,7 +20,8 @@ var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 // ask sends a request of a user to a member, and returns the status. The ordinary enforcer answers
 // forward auth.
 func (g *guests) ask(member int, path, user string) (int, error) {
-	url, auth := "", member == len(g.envoys)
+	url := ""
+	auth := member == len(g.envoys)
 	if auth {
 		url = "http://" + g.pool.HTTP + "/v1/auth/shop"
 	} else {
@@ -67,7 +68,8 @@ func (a *admissions) between(from, to time.Time) (n int) {
 // offer sends requests of one user to some members, as fast as they answer, for a time. Meanwhile it
 // runs during, if that is not nil.
 func (g *guests) offer(path, user string, lasting time.Duration, members []int, during func() error) (*admissions, error) {
-	a, end := &admissions{}, time.Now().Add(lasting)
+	a := &admissions{}
+	end := time.Now().Add(lasting)
 	var asking sync.WaitGroup
 	for _, m := range slices.Repeat(members, 2) {
 		asking.Go(func() {

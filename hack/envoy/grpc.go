@@ -47,7 +47,8 @@ func (g *guests) checkLocalReply(m *member, httpStatus int, want codes.Code) err
 			return err
 		}
 		defer resp.Body.Close()
-		if header = resp.Header; resp.StatusCode != httpStatus {
+		header = resp.Header
+		if resp.StatusCode != httpStatus {
 			return fmt.Errorf("status %d, want %d", resp.StatusCode, httpStatus)
 		}
 		return nil

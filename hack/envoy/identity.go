@@ -15,7 +15,8 @@ const tokenKey = "only for this check, on loopback"
 // verifyTokens returns a filter that accepts the tokens of two issuers, and requests without a valid token.
 func verifyTokens() object {
 	keys := object{"inline_string": `{"keys": [{"kty": "oct", "alg": "HS256", "k": "` + encode(tokenKey) + `"}]}`}
-	providers, requirements := object{}, []object{{"allow_missing_or_failed": object{}}}
+	providers := object{}
+	requirements := []object{{"allow_missing_or_failed": object{}}}
 	for _, issuer := range []string{"login", "partners"} {
 		providers[issuer] = object{"issuer": issuer, "local_jwks": keys, "payload_in_metadata": issuer}
 		requirements = append(requirements, object{"provider_name": issuer})

@@ -79,7 +79,8 @@ func send(words []string) (string, error) {
 			return "", err
 		}
 		answer.Body.Close()
-		codes, fields = append(codes, strconv.Itoa(answer.StatusCode)), limitFields(answer.Header)
+		codes = append(codes, strconv.Itoa(answer.StatusCode))
+		fields = limitFields(answer.Header)
 		if req.Header.Get("X-Tokens")+req.Header.Get("X-Cost") != "" {
 			time.Sleep(30 * time.Millisecond) // Envoy charges after the response, within its timeout of 20 ms
 		}

@@ -191,9 +191,11 @@ func TestTheSchemaMatchesTheValues(t *testing.T) {
 	parse(t, chart+"/values.schema.json", &schema)
 	parse(t, chart+"/values.yaml", &values)
 	for _, path := range []string{"", "manager", "manager.image", "enforcer", "enforcer.image", "monitoring", "waitForPools"} {
-		allowed, explained := at(schema, "properties"), any(values)
+		allowed := at(schema, "properties")
+		explained := any(values)
 		for _, name := range strings.FieldsFunc(path, func(r rune) bool { return r == '.' }) {
-			if allowed = at(allowed.(object)[name].(object), "properties"); allowed == nil {
+			allowed = at(allowed.(object)[name].(object), "properties")
+			if allowed == nil {
 				allowed = at(schema, "definitions."+name+".properties")
 			}
 			explained = explained.(object)[name]

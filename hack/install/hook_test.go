@@ -19,7 +19,8 @@ func TestHelmWaitsOnlyForAPoolThatCanStart(t *testing.T) {
 	} {
 		all := render(t, "edge", values)
 		annotations, _ := at(all[hook], "metadata.annotations").(object)
-		events, probe := annotations["helm.sh/hook"], at(all[manager], container+"readinessProbe.httpGet.path")
+		events := annotations["helm.sh/hook"]
+		probe := at(all[manager], container+"readinessProbe.httpGet.path")
 		if events != want.events || probe != want.probe {
 			t.Errorf("with %q the hook runs at %v, and the probe is %v; want %v", values, events, probe, want)
 		}

@@ -72,11 +72,13 @@ func demoChange(s *stage, w *product) error {
 		if err != nil {
 			return err
 		}
-		enforced, acknowledged = append(enforced, first), append(acknowledged, first+then)
+		enforced = append(enforced, first)
+		acknowledged = append(acknowledged, first+then)
 	}
 	slices.Sort(enforced)
 	slices.Sort(acknowledged)
-	median, worst := demoChanges/2, demoChanges-1
+	median := demoChanges / 2
+	worst := demoChanges - 1
 	s.Say("rate changed %d times with kubectl apply: on all enforcers after %v, condition Programmed after %v (median; worst %v)", demoChanges,
 		enforced[median].Round(time.Millisecond), acknowledged[median].Round(time.Millisecond), acknowledged[worst].Round(time.Millisecond))
 	if acknowledged[median] > time.Second {
@@ -117,7 +119,8 @@ func demoAccuracy(s *stage, w *product) error {
 	if err != nil {
 		return err
 	}
-	total, limit := sum(tallies), demoRate*int(demoLength.Seconds())+demoRate
+	total := sum(tallies)
+	limit := demoRate*int(demoLength.Seconds()) + demoRate
 	percent := 100 * float64(total.admitted) / float64(limit)
 
 	status := "not Ready"
@@ -244,7 +247,8 @@ func demoAPIServerDown(s *stage, w *product) error {
 func (w *product) decides(s *stage, apiKey string) error {
 	const burst, slack = 10, 20
 	client := &http.Client{Timeout: wait.Patience}
-	admitted, limited := 0, 0
+	admitted := 0
+	limited := 0
 	for i := range 60 {
 		code, err := ask(s.Context, w.pool[i%len(w.pool)], client, sampleDomain, apiKey)
 		switch {

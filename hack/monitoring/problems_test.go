@@ -69,7 +69,8 @@ var problems = map[string]problem{
 // section of the runbook that it links to names the cause.
 func TestAnOperatorFindsTheCause(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	program, runbook := buildEnforcer(t), read(t, root+"docs/runbook.md")
+	program := buildEnforcer(t)
+	runbook := read(t, root+"docs/runbook.md")
 	for name, p := range problems {
 		t.Run(name, func(t *testing.T) {
 			alerts := p.observe(t, program).firing(t)

@@ -77,7 +77,8 @@ func run(ctx context.Context, plugin string, request *pluginpb.CodeGeneratorRequ
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "go", "tool", plugin)
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = os.Stderr
 	output, err := cmd.Output()
 	if err != nil {
 		return err

@@ -134,7 +134,8 @@ func (i instance) spendBudget(ctx context.Context) (spent, admitted int, err err
 		}
 		switch resp.StatusCode {
 		case http.StatusOK:
-			spent, admitted = spent+cost, admitted+1
+			spent += cost
+			admitted++
 		case http.StatusTooManyRequests:
 		default:
 			return 0, 0, fmt.Errorf("a request gets %s", resp.Status)

@@ -46,7 +46,8 @@ func (i instance) send(ctx context.Context, a ask) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	target.Scheme, target.Host = "http", i.V4
+	target.Scheme = "http"
+	target.Host = i.V4
 	if a.v6 {
 		target.Host = i.V6
 	}

@@ -71,7 +71,8 @@ func (s *stage) startRestricted(r *restricted, apiServer string) (err error) {
 	if r.diffs, err = readDiffs(s.opts.config); err != nil {
 		return err
 	}
-	dir, pair := filepath.Join(s.Dir, "restricted"), r.authority.Issue(serverName)
+	dir := filepath.Join(s.Dir, "restricted")
+	pair := r.authority.Issue(serverName)
 	files := map[string][]byte{"tls.crt": pair.Certificate, "tls.key": pair.Key, "ca.crt": r.authority.PEM, "kubeconfig": []byte(tokentest.Kubeconfig(apiServer))}
 	if err := writeFiles(dir, files); err != nil {
 		return err

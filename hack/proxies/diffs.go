@@ -22,7 +22,8 @@ func readDiffs(config string) (diffs, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, file := diffs{}, ""
+	all := diffs{}
+	file := ""
 	for _, block := range diffBlock.FindAllStringSubmatch(string(page), -1) {
 		for line := range strings.Lines(block[1]) {
 			name, begins := strings.CutPrefix(line, "--- ")

@@ -114,7 +114,8 @@ func (g *gateway) start(envoy, app string) (err error) {
 	if g.pool, err = g.StartPool(o); err != nil {
 		return err
 	}
-	o.Name, o.Size = "hooked-alone", 1
+	o.Name = "hooked-alone"
+	o.Size = 1
 	if g.alone, err = g.StartPool(o); err != nil {
 		return err
 	}

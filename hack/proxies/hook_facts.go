@@ -159,7 +159,8 @@ func (g *gateway) checkSlot() error {
 }
 
 func (g *gateway) checkTrailers() error {
-	ann, call := user(), frontends.CallUnary(g.exact)
+	ann := user()
+	call := frontends.CallUnary(g.exact)
 	for i, step := range []struct {
 		method string
 		want   int

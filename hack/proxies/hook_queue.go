@@ -82,7 +82,9 @@ func (s *stage) checkQueue() error {
 	if path == "" {
 		return err
 	}
-	g, work, routes := &gateway{stage: s, app: newHookApplication(), client: newHookClient()}, &backend{}, http.NewServeMux()
+	g := &gateway{stage: s, app: newHookApplication(), client: newHookClient()}
+	work := &backend{}
+	routes := http.NewServeMux()
 	defer g.client.CloseIdleConnections()
 	routes.Handle("/work", work)
 	routes.Handle("/", g.app)
@@ -177,9 +179,11 @@ func (g *gateway) startCrowd() *crowd {
 	var sending sync.WaitGroup
 	c := &crowd{stop: func() { cancel(); sending.Wait() }}
 	for i := range greedyRequests + modestClients {
-		name, served := "greedy", &c.greedy
+		name := "greedy"
+		served := &c.greedy
 		if i < modestClients {
-			name, served = fmt.Sprint("modest-", i), &c.modest
+			name = fmt.Sprint("modest-", i)
+			served = &c.modest
 		}
 		sending.Go(func() {
 			for ctx.Err() == nil {
@@ -242,7 +246,9 @@ func (g *gateway) checkTurns(work *backend) error {
 func (g *gateway) awaitProgress(c *crowd) error {
 	greedy, modest := c.greedy.Load(), c.modest.Load()
 	return g.Eventually("the queue to move", func() error {
-		if a, b := c.greedy.Load()-greedy, c.modest.Load()-modest; a < progress || b < progress {
+		a := c.greedy.Load() - greedy
+		b := c.modest.Load() - modest
+		if a < progress || b < progress {
 			return fmt.Errorf("%d greedy and %d modest requests were served", a, b)
 		}
 		return nil

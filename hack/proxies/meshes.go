@@ -82,7 +82,8 @@ func patched(at site, filter object, change func(cluster object) object) (string
 	if filter == nil || len(filters) != 2 || len(clusters) != 2 {
 		return "", fmt.Errorf("the patch has no filter, or envoy-ext-authz.yaml has %d filters and %d clusters, not 2", len(filters), len(clusters))
 	}
-	filters[0], clusters[1] = filter, change(find(clusters, 1))
+	filters[0] = filter
+	clusters[1] = change(find(clusters, 1))
 	text, err := json.Marshal(envoy)
 	return string(text), err
 }

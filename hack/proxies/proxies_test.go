@@ -87,7 +87,8 @@ func TestTheMarkedEditsDeclareAWait(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			first, last := bytes.Index(text, []byte(waitMark)), bytes.LastIndex(text, []byte(waitMark))
+			first := bytes.Index(text, []byte(waitMark))
+			last := bytes.LastIndex(text, []byte(waitMark))
 			if first >= 0 && bytes.Count(text[first:last], []byte("\n")) > longestEdit {
 				t.Errorf("the marks of %s are far apart", file)
 			}

@@ -77,7 +77,8 @@ func (s *stage) checkReplay() error {
 // sendTraffic sends the requests of six clients in turn, and returns their number.
 func (s *stage) sendTraffic(i *instance) (sent int, err error) {
 	targets := []string{"/window?user=a", "/bucket?user=b", "/window?user=c", "/bucket?user=d", "/window?user=e", "/bucket?user=partner"}
-	client, pace := &http.Client{Transport: &http.Transport{}, Timeout: clientTimeout}, time.NewTicker(trafficPause)
+	client := &http.Client{Transport: &http.Transport{}, Timeout: clientTimeout}
+	pace := time.NewTicker(trafficPause)
 	defer client.CloseIdleConnections()
 	defer pace.Stop()
 	for start := time.Now(); sent < minTraffic || time.Since(start) < trafficTime; sent++ {

@@ -48,7 +48,8 @@ func (t *table) print(out io.Writer) error {
 	}
 	fmt.Fprintln(w)
 	var notes []string
-	wrong, right := 0, 0
+	wrong := 0
+	right := 0
 	for _, fact := range slices.Concat(rows, restrictions, outages) {
 		fmt.Fprint(w, fact)
 		for _, l := range t.lanes {

@@ -176,7 +176,8 @@ func (s *stage) checkWaitingRollout(pool program.Pool, waiters []waiter) error {
 // keepWaiting sends one request after the other until ctx ends.
 func (w waiter) keepWaiting(ctx context.Context, l *load) {
 	a := w.request("/delayed/rollout")
-	a.method, a.body = http.MethodPost, "a body"
+	a.method = http.MethodPost
+	a.body = "a body"
 	intact := fmt.Sprintf(`"Method":"POST","URI":%q,"Host":%q,"Cookie":0,"Body":%d,`, a.target, w.V4, len(a.body))
 	for ctx.Err() == nil {
 		got, err := w.send(ctx, a)

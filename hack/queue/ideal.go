@@ -69,7 +69,8 @@ func (q *idealQueue) pass(ctx context.Context, client string, _ int, work func()
 	granted := true
 	q.change(func() {
 		if i := slices.Index(q.waiting, t); i >= 0 {
-			q.waiting, granted = slices.Delete(q.waiting, i, i+1), false
+			q.waiting = slices.Delete(q.waiting, i, i+1)
+			granted = false
 		}
 	})
 	if granted {
@@ -89,7 +90,8 @@ func (q *idealQueue) pass(ctx context.Context, client string, _ int, work func()
 func (q *idealQueue) change(f func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for f(); q.busy < workers && len(q.waiting) > 0; q.busy++ {
+	f()
+	for ; q.busy < workers && len(q.waiting) > 0; q.busy++ {
 		perWeight := workers / q.weightsLocked()
 		surplus := func(t *ticket) float64 { return float64(q.inUse[t.client]) - perWeight*t.weight() } // slots above its part
 		next := slices.MinFunc(q.waiting, func(a, b *ticket) int {

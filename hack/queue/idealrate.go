@@ -36,7 +36,8 @@ func (q *idealRate) pass(ctx context.Context, client string, _ int, work func())
 	granted := true
 	q.change(func() {
 		if i := slices.Index(q.waiting, t); i >= 0 {
-			q.waiting, granted = slices.Delete(q.waiting, i, i+1), false
+			q.waiting = slices.Delete(q.waiting, i, i+1)
+			granted = false
 		}
 	})
 	if granted {
@@ -63,6 +64,7 @@ func (q *idealRate) change(f func()) {
 	if time.Since(q.due) > q.interval { // otherwise only the timer was late, which must not cost any of the rate
 		q.due = time.Now()
 	}
-	q.due, q.pausing = q.due.Add(q.interval), true
+	q.due = q.due.Add(q.interval)
+	q.pausing = true
 	time.AfterFunc(time.Until(q.due), func() { q.change(func() { q.pausing = false }) })
 }

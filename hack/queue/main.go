@@ -164,7 +164,8 @@ func runRound(stage *program.Stage, round []scenario, contenders map[string][]co
 	for i := range round {
 		runs += len(contenders[round[i].name])
 	}
-	results, errs := make([]*result, runs), make([]error, runs)
+	results := make([]*result, runs)
+	errs := make([]error, runs)
 	started := 0
 	meter := stall.Start()
 	var running sync.WaitGroup

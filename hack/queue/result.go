@@ -181,7 +181,8 @@ func printTable(out io.Writer, results []*result, usage, capacity string, most f
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(table, "\nSCENARIO\tTHROUGH\t%s\tMODEST DENIED\tTHEIR WAIT, P99\tSHARES OF %s, %%\n", usage, capacity)
 	for _, r := range results {
-		denied, wait := "-", "-"
+		denied := "-"
+		wait := "-"
 		if sent := len(r.waits) + r.denied; sent > 0 {
 			denied = fmt.Sprintf("%d of %d", r.denied, sent)
 		}

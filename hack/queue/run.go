@@ -111,8 +111,10 @@ func (r *run) modest(ctx context.Context, m *modest) {
 	random := rand.New(rand.NewPCG(0, 0))
 	for at := m.start; m.clients > 0 && at < runTime && r.sleepUntil(ctx, at); {
 		for i := range max(1, m.burst) {
-			sent, client := at, fmt.Sprint(modestName, random.IntN(m.clients))
-			enforcer, length := random.IntN(poolSize), lengthAround(short, random)
+			sent := at
+			client := fmt.Sprint(modestName, random.IntN(m.clients))
+			enforcer := random.IntN(poolSize)
+			length := lengthAround(short, random)
 			requests.Go(func() {
 				sleep(ctx, time.Duration(i)) // nanoseconds, so that a burst has the same order in each simulated run
 				waited, admitted := r.request(ctx, modestName, client, enforcer, length)
@@ -125,7 +127,8 @@ func (r *run) modest(ctx context.Context, m *modest) {
 				})
 			}
 		}
-		if at += m.every; m.perSecond > 0 {
+		at += m.every
+		if m.perSecond > 0 {
 			at += time.Duration(random.ExpFloat64() / m.perSecond * float64(time.Second))
 		}
 	}
@@ -133,18 +136,25 @@ func (r *run) modest(ctx context.Context, m *modest) {
 
 // request sends one request. Waited is the time until a worker began it.
 func (r *run) request(ctx context.Context, group, client string, enforcer int, length time.Duration) (waited time.Duration, admitted bool) {
-	sent, started := time.Since(r.began), make(chan time.Duration, 1)
+	sent := time.Since(r.began)
+	started := make(chan time.Duration, 1)
 	admitted, err := r.gate.pass(ctx, client, enforcer, func() {
-		from, at := time.Since(r.began), 0
+		from := time.Since(r.began)
+		at := 0
 		started <- from
 		r.record(func(res *result) {
-			if r.busy++; ctx.Err() == nil { // afterwards, clients abandon their requests
+			r.busy++
+			if ctx.Err() == nil { // afterwards, clients abandon their requests
 				res.peak = max(res.peak, r.busy)
 			}
-			at, res.work = len(res.work), append(res.work, work{group, from, from + length})
+			at = len(res.work)
+			res.work = append(res.work, work{group, from, from + length})
 		})
 		sleep(ctx, length)
-		r.record(func(res *result) { r.busy, res.work[at].to = r.busy-1, time.Since(r.began) }) // a timer can be late
+		r.record(func(res *result) {
+			r.busy--
+			res.work[at].to = time.Since(r.began)
+		}) // a timer can be late
 	})
 	if err != nil {
 		r.stop(err)

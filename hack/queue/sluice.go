@@ -94,7 +94,8 @@ type sluice struct {
 }
 
 func (s *sluice) pass(ctx context.Context, client string, enforcer int, work func()) (bool, error) {
-	api, wait := "http://"+s.pool[enforcer].HTTP+"/v1/", ""
+	api := "http://" + s.pool[enforcer].HTTP + "/v1/"
+	wait := ""
 	if s.wait {
 		wait = fmt.Sprintf(`, "wait": "%v"`, maxWait)
 	}

@@ -40,7 +40,8 @@ func tarOf(entries []entry) ([]byte, error) {
 	for _, e := range entries {
 		h := &tar.Header{Name: e.name, Mode: e.mode, Size: int64(len(e.content))}
 		if e.link != "" {
-			h.Typeflag, h.Linkname = tar.TypeSymlink, e.link
+			h.Typeflag = tar.TypeSymlink
+			h.Linkname = e.link
 		}
 		if err := w.WriteHeader(h); err != nil {
 			return nil, err

@@ -35,7 +35,8 @@ func TestBundle(t *testing.T) {
 		var got []string
 		for line := range strings.Lines(read(t, bundleDir+"checksums.txt")) {
 			sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
-			if got = append(got, name); sum != checksum([]byte(read(t, bundleDir+name))) {
+			got = append(got, name)
+			if sum != checksum([]byte(read(t, bundleDir+name))) {
 				t.Errorf("wrong checksum of %s", name)
 			}
 		}
@@ -79,7 +80,8 @@ func checkKrewManifest(t *testing.T) {
 		t.Errorf("manifest %+v, want v1.2.3 for two platforms", plugin)
 	}
 	for _, p := range plugin.Spec.Platforms {
-		labels, name := p.Selector.MatchLabels, path.Base(p.URI)
+		labels := p.Selector.MatchLabels
+		name := path.Base(p.URI)
 		if p.URI != "https://example.com/get/v1.2.3/kubectl-sluice_v1.2.3_"+labels.OS+"_"+labels.Arch+".tar.gz" ||
 			p.SHA256 != checksum([]byte(read(t, bundleDir+name))) || (labels.OS == "windows") != strings.HasSuffix(p.Bin, ".exe") {
 			t.Errorf("%+v does not describe its archive", p)

@@ -121,12 +121,14 @@ func parse(args []string, out io.Writer) (*options, error) {
 		return nil, err
 	}
 	if set.NArg() > 0 {
-		o.command, o.args = set.Arg(0), set.Args()[1:]
+		o.command = set.Arg(0)
+		o.args = set.Args()[1:]
 	}
 	if o.command == "deploy" && (o.registry == "") == (o.kind == "") {
 		return nil, errors.New("choose one place for the images: make deploy REGISTRY=registry.example.com/sluice, or make deploy KIND=NAME for a kind cluster")
 	}
-	if o.registry = strings.TrimSuffix(o.registry, "/"); o.registry == "" {
+	o.registry = strings.TrimSuffix(o.registry, "/")
+	if o.registry == "" {
 		o.registry = defaultRegistry
 	}
 	return o, o.validate()

@@ -73,7 +73,8 @@ func (o *options) rolledOut(objects []object) error {
 			}
 		case it.Kind == "EnforcerPool" && it.Metadata.Name == "default":
 			followsManager := it.Spec.Image == "" && it.Spec.ServiceName == ""
-			if pool = it.ready(); pool == nil && followsManager && it.Status.Image != o.image("enforcer") {
+			pool = it.ready()
+			if pool == nil && followsManager && it.Status.Image != o.image("enforcer") {
 				pool = fmt.Errorf("not all enforcers run %s", o.image("enforcer"))
 			}
 			if pool == nil && it.Status.ObservedGeneration < it.Metadata.Generation {

@@ -87,7 +87,9 @@ func envoyFilter(spec []byte) error {
 	err := message(spec, &filter)
 	for _, p := range filter.GetConfigPatches() {
 		var added proto.Message
-		switch to, operation := p.GetApplyTo(), p.GetPatch().GetOperation(); {
+		to := p.GetApplyTo()
+		operation := p.GetPatch().GetOperation()
+		switch {
 		case to == istio.EnvoyFilter_HTTP_FILTER && operation == istio.EnvoyFilter_Patch_INSERT_BEFORE:
 			added = new(manager.HttpFilter)
 		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_ADD:

@@ -17,7 +17,8 @@ func TestHooksFitTheirTypes(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: "edge", Name: "public"},
 		Spec:       gatewayv1.GatewaySpec{GatewayClassName: "eg", Listeners: []gatewayv1.Listener{{Name: "secure", Port: 443, Protocol: gatewayv1.HTTPSProtocolType}}},
 	}
-	alone, merged := hook.EnvoyGateway{Gateway: g}, hook.EnvoyGateway{Gateway: g, Merged: []*gatewayv1.Gateway{g}}
+	alone := hook.EnvoyGateway{Gateway: g}
+	merged := hook.EnvoyGateway{Gateway: g, Merged: []*gatewayv1.Gateway{g}}
 	plain := hook.Pool{Service: "sluice.sluice-system.svc"}
 	secure := hook.Pool{Service: plain.Service, Enforcers: "default-enforcers.sluice-system.svc", CA: "PEM"}
 	route := hook.Route{Kind: "HTTPRoute", Namespace: "shop", Name: "cart", Gateways: []string{"edge/public"}}

@@ -100,7 +100,8 @@ func Open(paths []string, o Options) (*Reader, error) {
 func (r *Reader) Load() error {
 	if !r.loaded {
 		r.loaded = true
-		if r.err = r.load(); r.err != nil {
+		r.err = r.load()
+		if r.err != nil {
 			_ = r.sorter.close()
 		}
 	}
@@ -109,7 +110,8 @@ func (r *Reader) Load() error {
 
 func (r *Reader) load() error {
 	p := newParser(&r.options, len(r.inputs), &r.summary, &r.sorter)
-	p.fields.custom, p.fields.matched = r.custom, make([]bool, len(r.options.Fields))
+	p.fields.custom = r.custom
+	p.fields.matched = make([]bool, len(r.options.Fields))
 	for i := range r.inputs {
 		if err := r.parseInput(p, i); err != nil {
 			return err
@@ -156,7 +158,8 @@ func (r *Reader) Summary() Summary { return r.summary }
 
 // Close frees the temporary file. The end of the process does that too, whatever its cause.
 func (r *Reader) Close() error {
-	r.loaded, r.err = true, errors.New("the log is closed")
+	r.loaded = true
+	r.err = errors.New("the log is closed")
 	return r.sorter.close()
 }
 

@@ -50,7 +50,8 @@ func (g *traffic) Read(p []byte) (int, error) {
 			g.text = append(g.text, line...)
 		}
 		g.rest = g.text
-		g.left, g.second = g.left-n, g.second.Add(time.Second)
+		g.left -= n
+		g.second = g.second.Add(time.Second)
 	}
 	n := copy(p, g.rest)
 	g.rest = g.rest[n:]

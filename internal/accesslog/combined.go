@@ -24,7 +24,8 @@ func (f *fields) parseCombined(line string) error {
 	}
 	w := words{rest: line[end+2:]}
 	request, status := w.next(), w.next()
-	if w.next(); w.cut {
+	w.next()
+	if w.cut {
 		return errCut
 	}
 	if err := f.setStatus(status); err != nil {
@@ -49,8 +50,10 @@ func (f *fields) setClient(head string) {
 		before, _, _ = strings.Cut(head, " ")
 	}
 	third := withoutWord(withoutWord(strings.TrimSuffix(head, " ")))
-	if f.unsure = !ok || !isAddress(lastWord(before)); (f.unsure || len(third) > len(before)) && isAddress(lastWord(third)) {
-		before, f.unsure = third, false
+	f.unsure = !ok || !isAddress(lastWord(before))
+	if (f.unsure || len(third) > len(before)) && isAddress(lastWord(third)) {
+		before = third
+		f.unsure = false
 	}
 	f.client = present(lastWord(before))
 	switch rest := withoutWord(before); {
@@ -138,7 +141,8 @@ func (f *fields) setVariable(name, value string) {
 // endsWithAddress reports whether the last entry of a list looks like an IP address.
 func endsWithAddress(list string) bool {
 	last := list[strings.LastIndexByte(list, ',')+1:]
-	dots, colons := 0, 0
+	dots := 0
+	colons := 0
 	for i := range len(last) {
 		switch c := last[i]; {
 		case c == '.':
@@ -169,10 +173,12 @@ func (w *words) next() (word string) {
 	}
 	end := closingQuote(w.rest[1:])
 	if end < 0 {
-		w.rest, w.cut = "", true
+		w.rest = ""
+		w.cut = true
 		return ""
 	}
-	word, w.rest = w.rest[1:1+end], strings.TrimPrefix(w.rest[2+end:], " ")
+	word = w.rest[1 : 1+end]
+	w.rest = strings.TrimPrefix(w.rest[2+end:], " ")
 	return word
 }
 
@@ -181,7 +187,9 @@ func (w *words) nextNamed() (name, value string) {
 	if !w.quoted() {
 		word, _, _ := strings.Cut(w.rest, " ")
 		if i := strings.IndexByte(word, '='); i > 0 {
-			if name, w.rest = word[:i], w.rest[i+1:]; w.rest == "" {
+			name = word[:i]
+			w.rest = w.rest[i+1:]
+			if w.rest == "" {
 				return name, ""
 			}
 		}
@@ -214,10 +222,12 @@ func (f *fields) unescape(text string) string {
 		c, rest := text[0], text[1:]
 		if c == '\\' && rest != "" && strings.IndexByte(`x"\bnrtv`, rest[0]) >= 0 {
 			if value, _, tail, err := strconv.UnquoteChar(text, '"'); err == nil {
-				c, rest = byte(value), tail
+				c = byte(value)
+				rest = tail
 			}
 		}
-		f.scratch, text = append(f.scratch, c), rest
+		f.scratch = append(f.scratch, c)
+		text = rest
 	}
 	return view(f.scratch[start:])
 }

@@ -30,7 +30,8 @@ func (c *copies) end(name string) (original string) {
 		c.names = map[uint64]string{}
 	}
 	sum := c.hash.Sum64()
-	if original = c.names[sum]; original == "" {
+	original = c.names[sum]
+	if original == "" {
 		c.names[sum] = name
 	}
 	c.hash.Reset() // keeps the seed

@@ -22,7 +22,8 @@ type table struct {
 
 // split sets the cells of a row. It reports whether all quotes are closed.
 func (t *table) split(text string) (complete bool) {
-	t.cells, t.decoded = t.cells[:0], t.decoded[:0]
+	t.cells = t.cells[:0]
+	t.decoded = t.decoded[:0]
 	for {
 		start := len(t.decoded)
 		for text = strings.TrimLeft(text, " "); strings.HasPrefix(text, `"`); {
@@ -30,7 +31,9 @@ func (t *table) split(text string) (complete bool) {
 			if !closed {
 				return false
 			}
-			if t.decoded, text = append(t.decoded, part...), rest; strings.HasPrefix(text, `"`) {
+			t.decoded = append(t.decoded, part...)
+			text = rest
+			if strings.HasPrefix(text, `"`) {
 				t.decoded = append(t.decoded, '"')
 			}
 		}
@@ -39,7 +42,8 @@ func (t *table) split(text string) (complete bool) {
 			end = len(text)
 		}
 		t.decoded = append(t.decoded, text[:end]...)
-		if t.cells = append(t.cells, strings.TrimSpace(view(t.decoded[start:]))); end == len(text) {
+		t.cells = append(t.cells, strings.TrimSpace(view(t.decoded[start:])))
+		if end == len(text) {
 			return true
 		}
 		text = text[end+1:]
@@ -51,7 +55,8 @@ func heading(line string) (names []string, separator byte) {
 	for _, c := range []byte(",;\t") {
 		t := table{separator: c}
 		if t.split(line) && len(t.cells) > max(1, len(names)) {
-			names, separator = t.cells, c
+			names = t.cells
+			separator = c
 		}
 	}
 	return names, separator
@@ -80,20 +85,23 @@ func (p *parser) setHeading(line string) (bool, error) {
 		}
 		p.fields.matched[i] = true
 	}
-	p.table.columns, p.table.separator = names, separator
+	p.table.columns = names
+	p.table.separator = separator
 	return true, nil
 }
 
 // parseRow reads a line after the heading.
 func (p *parser) parseRow(line string) error {
-	t, f := &p.table, &p.fields
+	t := &p.table
+	f := &p.fields
 	if t.lines > 0 {
 		t.open = append(append(t.open, '\n'), line...)
 		line = view(t.open)
 	}
 	complete := t.split(line)
 	if !complete && t.lines < maxRowLines && len(line) < maxLine {
-		t.open, t.lines = append(t.open[:0], line...), t.lines+1
+		t.open = append(t.open[:0], line...)
+		t.lines++
 		return nil
 	}
 	t.lines = 0

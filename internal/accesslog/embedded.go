@@ -36,12 +36,15 @@ func (f *fields) parseNested(line string, depth int) error {
 	if err == nil && !f.unsure || errors.Is(err, errMessage) || errors.Is(err, errReturn) || depth == maxNesting {
 		return err
 	}
-	found, isMessage := "", false
+	found := ""
+	isMessage := false
 	for part := range f.parts(line, depth) {
-		if part = strings.TrimSpace(part); len(part) < shortestRequest || part == found {
+		part = strings.TrimSpace(part)
+		if len(part) < shortestRequest || part == found {
 			continue
 		}
-		if f.attempts++; f.attempts > maxParts || strings.IndexByte(part, '\n') >= 0 && mentionsRequest(part) {
+		f.attempts++
+		if f.attempts > maxParts || strings.IndexByte(part, '\n') >= 0 && mentionsRequest(part) {
 			return errSeveral
 		}
 		switch inner := f.parseNested(part, depth+1); {
@@ -90,7 +93,8 @@ func afterPrefix(line string) string {
 		if i < 0 || i+1 == len(line) || strings.HasSuffix(line[:i], `="`) || strings.Contains(line[:i], `,"`) {
 			break
 		}
-		if line = line[i+1:]; isEnvoy(line) || isALB(line) || isMessage(line) || strings.HasPrefix(line, `{"`) {
+		line = line[i+1:]
+		if isEnvoy(line) || isALB(line) || isMessage(line) || strings.HasPrefix(line, `{"`) {
 			return line
 		}
 	}
@@ -102,7 +106,8 @@ func members(object string, room *[]byte, yield func(string) bool) bool {
 	s := scanner{text: object, scratch: room}
 	for _, ok := s.first(); ok; _, ok = s.next() {
 		*room = (*room)[:0]
-		isObject, start := s.peek() == '{', s.at
+		isObject := s.peek() == '{'
+		start := s.at
 		value := s.scalar()
 		if isObject {
 			value = object[start:s.at]
@@ -120,10 +125,13 @@ func quotations(line string, escape byte, room *[]byte, yield func(string) bool)
 	for open, escaped, i := false, false, 0; i < len(line); i++ {
 		switch c := line[i]; {
 		case !open:
-			open, escaped, *room = c == '"', false, (*room)[:0]
+			open = c == '"'
+			escaped = false
+			*room = (*room)[:0]
 		case c == escape && i+1 < len(line) && (line[i+1] == '"' || line[i+1] == escape):
 			i++
-			escaped, *room = true, append(*room, line[i])
+			escaped = true
+			*room = append(*room, line[i])
 		case c != '"':
 			*room = append(*room, c)
 		case escaped && !yield(view(*room)):

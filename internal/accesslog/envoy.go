@@ -16,7 +16,8 @@ func (f *fields) parseEnvoy(line string) error {
 	if !ok {
 		return errUnknown
 	}
-	f.format, f.appended = Envoy, true
+	f.format = Envoy
+	f.appended = true
 	if err := f.setTime(start); err != nil {
 		return err
 	}
@@ -24,14 +25,18 @@ func (f *fields) parseEnvoy(line string) error {
 	f.target, rest, _ = strings.Cut(rest, " ")
 	_, rest, _ = strings.Cut(rest, `" `)
 	w := words{rest: rest}
-	status, _, third := w.next(), w.next(), w.next()
+	status := w.next()
+	_ = w.next()
+	third := w.next()
 	if _, ok := number(third); !ok {
-		f.format, w.rest = Istio, afterFailure(w.rest)
+		f.format = Istio
+		w.rest = afterFailure(w.rest)
 		w.next()
 	}
 	w.next()
 	f.setDuration(milliseconds(w.next()))
-	first, last := strings.IndexByte(w.rest, '"'), strings.LastIndexByte(w.rest, '"')
+	first := strings.IndexByte(w.rest, '"')
+	last := strings.LastIndexByte(w.rest, '"')
 	if first == last || !f.setEnvoyHeaders(w.rest[first+1:last]) {
 		return errCut
 	}
@@ -40,12 +45,17 @@ func (f *fields) parseEnvoy(line string) error {
 	}
 	if f.format == Istio {
 		w = words{rest: strings.TrimPrefix(w.rest[last+1:], " ")}
-		_, _, _, f.client = w.next(), w.next(), w.next(), present(w.next())
-		if w.next(); w.cut {
+		_ = w.next()
+		_ = w.next()
+		_ = w.next()
+		f.client = present(w.next())
+		w.next()
+		if w.cut {
 			return errCut
 		}
 	}
-	if f.target = present(f.target); !isMethod(f.method) { // a TCP connection, or an invalid request
+	f.target = present(f.target)
+	if !isMethod(f.method) { // a TCP connection, or an invalid request
 		return errMessage
 	}
 	return nil
@@ -54,7 +64,8 @@ func (f *fields) parseEnvoy(line string) error {
 // afterFailure returns the text from the first number that follows a quote.
 func afterFailure(text string) string {
 	for text != "" {
-		if _, text, _ = strings.Cut(text, `" `); text != "" && isDigit(text[0]) {
+		_, text, _ = strings.Cut(text, `" `)
+		if text != "" && isDigit(text[0]) {
 			break
 		}
 	}
@@ -70,7 +81,8 @@ func (f *fields) setEnvoyHeaders(text string) bool {
 	host, rest, ok := strings.Cut(rest, between)
 	if id != "-" && !isUUID(id) {
 		for strings.Contains(rest, between) {
-			agent, id = text[:len(agent)+len(between)+len(id)], host
+			agent = text[:len(agent)+len(between)+len(id)]
+			id = host
 			host, rest, _ = strings.Cut(rest, between)
 		}
 	}

@@ -74,7 +74,10 @@ type values struct {
 }
 
 func (f *fields) reset() {
-	f.values, f.headers, f.redacted, f.scratch = values{}, f.headers[:0], f.redacted[:0], f.scratch[:0]
+	f.values = values{}
+	f.headers = f.headers[:0]
+	f.redacted = f.redacted[:0]
+	f.scratch = f.scratch[:0]
 }
 
 // addHeader adds a header with a name in lower case. Proxies write "-" for a missing one.
@@ -96,7 +99,8 @@ func (f *fields) setRequest(line string) error {
 	if i := strings.LastIndexByte(target, ' '); i >= 0 && strings.HasPrefix(target[i+1:], "HTTP/") {
 		target = target[:i]
 	}
-	f.method, f.target = method, present(strings.TrimSpace(target))
+	f.method = method
+	f.target = present(strings.TrimSpace(target))
 	if !isMethod(method) || target == "" {
 		return errMessage
 	}
@@ -117,7 +121,8 @@ func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
 
 func (f *fields) setStatus(text string) error {
 	status, ok := number(text)
-	if f.status = int(status); text != "-" && (!ok || status > 999) {
+	f.status = int(status)
+	if text != "-" && (!ok || status > 999) {
 		return errStatus
 	}
 	return nil
@@ -130,7 +135,8 @@ func (f *fields) setRoute(name string) {
 	}
 	_, rest, _ := strings.Cut(name, "/")
 	_, rest, _ = strings.Cut(rest, "/")
-	if _, rest, _ = strings.Cut(rest, "/"); strings.HasPrefix(rest, "rule/") {
+	_, rest, _ = strings.Cut(rest, "/")
+	if strings.HasPrefix(rest, "rule/") {
 		f.route = name[:len(name)-len(rest)-1]
 	}
 }
@@ -152,7 +158,8 @@ func (f *fields) trust(hops int) (left int) {
 			if !ok {
 				return min(hops, trusted)
 			}
-			f.client, list = entry, rest
+			f.client = entry
+			list = rest
 		}
 	}
 	return min(hops, trusted)

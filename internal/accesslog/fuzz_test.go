@@ -32,7 +32,8 @@ func compareJSON(t interface{ Fatalf(string, ...any) }, text string) {
 	err := d.Decode(&members)
 	want := map[string]string{}
 	for key, value := range members {
-		if want[key], _ = value.(string); want[key] == "" {
+		want[key], _ = value.(string)
+		if want[key] == "" {
 			n, _ := value.(json.Number)
 			want[key] = string(n)
 		}
@@ -98,7 +99,8 @@ func checkReader(t *testing.T, text string, o Options) {
 	if r.Load() != nil {
 		return
 	}
-	times, s := collect(t, r, timeOf), r.Summary()
+	times := collect(t, r, timeOf)
+	s := r.Summary()
 	if !slices.IsSorted(times) || int64(len(times)) != s.Requests || len(times) > 0 && times[0] <= 0 {
 		t.Errorf("got the times %d for %+v", times, s)
 	}

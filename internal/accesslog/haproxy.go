@@ -38,7 +38,8 @@ func (f *fields) parseHAProxy(line string) error {
 	case !quoted, !closed && len(line) < truncatedFrom:
 		return errCut
 	}
-	f.format, f.client = HAProxy, present(peer[:port])
+	f.format = HAProxy
+	f.client = present(peer[:port])
 	if err := f.setLocalTime(start); err != nil {
 		return err
 	}
@@ -63,7 +64,8 @@ func cutHAProxyTime(line string) (peer, start, rest string) {
 			return "", "", ""
 		}
 		at += i + len(" [")
-		if rest = line[at:]; hasShape(rest, "00/") && hasShape(rest[min(len("02/Jan"), len(rest)):], "/0000:00:00:00.000] ") {
+		rest = line[at:]
+		if hasShape(rest, "00/") && hasShape(rest[min(len("02/Jan"), len(rest)):], "/0000:00:00:00.000] ") {
 			return lastWord(line[:at-len(" [")]), rest[:len(haproxyLayout)], rest[len(haproxyLayout)+len("] "):]
 		}
 	}
@@ -73,7 +75,8 @@ func cutHAProxyTime(line string) (peer, start, rest string) {
 func haproxyTimers(text string) (total, status string, ok bool) {
 	for text != "" {
 		var word string
-		if word, text, _ = strings.Cut(text, " "); strings.Count(word, "/") == 4 {
+		word, text, _ = strings.Cut(text, " ")
+		if strings.Count(word, "/") == 4 {
 			status, _, _ = strings.Cut(text, " ")
 			// The first such word of option tcplog counts connections. It is followed by the lengths of two queues.
 			return word[strings.LastIndexByte(word, '/')+1:], status, !strings.Contains(status, "/")
@@ -113,11 +116,14 @@ func (f *fields) unescapeHAProxy(text string) string {
 	}
 	start := len(f.scratch)
 	for text != "" {
-		c, size := text[0], 1
+		c := text[0]
+		size := 1
 		if decoded, ok := hexByte(text[1:]); c == '#' && ok {
-			c, size = decoded, len("#22")
+			c = decoded
+			size = len("#22")
 		}
-		f.scratch, text = append(f.scratch, c), text[size:]
+		f.scratch = append(f.scratch, c)
+		text = text[size:]
 	}
 	return view(f.scratch[start:])
 }

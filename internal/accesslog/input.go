@@ -46,7 +46,8 @@ func findInputs(paths []string, stdin io.Reader) (inputs []input, size int64, er
 				return nil, 0, fmt.Errorf("%s and %s are the same log: name it once, or its requests count twice", other.name, in.name)
 			}
 		}
-		if known = known && in.regular(); known {
+		known = known && in.regular()
+		if known {
 			size += in.info.Size()
 		} else {
 			size = 0
@@ -76,13 +77,15 @@ func findInput(path string, stdin io.Reader) (input, error) {
 
 // open returns the bytes of an input. Reading a pipe stops when ctx ends. Call done afterwards.
 func (in *input) open(ctx context.Context) (raw io.Reader, done func(), _ error) {
-	raw, done = in.stdin, func() {}
+	raw = in.stdin
+	done = func() {}
 	if raw == nil {
 		f, err := os.Open(in.name)
 		if err != nil {
 			return nil, nil, err
 		}
-		raw, done = f, func() { _ = f.Close() }
+		raw = f
+		done = func() { _ = f.Close() }
 	}
 	if !in.regular() {
 		raw = &pipe{ctx: ctx, from: raw}
@@ -157,7 +160,8 @@ func peek(r io.Reader) (all io.Reader, head []byte) {
 	n := 0
 	for n < len(head) {
 		read, err := r.Read(head[n:])
-		if n += read; err != nil {
+		n += read
+		if err != nil {
 			r = failed{err}
 			break
 		}
@@ -193,7 +197,8 @@ func eachLine(ctx context.Context, r io.Reader, longest int, f func(line string)
 			if err := f(view(buffer)); err != nil {
 				return err
 			}
-			buffer, skipping = buffer[:0], true
+			buffer = buffer[:0]
+			skipping = true
 		} else if len(buffer) == cap(buffer) {
 			buffer = append(make([]byte, 0, 2*len(buffer)), buffer...)
 		}
@@ -213,7 +218,8 @@ func eachLine(ctx context.Context, r io.Reader, longest int, f func(line string)
 			if err := f(view(rest[:searched+i])); err != nil {
 				return err
 			}
-			rest, searched = rest[searched+i+1:], 0
+			rest = rest[searched+i+1:]
+			searched = 0
 		}
 		switch {
 		case errors.Is(readErr, io.EOF) && len(rest) > 0:

@@ -169,7 +169,8 @@ func TestALongLineIsUnreadable(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		lines, s := collect(t, r, func(e *Entry) int { return e.Line }), r.Summary()
+		lines := collect(t, r, func(e *Entry) int { return e.Line })
+		s := r.Summary()
 		if !slices.Equal(lines, c.lines) || s.Unreadable != 1 || !strings.Contains(s.Samples[0].Reason, "2 MiB") || s.Samples[0].Text[:3] != "aaa" {
 			t.Errorf("%s: requests in the lines %v, want %v; %+v", name, lines, c.lines, s)
 		}
@@ -200,7 +201,9 @@ func TestWarnsOfCopies(t *testing.T) {
 	for i := range 1000 {
 		lines = append(lines, common+` "-" "agent `+strconv.Itoa(i)+"\"\n")
 	}
-	whole, early, late := strings.Join(lines, ""), strings.Join(lines[:500], ""), strings.Join(lines[500:], "")
+	whole := strings.Join(lines, "")
+	early := strings.Join(lines[:500], "")
+	late := strings.Join(lines[500:], "")
 	for name, c := range map[string]struct {
 		first, second string
 		warns         bool
@@ -281,7 +284,8 @@ func TestProgress(t *testing.T) {
 	text := strings.Repeat(common+"\n", 3*progressEvery)
 	var done []int64
 	r, err := Open([]string{write(t, text)}, Options{Progress: func(read, total int64) {
-		if done = append(done, read); total != int64(len(text)) {
+		done = append(done, read)
+		if total != int64(len(text)) {
 			t.Errorf("the total is %d, want %d", total, len(text))
 		}
 	}})

@@ -66,7 +66,9 @@ func (f *fields) parseJSON(line string) error {
 func (f *fields) finishJSON(o *object) error {
 	switch f.format {
 	case Caddy:
-		f.allHeaders, f.ended, o.start = true, true, o.end
+		f.allHeaders = true
+		f.ended = true
+		o.start = o.end
 		f.setDuration(caddyDuration(o.duration))
 	case Traefik:
 		nanos, ok := number(o.duration)
@@ -88,7 +90,9 @@ func (f *fields) finishJSON(o *object) error {
 	if err := f.setStatus(cmp.Or(o.status, "-")); err != nil {
 		return err
 	}
-	f.host, f.target, f.client = present(f.host), present(f.target), present(f.client)
+	f.host = present(f.host)
+	f.target = present(f.target)
+	f.client = present(f.client)
 	if !isMethod(f.method) { // a TCP connection, or an invalid request
 		return errMessage
 	}
@@ -107,9 +111,11 @@ func (f *fields) setMember(o *object, key, value string) {
 	case "start_time":
 		o.start = value
 	case "x-envoy-origin-path":
-		f.target, f.format = value, EnvoyGateway
+		f.target = value
+		f.format = EnvoyGateway
 	case "response_code":
-		o.status, f.format = value, cmp.Or(f.format, EnvoyGateway)
+		o.status = value
+		f.format = cmp.Or(f.format, EnvoyGateway)
 	case "path":
 		f.target = value
 	case "method":
@@ -117,7 +123,8 @@ func (f *fields) setMember(o *object, key, value string) {
 	case ":authority":
 		f.host = value
 	case "authority":
-		f.host, f.format = value, Istio
+		f.host = value
+		f.format = Istio
 	case "downstream_remote_address":
 		f.client = value
 	case "route_name":
@@ -162,7 +169,8 @@ func (f *fields) setTraefik(o *object, key, value string) {
 	case "StartLocal":
 		o.start = cmp.Or(o.start, value)
 	case "RequestMethod":
-		f.method, f.format = value, Traefik
+		f.method = value
+		f.format = Traefik
 	case "RequestAddr":
 		f.host = value
 	case "RequestHost":
@@ -200,7 +208,8 @@ func (f *fields) parseCaddyRequest(s *scanner) {
 		case "remote_ip", "remote_addr":
 			f.client = cmp.Or(f.client, value)
 		case "method":
-			f.method, f.format = value, Caddy
+			f.method = value
+			f.format = Caddy
 		case "host":
 			f.host = value
 		case "uri":

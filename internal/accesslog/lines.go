@@ -18,7 +18,8 @@ func Lines(ctx context.Context, paths []string, stdin io.Reader, progress func(r
 	}
 	read := int64(0)
 	count := func(n int) {
-		if read += int64(n); progress != nil {
+		read += int64(n)
+		if progress != nil {
 			progress(read, total)
 		}
 	}

@@ -43,7 +43,8 @@ func (c *cursor) fill(n int) error {
 	if read, err := c.data.ReadAt(c.rest[kept:], c.offset); int64(read) < size {
 		return fmt.Errorf("cannot read the temporary file of the log: %s", err.Error()) // not io.EOF, which ends the log
 	}
-	c.offset, c.size = c.offset+size, c.size-size
+	c.offset += size
+	c.size -= size
 	return nil
 }
 
@@ -59,7 +60,8 @@ func (c *cursor) take() ([]byte, error) {
 		return nil, err
 	}
 	record := c.rest[frameSize:end]
-	if c.rest = c.rest[end:]; !c.done() {
+	c.rest = c.rest[end:]
+	if !c.done() {
 		c.time = limit.Instant(binary.LittleEndian.Uint64(c.rest))
 	}
 	return record, nil
@@ -87,7 +89,9 @@ func (m *merger) next() (limit.Instant, []byte, error) {
 	}
 	c := m.cursors[0]
 	if c.buffer == nil {
-		if c.buffer, m.spare = m.spare, nil; c.buffer == nil {
+		c.buffer = m.spare
+		m.spare = nil
+		if c.buffer == nil {
 			c.buffer = make([]byte, m.bufferSize)
 		}
 	}
@@ -116,6 +120,7 @@ func (h cursors) Less(i, j int) bool {
 func (h *cursors) Pop() any {
 	last := len(*h) - 1
 	c := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
 	return c
 }

@@ -39,7 +39,8 @@ func (n *names) addLine(line string) {
 		}
 	})
 	if !s.complete() {
-		if members, _ = heading(line); len(members) <= len(*n) || slices.ContainsFunc(members, isData) {
+		members, _ = heading(line)
+		if len(members) <= len(*n) || slices.ContainsFunc(members, isData) {
 			return
 		}
 		*n = nil // they were from a title above the heading

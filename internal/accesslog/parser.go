@@ -63,13 +63,21 @@ type parser struct {
 }
 
 func newParser(o *Options, files int, summary *Summary, s *sorter) *parser {
-	summary.Formats, summary.TrustedHops = map[Format]int64{}, o.TrustedHops
+	summary.Formats = map[Format]int64{}
+	summary.TrustedHops = o.TrustedHops
 	return &parser{options: o, files: files, recorder: recorder{Summary: summary, headers: map[string]string{}}, sorter: s}
 }
 
 func (p *parser) begin(file int, name string) {
-	p.file, p.name, p.number, p.counted, p.plain, p.pods = file, name, 0, lineCounts{}, nil, map[string]*stream{}
-	p.table, p.spread, p.fields.fractions = table{}, false, false
+	p.file = file
+	p.name = name
+	p.number = 0
+	p.counted = lineCounts{}
+	p.plain = nil
+	p.pods = map[string]*stream{}
+	p.table = table{}
+	p.spread = false
+	p.fields.fractions = false
 	p.fields.columns = nil
 	if p.fields.custom == nil {
 		p.fields.found = nil
@@ -108,7 +116,8 @@ func (p *parser) end() {
 }
 
 func (p *parser) unreadable(reason, line string) {
-	if p.counted.unreadable++; mentionsRequest(line) {
+	p.counted.unreadable++
+	if mentionsRequest(line) {
 		p.counted.missed++
 	}
 	p.recorder.addUnreadable(p.name, p.number, reason, line)
@@ -120,7 +129,8 @@ func (p *parser) warn(format string, args ...any) {
 
 // parse reads the next line of the input.
 func (p *parser) parse(line string) error {
-	if p.number++; len(line) >= maxLine {
+	p.number++
+	if len(line) >= maxLine {
 		p.unreadable(errLongLine.Error(), line)
 		return nil
 	}
@@ -138,19 +148,22 @@ func (p *parser) parse(line string) error {
 	s := p.streamOf(pod)
 	s.lines++
 	part, wrapped := p.fields.unwrap(line)
-	if line = part.text; wrapped {
+	line = part.text
+	if wrapped {
 		joined := &p.partial[part.output]
 		*joined = append(*joined, part.text[:min(len(part.text), maxLine-len(*joined))]...)
 		if !part.last {
 			return nil
 		}
-		line, *joined = view(*joined), (*joined)[:0]
+		line = view(*joined)
+		*joined = (*joined)[:0]
 	}
 	if len(line) >= maxLine {
 		p.unreadable(errLongLine.Error(), line)
 		return nil
 	}
-	if line = strings.TrimSpace(line); line == "" {
+	line = strings.TrimSpace(line)
+	if line == "" {
 		return nil
 	}
 	if columns, ok := strings.CutPrefix(line, cloudFrontHeading); ok {

@@ -45,13 +45,15 @@ func (f *fields) unwrap(line string) (_ piece, wrapped bool) {
 
 func (f *fields) unwrapDocker(line string) (p piece, wrapped bool) {
 	f.reset()
-	s, hasStream := scanner{text: line, scratch: &f.scratch}, false
+	s := scanner{text: line, scratch: &f.scratch}
+	hasStream := false
 	for key, ok := s.first(); ok; key, ok = s.next() {
 		switch value := s.scalar(); {
 		case key == "log":
 			p.text, p.last = strings.CutSuffix(value, "\n")
 		case key == "stream":
-			if hasStream = true; value == "stderr" {
+			hasStream = true
+			if value == "stderr" {
 				p.output = 1
 			}
 		case key != "time" && key != "attrs": // a collector has written the line, and has joined its parts

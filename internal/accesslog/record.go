@@ -49,8 +49,11 @@ type decoder struct {
 func (d *decoder) decode(at limit.Instant, record []byte, inputs []input) *Entry {
 	d.rest = record
 	e := &d.entry
-	e.Time, e.Duration = at, limit.Span(d.number())
-	e.File, e.Line, e.Status = inputs[d.number()].name, int(d.number()), int(d.number())
+	e.Time = at
+	e.Duration = limit.Span(d.number())
+	e.File = inputs[d.number()].name
+	e.Line = int(d.number())
+	e.Status = int(d.number())
 	received := canonical.Received{Method: d.text(), Host: d.text(), Target: d.text(), Client: d.text()}
 	e.HTTP = request.HTTP{Route: d.route(d.text()), Headers: &d.headers, Query: &d.query}
 	d.query, _ = received.Describe(&e.HTTP) // a malformed escape stays in the path as text

@@ -18,7 +18,8 @@ type row struct {
 // parseMapped reads a line of JSON with a map. It returns errFields if the map is not meant for the line.
 func (f *fields) parseMapped(m *fieldMap, line string) error {
 	f.reset()
-	r, s := row{fieldMap: m}, scanner{text: line, scratch: &f.scratch, hexEscapes: true}
+	r := row{fieldMap: m}
+	s := scanner{text: line, scratch: &f.scratch, hexEscapes: true}
 	f.name = f.name[:0]
 	s.walk(&f.name, func(name, value string) { f.take(&r, name, value) })
 	if !s.complete() {
@@ -38,17 +39,20 @@ func (f *fields) take(r *row, name, value string) {
 			f.matched[i] = true
 		}
 		role := r.fields[i].role
-		if r.has[role] = true; role == headerRole {
+		r.has[role] = true
+		if role == headerRole {
 			f.setVariable(r.fields[i].header, value)
 		} else if present(value) != "" && (r.values[role] == "" || i < r.from[role]) {
-			r.values[role], r.from[role] = value, i
+			r.values[role] = value
+			r.from[role] = i
 		}
 	}
 }
 
 // setRow turns a complete row into a request.
 func (f *fields) setRow(r *row) error {
-	v, has := &r.values, &r.has
+	v := &r.values
+	has := &r.has
 	hasRequest := has[requestRole] || has[methodRole] || has[pathRole]
 	if !has[startRole] && !has[endRole] || !hasRequest && (r.format == NginxJSON || !has[clientRole] && !has[hostRole] && !has[forwardedRole] && !has[headerRole]) {
 		return errFields
@@ -56,7 +60,10 @@ func (f *fields) setRow(r *row) error {
 	if r.format == CloudFront {
 		f.decodeCloudFront(r)
 	}
-	f.format, f.ended, f.client, f.host = r.format, has[endRole], v[clientRole], v[hostRole]
+	f.format = r.format
+	f.ended = has[endRole]
+	f.client = v[clientRole]
+	f.host = v[hostRole]
 	if err := f.setExportedTime(cmp.Or(v[startRole], v[endRole])); err != nil {
 		return err
 	}
@@ -64,7 +71,8 @@ func (f *fields) setRow(r *row) error {
 		return err
 	}
 	if text := v[durationRole]; text != "" && text != "-1" {
-		if f.setDuration(inUnits(text, r.fields[r.from[durationRole]].unit)); !f.timed && r.format == Mapped {
+		f.setDuration(inUnits(text, r.fields[r.from[durationRole]].unit))
+		if !f.timed && r.format == Mapped {
 			return errDuration
 		}
 	}
@@ -79,16 +87,21 @@ func (f *fields) setRow(r *row) error {
 
 // setRowRequest sets the method and the target. It prefers the request line, because a proxy may have rewritten the other fields.
 func (f *fields) setRowRequest(r *row) error {
-	line, method, path := r.values[requestRole], r.values[methodRole], r.values[pathRole]
+	line := r.values[requestRole]
+	method := r.values[methodRole]
+	path := r.values[pathRole]
 	if strings.HasPrefix(line, "/") { // some logs call the path "request"
-		line, path = "", line
+		path = line
+		line = ""
 	}
 	if f.setRequest(line) == nil {
 		return nil
 	}
-	f.method, f.target = method, path
+	f.method = method
+	f.target = path
 	if query := strings.TrimPrefix(r.values[queryRole], "?"); !strings.Contains(path, "?") {
-		if f.noQuery = !r.has[queryRole]; query != "" {
+		f.noQuery = !r.has[queryRole]
+		if query != "" {
 			start := len(f.scratch)
 			f.scratch = append(append(append(f.scratch, path...), '?'), query...)
 			f.target = view(f.scratch[start:])

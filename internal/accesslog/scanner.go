@@ -24,7 +24,10 @@ type scanner struct {
 	hexEscapes bool
 }
 
-func (s *scanner) fail() { s.bad, s.at = true, len(s.text) }
+func (s *scanner) fail() {
+	s.bad = true
+	s.at = len(s.text)
+}
 
 // complete reports whether the whole text was valid.
 func (s *scanner) complete() bool { return s.peek() == 0 && s.at == len(s.text) && !s.bad }
@@ -72,7 +75,8 @@ func (s *scanner) next() (key string, ok bool) {
 
 func (s *scanner) key() (key string, ok bool) {
 	if s.peek() == '"' {
-		if key = s.quoted(); s.take(':') {
+		key = s.quoted()
+		if s.take(':') {
 			return key, true
 		}
 	}
@@ -117,7 +121,8 @@ func (s *scanner) scalar() string {
 // walk reads the object at the position, and calls f for each value in it. The name of a value is prefix, followed by its keys
 // with dots between them. It is valid only during the call. Of a list, f gets the first item.
 func (s *scanner) walk(prefix *[]byte, f func(name, value string)) {
-	if s.depth++; s.depth > maxDepth {
+	s.depth++
+	if s.depth > maxDepth {
 		s.fail()
 	}
 	outer := len(*prefix)
@@ -130,7 +135,8 @@ func (s *scanner) walk(prefix *[]byte, f func(name, value string)) {
 		case s.peek() != '[':
 			f(view(*prefix), s.scalar())
 		case s.firstItem():
-			for f(view(*prefix), s.scalar()); s.nextItem(); {
+			f(view(*prefix), s.scalar())
+			for s.nextItem() {
 				s.scalar()
 			}
 		}
@@ -139,7 +145,8 @@ func (s *scanner) walk(prefix *[]byte, f func(name, value string)) {
 }
 
 func (s *scanner) skipNested(open byte) {
-	switch s.depth++; {
+	s.depth++
+	switch {
 	case s.depth > maxDepth:
 		s.fail()
 	case open == '{':
@@ -212,13 +219,16 @@ func (s *scanner) escaped(start, end int) string {
 		out = append(out, s.text[start:end]...)
 		if s.text[end] == '"' {
 			value := view(out[len(*s.scratch):])
-			s.at, *s.scratch = end+1, out
+			s.at = end + 1
+			*s.scratch = out
 			return value
 		}
 		if r, size := escape(s.text[end:]); size > 0 {
-			out, start = utf8.AppendRune(out, r), end+size
+			out = utf8.AppendRune(out, r)
+			start = end + size
 		} else if c, ok := hexByte(s.text[min(end+len(`\x`), len(s.text)):]); ok && s.hexEscapes && s.text[end+1] == 'x' {
-			out, start = append(out, c), end+len(`\x22`)
+			out = append(out, c)
+			start = end + len(`\x22`)
 		} else {
 			break
 		}

@@ -79,10 +79,13 @@ func (s *sorter) spill(n int) (err error) {
 	if err := s.writer.Flush(); err != nil {
 		return tempError(err)
 	}
-	r.data, r.offset = s.file, s.written
-	s.runs, s.written = append(s.runs, r), s.written+r.size
+	r.data = s.file
+	r.offset = s.written
+	s.runs = append(s.runs, r)
+	s.written += r.size
 
-	s.records, s.items = append(s.records[:0], s.records[from:]...), append(s.items[:0], s.items[n:]...)
+	s.records = append(s.records[:0], s.records[from:]...)
+	s.items = append(s.items[:0], s.items[n:]...)
 	for i := range s.items {
 		s.items[i].start -= from
 		s.items[i].end -= from
@@ -129,7 +132,10 @@ func (s *sorter) finish() error {
 	r := s.write(w, len(s.items))
 	err := w.Flush()
 	r.data = bytes.NewReader(data.Bytes())
-	s.runs, s.records, s.items, s.writer = append(s.runs, r), nil, nil, nil
+	s.runs = append(s.runs, r)
+	s.records = nil
+	s.items = nil
+	s.writer = nil
 	return err
 }
 

@@ -85,7 +85,8 @@ func TestPodsGiveOneResultInAnyForm(t *testing.T) {
 		for second := range 20 {
 			text += strings.Repeat(lineAt(second, pod), 2)
 		}
-		files, concatenated = append(files, write(t, text)), concatenated+text
+		files = append(files, write(t, text))
+		concatenated += text
 		prefixed += eachOf(func(l string) string { return fmt.Sprintf("[pod/web-%d/proxy] %s", pod, l) })(text)
 	}
 	r, err := Open(files, Options{})

@@ -42,10 +42,12 @@ type group struct {
 // spread changes the times of the first n items. The items are in the order of their lines.
 func (s *spreader) spread(items []item, n int) {
 	if s.streams == nil {
-		s.streams, s.seconds = map[int32]*part{}, map[second]int32{}
+		s.streams = map[int32]*part{}
+		s.seconds = map[second]int32{}
 	}
 	clear(s.seconds)
-	s.groups, s.groupOf = s.groups[:0], s.groupOf[:0]
+	s.groups = s.groups[:0]
+	s.groupOf = s.groupOf[:0]
 	var previous *item
 	var g int32
 	for i := range n {
@@ -72,7 +74,8 @@ func (s *spreader) group(key second) int32 {
 	if !ok {
 		g = int32(len(s.groups))
 		_, phase := math.Modf(float64(key.part) * math.Phi) // evenly distributed for any number of parts
-		s.groups, s.seconds[key] = append(s.groups, group{phase: phase}), g
+		s.groups = append(s.groups, group{phase: phase})
+		s.seconds[key] = g
 	}
 	return g
 }

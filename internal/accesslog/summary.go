@@ -132,7 +132,8 @@ func (r *recorder) addHopsLeft(left int) {
 	if left == 0 {
 		return
 	}
-	if r.fewerHops++; left == r.TrustedHops {
+	r.fewerHops++
+	if left == r.TrustedHops {
 		r.noHops++
 	}
 }
@@ -147,12 +148,18 @@ func (r *recorder) addRequest(f *fields) {
 	if f.client != "" {
 		r.checkClient(f)
 	}
-	r.WholeSeconds, r.local = r.WholeSeconds || f.whole, r.local || f.local
+	r.WholeSeconds = r.WholeSeconds || f.whole
+	r.local = r.local || f.local
 	has := &r.Has
-	has.Method, has.Path, has.Host = has.Method || f.method != "", has.Path || f.target != "", has.Host || f.host != ""
-	has.Source, has.Status, has.Route = has.Source || f.client != "", has.Status || f.status != 0, has.Route || f.route != ""
+	has.Method = has.Method || f.method != ""
+	has.Path = has.Path || f.target != ""
+	has.Host = has.Host || f.host != ""
+	has.Source = has.Source || f.client != ""
+	has.Status = has.Status || f.status != 0
+	has.Route = has.Route || f.route != ""
 	has.Query = has.Query || f.target != "" && !f.noQuery
-	has.Duration, has.AllHeaders = has.Duration || f.timed, has.AllHeaders || f.allHeaders
+	has.Duration = has.Duration || f.timed
+	has.AllHeaders = has.AllHeaders || f.allHeaders
 	for i, h := range f.headers {
 		if recent := &r.recent[i%len(r.recent)]; *recent != h.Name {
 			*recent = r.addHeader(h.Name)
@@ -169,7 +176,8 @@ func (r *recorder) addRequest(f *fields) {
 func (r *recorder) checkClient(f *fields) {
 	switch client, ok := canonical.Address(f.client); {
 	case !ok:
-		if r.Named++; r.Named == 1 {
+		r.Named++
+		if r.Named == 1 {
 			r.FirstNamed = sampleOf(f.client)
 		}
 	case f.namesAnother(client):
@@ -182,7 +190,8 @@ func (r *recorder) addHeader(name string) string {
 	kept, ok := r.headers[name]
 	if !ok && len(r.headers) < maxHeaderNames {
 		kept = strings.Clone(name)
-		r.headers[kept], r.Has.Headers = kept, append(r.Has.Headers, kept)
+		r.Has.Headers = append(r.Has.Headers, kept)
+		r.headers[kept] = kept
 	}
 	return kept
 }

@@ -63,9 +63,11 @@ type clock struct {
 
 // setTime reads a time as in the common format or RFC 3339, with or without a fraction, or seconds since 1970.
 func (f *fields) setTime(text string) error {
-	layout, cut := localLayout, len("02/Jan/2006:15:04:")
+	layout := localLayout
+	cut := len("02/Jan/2006:15:04:")
 	if len(text) > 4 && text[4] == '-' {
-		layout, cut = time.RFC3339, len("2006-01-02T15:04:")
+		layout = time.RFC3339
+		cut = len("2006-01-02T15:04:")
 	} else if len(text) < 3 || text[2] != '/' {
 		return f.setUnixTime(text)
 	}
@@ -73,8 +75,10 @@ func (f *fields) setTime(text string) error {
 		return errTime
 	}
 	second, ok := number(text[cut : cut+2])
-	nanos, zone := int64(0), text[cut+2:]
-	if f.whole = zone[0] != '.'; !f.whole {
+	nanos := int64(0)
+	zone := text[cut+2:]
+	f.whole = zone[0] != '.'
+	if !f.whole {
 		nanos, zone = fraction(zone[1:])
 	}
 	if !ok || second > 60 || !f.clock.set(layout, text[:cut], zone) {
@@ -91,7 +95,8 @@ func (f *fields) setLocalTime(text string) error {
 		zone = "Z"
 	}
 	start := len(f.scratch)
-	f.scratch, f.local = append(append(f.scratch, text...), zone...), true
+	f.scratch = append(append(f.scratch, text...), zone...)
+	f.local = true
 	return f.setTime(view(f.scratch[start:]))
 }
 
@@ -134,12 +139,15 @@ func (f *fields) setUnixTime(text string) error {
 	if len(whole) == 13 || len(whole) == 16 || len(whole) == 19 {
 		nanos, rest := fraction(whole[10:])
 		since, ok = seconds(whole[:10])
-		since, ok, dot = since+limit.Span(nanos), ok && rest == "", true
+		since += limit.Span(nanos)
+		ok = ok && rest == ""
+		dot = true
 	}
 	if !ok || since < minUnix*limit.Second {
 		return errTime
 	}
-	f.time, f.whole = limit.Instant(since), !dot
+	f.time = limit.Instant(since)
+	f.whole = !dot
 	return nil
 }
 
@@ -158,7 +166,9 @@ func (c *clock) set(layout, minute, zone string) bool {
 	if err != nil || t.Unix() < minUnix || t.Unix() > maxUnix {
 		return false
 	}
-	c.minute, c.zone, c.unix = append(c.minute[:0], minute...), append(c.zone[:0], zone...), t.Unix()
+	c.minute = append(c.minute[:0], minute...)
+	c.zone = append(c.zone[:0], zone...)
+	c.unix = t.Unix()
 	return true
 }
 
@@ -171,6 +181,7 @@ func milliseconds(text string) (limit.Span, bool) {
 // setDuration takes the results of a function that parses a duration.
 func (f *fields) setDuration(d limit.Span, ok bool) {
 	if ok && 0 <= d && d <= maxDuration {
-		f.duration, f.timed = d, true
+		f.duration = d
+		f.timed = true
 	}
 }

@@ -33,7 +33,10 @@ func (r *Received) describeAny(h *request.HTTP) (query Query, err error) {
 	if r.Target != "" {
 		path = cmp.Or(path, "/")
 	}
-	h.Method, h.Host, h.Source, h.RawPath = strings.ToUpper(r.Method), host(r.Authority()), client(r.Client), path
+	h.Method = strings.ToUpper(r.Method)
+	h.Host = host(r.Authority())
+	h.Source = client(r.Client)
+	h.RawPath = path
 	h.Path, err = Path(path)
 	return Query(rest), err
 }
@@ -58,7 +61,8 @@ func split(target string) (authority, path, query string) {
 	if !ok || strings.Contains(scheme, "/") {
 		return "", path, query
 	}
-	authority, path = rest, ""
+	authority = rest
+	path = ""
 	if i := strings.IndexByte(rest, '/'); i >= 0 {
 		authority, path = rest[:i], rest[i:]
 	}

@@ -86,7 +86,8 @@ func FuzzAddress(f *testing.F) {
 		}
 		var got request.HTTP
 		r := canonical.Received{Client: text}
-		if _, _ = r.Describe(&got); got.Source != addr.String() {
+		_, _ = r.Describe(&got)
+		if got.Source != addr.String() {
 			t.Fatalf("%q: %q, want %s", text, got.Source, addr)
 		}
 		if parsed, err := netip.ParseAddr(got.Source); err != nil || parsed != addr || addr.Is4In6() || addr.Zone() != "" {

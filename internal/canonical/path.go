@@ -57,7 +57,8 @@ func unescape(raw string) (string, error) {
 			out = append(out, '%')
 			continue
 		}
-		out, i = append(out, byte(value)), i+2
+		out = append(out, byte(value))
+		i += 2
 	}
 	return string(out), err
 }

@@ -21,7 +21,11 @@ func (r *Received) describePlain(h *request.HTTP) (query Query, ok bool) {
 	if !ok {
 		source = client(r.Client)
 	}
-	h.Method, h.Host, h.Source, h.RawPath, h.Path = r.Method, name, source, path, path
+	h.Method = r.Method
+	h.Host = name
+	h.Source = source
+	h.RawPath = path
+	h.Path = path
 	return query, true
 }
 
@@ -47,7 +51,8 @@ func plainTarget(target string) (path string, query Query, ok bool) {
 			return "", "", false
 		case i > len(path): // in the query
 		case c == '?':
-			path, query = target[:i], Query(target[i+1:])
+			path = target[:i]
+			query = Query(target[i+1:])
 		case c == '%', target[i-1] == '/' && (c == '/' || c == '.'):
 			return "", "", false
 		}
@@ -72,18 +77,24 @@ func plainHost(authority string) (name string, ok bool) {
 // plainIPv4 removes the port from an IPv4 address.
 func plainIPv4(text string) (address string, ok bool) {
 	address = text
-	dots, digits, octet := 0, 0, 0
+	dots := 0
+	digits := 0
+	octet := 0
 	for i := range len(text) {
 		c := text[i]
-		digit, inPort := '0' <= c && c <= '9', i > len(address)
+		digit := '0' <= c && c <= '9'
+		inPort := i > len(address)
 		switch {
 		case inPort && digit:
 		case inPort:
 			return "", false
 		case digit && (digits == 0 || octet > 0) && 10*octet+int(c-'0') <= 255: // no leading zero
-			digits, octet = digits+1, 10*octet+int(c-'0')
+			digits++
+			octet = 10*octet + int(c-'0')
 		case c == '.' && digits > 0:
-			dots, digits, octet = dots+1, 0, 0
+			dots++
+			digits = 0
+			octet = 0
 		case c == ':':
 			address = text[:i]
 		default:

@@ -95,7 +95,8 @@ func (s *Search) Add(line *Sum) {
 		return
 	}
 	if id := maphash.String(s.seed, fmt.Sprint(line.Attrs())); !s.seen[id] {
-		s.seen[id], s.kept = true, append(s.kept, *line)
+		s.seen[id] = true
+		s.kept = append(s.kept, *line)
 	}
 }
 
@@ -178,7 +179,8 @@ func episodes(lines []Sum) (all []Sum) {
 			continue
 		}
 		line.Node = ""
-		latest[k], all = len(all), append(all, line)
+		latest[k] = len(all)
+		all = append(all, line)
 	}
 	return all
 }

@@ -19,9 +19,14 @@ func line(node, limit string, minute int, key ...string) Sum {
 }
 
 func TestSearch(t *testing.T) {
-	ban, flood, lost := line("a", "logins", 200, "carol"), line("a", "orders", 30), line("b", "", 300)
-	ban.Reason, ban.Until = Banned, ban.First.Add(time.Hour)
-	flood.Reason, lost.Reason, lost.Name = Omitted, Omitted, Name{}
+	ban := line("a", "logins", 200, "carol")
+	flood := line("a", "orders", 30)
+	lost := line("b", "", 300)
+	ban.Reason = Banned
+	ban.Until = ban.First.Add(time.Hour)
+	flood.Reason = Omitted
+	lost.Reason = Omitted
+	lost.Name = Name{}
 	log := []Sum{
 		line("a", "orders", 1, "alice"), line("b", "orders", 0, "alice"), line("a", "orders", 0, "alice"), line("a", "orders", 0, "alice"), // one is repeated
 		line("a", "orders", 30, "alice"), line("a", "orders", 0, "bob"), line("a", "paths", 60, "/a", "Bearer alice"), line("a", "paths", 60, "/b", "Bearer alice"),

@@ -16,7 +16,9 @@ func TestConflicts(t *testing.T) {
 	if got := headers.Conflicts(h); got != nil {
 		t.Errorf("single values, equal values and lists have the conflicts %q", got)
 	}
-	h["X-Api-Key"], h["Authorization"], h["x-plan"] = []string{"a", "b", "a"}, []string{"", "Bearer b"}, []string{"a", "A"}
+	h["X-Api-Key"] = []string{"a", "b", "a"}
+	h["Authorization"] = []string{"", "Bearer b"}
+	h["x-plan"] = []string{"a", "A"}
 	if got, want := headers.Conflicts(h), []string{"authorization", "x-api-key", "x-plan"}; !slices.Equal(got, want) {
 		t.Errorf("the conflicts are %q, want %q", got, want)
 	}

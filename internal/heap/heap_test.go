@@ -33,7 +33,8 @@ func TestFollowSetsWhatIsAnotherByMoreThanAPart(t *testing.T) {
 
 func TestMemoryWithoutPointersIsNotScanned(t *testing.T) {
 	const size = 32 << 20
-	plain, pointers := make([]byte, 4*size), make([]*byte, size/8)
+	plain := make([]byte, 4*size)
+	pointers := make([]*byte, size/8)
 	var m scanMeter
 	m.start()
 	defer m.stopped.Store(true)

@@ -46,7 +46,8 @@ func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 		"operation": fields{"op": "add", "path": "", "value": namedCluster(g.envoyName(), pool, o)},
 	}}
 	for _, port := range g.Ports() {
-		chains, filter := g.chainsOf(port), g.filter(port, o)
+		chains := g.chainsOf(port)
+		filter := g.filter(port, o)
 		for _, name := range port.Names {
 			patches = append(patches, filterPatch(name, chains, filter))
 			if o.MaxWait > 0 {

@@ -113,7 +113,9 @@ func TestAConfirmationChangesWithWhatMakesItsStatusStale(t *testing.T) {
 		p, _, _ := unstructured.NestedInt64(g.Confirmation(g.Patch(pool, o), nil).Object, "spec", "priority")
 		return p
 	}
-	first, again, denying := priority(Options{}), priority(Options{}), priority(Options{OnFailure: Deny})
+	first := priority(Options{})
+	again := priority(Options{})
+	denying := priority(Options{OnFailure: Deny})
 	g.Status.Addresses = []gatewayv1.GatewayStatusAddress{{Value: "192.0.2.1"}}
 	if moved := priority(Options{}); first <= lastPriority || again != first || denying == first || moved == first {
 		t.Errorf("the priority is %d, then %d, with other options %d, and at another address %d", first, again, denying, moved)

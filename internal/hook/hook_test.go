@@ -60,7 +60,8 @@ func TestMiddlewareNamesItsRoute(t *testing.T) {
 
 func TestNamesAreValidAndDistinct(t *testing.T) {
 	long := strings.Repeat("a", 234) + "-" + strings.Repeat("b", 17)
-	middlewares, patches := map[string]bool{}, map[string]bool{}
+	middlewares := map[string]bool{}
+	patches := map[string]bool{}
 	add := func(seen map[string]bool, name string) {
 		if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 || seen[name] {
 			t.Errorf("%s is taken or invalid: %q", name, faults)

@@ -67,7 +67,8 @@ func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
 	}
 	// Traefik trusts either all X-Forwarded headers or none, and a load balancer passes on those that a client has forged.
 	// So the first part removes them, and forwardAuth fills them in from the request. The answer restores the backend's host.
-	auth["trustForwardHeader"], auth["authResponseHeaders"] = true, list{"X-Forwarded-Host"}
+	auth["trustForwardHeader"] = true
+	auth["authResponseHeaders"] = list{"X-Forwarded-Host"}
 	clean, ask := PartNames(name)
 	return []*unstructured.Unstructured{
 		middleware(r.Namespace, clean, withoutHeaders("X-Forwarded-Host", "X-Forwarded-Method", "X-Forwarded-Uri")),

@@ -15,7 +15,8 @@ import (
 
 func parse(t *testing.T, args ...string) (*logging.Options, error) {
 	t.Helper()
-	o, set := &logging.Options{}, pflag.NewFlagSet("program", pflag.ContinueOnError)
+	o := &logging.Options{}
+	set := pflag.NewFlagSet("program", pflag.ContinueOnError)
 	o.AddFlags(set)
 	return o, set.Parse(args)
 }
@@ -67,7 +68,8 @@ func TestFail(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		if o.Fail(&out, "enforcer", errors.New("no\nway")); !strings.HasSuffix(out.String(), tc.want) {
+		o.Fail(&out, "enforcer", errors.New("no\nway"))
+		if !strings.HasSuffix(out.String(), tc.want) {
 			t.Errorf("%s: %q, want %q", tc.format, &out, tc.want)
 		}
 	}

@@ -58,7 +58,8 @@ func (f *Files) read() (all []textfile.File, err error) {
 	if !f.Siblings {
 		return textfile.Read(f.Path)
 	}
-	dir, name := filepath.Dir(f.Path), filepath.Base(f.Path)
+	dir := filepath.Dir(f.Path)
+	name := filepath.Base(f.Path)
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if e.Name() != name && !strings.HasPrefix(e.Name(), name+".") {
@@ -75,7 +76,8 @@ func (f *Files) read() (all []textfile.File, err error) {
 
 func (f *Files) parse(files []textfile.File) {
 	good := map[string]Config{}
-	f.problems, f.warnings = nil, nil
+	f.problems = nil
+	f.warnings = nil
 	for _, file := range files {
 		c, warnings, err := Parse(file.Text)
 		if err != nil {
@@ -89,5 +91,6 @@ func (f *Files) parse(files []textfile.File) {
 			f.warnings = append(f.warnings, file.Path+": "+w)
 		}
 	}
-	f.last, f.good = files, good
+	f.last = files
+	f.good = good
 }

@@ -109,7 +109,8 @@ func Build(configs []Config) (*Tree, error) { return new(Tree).Next(configs) }
 
 // Next is like Build, but a descriptor with an unusable limit keeps the rule that it has in t.
 func (t *Tree) Next(configs []Config) (*Tree, error) {
-	next, errs := &Tree{Domains: map[string]*Node{}}, []error(nil)
+	next := &Tree{Domains: map[string]*Node{}}
+	errs := []error(nil)
 	for _, c := range configs {
 		if c.Domain == "" {
 			errs = append(errs, errors.New("a configuration has no domain: add one"))
@@ -130,7 +131,8 @@ func (t *Tree) add(domain string, parent, before *Node, path []*Node, descriptor
 			errs = append(errs, fmt.Errorf("domain %s: %w", domain, checkNesting([]Descriptor{d}, len(path)+1)))
 			continue
 		}
-		n, old := parent.child(&d), (*Node)(nil)
+		n := parent.child(&d)
+		old := (*Node)(nil)
 		if before != nil {
 			old = before.byName[n.Name()]
 		}
@@ -159,10 +161,13 @@ func (t *Tree) attach(r *Rule, old *Node) error {
 			return err
 		}
 		kept := *old.Rule
-		kept.Index, kept.Path = r.Index, r.Path
-		r, err = &kept, fmt.Errorf("%w; its last good limit stays in force", err)
+		kept.Index = r.Index
+		kept.Path = r.Path
+		r = &kept
+		err = fmt.Errorf("%w; its last good limit stays in force", err)
 	}
-	n.Rule, t.Rules = r, append(t.Rules, r)
+	n.Rule = r
+	t.Rules = append(t.Rules, r)
 	return err
 }
 
@@ -176,9 +181,12 @@ func (n *Node) child(d *Descriptor) *Node {
 	if n.byName == nil {
 		n.byName = map[string]*Node{}
 	}
-	n.byName[name], n.Children = c, append(n.Children, c)
+	n.Children = append(n.Children, c)
+	n.byName[name] = c
 	if strings.Contains(name, "*") {
-		c.parts, c.Shared, n.patterns = strings.Split(name, "*"), d.ShareThreshold, append(n.patterns, c)
+		c.parts = strings.Split(name, "*")
+		c.Shared = d.ShareThreshold
+		n.patterns = append(n.patterns, c)
 	}
 	return c
 }
@@ -200,7 +208,8 @@ func (n *Node) check(r *Rule) error {
 // back, and the rule must be as deep as the descriptor.
 func (n *Node) Match(entries []request.Entry) *Rule {
 	for _, e := range entries {
-		if n = n.next(e); n == nil {
+		n = n.next(e)
+		if n == nil {
 			return nil
 		}
 	}

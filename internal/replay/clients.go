@@ -58,7 +58,8 @@ func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
 		c.capped = true
 		return
 	}
-	if one.requests++; denied && one.denials != nil {
+	one.requests++
+	if denied && one.denials != nil {
 		one.denials.count++
 		one.denials.last = now
 	}
@@ -68,7 +69,8 @@ func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
 // evaluate sets parts to the key of a request, and returns its hash.
 func (c *clients) evaluate(in *expression.Input) uint64 {
 	in.Reuse()
-	c.parts, c.text = c.parts[:0], c.text[:0]
+	c.parts = c.parts[:0]
+	c.text = c.text[:0]
 	for _, e := range c.key {
 		part, _ := e.Eval(in) // after an error, the value is "", as in the engine
 		c.parts = append(c.parts, part)

@@ -47,7 +47,8 @@ func perAddress(requests int64, per string, changes ...func(*policy.Limit)) poli
 
 func inFlight(requests int64) func(*policy.Limit) {
 	return func(l *policy.Limit) {
-		l.Rate, l.InFlight = policy.Rate{}, &policy.InFlight{Requests: requests, Timeout: "10s"}
+		l.Rate = policy.Rate{}
+		l.InFlight = &policy.InFlight{Requests: requests, Timeout: "10s"}
 	}
 }
 

@@ -19,7 +19,8 @@ func ShownKey(parts []string) []string {
 	key := make([]string, len(parts))
 	for i, part := range parts {
 		if len(part) > maxKeyPart {
-			end, sum := maxKeyPart, sha256.Sum256([]byte(part))
+			end := maxKeyPart
+			sum := sha256.Sum256([]byte(part))
 			for end > maxKeyPart-utf8.UTFMax && !utf8.RuneStart(part[end]) {
 				end--
 			}

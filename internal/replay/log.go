@@ -19,7 +19,8 @@ func Load(log *accesslog.Reader, hideText bool) (accesslog.Summary, error) {
 	}
 	s := log.Summary()
 	if hideText {
-		s.Samples, s.FirstNamed = slices.Clone(s.Samples), ""
+		s.Samples = slices.Clone(s.Samples)
+		s.FirstNamed = ""
 		for i := range s.Samples {
 			s.Samples[i].Text = ""
 		}

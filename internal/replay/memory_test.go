@@ -30,9 +30,11 @@ func TestTenTimesTheLinesNeedNoMoreMemory(t *testing.T) {
 		"a response cost": {perAddress(3, "1m", costs("response.status / 200")), true},
 	} {
 		var early, late runtime.MemStats
-		n, at := 0, map[int]*runtime.MemStats{tenth: &early, 10*tenth - 1: &late}
+		n := 0
+		at := map[int]*runtime.MemStats{tenth: &early, 10*tenth - 1: &late}
 		r := run(t, web(c.limit), log.String(), replay.Options{Decided: func(*accesslog.Entry, bool) {
-			if n++; at[n] != nil {
+			n++
+			if at[n] != nil {
 				runtime.GC()
 				runtime.GC() // empties each sync.Pool
 				runtime.ReadMemStats(at[n])

@@ -54,7 +54,8 @@ func newNode(snapshot *policy.Snapshot, start limit.Instant, maxKeys int) (*node
 	e.SetView(born, gossip.View{})
 	e.SetPolicy(born, snapshot)
 	n := &node{engine: e, now: start, tickAt: born, reserves: e.HasSlots() || e.HasResponseCosts()}
-	if n.perTick = minRequestsPerTick; !n.reserves {
+	n.perTick = minRequestsPerTick
+	if !n.reserves {
 		n.perTick = max(minRequestsPerTick, maxKeys/ticksPerTable)
 	}
 	for i := range snapshot.Meters {
@@ -72,7 +73,8 @@ type noPeers struct{}
 func (noPeers) Send(string, []byte) {}
 
 func (n *node) tick(now limit.Instant) {
-	n.tickAt, n.sinceTick = now.Add(max(limit.Millisecond, n.engine.Tick(now, noPeers{}))), 0
+	n.tickAt = now.Add(max(limit.Millisecond, n.engine.Tick(now, noPeers{})))
+	n.sinceTick = 0
 }
 
 // advance ends the requests that are over at a time, and moves the clock there. The clock never goes back.
@@ -104,7 +106,8 @@ func (n *node) decide(req *request.Request, ans *request.Answer, status int, dur
 		return true
 	}
 	n.serial++
-	id, timeout := n.serial*0x9e3779b97f4a7c15, duration+holdMargin // the IDs of holds must look random
+	id := n.serial * 0x9e3779b97f4a7c15 // the IDs of holds must look random
+	timeout := duration + holdMargin
 	r := &openRequest{end: n.now.Add(duration), Reservation: engine.Reservation{
 		Hold: hold.ID{Hi: id, Lo: id}, Timeout: timeout, SlotTimeout: timeout, SlotsOnly: true, AwaitsResponse: true, WantsTickets: true,
 	}}
@@ -164,6 +167,7 @@ func (h *openRequests) Push(r any)        { *h = append(*h, r.(*openRequest)) }
 func (h *openRequests) Pop() any {
 	last := len(*h) - 1
 	r := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
 	return r
 }

@@ -46,7 +46,8 @@ func newPlan(all *policy.Snapshot, o *Options) (*plan, error) {
 	for _, from := range p.policies {
 		for i := range from.Limits {
 			l := p.add(all, from, &from.Limits[i], oneNamespace)
-			if l.byUser = slices.ContainsFunc(o.Skip, l.isCalled); l.byUser {
+			l.byUser = slices.ContainsFunc(o.Skip, l.isCalled)
+			if l.byUser {
 				l.skipped = "--skip names it"
 			}
 		}
@@ -118,7 +119,8 @@ func (p *plan) choose(all []policy.Policy) error {
 // choices returns the sorted domains and Gateways of some policies, and the number of policies without targets.
 func choices(all []policy.Policy) (domains, gateways []string, plain int) {
 	for i := range all {
-		if domains = append(domains, all[i].Domain); len(all[i].Targets) == 0 {
+		domains = append(domains, all[i].Domain)
+		if len(all[i].Targets) == 0 {
 			plain++
 		}
 		for _, t := range all[i].Targets {

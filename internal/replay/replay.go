@@ -128,7 +128,8 @@ func (r *run) decide(e *accesslog.Entry) {
 	if hadRoom := r.node.decide(req, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
 	}
-	now, denied := r.node.now, r.answer.Outcome == request.Denied
+	now := r.node.now
+	denied := r.answer.Outcome == request.Denied
 	if denied {
 		r.enforced++
 	}
@@ -188,7 +189,9 @@ func (r *run) limitResult(l *plannedLimit) Limit {
 	}
 	if c := r.byName[l.id]; l.skipped == "" {
 		out.Series, out.Requests, out.Denied = r.timeline.export(c.series)
-		out.Clients, out.DeniedClients, out.ClientsCapped = int64(len(c.clients.byHash)), int64(len(c.clients.denied)), c.clients.capped
+		out.Clients = int64(len(c.clients.byHash))
+		out.DeniedClients = int64(len(c.clients.denied))
+		out.ClientsCapped = c.clients.capped
 		out.MostDenied = c.clients.mostDenied(r.options.Top)
 	}
 	return out

@@ -65,7 +65,8 @@ func TestEveryKindOfLimit(t *testing.T) {
 			if got != c.want {
 				t.Errorf("decisions %s, want %s; warnings: %v", got, c.want, r.Warnings)
 			}
-			l, denied := r.Limits[0], int64(strings.Count(c.want, "x"))
+			l := r.Limits[0]
+			denied := int64(strings.Count(c.want, "x"))
 			if l.Requests != int64(len(c.want)) || l.Denied != denied || r.Denied != denied || (r.Enforced == 0) != l.Shadow {
 				t.Errorf("the limit denies %d of %d, and all limits %d, of which %d are enforced", l.Denied, l.Requests, r.Denied, r.Enforced)
 			}

@@ -22,7 +22,9 @@ type Router struct {
 // Request returns the request of an entry. It is valid until the next call, and at most as long as the entry.
 func (r *Router) Request(e *accesslog.Entry) *request.Request {
 	r.http = e.HTTP
-	r.request.Domain, r.request.HTTP, r.request.Cost = r.Domain, &r.http, 1
+	r.request.Domain = r.Domain
+	r.request.HTTP = &r.http
+	r.request.Cost = 1
 	if r.Domain == "" {
 		r.http.Route = r.atGateway(e.HTTP.Route)
 		r.request.Domain = r.http.Route.Domain()
@@ -39,7 +41,9 @@ func (r *Router) atGateway(logged *request.Route) *request.Route {
 	}
 	route := request.Route{Gateway: r.Gateway}
 	if logged != nil {
-		route.Kind, route.Namespace, route.Name = logged.Kind, logged.Namespace, logged.Name
+		route.Kind = logged.Kind
+		route.Namespace = logged.Namespace
+		route.Name = logged.Name
 	}
 	r.routes[logged] = request.NewRoute(route)
 	return r.routes[logged]

@@ -15,7 +15,8 @@ type timeline struct {
 type counts [MaxPoints]struct{ requests, denied int64 }
 
 func (c *counts) add(point int, denied bool) {
-	if c[point].requests++; denied {
+	c[point].requests++
+	if denied {
 		c[point].denied++
 	}
 }
@@ -28,7 +29,8 @@ func (t *timeline) newSeries() *counts {
 // point returns the index for a time in seconds since 1970. Times must not decrease.
 func (t *timeline) point(second int64) int {
 	if t.points == 0 {
-		t.step, t.first = 1, second
+		t.step = 1
+		t.first = second
 	}
 	for second/t.step-t.first >= MaxPoints {
 		t.widen()
@@ -44,11 +46,13 @@ func (t *timeline) widen() {
 		var merged counts
 		for i, p := range c {
 			to := &merged[(t.first+int64(i))/factor-t.first/factor]
-			to.requests, to.denied = to.requests+p.requests, to.denied+p.denied
+			to.requests += p.requests
+			to.denied += p.denied
 		}
 		*c = merged
 	}
-	t.step, t.first = t.step*factor, t.first/factor
+	t.step = t.step * factor
+	t.first = t.first / factor
 }
 
 // nextStep returns the next round number of seconds. It is a multiple of step.
@@ -67,8 +71,10 @@ func (t *timeline) start() time.Time { return time.Unix(t.first*t.step, 0).UTC()
 // export returns the points in use, and their sums.
 func (t *timeline) export(c *counts) (s Series, requests, denied int64) {
 	for _, p := range c[:t.points] {
-		s.Requests, s.Denied = append(s.Requests, p.requests), append(s.Denied, p.denied)
-		requests, denied = requests+p.requests, denied+p.denied
+		s.Requests = append(s.Requests, p.requests)
+		s.Denied = append(s.Denied, p.denied)
+		requests += p.requests
+		denied += p.denied
 	}
 	return s, requests, denied
 }

@@ -72,7 +72,9 @@ func (r *run) limitWarnings(l *plannedLimit, result *Limit, s accesslog.Summary)
 	case keyless > 0:
 		add(EmptyKey, "has an empty key for %d of its %d requests. They share one counter; a condition in when can exempt them.", keyless, result.Requests)
 	}
-	if q, length := l.compiled.Quota, s.Last.Sub(s.First); !q.InFlight && length+limit.Second < q.Per { // a log with whole seconds lacks the last one
+	q := l.compiled.Quota
+	length := s.Last.Sub(s.First)
+	if !q.InFlight && length+limit.Second < q.Per { // a log with whole seconds lacks the last one
 		add(ShortLog, "counts per %s, but the log covers only %v. Clients start with a full quota, so a longer log may show more denials.",
 			l.spec.Rate.Per, length.Duration().Round(time.Second))
 	}
@@ -114,7 +116,8 @@ func (l *plannedLimit) missingValues(s accesslog.Summary, allKeysEmpty bool) str
 	}
 	read := slices.Concat(when, cost, c.KeyLookups())
 	if len(effects) == 0 && l.computesRate() {
-		if read = c.Lookups(); len(Missing(s, read)) > 0 {
+		read = c.Lookups()
+		if len(Missing(s, read)) > 0 {
 			effects = append(effects, "clients may get the wrong rate")
 		}
 	}

@@ -14,7 +14,8 @@ func TestWarnings(t *testing.T) {
 		return func(l *policy.Limit) { l.When = []string{condition} }
 	}
 	with := func(change func(*policy.Limit)) policy.Limit { return perAddress(1, "1s", change) }
-	plain, timed := perAddress(1, "1s"), every(second, 3, alice, 0)
+	plain := perAddress(1, "1s")
+	timed := every(second, 3, alice, 0)
 	for _, c := range []struct {
 		limit           policy.Limit
 		log, kind, want string
@@ -72,7 +73,8 @@ func TestChoiceOfPolicies(t *testing.T) {
 	public, private := one("public", policy.Target{Kind: "Gateway", Name: "public"}), one("private", policy.Target{Kind: "Gateway", Name: "private"})
 	cart, rule := one("cart", policy.Target{Kind: "HTTPRoute", Name: "cart"}), one("rule", policy.Target{Kind: "HTTPRoute", Name: "cart", Rule: "pay"})
 	alsoA := one("c")
-	alsoA.Namespace, alsoA.Domain = "team", a.Domain
+	alsoA.Namespace = "team"
+	alsoA.Domain = a.Domain
 	var routed string
 	for _, route := range []string{"httproute/shop/cart/rule/0/match/0/*", "httproute/shop/news/rule/0/match/0/*", "-"} {
 		routed += `{"start_time":"2026-03-14T10:00:00.000Z","method":"GET","x-envoy-origin-path":"/","response_code":200,"duration":1,` +

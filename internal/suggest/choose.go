@@ -15,7 +15,8 @@ func roundNumbers(n int64) []int64 {
 			if tenths*scale%10 != 0 {
 				continue
 			}
-			if all = append(all, tenths*scale/10); all[len(all)-1] >= n {
+			all = append(all, tenths*scale/10)
+			if all[len(all)-1] >= n {
 				return all
 			}
 		}
@@ -68,8 +69,10 @@ func choose(clients []*client, sorted [len(periods)][]int64, n, allowed int) cou
 				continue
 			}
 			lower := limits
-			if lower[i] = steps[len(steps)-2]; denied(clients, lower) <= allowed {
-				limits, lowered = lower, true
+			lower[i] = steps[len(steps)-2]
+			if denied(clients, lower) <= allowed {
+				limits = lower
+				lowered = true
 			}
 		}
 	}

@@ -69,7 +69,8 @@ func TestNoLimitCanBeLowered(t *testing.T) {
 			steps := roundNumbers(limits[i])
 			for _, requests := range steps[:len(steps)-1] {
 				lower := limits
-				if lower[i] = requests; denied(clients, lower) <= allowed {
+				lower[i] = requests
+				if denied(clients, lower) <= allowed {
 					t.Fatalf("limits %v, but %v would do", limits, lower)
 				}
 			}

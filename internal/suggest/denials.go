@@ -49,7 +49,9 @@ func (m *measurement) countDenials(ctx context.Context, log *accesslog.Reader, r
 	})
 	for c, list := range rows {
 		for _, row := range list {
-			row.Denied, row.Agent, row.Path = all[c].denied, all[c].agents.most(), all[c].paths.most()
+			row.Denied = all[c].denied
+			row.Agent = all[c].agents.most()
+			row.Path = all[c].paths.most()
 		}
 	}
 	return err
@@ -91,7 +93,8 @@ type tally struct {
 
 func (f *frequent) add(text string) {
 	text = text[:min(len(text), maxTextBytes)]
-	all, rarest := *f, 0
+	all := *f
+	rarest := 0
 	for i := range all {
 		if all[i].text == text {
 			all[i].count++

@@ -49,7 +49,8 @@ func newBaseline(clients []*client, tightest counts, covered int) baseline {
 // because a busy API needs no assumption. Clients with a few requests and no static files do not: hundreds of scanners
 // with a browser's agent probe even a site without visitors.
 func isSmallSite(clients []*client) bool {
-	hasBrowsers, users := false, 0
+	hasBrowsers := false
+	users := 0
 	for _, c := range clients {
 		hasBrowsers = hasBrowsers || c.kind == Browser
 		if c.kind != Crawler && c.kind != Suspect && (c.loadsFiles() || c.requests >= minToJudge) {
@@ -100,7 +101,8 @@ func (b *baseline) candidates(chosen float64) []Candidate {
 // assumptions says in sentences which clients decided the limits, and what the log could not tell.
 func (m *measurement) assumptions(r *Result, b *baseline, byPaths bool) (all []string) {
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
-	browsers, o := r.Kinds[Browser], m.options
+	browsers := r.Kinds[Browser]
+	o := m.options
 	if !m.observer.sawAgent {
 		add("The log has no User-Agents, so a client counts as a browser if it loads static files.")
 	} else if browsers > 0 && !byPaths {

@@ -80,7 +80,8 @@ func (o *observer) kindOf(agent string) Kind {
 	if kind, ok := o.kinds[agent]; ok {
 		return kind
 	}
-	kind, lower := Script, strings.ToLower(agent)
+	kind := Script
+	lower := strings.ToLower(agent)
 	if slices.ContainsFunc(crawlerWords, func(word string) bool { return strings.Contains(lower, word) }) {
 		kind = Crawler
 	} else if (strings.HasPrefix(lower, "mozilla/") || strings.HasPrefix(lower, "opera/")) && !strings.Contains(lower, "headless") {
@@ -128,7 +129,8 @@ func classify(clients []*client, hasAgents bool) (byPaths bool) {
 	var browsers []*client
 	var judged, loading int
 	for _, c := range clients {
-		if c.kind = c.apparentKind(hasAgents); c.kind != Browser {
+		c.kind = c.apparentKind(hasAgents)
+		if c.kind != Browser {
 			continue
 		}
 		browsers = append(browsers, c)

@@ -28,7 +28,10 @@ func withHeadroom() suggest.Options {
 }
 
 func TestWhichClientsRaiseTheLimits(t *testing.T) {
-	website, cdn, api, bare := site(chrome, "/app.js"), site(chrome, "/cart"), site("okhttp/4.12", "/v1/items"), site("-", "/app.js")
+	website := site(chrome, "/app.js")
+	cdn := site(chrome, "/cart")
+	api := site("okhttp/4.12", "/v1/items")
+	bare := site("-", "/app.js")
 	busy := func(agent string, requests int, path string) string {
 		return visit(999, agent, 0, time.Hour, requests, path)
 	}
@@ -55,7 +58,9 @@ func TestWhichClientsRaiseTheLimits(t *testing.T) {
 		"no agents, only pages":      {bare + busy("-", 50, "/"), suggest.Unknown, 25, "no User-Agents"},
 	} {
 		got := run(t, c.log, withHeadroom())
-		if kind, limit := got.Busiest[0].Kind, got.Periods[2].Limit; kind != c.kind || limit != c.perHour || !strings.Contains(fmt.Sprint(got.Assumptions), c.says) {
+		kind := got.Busiest[0].Kind
+		limit := got.Periods[2].Limit
+		if kind != c.kind || limit != c.perHour || !strings.Contains(fmt.Sprint(got.Assumptions), c.says) {
 			t.Errorf("%s: %s, %d per hour, %q; want %s, %d, %q", name, kind, limit, got.Assumptions, c.kind, c.perHour, c.says)
 		}
 	}
@@ -68,7 +73,8 @@ func TestWhenAVisitorIsAssumed(t *testing.T) {
 		}
 		return log
 	}
-	few, scanners := clients(0, 99, chrome), ""
+	few := clients(0, 99, chrome)
+	scanners := ""
 	for i := range 300 {
 		scanners += visit(100+i, chrome, 0, time.Hour, 2, "/wp-login.php")
 	}
@@ -91,7 +97,8 @@ func TestWhenAVisitorIsAssumed(t *testing.T) {
 		"a condition":     {few, 2, []string{`request.path == "/"`}, 10, false},
 	} {
 		o := byAddress()
-		o.Headroom, o.When = c.headroom, c.when
+		o.Headroom = c.headroom
+		o.When = c.when
 		got := run(t, c.log, o)
 		if limit := got.Periods[2].Limit; limit != c.perHour || strings.Contains(fmt.Sprint(got.Assumptions), "assumed visitor") != c.says {
 			t.Errorf("%s: %d per hour, %q; want %d, and an assumed visitor: %v", name, limit, got.Assumptions, c.perHour, c.says)
@@ -129,7 +136,8 @@ func TestCandidatesAndTheirDenials(t *testing.T) {
 }
 
 func TestTheProposedConditionLeavesOutStaticFiles(t *testing.T) {
-	log, o := site(chrome, "/app.js")+visit(999, chrome, 0, time.Hour, 50, "/a.PNG?v=1"), withHeadroom()
+	log := site(chrome, "/app.js") + visit(999, chrome, 0, time.Hour, 50, "/a.PNG?v=1")
+	o := withHeadroom()
 	hint := run(t, log, o).Hint
 	if hint == nil || !strings.Contains(hint.Message, "38 of 38") {
 		t.Fatalf("the hint is %+v", hint)

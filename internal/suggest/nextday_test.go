@@ -33,7 +33,8 @@ func sentByBrowser(e *accesslog.Entry) bool {
 type share struct{ denied, all int }
 
 func (s *share) add(denied bool) {
-	if s.all++; denied {
+	s.all++
+	if denied {
 		s.denied++
 	}
 }
@@ -63,9 +64,11 @@ func tryNextDay(t *testing.T, day, next string, headroom float64) *outcome {
 	o.Headroom = headroom
 	r := run(t, day, o)
 	out := &outcome{limits: r.Chosen().Limits}
-	perHour, busiest := map[string]int{}, 0
+	perHour := map[string]int{}
+	busiest := 0
 	enforce(t, r.YAML, next, func(e *accesslog.Entry, denied bool) {
-		if out.all.add(denied); sentByBrowser(e) {
+		out.all.add(denied)
+		if sentByBrowser(e) {
 			out.browsers.add(denied)
 			key := fmt.Sprint(e.HTTP.Source, " ", e.Time.Time().Unix()/3600)
 			perHour[key]++
@@ -82,7 +85,8 @@ func tryNextDay(t *testing.T, day, next string, headroom float64) *outcome {
 // days splits a log at each midnight of UTC.
 func days(t *testing.T, log string) (dates, logs []string) {
 	t.Helper()
-	lines, reader := strings.Split(log, "\n"), open(t, log)
+	lines := strings.Split(log, "\n")
+	reader := open(t, log)
 	var byDay [][]string
 	for {
 		e, err := reader.Next()
@@ -92,7 +96,8 @@ func days(t *testing.T, log string) (dates, logs []string) {
 			t.Fatal(err)
 		}
 		if date := e.Time.Time().UTC().Format(time.DateOnly); dates == nil || date != dates[len(dates)-1] {
-			dates, byDay = append(dates, date), append(byDay, nil)
+			dates = append(dates, date)
+			byDay = append(byDay, nil)
 		}
 		byDay[len(byDay)-1] = append(byDay[len(byDay)-1], lines[e.Line-1])
 	}

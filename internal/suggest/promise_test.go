@@ -26,7 +26,8 @@ var shapes = []struct {
 	}},
 	{"bursts", func(r *rand.Rand, length time.Duration) (all []time.Duration) {
 		for range 1 + r.IntN(3) {
-			start, width := within(r, length), []time.Duration{time.Millisecond, time.Second, time.Minute, time.Hour}[r.IntN(4)]
+			start := within(r, length)
+			width := []time.Duration{time.Millisecond, time.Second, time.Minute, time.Hour}[r.IntN(4)]
 			for range 1 + int(8*r.ExpFloat64()) {
 				all = append(all, start+within(r, min(width, length)))
 			}
@@ -71,7 +72,8 @@ func enforce(t *testing.T, policy, log string, decided func(e *accesslog.Entry, 
 // deniedByReplay returns the number of denied requests of each denied address.
 func deniedByReplay(t *testing.T, policy, log string, enforced bool) map[string]int64 {
 	t.Helper()
-	all, run := map[string]int64{}, decide
+	all := map[string]int64{}
+	run := decide
 	if enforced {
 		run = enforce
 	}
@@ -87,12 +89,16 @@ func TestAReplayDeniesExactlyTheClientsThatWereNamed(t *testing.T) {
 	for seed := range 40 {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		length := []time.Duration{5 * time.Second, 3 * time.Minute, 150 * time.Minute, 26 * time.Hour}[r.IntN(4)]
-		clients, o := []int{1, 7, 100, 250}[seed%4], byAddress()
-		o.Untouched, o.Top = []float64{100, 99, 99, 95, 50}[r.IntN(5)], clients
+		clients := []int{1, 7, 100, 250}[seed%4]
+		o := byAddress()
+		o.Untouched = []float64{100, 99, 99, 95, 50}[r.IntN(5)]
+		o.Top = clients
 		o.Headroom = []float64{0, 1.5, 0}[seed/4%3]
-		name, mix := "mixed", shapes
+		name := "mixed"
+		mix := shapes
 		if i := seed % 5; i < len(shapes) {
-			name, mix = shapes[i].name, shapes[i:i+1]
+			name = shapes[i].name
+			mix = shapes[i : i+1]
 		}
 		t.Run(fmt.Sprintf("%d %s, %d clients, %v, %v", seed, name, clients, length, o.Untouched), func(t *testing.T) {
 			var log strings.Builder

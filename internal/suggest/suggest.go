@@ -146,7 +146,8 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader, count fun
 		}
 		t.onTarget++
 		var failed int
-		if charges, failed = matcher.Match(domain, match.Seed{}, req, charges[:0]); failed > 0 {
+		charges, failed = matcher.Match(domain, match.Seed{}, req, charges[:0])
+		if failed > 0 {
 			t.failed++
 		}
 		if len(charges) > 0 && entry.Status == http.StatusTooManyRequests {
@@ -176,7 +177,8 @@ func (m *measurement) clientOf(key limit.Key, parts []string) *client {
 	c := m.byKey[key]
 	if c == nil {
 		c = &client{key: replay.ShownKey(parts)}
-		m.byKey[key], m.clients = c, append(m.clients, c)
+		m.clients = append(m.clients, c)
+		m.byKey[key] = c
 		if slices.Max(parts) == "" {
 			m.keyless = c
 		}
@@ -189,7 +191,8 @@ func (m *measurement) clientOf(key limit.Key, parts []string) *client {
 func (m *measurement) coveredPeriods() (n int) {
 	first, last := limit.Span(m.log.First), limit.Span(m.log.Last)
 	if m.log.WholeSeconds {
-		first, last = first-first%limit.Second, last-last%limit.Second+limit.Second
+		first -= first % limit.Second
+		last = last - last%limit.Second + limit.Second
 	}
 	for _, p := range periods {
 		slack := p.length / 100
@@ -203,8 +206,10 @@ func (m *measurement) coveredPeriods() (n int) {
 
 // result chooses the limits, and reads the log again to count what they deny.
 func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Result, error) {
-	o, byPaths := m.options, classify(m.clients, m.observer.sawAgent)
-	sorted, covered := sortedPeaks(m.clients), m.coveredPeriods()
+	o := m.options
+	byPaths := classify(m.clients, m.observer.sawAgent)
+	sorted := sortedPeaks(m.clients)
+	covered := m.coveredPeriods()
 	ordinary, heavy := setAsideHeavy(m.clients, o)
 	// The heavy clients use up the denials that Untouched allows, so that no further ordinary client is denied in their place.
 	allowed := max(0, mayDeny(len(m.clients), o.Untouched)-(len(m.clients)-len(ordinary)))
@@ -217,7 +222,9 @@ func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Resul
 	r.countClients(m.clients, limits)
 	for i, p := range periods {
 		d := describe(p, sorted[i])
-		if d.Base, d.Limit = b.base[i], limits[i]; i >= covered {
+		d.Base = b.base[i]
+		d.Limit = limits[i]
+		if i >= covered {
 			d.Omitted = "the log is too short"
 		} else if d.Limit == 0 {
 			d.Omitted = "it would deny nothing more"
@@ -249,10 +256,12 @@ func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Resul
 
 // countClients sets the sums over all clients, and over those that some limits deny.
 func (r *Result) countClients(clients []*client, limits counts) {
-	r.Clients, r.Kinds = len(clients), map[Kind]int{}
+	r.Clients = len(clients)
+	r.Kinds = map[Kind]int{}
 	for _, c := range clients {
 		r.Requests += c.requests
-		if r.Kinds[c.kind]++; c.kind == Browser {
+		r.Kinds[c.kind]++
+		if c.kind == Browser {
 			r.BrowserRequests += c.requests
 		}
 		if c.exceeds(limits) {

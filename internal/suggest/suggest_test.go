@@ -18,7 +18,9 @@ import (
 
 func TestThePolicyAndItsFigures(t *testing.T) {
 	o := byAddress()
-	o.Namespace, o.Domain, o.Top = "shop", "storefront", 2
+	o.Namespace = "shop"
+	o.Domain = "storefront"
+	o.Top = 2
 	log := steady(99, 0, time.Minute) + strings.Repeat(line(1, 0), 6) + strings.Repeat(line(2, 0), 25) + strings.Repeat(line(200, 0), 90)
 	got := run(t, log+strings.Repeat(line(2, time.Second), 10), o)
 	want := `# Suggested for the requests from 2026-03-02 12:00:00 to 2026-03-02 12:01:00 UTC, with --headroom 0.
@@ -56,7 +58,9 @@ spec:
 		{Key: []string{"10.0.0.2"}, Requests: 42, Peaks: []int64{26, 41, 42}, Exceeds: []string{}},
 	}
 	for i := range clients {
-		clients[i].Kind, clients[i].Agent, clients[i].Path = suggest.Script, "curl/8.5", "/api/items"
+		clients[i].Kind = suggest.Script
+		clients[i].Agent = "curl/8.5"
+		clients[i].Path = "/api/items"
 	}
 	got.Periods[0].Steps = nil // has a test of its own
 	if diff := cmp.Diff([]any{second, clients, clients[:1], int64(824)}, []any{got.Periods[0], got.Busiest, got.Denied, got.Requests}); diff != "" {
@@ -77,7 +81,8 @@ func TestALimitNeedsAWholeWindowAndAnEffect(t *testing.T) {
 	} {
 		var got []int64
 		for _, p := range run(t, c.log, byAddress()).Periods {
-			if got = append(got, p.Limit); (p.Limit == 0) != (p.Omitted != "") {
+			got = append(got, p.Limit)
+			if (p.Limit == 0) != (p.Omitted != "") {
 				t.Errorf("%s: limit %d per %s, with the reason %q", name, p.Limit, p.Name, p.Omitted)
 			}
 		}
@@ -196,7 +201,8 @@ func TestOnlyTheRequestsOfTheTargetCount(t *testing.T) {
 			`"downstream_remote_address":"10.0.0.1:4000","route_name":"httproute/%s/rule/0/match/0/*"}`+"\n", i, route)
 	}
 	o := byAddress()
-	o.Namespace, o.Target = "shop", &policy.Target{Kind: "HTTPRoute", Name: "cart", Rule: "checkout"}
+	o.Namespace = "shop"
+	o.Target = &policy.Target{Kind: "HTTPRoute", Name: "cart", Rule: "checkout"}
 	got := run(t, log.String(), o)
 	if want := `"targetRefs":[{"group":"gateway.networking.k8s.io","kind":"HTTPRoute","name":"cart","sectionName":"checkout"}]`; got.Requests != 3 ||
 		!strings.Contains(string(got.Policy), want) || !strings.Contains(fmt.Sprint(got.Warnings), "The log names no rules") {

@@ -87,7 +87,8 @@ func (e *Editor) appendColumn(b []byte, name string) []byte {
 		return appendText(append(b, unnumbered), name)
 	}
 	if number < 0 {
-		number, e.next.columns = len(e.next.columns), append(e.next.columns, strings.Clone(name))
+		number = len(e.next.columns)
+		e.next.columns = append(e.next.columns, strings.Clone(name))
 	}
 	return append(b, byte(number))
 }
@@ -120,7 +121,8 @@ func (e *Editor) Table() *Table {
 		}
 		e.next.rows -= old.rows
 		e.next.bytes += p.bytes()
-		e.next.parts[i], e.changes[i] = p, nil
+		e.next.parts[i] = p
+		e.changes[i] = nil
 	}
 	e.changed = 0
 	t := e.next
@@ -151,7 +153,8 @@ func (e *Editor) newPart(entries string) *part {
 
 // index returns a part whose slots point to the last entry of each key. Complete means that each entry is a row.
 func (e *Editor) index(entries string) (p *part, complete bool) {
-	p, complete = &part{entries: entries}, true
+	p = &part{entries: entries}
+	complete = true
 	for rest := entries; rest != ""; p.rows++ {
 		_, _, rest = cutEntry(rest)
 	}
@@ -161,7 +164,8 @@ func (e *Editor) index(entries string) (p *part, complete bool) {
 		offset := len(entries) - len(rest)
 		key, fields, rest = cutEntry(rest)
 		slot := &p.slots[p.search(maphash.String(e.next.seed, key), key)]
-		complete, *slot = complete && *slot == 0 && fields != deleted, uint32(offset+1)
+		complete = complete && *slot == 0 && fields != deleted
+		*slot = uint32(offset + 1)
 	}
 	return p, complete
 }

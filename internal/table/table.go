@@ -165,7 +165,8 @@ func (r Row) cutField(fields string) (f Field, rest string) {
 	if number := fields[0]; number == unnumbered {
 		f.Column, rest = cutText(fields[1:])
 	} else {
-		f.Column, rest = r.table.columns[number], fields[1:]
+		f.Column = r.table.columns[number]
+		rest = fields[1:]
 	}
 	f.Value, rest = cutText(rest)
 	return f, rest
@@ -177,9 +178,11 @@ func appendText[T string | []byte](b []byte, text T) []byte {
 }
 
 func cutText(s string) (text, rest string) {
-	start, n := 1, int(s[0])
+	start := 1
+	n := int(s[0])
 	if n >= 0x80 {
-		start, n = 2, n&0x7f|int(s[1])<<7
+		start = 2
+		n = n&0x7f | int(s[1])<<7
 	}
 	return s[start : start+n], s[start+n:]
 }

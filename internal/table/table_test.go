@@ -51,12 +51,15 @@ func TestATableIsAnImmutableMap(t *testing.T) {
 	columns := rapid.Map(rapid.IntRange(0, 2000), strconv.Itoa) // more than have a number
 	values := rapid.SampledFrom([]string{"", "pro", "\xff", strings.Repeat("v", 128)})
 	rapid.Check(t, func(t *rapid.T) {
-		e, rows, versions := table.New(), model{}, map[*table.Table]model{}
+		e := table.New()
+		rows := model{}
+		versions := map[*table.Table]model{}
 		for range 80 {
 			switch key := rapid.SampledFrom(keys).Draw(t, "key"); rapid.IntRange(0, 5).Draw(t, "step") {
 			case 0:
 				version := e.Table()
-				versions[version], e = maps.Clone(rows), version.Edit()
+				versions[version] = maps.Clone(rows)
+				e = version.Edit()
 			case 1, 2:
 				e.Delete(key)
 				delete(rows, key)

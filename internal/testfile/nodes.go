@@ -17,7 +17,8 @@ const maxDepth, maxExpanded, nodeSize = 100, 32 * maxSize, 16
 
 // fits reports whether a node stays within the bounds, and takes its size from room. An alias can contain itself.
 func fits(n *yaml.Node, depth int, room *int) bool {
-	if *room -= nodeSize + len(n.Value); *room < 0 || depth > maxDepth {
+	*room -= nodeSize + len(n.Value)
+	if *room < 0 || depth > maxDepth {
 		return false
 	}
 	if n.Kind == yaml.AliasNode {
@@ -75,12 +76,14 @@ func (n node) entries(example string) (all []entry) {
 		case seen[name]:
 			value.fail("this name appears twice: remove one, or begin a new item with -")
 		default:
-			all, seen[name] = append(all, entry{name, value}), true
+			all = append(all, entry{name, value})
+			seen[name] = true
 		}
 	}
 	for _, e := range merged {
 		if !seen[e.name] {
-			all, seen[e.name] = append(all, e), true
+			all = append(all, e)
+			seen[e.name] = true
 		}
 	}
 	return all
@@ -233,7 +236,8 @@ func closeList(b []byte, bracket byte) []byte {
 
 // object returns a map as JSON.
 func (n node) object(example string) []byte {
-	if n.entries(example); *n.err != nil {
+	n.entries(example)
+	if *n.err != nil {
 		return nil
 	}
 	return n.appendJSON(nil)

@@ -117,7 +117,8 @@ func readFile(n node) *File {
 				if line := lines[t.Name]; line != 0 {
 					item.fail("the test in line %d has the same name: rename one", line)
 				}
-				f.Tests, lines[t.Name] = append(f.Tests, t), t.Line
+				f.Tests = append(f.Tests, t)
+				lines[t.Name] = t.Line
 			}
 		},
 	}, map[string]string{"apiVersion": isObject, "kind": isObject})
@@ -151,7 +152,8 @@ func readTest(n node) Test {
 
 func readSteps(n node) (steps []Step) {
 	var previous Step
-	requests, hours := 0, 0.0
+	requests := 0
+	hours := 0.0
 	for _, item := range n.list("step") {
 		s := readStep(item, &previous)
 		requests += s.Repeat
@@ -161,7 +163,8 @@ func readSteps(n node) (steps []Step) {
 		} else if hours > maxDuration.Hours() {
 			item.fail("the test takes more than %.0fh: shorten after or every", maxDuration.Hours())
 		}
-		steps, previous = append(steps, s), s
+		steps = append(steps, s)
+		previous = s
 	}
 	return steps
 }
@@ -177,7 +180,8 @@ func readStep(n node, previous *Step) Step {
 		"expect":   func(n node) { s.Expect = readExpect(n) },
 	}, nil)
 	if s.Request == nil {
-		s.Request, s.Response = previous.Request, cmp.Or(s.Response, previous.Response)
+		s.Request = previous.Request
+		s.Response = cmp.Or(s.Response, previous.Response)
 	}
 	s.Response = cmp.Or(s.Response, newResponse())
 	switch {
@@ -210,12 +214,14 @@ func readRequest(n node) *Request {
 		"target": text(&r.Target), "namespace": text(&r.Namespace), "gateway": text(&r.Gateway), "domain": text(&r.Domain),
 		"host": text(&f.Host),
 		"method": func(n node) {
-			if f.Method = strings.ToUpper(n.value().Text); strings.ContainsAny(f.Method, " /") {
+			f.Method = strings.ToUpper(n.value().Text)
+			if strings.ContainsAny(f.Method, " /") {
 				n.fail("%.40q: write only the method, such as POST, and the rest in path", f.Method)
 			}
 		},
 		"path": func(n node) {
-			if f.Path = n.text(); !strings.HasPrefix(f.Path, "/") {
+			f.Path = n.text()
+			if !strings.HasPrefix(f.Path, "/") {
 				n.fail("%.40q: begin it with /, and write a host in host", f.Path)
 			}
 		},
@@ -305,14 +311,16 @@ func readExpect(n node) (e Expect) {
 	n.read("{status: 429}", fields{
 		"outcome": func(n node) {
 			all := []string{request.Admitted.String(), request.Denied.String(), request.NotLimited.String()}
-			if e.Outcome = n.text(); !slices.Contains(all, e.Outcome) {
+			e.Outcome = n.text()
+			if !slices.Contains(all, e.Outcome) {
 				n.fail("%.40q: write one of %s", e.Outcome, strings.Join(all, ", "))
 			}
 		},
 		"status": func(n node) { e.Status = n.status() },
 		"limit":  func(n node) { e.Limit = n.value() },
 		"retryAfter": func(n node) {
-			if e.RetryAfter = n.duration(); e.RetryAfter == 0 || e.RetryAfter%time.Second != 0 {
+			e.RetryAfter = n.duration()
+			if e.RetryAfter == 0 || e.RetryAfter%time.Second != 0 {
 				n.fail("the header Retry-After has whole seconds: round up, to at least 1s")
 			}
 		},

@@ -141,7 +141,8 @@ type Failure struct {
 
 // Accepts reports whether an answer is as expected, apart from its counts.
 func (s *Step) Accepts(a *Answer) bool {
-	e, denied := &s.Expect, a.Outcome == request.Denied
+	e := &s.Expect
+	denied := a.Outcome == request.Denied
 	onlyShadow := a.Limited && a.Outcome == request.NotLimited
 	switch {
 	case e.Outcome != "" && e.Outcome != a.Outcome.String() && (!onlyShadow || e.Outcome != request.Admitted.String()),

@@ -57,7 +57,8 @@ const pairs = 8
 func BenchmarkProtection(b *testing.B) {
 	tokens, authority := tokentest.New(), certtest.New(b)
 	open, restricted := startEnforcers(b, tokens, authority)
-	token, mutual := tokens.Token("shop", "web"), authority.Client("sluice", authority.Issue("proxy"))
+	token := tokens.Token("shop", "web")
+	mutual := authority.Client("sluice", authority.Issue("proxy"))
 	for _, route := range []struct {
 		name string
 		call func(*side) error
@@ -78,8 +79,15 @@ func BenchmarkProtection(b *testing.B) {
 				for _, i := range rand.Perm(len(sides)) {
 					seconds[i] = sides[i].round(b, route.call)
 				}
-				plain, carried, encrypted, checked, certified := seconds[0], seconds[1], seconds[2], seconds[3], seconds[4]
-				base, checks, header, certificate = append(base, plain), append(checks, checked/carried), append(header, carried/plain), append(certificate, certified/encrypted)
+				plain := seconds[0]
+				carried := seconds[1]
+				encrypted := seconds[2]
+				checked := seconds[3]
+				certified := seconds[4]
+				base = append(base, plain)
+				checks = append(checks, checked/carried)
+				header = append(header, carried/plain)
+				certificate = append(certificate, certified/encrypted)
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(median(base)*1e6/callsInARound, "open-µs/call")
@@ -91,7 +99,9 @@ func BenchmarkProtection(b *testing.B) {
 }
 
 func startEnforcers(b *testing.B, tokens *tokentest.Issuer, authority *certtest.Authority) (open, restricted program.Pool) {
-	dir, pair, apiServer := b.TempDir(), authority.Issue("sluice"), httptest.NewServer(tokens)
+	dir := b.TempDir()
+	pair := authority.Issue("sluice")
+	apiServer := httptest.NewServer(tokens)
 	b.Cleanup(apiServer.Close)
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -147,7 +157,8 @@ func connect(b *testing.B, e *program.Enforcer, token string, config *tls.Config
 	}
 	security := insecure.NewCredentials()
 	if config != nil {
-		s.url, security = "https://"+e.HTTP, credentials.NewTLS(config)
+		s.url = "https://" + e.HTTP
+		security = credentials.NewTLS(config)
 	}
 	if token != "" {
 		s.header.Set("Sluice-Token", token)

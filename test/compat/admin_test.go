@@ -72,7 +72,8 @@ func (c *comparison) metrics(mode string) {
 			for _, m := range family.GetMetric() {
 				var labels []string
 				for _, l := range m.GetLabel() {
-					if labels = append(labels, l.GetName()); !ownLabel.MatchString(l.GetName()) {
+					labels = append(labels, l.GetName())
+					if !ownLabel.MatchString(l.GetName()) {
 						labels[len(labels)-1] += "=" + l.GetValue()
 					}
 				}

@@ -174,7 +174,8 @@ func TestWhatCountsAsADifference(t *testing.T) {
 		{`{"RateLimit": "a;r=1;t=60"}`, `{"RateLimit": "a;r=1;t=59"}`, ""},
 		{`{"RateLimit": "a;r=1;t=60"}`, `{"RateLimit": "a;r=2;t=60"}`, "body.RateLimit"},
 	} {
-		old, current := answer{}, answer{}
+		old := answer{}
+		current := answer{}
 		old.addText("body", []byte(tc.old))
 		current.addText("body", []byte(tc.current))
 		found := differences(old, current, time.Second)

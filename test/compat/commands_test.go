@@ -15,7 +15,8 @@ import (
 func (s *side) run(binary, args string) (answer, []byte) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(s.t.Context(), binary, strings.Fields(s.expand(args))...)
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Run(); !errors.As(err, new(*exec.ExitError)) {
 		must(s.t, err)
 	}

@@ -106,7 +106,8 @@ func (c *comparison) build() {
 		*paths[1], err = program.Build(c.t.Context(), root, root+"/bin/local/compat", name)
 		must(c.t, err)
 	}
-	c.old, c.new = &side{release: old, t: c.t, dir: c.t.TempDir()}, &side{release: current, t: c.t, dir: c.t.TempDir()}
+	c.old = &side{release: old, t: c.t, dir: c.t.TempDir()}
+	c.new = &side{release: current, t: c.t, dir: c.t.TempDir()}
 }
 
 // start starts an enforcer on each side. In the flags, $DIR is a folder, $DEBUG a free address, and $SILENT two
@@ -150,7 +151,9 @@ func (c *comparison) figures(name, want string, old, current func() answer) {
 	c.t.Helper()
 	var a, b answer
 	_, _ = wait.Within(c.t.Context(), name, wait.Patience, func() error { // compare reports the problems
-		if a, b = old(), current(); len(judge(differences(a, b, time.Since(c.began)), corrections[name])) > 0 {
+		a = old()
+		b = current()
+		if len(judge(differences(a, b, time.Since(c.began)), corrections[name])) > 0 {
 			return errors.New("the answers differ")
 		}
 		return nil

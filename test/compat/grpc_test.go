@@ -73,7 +73,8 @@ func (c *comparison) call(s *side, method string, md []string, messages ...strin
 			c.addMessage(a, "response."+strconv.Itoa(i), out)
 		}
 	}
-	if a["status"] = status.Code(err).String(); errors.Is(err, io.EOF) {
+	a["status"] = status.Code(err).String()
+	if errors.Is(err, io.EOF) {
 		a["status"] = "OK"
 	}
 	s.noteHold(cmp.Or(a["response.0.hold"], a["response.0.decisions.0.hold"]))
@@ -118,7 +119,8 @@ func (c *comparison) addField(a answer, path string, f protoreflect.FieldDescrip
 		}
 	case f.IsList():
 		for i := range v.List().Len() {
-			element, name := v.List().Get(i), strconv.Itoa(i)
+			element := v.List().Get(i)
+			name := strconv.Itoa(i)
 			if header := headerName(element); header != "" { // a further header is an addition
 				name = header
 			} else {

@@ -178,7 +178,8 @@ func TestPoolDefaults(t *testing.T) {
 		AllowedNamespaces: &v1alpha1.AllowedNamespaces{},
 		Autoscaling:       &v1alpha1.Autoscaling{MaxReplicas: 9},
 	}}
-	pool.Namespace, pool.Name = "default", "defaults"
+	pool.Namespace = "default"
+	pool.Name = "defaults"
 	if err := server.Create(t.Context(), pool, client.DryRunAll); err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +199,8 @@ func TestDefaults(t *testing.T) {
 			Limits: []v1alpha1.Limit{{Name: "one", Rate: v1alpha1.Rate{Requests: 1, Per: "1s"}}},
 		},
 	}
-	policy.Namespace, policy.Name = "default", "defaults"
+	policy.Namespace = "default"
+	policy.Name = "defaults"
 	if err := server.Create(t.Context(), policy, client.DryRunAll); err != nil {
 		t.Fatal(err)
 	}
@@ -218,7 +220,8 @@ func TestDefaults(t *testing.T) {
 func TestStorageOnlyComesAndGoes(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{}}}
-	pool.Namespace, pool.Name = "default", "storage"
+	pool.Namespace = "default"
+	pool.Name = "storage"
 	if err := server.Create(t.Context(), pool); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +229,8 @@ func TestStorageOnlyComesAndGoes(t *testing.T) {
 		t.Errorf("volumes of %s by default", &size)
 	}
 	larger, without := pool.DeepCopy(), pool.DeepCopy()
-	larger.Spec.Storage.Size, without.Spec.Storage = resource.MustParse("2Gi"), nil
+	larger.Spec.Storage.Size = resource.MustParse("2Gi")
+	without.Spec.Storage = nil
 	if err := server.Update(t.Context(), larger, client.DryRunAll); err == nil || !strings.Contains(err.Error(), "remove storage, wait until the pool is Ready") {
 		t.Errorf("a larger volume: %v, want an error that says what to do", err)
 	}
@@ -239,7 +243,8 @@ func TestStorageOnlyComesAndGoes(t *testing.T) {
 func TestAPoolWithGatewaysCannotBecomeRestricted(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Gateways: []v1alpha1.PoolGateway{{Namespace: "edge", Name: "public"}}}}
-	pool.Namespace, pool.Name = "default", "connected"
+	pool.Namespace = "default"
+	pool.Name = "connected"
 	if err := server.Create(t.Context(), pool); err != nil {
 		t.Fatal(err)
 	}

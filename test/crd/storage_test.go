@@ -14,7 +14,8 @@ import (
 func TestOneEditSwitchesTheKindOfStorage(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{}
-	pool.Namespace, pool.Name = "default", "switching"
+	pool.Namespace = "default"
+	pool.Name = "switching"
 	if err := server.Create(t.Context(), pool); err != nil {
 		t.Fatal(err)
 	}

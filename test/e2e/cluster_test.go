@@ -77,9 +77,11 @@ func command(ctx context.Context, input, program string, args ...string) (string
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir, cmd.Stdin = root, strings.NewReader(input)
+	cmd.Dir = root
+	cmd.Stdin = strings.NewReader(input)
 	var out, warnings bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &warnings
+	cmd.Stdout = &out
+	cmd.Stderr = &warnings
 	if err := cmd.Run(); err != nil {
 		return out.String(), fmt.Errorf("%s %s: %w\n%s%s", program, strings.Join(args, " "), err, out.String(), &warnings)
 	}
@@ -182,7 +184,8 @@ func (c *cluster) spread(ctx context.Context) error {
 		}
 		on := map[string]string{}
 		for i := range pods {
-			name, node := pods[i].Name, pods[i].Spec.NodeName
+			name := pods[i].Name
+			node := pods[i].Spec.NodeName
 			if on[node] != "" {
 				return errors.Join(fmt.Errorf("%s and %s are both on %s", on[node], name, node),
 					kubectl(ctx, "delete", "pod", "-n", system, name), c.awaitSettled(ctx, poolSize))

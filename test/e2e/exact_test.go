@@ -53,7 +53,8 @@ var (
 
 // addExact adds the figures of the exact load between two times.
 func (f *figures) addExact(o *load.Offered, from, to time.Duration) {
-	admitted, best := o.Admissions(exact.clients), o.Exact(exact.limit, exact.clients)
+	admitted := o.Admissions(exact.clients)
+	best := o.Exact(exact.limit, exact.clients)
 	f.exact = total(admitted, from, to) / total(best, from, to)
 	f.beyond = float64(slices.Max(o.Beyond(exact.limit, exact.clients)))
 }

@@ -45,7 +45,8 @@ func (c *cluster) applyOther(t *testing.T, last, policies string) (accepted bool
 	c.apply(t, policies)
 	expect(t, "Accepted", "get rlp "+last+" -n other -o jsonpath={.status.conditions[*].type}")
 	out := shell(t, "kubectl get rlp "+last+` -n other -o jsonpath='{.status.conditions[?(@.type=="Accepted")].status}: {.status.conditions[?(@.type=="Accepted")].message}'`)
-	if accepted = strings.HasPrefix(out, "True"); accepted {
+	accepted = strings.HasPrefix(out, "True")
+	if accepted {
 		shell(t, "kubectl wait --for=condition=Ready rlp/"+last+" -n other --timeout=90s")
 	}
 	return accepted
@@ -114,7 +115,8 @@ func expensiveCalls(t *testing.T, c *cluster) {
 		})) {
 			continue
 		}
-		url, body := c.mustServiceURL(t)+"/v1/check/other."+name, `{"path": "/`+strings.Repeat("x", 200)+`"}`
+		url := c.mustServiceURL(t) + "/v1/check/other." + name
+		body := `{"path": "/` + strings.Repeat("x", 200) + `"}`
 		tick := time.NewTicker(time.Second / time.Duration(3**floodScale))
 		defer tick.Stop()
 		repeat(t, 20*3**floodScale, func(int) bool {

@@ -132,7 +132,8 @@ func policiesStop(t *testing.T, c *cluster) {
 
 // certificateExpires gives a pool a certificate with a seventh of its life left.
 func certificateExpires(t *testing.T, c *cluster) {
-	authority, end := certtest.New(t), time.Now().Add(10*time.Minute)
+	authority := certtest.New(t)
+	end := time.Now().Add(10 * time.Minute)
 	pair := authority.IssueUntil(end, "sluice-expiring."+system+".svc")
 	secret, err := json.Marshal(&corev1.Secret{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, ObjectMeta: metav1.ObjectMeta{Namespace: system, Name: "expiring"}, Type: corev1.SecretTypeTLS,

@@ -39,7 +39,8 @@ spec:
 // storeInPostgres moves the pool from volumes to a database, and causes failures on the way and afterwards. At the end the
 // pool has no storage again.
 func (c *cluster) storeInPostgres(t *testing.T) {
-	ctx, db := t.Context(), startDatabase(t)
+	ctx := t.Context()
+	db := startDatabase(t)
 	c.apply(t, storedPolicies+"---\n"+globalPolicy)
 	all := c.addDisks(t)
 	var used [clients]int // of globalPolicy
@@ -104,12 +105,14 @@ func scheduleOldEnforcers(ctx context.Context, selector string) error {
 
 // shareWithAnotherPool lets a pool outside the cluster use up the Global quotas.
 func (c *cluster) shareWithAnotherPool(t *testing.T, db *database, used *[clients]int) {
-	ctx, other := t.Context(), db.startStandalone(t)
+	ctx := t.Context()
+	other := db.startStandalone(t)
 	must(t, awaitPool(ctx, "GlobalLimitsShared", "True", "cluster, standalone"))
 	for i := range clients {
 		for range quota {
 			admitted, err := load.Ask(ctx, other, load.Call("global", clientName("global", i)), &rlsv3.RateLimitResponse{})
-			if must(t, err); admitted {
+			must(t, err)
+			if admitted {
 				used[i]++
 			}
 		}
@@ -132,7 +135,8 @@ func showsNoPassword(t *testing.T) {
 	t.Helper()
 	for _, line := range []string{"get epool,deployment,pod,configmap,event -o yaml", "logs --tail=-1 -l " + pool, "logs --tail=-1 -l " + manager} {
 		out, err := command(t.Context(), "", "kubectl", strings.Fields(line+" -n "+system)...)
-		if must(t, err); out == "" || strings.Contains(out, rightPassword) || strings.Contains(out, wrongPassword) {
+		must(t, err)
+		if out == "" || strings.Contains(out, rightPassword) || strings.Contains(out, wrongPassword) {
 			t.Errorf("kubectl %s shows a password, or nothing", line)
 		}
 	}

@@ -117,7 +117,8 @@ func (c *cluster) checkRestricted(t *testing.T) {
 	if err = errors.Join(err, otherErr); err != nil {
 		t.Fatal(err)
 	}
-	url, body := c.mustServiceURL(t)+"/v1/check/storefront", `{"headers": {"x-api-key": "carol"}, "cost": 10}`
+	url := c.mustServiceURL(t) + "/v1/check/storefront"
+	body := `{"headers": {"x-api-key": "carol"}, "cost": 10}`
 	wantAnswer(t, http.StatusUnauthorized, http.MethodPost, url, body)
 	wantAnswer(t, http.StatusForbidden, http.MethodPost, url, body, tokenHeader, other)
 	wantAnswer(t, http.StatusOK, http.MethodPost, url, body, tokenHeader, own)

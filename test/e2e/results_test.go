@@ -53,7 +53,9 @@ type figures struct {
 // figure computes the figures of a load between two times.
 func figure(o *load.Offered, l *traffic, from, to time.Duration) figures {
 	f := figures{least: 1, quota: math.NaN(), exact: math.NaN(), beyond: math.NaN()}
-	admitted, exact, excess := o.Admissions(l.clients), o.Exact(l.limit, l.clients), o.Excess(l.limit, l.clients)
+	admitted := o.Admissions(l.clients)
+	exact := o.Exact(l.limit, l.clients)
+	excess := o.Excess(l.limit, l.clients)
 	for i := range l.clients {
 		f.average = load.Farther(f.average, float64(load.Within(admitted[i], from, to))/float64(max(1, load.Within(exact[i], from, to))))
 	}
@@ -87,7 +89,8 @@ func tokens(excess []load.Excess, from, to time.Duration) (n float64) {
 // perSecond lists "admitted/exact" for each second, in one line for all clients and one for
 // each client.
 func perSecond(o *load.Offered, l *traffic, to time.Duration) string {
-	admitted, exact := o.Admissions(l.clients), o.Exact(l.limit, l.clients)
+	admitted := o.Admissions(l.clients)
+	exact := o.Exact(l.limit, l.clients)
 	var text strings.Builder
 	write := func(admitted, exact [][]time.Duration) {
 		for at := time.Duration(0); at < to; at += time.Second {
@@ -225,7 +228,9 @@ func (r *results) judge(t *testing.T, s *scenario, f *figures) {
 func (r *results) print(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, l := range r.lines {
-		head, line, missed := "scenario\ttook\tstalled\t", fmt.Sprintf("%s\t%.1f s\t%s\t", l.scenario.name, l.took.Seconds(), percent(l.stalls.Worst().Seconds()/stall.Window.Seconds())), []string(nil)
+		head := "scenario\ttook\tstalled\t"
+		line := fmt.Sprintf("%s\t%.1f s\t%s\t", l.scenario.name, l.took.Seconds(), percent(l.stalls.Worst().Seconds()/stall.Window.Seconds()))
+		missed := []string(nil)
 		for _, p := range l.parts(l.scenario.goal) {
 			head += p.what + "\tgoal\t"
 			line += p.write(p.got) + "\t" + p.goal() + "\t"

@@ -159,7 +159,8 @@ func (c *cluster) during(t *testing.T, s *scenario, what traffic, beside ...traf
 	t.Logf("it began at %.1f s and was over at %.1f s; failed calls: %v", from.Seconds(), over.Seconds(), c.ready.takeFailures())
 	failed := 0
 	for i := range all {
-		o, l := &all[i], &loads[i]
+		o := &all[i]
+		l := &loads[i]
 		t.Logf("%s: %.0f calls a second, latency p50 %v, p99 %v; admitted/exact in each second, for all clients and each client:\n%s",
 			l.domain, float64(len(o.Answers))/to.Seconds(), o.Latency(.5), o.Latency(.99), perSecond(o, l, to))
 		failed += o.Failed

@@ -126,7 +126,8 @@ func (c *cluster) keepsQuotas(t *testing.T, event string, want keptQuota, happen
 	if err := c.spendStored(ctx, event, spentBefore, &used); err != nil {
 		t.Fatal(err)
 	}
-	before, began := used, time.Now()
+	before := used
+	began := time.Now()
 	if err := errors.Join(happen(), c.awaitSettled(ctx, poolSize), c.awaitEndpoints(ctx),
 		kubectl(ctx, "wait", "--for=condition=Ready", "epool/default", "-n", system, "--timeout=90s")); err != nil {
 		t.Fatal(err)
@@ -137,7 +138,9 @@ func (c *cluster) keepsQuotas(t *testing.T, event string, want keptQuota, happen
 	}
 	for i, domain := range storedQuotas {
 		t.Logf("%s, %.1f s: used of quotas of %d per %s: %v, before it %v", event, took.Seconds(), quota, domain, used[i], before[i])
-		if least, most := slices.Min(used[i][:]), slices.Max(used[i][:]); least < want.least[i] || most > want.most {
+		least := slices.Min(used[i][:])
+		most := slices.Max(used[i][:])
+		if least < want.least[i] || most > want.most {
 			t.Errorf("%s: clients used %d to %d of their quota per %s, want %d to %d", event, least, most, domain, want.least[i], want.most)
 		}
 	}

@@ -112,7 +112,8 @@ func (n *neighbourClients) add(ctx context.Context, answers map[int]int) {
 			body = `{"timeout": "1h", ` + body[1:]
 		}
 		code, _ := post(ctx, n.url+path, body)
-		if answers[code]++; code == http.StatusOK {
+		answers[code]++
+		if code == http.StatusOK {
 			n.admitted = append(n.admitted, [2]string{path, body})
 		}
 	}

@@ -69,7 +69,9 @@ func newIssuer(t *testing.T) *issuer {
 // runWithTLS sends requests to all ports of a pool with TLS. Then it replaces all secrets under
 // load: the server certificate, the authorities and the gossip key.
 func (c *cluster) runWithTLS(t *testing.T, r *results) {
-	ctx, before, after := t.Context(), newIssuer(t), newIssuer(t)
+	ctx := t.Context()
+	before := newIssuer(t)
+	after := newIssuer(t)
 	c.writeCertificates(t, before, before.PEM)
 	c.apply(t, tlsPool)
 	pods := c.askByTLS(t, before)

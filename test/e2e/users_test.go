@@ -15,7 +15,8 @@ func (c *cluster) checkUserRights(t *testing.T) {
 	shell(t, "kubectl create rolebinding jane -n "+system+" --role=sluice-observer --user=jane")
 	shell(t, "kubectl create rolebinding rita -n "+system+" --role=sluice-key-resetter --user=rita")
 	const reset = "sluice keys reset storefront per-client -n shop --key alice --as="
-	file, proxy := filepath.Join(t.TempDir(), "usage.backup"), "/api/v1/namespaces/"+system+"/pods/"+c.anEnforcer(t).Name
+	file := filepath.Join(t.TempDir(), "usage.backup")
+	proxy := "/api/v1/namespaces/" + system + "/pods/" + c.anEnforcer(t).Name
 	for _, user := range []string{"jane", "tom"} {
 		ask(t, "--as="+user)
 		expect(t, "is forbidden", reset+user)

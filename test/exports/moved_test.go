@@ -69,7 +69,8 @@ func (ms moves) explains(message string) bool {
 	}
 	// Apidiff omits the path of the package that the message is about.
 	relative := strings.NewReplacer(module+"/"+parts[1]+".", "").Replace
-	from, to := parts[2], relative(ms.releasedNames(parts[3]))
+	from := parts[2]
+	to := relative(ms.releasedNames(parts[3]))
 	if to != from && internalPackage.ReplaceAllString(to, "internal") == internalPackage.ReplaceAllString(from, "internal") {
 		return true
 	}

@@ -71,7 +71,8 @@ type running struct{ finish, leave func() }
 func (t *trial) start(path string) (running, error) {
 	w := t.Application.newWork()
 	ctx, cancel := context.WithCancel(t.ctx)
-	client, ended := &trial{t.Frontend, ctx, t.user}, make(chan struct{})
+	client := &trial{t.Frontend, ctx, t.user}
+	ended := make(chan struct{})
 	var err error
 	go func() {
 		defer close(ended)

@@ -29,7 +29,8 @@ func (t *trial) expectAnswer(path, part string, headers ...string) error {
 	if err != nil {
 		return err
 	}
-	req.Header, req.Close = t.header(), true
+	req.Header = t.header()
+	req.Close = true
 	resp, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
 		return err

@@ -83,7 +83,9 @@ func reserving(enforcer string, next http.Handler) http.Handler {
 		}
 		body := object{"path": r.URL.Path, "cost": 1, "headers": headers}
 		if r.URL.Path == frontends.CostPath {
-			body["cost"], body["timeout"], body["keepEstimate"] = frontends.Estimate, "1s", true
+			body["cost"] = frontends.Estimate
+			body["timeout"] = "1s"
+			body["keepEstimate"] = true
 		}
 		status, hold := post(enforcer, "/v1/reserve/"+frontends.Domain, body)
 		if status != http.StatusOK {

@@ -50,7 +50,8 @@ func generate(r *rand.Rand, number int) *route {
 	hook := "sluice-" + out.name
 	out.filters = []string{hook, changing[r.IntN(len(changing))], harmless[0], harmless[1+r.IntN(2)]}
 	if r.IntN(10) == 0 {
-		out.filters, out.cause = out.filters[1:], v1alpha1.ReasonFilterMissing
+		out.filters = out.filters[1:]
+		out.cause = v1alpha1.ReasonFilterMissing
 	}
 	r.Shuffle(len(out.filters), func(i, j int) { out.filters[i], out.filters[j] = out.filters[j], out.filters[i] })
 	if slices.IndexFunc(out.filters, func(f string) bool { return slices.Contains(changing, f) }) < slices.Index(out.filters, hook) {
@@ -111,7 +112,8 @@ func (w *world) generatedRoutes() {
 	renamed := slices.DeleteFunc(slices.Clone(sound), func(r *route) bool { return !r.renamed })
 	deletion := []string{"delete", "-n", "shop", "--wait=false"}
 	for _, r := range renamed {
-		deletion, r.name = append(deletion, "httproute/"+r.name, "rlp/"+r.name), r.name+"-new"
+		deletion = append(deletion, "httproute/"+r.name, "rlp/"+r.name)
+		r.name += "-new"
 	}
 	w.applyRoutes(renamed)
 	w.kubectl(deletion...)
@@ -186,7 +188,8 @@ func (w *world) policyCondition(policy, kind, reason string) (found *metav1.Cond
 		if err := w.api.Get(w.t.Context(), client.ObjectKey{Namespace: "shop", Name: policy}, &p); err != nil {
 			return err
 		}
-		if found = meta.FindStatusCondition(p.Status.Conditions, kind); found == nil || found.Reason != reason || found.ObservedGeneration != p.Generation {
+		found = meta.FindStatusCondition(p.Status.Conditions, kind)
+		if found == nil || found.Reason != reason || found.ObservedGeneration != p.Generation {
 			return fmt.Errorf("the conditions are %+v", p.Status.Conditions)
 		}
 		return nil

@@ -126,7 +126,8 @@ func (w *world) mistakes() {
 	for range 2 {
 		_, err = grpc_health_v1.NewHealthClient(conn).Check(w.t.Context(), &grpc_health_v1.HealthCheckRequest{})
 	}
-	if w.must(conn.Close()); status.Code(err) != codes.ResourceExhausted {
+	w.must(conn.Close())
+	if status.Code(err) != codes.ResourceExhausted {
 		w.t.Errorf("a denied gRPC call has the error %v", err)
 	}
 }
@@ -201,7 +202,8 @@ func (w *world) condition(policy, kind, reason string) (found *metav1.Condition)
 			return err
 		}
 		if a := p.Status.Ancestors; len(a) == 1 && a[0].AncestorRef.Name == "edge" {
-			if found = meta.FindStatusCondition(a[0].Conditions, kind); found != nil && found.Reason == reason {
+			found = meta.FindStatusCondition(a[0].Conditions, kind)
+			if found != nil && found.Reason == reason {
 				return nil
 			}
 		}

@@ -60,7 +60,8 @@ func TestThePodsAreAdmitted(t *testing.T) {
 	}
 	template := w.deployment().Spec.Template
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
-	pod.Namespace, pod.Name = w.operator, "one"
+	pod.Namespace = w.operator
+	pod.Name = "one"
 	if err := w.client.Create(w.Context(), pod.DeepCopy(), client.DryRunAll); err != nil {
 		t.Error(err)
 	}
@@ -218,7 +219,8 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 	// The replicas stay when the autoscaler takes over. If the operator only gave up the
 	// field, the API server would set its default, 1.
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
-		s.Replicas, s.Autoscaling = nil, &v1alpha1.Autoscaling{MaxReplicas: 9}
+		s.Replicas = nil
+		s.Autoscaling = &v1alpha1.Autoscaling{MaxReplicas: 9}
 	})
 	wait.For(w, "there is an autoscaler", func() error {
 		if _, ok := w.built()["HorizontalPodAutoscaler default-enforcers"]; !ok {
@@ -246,7 +248,10 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 		return w.hasReplicas(7)
 	})
 
-	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas, s.Autoscaling = new(int32(5)), nil })
+	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.Replicas = new(int32(5))
+		s.Autoscaling = nil
+	})
 	wait.For(w, "the autoscaler is gone", func() error {
 		if _, ok := w.built()["HorizontalPodAutoscaler default-enforcers"]; ok {
 			return errors.New("it still exists")
@@ -316,7 +321,8 @@ func TestThePoolReportsItsPods(t *testing.T) {
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	template := w.deployment().Spec.Template
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
-	pod.Namespace, pod.Name = w.operator, "default-enforcers-1"
+	pod.Namespace = w.operator
+	pod.Name = "default-enforcers-1"
 	w.create(pod)
 	pod.Status = corev1.PodStatus{
 		Conditions:        []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}},

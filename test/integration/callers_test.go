@@ -71,7 +71,8 @@ func (w *world) awaitRevocation(token string) {
 	w.Helper()
 	wait.For(w, "the API server rejects the token", func() error {
 		review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.CallerAudience}}}
-		if w.create(review); review.Status.Authenticated {
+		w.create(review)
+		if review.Status.Authenticated {
 			return errors.New("it is still valid")
 		}
 		return nil

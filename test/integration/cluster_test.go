@@ -126,7 +126,8 @@ func (w *world) update(s *discoveryv1.EndpointSlice) {
 }
 
 func endpointSlice(namespace, service string, pods []discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
-	name, port := v1alpha1.AdminPort, int32(9090)
+	name := v1alpha1.AdminPort
+	port := int32(9090)
 	return &discoveryv1.EndpointSlice{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, GenerateName: service + "-",

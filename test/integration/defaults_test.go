@@ -64,7 +64,8 @@ func TestAnEnforcerIsTooOldForAField(t *testing.T) {
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.ServiceName = "theirs" })
 	w.enforcers[1].setOld(true)
-	plain, modern := w.policy(w.shop, "plain", "", byKey), w.newPolicy(w.shop, "modern", "", byPath)
+	plain := w.policy(w.shop, "plain", "", byKey)
+	modern := w.newPolicy(w.shop, "modern", "", byPath)
 	modern.Spec.Limits[0].Cost = new(v1alpha1.Expression("2"))
 	w.create(modern)
 	why := "sluice-1 runs it with other settings: it has not loaded the current defaults of the pool yet, or its version v0.9.0 does not know a field"

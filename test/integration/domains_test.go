@@ -17,7 +17,8 @@ func TestAReservedDomain(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"}}
-	pool.Namespace, pool.Name = w.operator, "default"
+	pool.Namespace = w.operator
+	pool.Name = "default"
 	w.create(pool)
 	e := startFake(w, "sluice-0")
 	w.enforcers = append(w.enforcers, e)

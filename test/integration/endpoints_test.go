@@ -52,7 +52,8 @@ func (w *world) awaitSlots(p *v1alpha1.RateLimitPolicy, ready int32, slots int64
 func TestSlotsFollowTheEndpoints(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
-	p, e := w.followingPolicy(), w.enforcers[0]
+	p := w.followingPolicy()
+	e := w.enforcers[0]
 	w.awaitPolicy(p, v1alpha1.ConditionWarning, isTrue, "correct inFlight.perEndpointOf ServiceNotFound")
 	w.awaitSlots(p, -1, 8)
 
@@ -82,7 +83,8 @@ func TestAManagerWithTheOldRoleSaysWhatIsMissing(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.createPool("default")
-	e, user := startFake(w, "sluice-0"), w.managerUser()
+	e := startFake(w, "sluice-0")
+	user := w.managerUser()
 	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "manager-of-" + w.operator + "-sluice-manager"}}
 	w.read(role)
 	rules := slices.Clone(role.Rules)

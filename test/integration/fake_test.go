@@ -79,8 +79,11 @@ func (e *fakeEnforcer) start() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.address = listener.Addr().String()
-	e.started, e.document, e.digests = time.Now(), nil, policy.Digests{}
-	e.traffic, e.unsupplied = nil, nil
+	e.started = time.Now()
+	e.document = nil
+	e.digests = policy.Digests{}
+	e.traffic = nil
+	e.unsupplied = nil
 	e.server = &http.Server{Handler: e, TLSConfig: e.tls}
 	if e.tls != nil {
 		listener = tls.NewListener(listener, e.tls)
@@ -137,7 +140,8 @@ func (e *fakeEnforcer) use(usage report.Usage) {
 func (e *fakeEnforcer) receive(traffic []report.Traffic, unsupplied ...report.Unsupplied) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.traffic, e.unsupplied = traffic, unsupplied
+	e.traffic = traffic
+	e.unsupplied = unsupplied
 }
 
 // storesOnAVolume lets the enforcer report storage without a database.
@@ -151,7 +155,8 @@ func (e *fakeEnforcer) storesOnAVolume() {
 func (e *fakeEnforcer) syncs(d report.Database) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.storage, e.started = &report.Storage{Database: &d}, time.Now().Add(-time.Hour)
+	e.storage = &report.Storage{Database: &d}
+	e.started = time.Now().Add(-time.Hour)
 }
 
 // attachments returns the Gateways and the routes in the enforcer's document.
@@ -223,7 +228,8 @@ func (e *fakeEnforcer) load(ctx context.Context) {
 			}
 		}
 	}
-	e.document, e.digests = document, document.Digests()
+	e.document = document
+	e.digests = document.Digests()
 }
 
 func (e *fakeEnforcer) lags() bool {
@@ -237,7 +243,10 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
-	state.Traffic, state.Unsupplied, state.Storage, state.Tables = e.traffic, e.unsupplied, e.storage, e.tables
+	state.Traffic = e.traffic
+	state.Unsupplied = e.unsupplied
+	state.Storage = e.storage
+	state.Tables = e.tables
 	state.MaxVersion = cmp.Or(e.maxVersion, policy.NewestVersion())
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}

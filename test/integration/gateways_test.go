@@ -53,7 +53,8 @@ func TestGateways(t *testing.T) {
 	w.removeCRDs()
 	w.awaitPolicy(cart, ready, isFalse, "the cluster has no CRD httproutes.gateway.networking.k8s.io")
 	w.change(cart, func(s *v1alpha1.RateLimitPolicySpec) { s.TargetRefs = nil })
-	if w.awaitReady(cart); cart.Status.Ancestors != nil {
+	w.awaitReady(cart)
+	if cart.Status.Ancestors != nil {
 		t.Errorf("a policy without targets has the ancestors %v", cart.Status.Ancestors)
 	}
 }
@@ -102,7 +103,8 @@ func (w *gatewayWorld) checkSettings(p *v1alpha1.RateLimitPolicy) {
 	w.awaitPolicy(p, v1alpha1.ConditionWarning, isTrue, "apiKeyAuth.sanitize")
 	w.delete(security)
 	wait.For(w, "the warning is gone", func() error {
-		if w.read(p); meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionWarning) != nil {
+		w.read(p)
+		if meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionWarning) != nil {
 			return fmt.Errorf("conditions %v", p.Status.Conditions)
 		}
 		return nil
@@ -119,7 +121,8 @@ func (w *gatewayWorld) checkTraffic(p *v1alpha1.RateLimitPolicy) {
 
 	w.enforcers[0].restart()
 	wait.For(w, "the manager has polled the new enforcer", func() error {
-		if w.read(byDomain); meta.FindStatusCondition(byDomain.Status.Conditions, v1alpha1.ConditionValuesMissing) != nil {
+		w.read(byDomain)
+		if meta.FindStatusCondition(byDomain.Status.Conditions, v1alpha1.ConditionValuesMissing) != nil {
 			return fmt.Errorf("conditions %v", byDomain.Status.Conditions)
 		}
 		return nil
@@ -147,7 +150,8 @@ func (w *gatewayWorld) checkIstio() (*v1alpha1.RateLimitPolicy, *unstructured.Un
 func (w *gatewayWorld) checkTraefik() (*v1alpha1.RateLimitPolicy, *unstructured.Unstructured) {
 	w.allowHooks(w.shop)
 	foreign := w.add(`{apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {namespace: SHOP, name: sluice-search}, spec: {compress: {}}}`)
-	route, p := w.route("HTTPRoute", "search", "traefik"), w.attach("HTTPRoute", "search")
+	route := w.route("HTTPRoute", "search", "traefik")
+	p := w.attach("HTTPRoute", "search")
 	w.awaitAncestor(p, v1alpha1.ConditionProgrammed, v1alpha1.ReasonHookConflict)
 	w.unchanged(foreign)()
 

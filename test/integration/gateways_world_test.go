@@ -45,7 +45,8 @@ type gatewayWorld struct {
 func newGatewayWorld(t *testing.T) *gatewayWorld {
 	t.Helper()
 	w := &gatewayWorld{world: newEmptyWorld(t), writes: &atomic.Int64{}}
-	w.edge, w.epool = w.createNamespace("edge"), w.createPool("default")
+	w.edge = w.createNamespace("edge")
+	w.epool = w.createPool("default")
 	w.enforcers = []*fakeEnforcer{startFake(w.world, "sluice-0")}
 	w.user = w.managerUser()
 	w.user.Wrap(func(next http.RoundTripper) http.RoundTripper { return writeCounter{next, w.writes} })
@@ -120,14 +121,16 @@ func (w *gatewayWorld) removeCRDs() {
 // allowHooks creates the objects of config/rbac/hooks.yaml and config/gateways for a namespace.
 func (w *gatewayWorld) allowHooks(namespace string) {
 	w.Helper()
-	role, binding := &rbacv1.ClusterRole{}, &rbacv1.RoleBinding{}
+	role := &rbacv1.ClusterRole{}
+	binding := &rbacv1.RoleBinding{}
 	for path, into := range map[string]any{"rbac/hooks.yaml": role, "gateways/binding.yaml": binding} {
 		text, err := os.ReadFile("../../config/" + path)
 		w.must(err)
 		w.must(yaml.UnmarshalStrict(text, into))
 	}
 	w.must(client.IgnoreAlreadyExists(w.client.Create(w.Context(), role)))
-	binding.Namespace, binding.Subjects = namespace, []rbacv1.Subject{{Kind: "User", APIGroup: rbacv1.GroupName, Name: "manager-of-" + w.operator}}
+	binding.Namespace = namespace
+	binding.Subjects = []rbacv1.Subject{{Kind: "User", APIGroup: rbacv1.GroupName, Name: "manager-of-" + w.operator}}
 	w.create(binding)
 }
 
@@ -231,7 +234,8 @@ func (w *gatewayWorld) unchanged(objects ...*unstructured.Unstructured) func() {
 		w.Helper()
 		for _, before := range objects {
 			now := before.DeepCopy()
-			if w.read(now); now.GetResourceVersion() != before.GetResourceVersion() {
+			w.read(now)
+			if now.GetResourceVersion() != before.GetResourceVersion() {
 				w.Errorf("%s %s has changed to %v", now.GetKind(), now.GetName(), now.Object)
 			}
 		}

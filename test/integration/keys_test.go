@@ -120,7 +120,8 @@ func TestTheManagerAdoptsItsOwnKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newEmptyWorld(t)
-			user, guest := w.managerUser(), w.createNamespace("guest")
+			user := w.managerUser()
+			guest := w.createNamespace("guest")
 			options := controllers.Options{Discover: w.endpointSlices(user)}
 			w.createGuestObjects(guest)
 			w.startManagerAs(user, false, options)
@@ -128,7 +129,8 @@ func TestTheManagerAdoptsItsOwnKeys(t *testing.T) {
 			w.awaitCopy(guest, w.keys().Data["keys"])
 
 			w.stop()
-			restored, keys := w.keys(), w.keyring()
+			restored := w.keys()
+			keys := w.keyring()
 			restored.OwnerReferences = owners
 			w.must(w.client.Update(w.Context(), restored))
 			w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Guests = nil })

@@ -29,7 +29,8 @@ import (
 func TestRemovingAGuestRotatesTheKey(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
-	network, user := &podNetwork{fakes: map[string]string{}}, w.managerUser()
+	network := &podNetwork{fakes: map[string]string{}}
+	user := w.managerUser()
 	var ahead atomic.Int64 // of the manager's clock
 	options := controllers.Options{
 		HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}, Discover: w.endpointSlices(user),
@@ -40,7 +41,8 @@ func TestRemovingAGuestRotatesTheKey(t *testing.T) {
 	w.createGuestObjects(late)
 	w.startManagerAs(user, false, options)
 	pool := w.buildPool(v1alpha1.EnforcerPoolSpec{Replicas: new(int32(1)), Guests: []v1alpha1.GuestNamespace{{Namespace: removed}, {Namespace: late}}})
-	e, old := startFake(w, "sluice-0"), w.keyring()
+	e := startFake(w, "sluice-0")
+	old := w.keyring()
 	e.loadKeys()
 	host := withGuests(e, report.Guest{Node: "a", Namespace: removed, GossipKeys: old}, report.Guest{Node: "b", Namespace: late, GossipKeys: old})
 	w.create(endpointSlice(w.operator, pool.Service(), []discoveryv1.Endpoint{network.pod(host, "10.1.0.1")}))
@@ -75,7 +77,8 @@ func withGuests(e *fakeEnforcer, guests ...report.Guest) *fakeEnforcer {
 		guests[i].LastHeard = time.Now()
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer, state := httptest.NewRecorder(), report.State{}
+		answer := httptest.NewRecorder()
+		state := report.State{}
 		e.ServeHTTP(answer, r)
 		if err := json.Unmarshal(answer.Body.Bytes(), &state); err != nil {
 			e.w.Error(err)
@@ -102,7 +105,8 @@ func (w *world) awaitCopy(namespace string, keys []byte) {
 	w.Helper()
 	wait.For(w, "the Secret in "+namespace+" is up to date", func() error {
 		s := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "sluice-gossip-keys"}}
-		if w.read(s); !slices.Equal(s.Data["keys"], keys) || string(s.Data["namespace"]) != namespace {
+		w.read(s)
+		if !slices.Equal(s.Data["keys"], keys) || string(s.Data["namespace"]) != namespace {
 			return fmt.Errorf("it has %d bytes of keys, and the namespace %q", len(s.Data["keys"]), s.Data["namespace"])
 		}
 		return nil

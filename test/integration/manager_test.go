@@ -256,7 +256,8 @@ func TestOnlyTheStatusIsWritten(t *testing.T) {
 	w.create(p)
 	want := p.DeepCopy()
 	w.awaitReady(p)
-	want.ResourceVersion, want.Status = p.ResourceVersion, p.Status
+	want.ResourceVersion = p.ResourceVersion
+	want.Status = p.Status
 	p.ManagedFields = slices.DeleteFunc(p.ManagedFields, func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
 	if diff := cmp.Diff(want, p); diff != "" {
 		t.Errorf("the policy without its status (-want +got):\n%s", diff)

@@ -36,7 +36,8 @@ func TestAPoolMovesFromVolumesToPostgres(t *testing.T) {
 		w.operator+": create it with the connection string in key uri, or name another one; new pods wait for it")
 	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system"}}
 	w.read(system)
-	name, built := fmt.Sprintf("%s/%s/default", system.UID[:8], w.operator), w.deployment()
+	name := fmt.Sprintf("%s/%s/default", system.UID[:8], w.operator)
+	built := w.deployment()
 	if args := built.Spec.Template.Spec.Containers[0].Args; pool.Status.PostgresPoolName != name || !slices.Contains(args, "--postgres-pool="+name) {
 		t.Errorf("the status has %q and the pods %v, want the name %s", pool.Status.PostgresPoolName, args, name)
 	}
@@ -70,7 +71,8 @@ func TestAPoolMovesFromVolumesToPostgres(t *testing.T) {
 // movingWorld has a pool of one enforcer with a volume, and the Secret of a database.
 func movingWorld(t *testing.T) (*world, *v1alpha1.EnforcerPool, *podNetwork) {
 	t.Helper()
-	w, network := newEmptyWorld(t), &podNetwork{fakes: map[string]string{}}
+	w := newEmptyWorld(t)
+	network := &podNetwork{fakes: map[string]string{}}
 	w.startManagerInCluster(controllers.Options{HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}})
 	w.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "db"}})
 	return w, w.buildPool(v1alpha1.EnforcerPoolSpec{Replicas: new(int32(1)), Storage: &v1alpha1.Storage{}}), network
@@ -159,7 +161,8 @@ func TestAPolicySaysThatItsGlobalLimitIsNotShared(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.newPolicy(w.shop, "storefront", "", byKey)
-	p.Spec.Limits[0].Scope, p.Spec.Limits[0].Rate.Per = v1alpha1.ScopeGlobal, "1h"
+	p.Spec.Limits[0].Scope = v1alpha1.ScopeGlobal
+	p.Spec.Limits[0].Rate.Per = "1h"
 	w.create(p)
 	w.awaitPolicy(p, v1alpha1.ConditionReady, isTrue, "1 of 1 enforcers; EnforcerPool default has no database")
 

@@ -37,7 +37,8 @@ func TestTheStatusSaysWhetherALimitHasRecords(t *testing.T) {
 	await(false, "the pool has an enforcer or guest of release 0.2 or earlier")
 
 	pool := &v1alpha1.EnforcerPool{}
-	pool.Namespace, pool.Name = w.operator, "default"
+	pool.Namespace = w.operator
+	pool.Name = "default"
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
 		s.Defaults = &v1alpha1.LimitDefaults{Sharing: v1alpha1.SharingLocal}
 	})

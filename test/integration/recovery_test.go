@@ -73,7 +73,8 @@ func startBeforeTheCRDs(t *testing.T) time.Duration {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reasons, done := make(chan string, 10), make(chan error, 1)
+	reasons := make(chan string, 10)
+	done := make(chan error, 1)
 	go func() {
 		done <- controllers.AwaitKinds(t.Context(), stranger.Config(), func(reason string) { reasons <- reason })
 	}()

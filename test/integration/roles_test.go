@@ -35,7 +35,9 @@ var (
 func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newRolesWorld(t)
-	observer, resetter, team := w.person(v1alpha1.ObserverAccount), w.person(v1alpha1.ResetterAccount), w.team()
+	observer := w.person(v1alpha1.ObserverAccount)
+	resetter := w.person(v1alpha1.ResetterAccount)
+	team := w.team()
 	w.checkObserver(observer)
 	w.checkResetter(resetter)
 	team.gets(w.shop, explainShop, "if their pool has spec.protection Baseline or Restricted, but not in an Open pool")
@@ -120,7 +122,8 @@ func (w *rolesWorld) checkObserver(p *person) {
 func (w *rolesWorld) checkConsole(p *person) {
 	w.Helper()
 	ctx, stop := context.WithCancel(w.Context())
-	out, done := &syncBuffer{}, make(chan error, 1)
+	out := &syncBuffer{}
+	done := make(chan error, 1)
 	go func() { done <- plugin.Run(ctx, p.options("", out), plugin.Console{}) }()
 	defer func() { stop(); w.must(<-done) }()
 	var url string

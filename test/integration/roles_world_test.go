@@ -48,7 +48,8 @@ type rolesWorld struct {
 func newRolesWorld(t *testing.T) *rolesWorld {
 	t.Helper()
 	w := &rolesWorld{world: newEmptyWorld(t), log: &syncBuffer{}}
-	w.bank, w.epool = w.createNamespace("bank"), w.createPool("default")
+	w.bank = w.createNamespace("bank")
+	w.epool = w.createPool("default")
 	w.install("users.yaml", "")
 	w.install("manager.yaml", "sluice-reviewer")
 	w.enforcer = newPool(w.world, 1)
@@ -56,7 +57,8 @@ func newRolesWorld(t *testing.T) *rolesWorld {
 	for _, of := range [][2]string{{w.shop, "storefront"}, {w.bank, "accounts"}} {
 		w.create(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: of[0], Name: "default"}})
 		p := w.newPolicy(of[0], of[1], of[1], byKey)
-		p.Spec.Limits[0].Rate, p.Spec.Limits[0].Algorithm = v1alpha1.Rate{Requests: 100, Per: "Month"}, "FixedWindow"
+		p.Spec.Limits[0].Rate = v1alpha1.Rate{Requests: 100, Per: "Month"}
+		p.Spec.Limits[0].Algorithm = "FixedWindow"
 		w.create(p)
 		w.policies = append(w.policies, p)
 	}
@@ -94,7 +96,9 @@ func (w *rolesWorld) replaceEnforcer() {
 	w.must(err)
 	w.enforcer.members[0].stop()
 	o := &w.enforcer.members[0].options
-	o.Protection, o.Kubeconfig, o.Log = v1alpha1.ProtectionBaseline, w.writeFile(kubeconfig), slog.New(slog.NewTextHandler(w.log, nil))
+	o.Protection = v1alpha1.ProtectionBaseline
+	o.Kubeconfig = w.writeFile(kubeconfig)
+	o.Log = slog.New(slog.NewTextHandler(w.log, nil))
 	w.enforcer.start(0)
 	w.delete(w.pod())
 	w.create(w.pod("--protection=Baseline"))
@@ -195,7 +199,8 @@ func (p podProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		return p.apiServer.RoundTrip(r)
 	}
 	probe := r.Clone(r.Context())
-	probe.Body, probe.ContentLength = nil, 0
+	probe.Body = nil
+	probe.ContentLength = 0
 	verdict, err := p.apiServer.RoundTrip(probe)
 	if err != nil || verdict.StatusCode != http.StatusBadRequest { // the pod has no address
 		return verdict, err
@@ -225,7 +230,8 @@ func (p *person) run(namespace string, c plugin.Command) string {
 func (p *person) gets(namespace string, c plugin.Command, want string) (got string) {
 	p.w.Helper()
 	wait.For(p.w, fmt.Sprintf("%T of %s has %q", c, p.name, want), func() error {
-		if got = p.run(namespace, c); !strings.Contains(got, want) {
+		got = p.run(namespace, c)
+		if !strings.Contains(got, want) {
 			return fmt.Errorf("it has %s", got)
 		}
 		return nil

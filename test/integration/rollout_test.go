@@ -34,7 +34,10 @@ func TestOldEnforcersAreNeverUpToDate(t *testing.T) {
 	w.deploymentHas(threeReady)
 	w.kubectl("wait", "epool/default", "-n", w.operator, "--for=jsonpath={.status.image}=enforcer:new")
 
-	rejected := w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Image, s.PriorityClassName = "enforcer:newer", "no name" })
+	rejected := w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.Image = "enforcer:newer"
+		s.PriorityClassName = "no name"
+	})
 	if rejected.Workload.Updated != 0 || rejected.Image != "enforcer:new" {
 		t.Errorf("%d updated enforcers and image %q, although the API server rejected the Deployment", rejected.Workload.Updated, rejected.Image)
 	}

@@ -37,7 +37,10 @@ func TestPodSettingsComeAndGo(t *testing.T) {
 	w.awaitPool(pool, v1alpha1.ConditionAvailable, isFalse, "Unavailable: 0 of 3 enforcers are ready")
 	check(w.deployment().Spec.Template, "edge", env, nil)
 
-	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Storage, s.Env = &v1alpha1.Storage{}, slices.Clone(env[:1]) })
+	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.Storage = &v1alpha1.Storage{}
+		s.Env = slices.Clone(env[:1])
+	})
 	check(w.statefulSet().Spec.Template, "edge", env[:1], nil)
 
 	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) { *s = v1alpha1.EnforcerPoolSpec{Storage: s.Storage} })
@@ -89,7 +92,10 @@ func TestTheSettingsOfTheDefaultPool(t *testing.T) {
 	release("{podLabels: {}, replicas: 5}", "{replicas: 5}")
 
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
-	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas, s.MaxKeys = new(int32(2)), new(int32(5000)) })
+	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.Replicas = new(int32(2))
+		s.MaxKeys = new(int32(5000))
+	})
 	w.awaitDefaultSpec("{replicas: 5, maxKeys: 5000}")
 	release("", "{maxKeys: 5000}")
 }

@@ -25,7 +25,8 @@ func TestStorageChangesWhileNoVolumeExists(t *testing.T) {
 	if class := set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName; class == nil || *class != "fast" || *set.Spec.Replicas != 5 {
 		t.Errorf("%d replicas with %v, want 5 with the class fast", *set.Spec.Replicas, set.Spec.VolumeClaimTemplates)
 	}
-	if w.read(claim); claim.DeletionTimestamp == nil { // it has a finalizer
+	w.read(claim)
+	if claim.DeletionTimestamp == nil { // it has a finalizer
 		t.Error("the claim without a class stays")
 	}
 }
@@ -44,7 +45,8 @@ func TestAClaimWithAVolumeIsNeverDeleted(t *testing.T) {
 	w.startManagerAs(config, false, controllers.Options{Discover: w.endpointSlices(config)})
 	w.awaitPool(pool, v1alpha1.ConditionReady, isFalse, "BuildFailed: spec.storage differs from the volumes of StatefulSet default-enforcers: "+
 		"remove storage, wait until the pool is Ready, delete the old PersistentVolumeClaims, and set the new storage")
-	if w.read(claim); claim.DeletionTimestamp != nil || w.statefulSet().UID != before {
+	w.read(claim)
+	if claim.DeletionTimestamp != nil || w.statefulSet().UID != before {
 		t.Error("the claim or the StatefulSet was deleted")
 	}
 }
@@ -82,7 +84,8 @@ func TestScalingReachesTheOldEnforcersWhileVolumesArePending(t *testing.T) {
 	wait.For(w, "the Deployment follows the spec", func() error { return w.hasReplicas(5) })
 
 	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) {
-		s.Replicas, s.Autoscaling = nil, &v1alpha1.Autoscaling{MaxReplicas: 9}
+		s.Replicas = nil
+		s.Autoscaling = &v1alpha1.Autoscaling{MaxReplicas: 9}
 	})
 	w.kubectl("scale", "statefulset/default-enforcers", "-n", w.operator, "--replicas=7")
 	wait.For(w, "the Deployment follows the autoscaler", func() error { return w.hasReplicas(7) })

@@ -104,7 +104,8 @@ func (w *world) startManager() {
 // startManagerAs runs the reconcilers with the rights of a user.
 func (w *world) startManagerAs(user *rest.Config, elect bool, o controllers.Options) {
 	w.Helper()
-	o.Namespace, o.Image = w.operator, "enforcer:test"
+	o.Namespace = w.operator
+	o.Image = "enforcer:test"
 	options, err := controllers.ManagerOptions(w.operator)
 	if err != nil {
 		w.Fatal(err)

@@ -59,7 +59,8 @@ func TestThePodMonitorScrapesOnePortOfEachPod(t *testing.T) {
 func enforcers(t *testing.T, tls *v1alpha1.TLS) *appsv1.Deployment {
 	t.Helper()
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{TLS: tls}}
-	pool.Name, pool.Namespace = v1alpha1.DefaultPool, "sluice-system"
+	pool.Name = v1alpha1.DefaultPool
+	pool.Namespace = "sluice-system"
 	objects, _ := workload.Objects(workload.Input{Pool: pool, Image: "enforcer"})
 	for _, o := range objects {
 		if d, ok := o.(*appsv1.Deployment); ok {

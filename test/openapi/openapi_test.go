@@ -15,7 +15,8 @@ import (
 // Real enforcers answer as the description says. Each status, header and field of the description occurs.
 func TestDescription(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		open, issuer := start(t, enforcer.Options{Policies: policies}), tokentest.New()
+		open := start(t, enforcer.Options{Policies: policies})
+		issuer := tokentest.New()
 		restricted := startRestricted(t, issuer)
 		c := newChecker(t, restricted)
 
@@ -178,7 +179,8 @@ func callsWithCredentials(hold string) []call {
 
 func credentials(c *checker, url string, issuer *tokentest.Issuer) {
 	header := c.doc.Components.SecuritySchemes["token"].Value.Name
-	own, foreign := []string{header, issuer.Token("shop", "web")}, []string{header, issuer.Token("bank", "web")}
+	own := []string{header, issuer.Token("shop", "web")}
+	foreign := []string{header, issuer.Token("bank", "web")}
 	for _, call := range callsWithCredentials(c.reserve(url, "searches", `{"timeout":"1h"}`, own...)) {
 		c.send(url, 401, call)
 		call.headers = foreign

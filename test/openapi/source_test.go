@@ -57,10 +57,13 @@ func TestCodeHasNothingElse(t *testing.T) {
 	}
 
 	// Some answers are written without encoding/json, so their fields are in ordinary strings.
-	field, described, found := regexp.MustCompile(`json:"(\w[\w-]*)|"(\w[\w-]*)":`), c.described(), 0
+	field := regexp.MustCompile(`json:"(\w[\w-]*)|"(\w[\w-]*)":`)
+	described := c.described()
+	found := 0
 	for _, text := range literals(t, "httpcheck/*.go", "requestjson/*.go", "quotafields/*.go", "jsonhttp/*.go") {
 		for _, match := range field.FindAllStringSubmatch(text, -1) {
-			if found++; !described["field "+match[1]+match[2]] {
+			found++
+			if !described["field "+match[1]+match[2]] {
 				t.Errorf("the description lacks the field in %s", text)
 			}
 		}

@@ -92,7 +92,8 @@ func (c *traveller) send(pools []*pool, requests int) (admitted int) {
 func (p *pool) decide(enforcer int, client string) (admitted bool) {
 	err := p.stage.Eventually("a decision", func() error {
 		_, err := check(p.enforcers[enforcer], client, 1)
-		if admitted = err == nil; errors.Is(err, errDenied) {
+		admitted = err == nil
+		if errors.Is(err, errDenied) {
 			return nil
 		}
 		return err
@@ -199,7 +200,8 @@ func TestMoveFromVolumesToTheDatabase(t *testing.T) {
 	u.awaitCounts("on the volumes")
 
 	u.stop()
-	u.store.url, u.store.name = url, "eu"
+	u.store.url = url
+	u.store.name = "eu"
 	u.restart()
 	u.use()
 	u.awaitUsage(url, "limit_name", u.used)

@@ -43,7 +43,8 @@ func TestTheGuideToPlansWorks(t *testing.T) {
 	g.must(errors.Join(pluginErr, pageErr, err))
 	t.Cleanup(stage.Kill)
 	path := strings.Join([]string{filepath.Dir(plugin), filepath.Dir(pgtest.Program(t, "psql")), os.Getenv("PATH")}, string(filepath.ListSeparator))
-	g.stage, g.env = stage, append(os.Environ(), "PATH="+path, "URL="+db.URL(), "TEAM="+team.String())
+	g.stage = stage
+	g.env = append(os.Environ(), "PATH="+path, "URL="+db.URL(), "TEAM="+team.String())
 
 	for _, b := range block.FindAllStringSubmatch(string(page), -1) {
 		if name := b[2]; name != "" {
@@ -101,7 +102,8 @@ func withoutSpaces(text string) string { return strings.Join(strings.Fields(text
 
 func (g *guide) shell(command string) (string, error) {
 	cmd := exec.CommandContext(g.t.Context(), "bash", "-c", command)
-	cmd.Dir, cmd.Env = g.dir, g.env
+	cmd.Dir = g.dir
+	cmd.Env = g.env
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

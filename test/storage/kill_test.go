@@ -85,7 +85,8 @@ func surviveKills(t *testing.T, s store) {
 		load.Go(func() { p.useUp(client, &admitted[i]) })
 		load.Wait()
 		// Each kill may lose a second. The answers of some requests are lost with an enforcer.
-		most, least := quota+kills*rate, quota-kills*poolSize
+		most := quota + kills*rate
+		least := quota - kills*poolSize
 		got := int(admitted[i].Load())
 		t.Logf("%s: %d admitted before the last kill, and %d of a quota of %d in total", client, before, got, quota)
 		if got > most || got < least {

@@ -37,7 +37,10 @@ func TestARestartWithVeryManyCounters(t *testing.T) {
 	p.useOnce(clients)
 	counted := func() error {
 		var counters, tokens int64
-		err := p.eachStored(func(s *inspect.Stored) { counters, tokens = counters+1, tokens+s.Tokens })
+		err := p.eachStored(func(s *inspect.Stored) {
+			counters++
+			tokens += s.Tokens
+		})
 		if err == nil && (counters != int64(limits*clients) || tokens != counters) {
 			err = fmt.Errorf("%d counters have %d tokens, want %d with one each", counters, tokens, limits*clients)
 		}
@@ -55,7 +58,8 @@ func TestARestartWithVeryManyCounters(t *testing.T) {
 	ready := time.Since(began)
 	metrics, err := p.enforcers.Metrics()
 	p.must(err)
-	if t.Logf("ready after %.1f s, and %.1f s of CPU of all enforcers", ready.Seconds(), metrics["process_cpu_seconds_total"]); ready > maxReady {
+	t.Logf("ready after %.1f s, and %.1f s of CPU of all enforcers", ready.Seconds(), metrics["process_cpu_seconds_total"])
+	if ready > maxReady {
 		stalls.Missed(t, "the pool is ready after %v, want at most %v", ready, maxReady)
 	}
 	for client := 0; client < clients; client += 997 {
@@ -72,7 +76,8 @@ func TestARestartWithVeryManyCounters(t *testing.T) {
 		state, err := e.State()
 		p.must(err)
 		peak := p.peakMemory(e)
-		if t.Logf("%s: at most %.0f MB, with %d records in files of %d MB", e.Name, peak/1e6, state.Storage.Counters, state.Storage.Bytes/1e6); peak > maxMemory {
+		t.Logf("%s: at most %.0f MB, with %d records in files of %d MB", e.Name, peak/1e6, state.Storage.Counters, state.Storage.Bytes/1e6)
+		if peak > maxMemory {
 			t.Errorf("want at most %.0f MB", maxMemory/1e6)
 		}
 	}

@@ -112,7 +112,8 @@ func (p *pool) setFlags(e *program.Enforcer) {
 }
 
 func (p *pool) must(err error) {
-	if p.t.Helper(); err != nil {
+	p.t.Helper()
+	if err != nil {
 		p.t.Fatal(err)
 	}
 }

@@ -53,7 +53,8 @@ func (p *pool) admitsWithoutTable(e *program.Enforcer) {
 	p.must(e.AwaitReady())
 	_, err := check(e, "alice", 1000)
 	m, metricsErr := e.Metrics()
-	if p.must(errors.Join(err, metricsErr)); m.Sum("sluice_table_missing") != 1 || m.Sum("sluice_checks_without_table_total") != 1 {
+	p.must(errors.Join(err, metricsErr))
+	if m.Sum("sluice_table_missing") != 1 || m.Sum("sluice_checks_without_table_total") != 1 {
 		p.t.Errorf("%s counts %v missing tables and %v checks, want 1 of each", e.Name, m.Sum("sluice_table_missing"), m.Sum("sluice_checks_without_table_total"))
 	}
 }

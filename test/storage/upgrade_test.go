@@ -44,7 +44,8 @@ type upgrade struct {
 
 // startUpgrade starts a pool with the limits of the clients.
 func startUpgrade(t *testing.T, commit string) *upgrade {
-	limits, all := "", maps.Clone(clients)
+	limits := ""
+	all := maps.Clone(clients)
 	all[marker] = clients["window"]
 	for name, rest := range all {
 		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)

@@ -115,11 +115,16 @@ func (p *pass) checkRoute(t target, r *Route) Problem {
 
 // through returns the state of a target at one Gateway. The route is nil if the target is the Gateway.
 func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
-	a, g := Ancestor{Key: gatewayKey(name)}, p.gateways[name]
-	if a.Accepted = notInPool(a.Key, g, t.policy.Pool()); !a.Accepted.none() {
+	a := Ancestor{Key: gatewayKey(name)}
+	g := p.gateways[name]
+	a.Accepted = notInPool(a.Key, g, t.policy.Pool())
+	if !a.Accepted.none() {
 		return a
 	}
-	if a.Accepted, a.Programmed, a.Hook = g.Accepted, g.Programmed, g.Hook; !a.Accepted.none() {
+	a.Accepted = g.Accepted
+	a.Programmed = g.Programmed
+	a.Hook = g.Hook
+	if !a.Accepted.none() {
 		return a
 	}
 	if !slices.ContainsFunc(g.object.Spec.Listeners, servesHTTP) {

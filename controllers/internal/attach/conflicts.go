@@ -70,7 +70,8 @@ func (p *pass) surroundingsOf(g *gateway, t target, r *Route) *surroundings {
 	if known := p.surroundings[key]; known != nil {
 		return known
 	}
-	routes, gateways := []*Route{r}, []types.NamespacedName{g.Name}
+	routes := []*Route{r}
+	gateways := []types.NamespacedName{g.Name}
 	if r == nil {
 		routes = p.routesAt(g)
 	} else {

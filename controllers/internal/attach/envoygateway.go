@@ -51,10 +51,12 @@ func (p *pass) patchEnvoyGateway(g *gateway) Problem {
 		g.Hook += "; turn on its runtime flag XDSNameSchemeV2, or a port has no limits for a moment when its first listener gets a new name"
 	}
 	confirmation, problem := p.ensure(site.Confirmation(wanted, ports))
-	if problem = cmp.Or(problem, unapplied, unnamed); !problem.none() {
+	problem = cmp.Or(problem, unapplied, unnamed)
+	if !problem.none() {
 		return problem
 	}
-	if problem = verdict(confirmation); problem.Reason == v1alpha1.ReasonPatchRejected {
+	problem = verdict(confirmation)
+	if problem.Reason == v1alpha1.ReasonPatchRejected {
 		problem.Message += "; the log of Envoy Gateway says why it could not apply " + patch.Name
 	}
 	return problem

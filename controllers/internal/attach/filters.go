@@ -41,7 +41,10 @@ type Changes struct {
 func filtersOf(namespace string, from []gatewayv1.HTTPRouteFilter) (all []Filter) {
 	for _, f := range from {
 		out := Filter{Type: string(f.Type)}
-		switch e, m, u := f.ExtensionRef, f.RequestHeaderModifier, f.URLRewrite; {
+		e := f.ExtensionRef
+		m := f.RequestHeaderModifier
+		u := f.URLRewrite
+		switch {
 		case e != nil && string(e.Group) == hook.MiddlewareKind.Group && string(e.Kind) == hook.MiddlewareKind.Kind:
 			out = Filter{Middleware: middlewareKey(namespace, string(e.Name))}
 		case m != nil:
@@ -50,7 +53,8 @@ func filtersOf(namespace string, from []gatewayv1.HTTPRouteFilter) (all []Filter
 				out.Changes.addHeaders(string(h.Name))
 			}
 		case u != nil:
-			if out.Changes.Path = u.Path != nil; u.Hostname != nil {
+			out.Changes.Path = u.Path != nil
+			if u.Hostname != nil {
 				out.Changes.addHeaders("host")
 			}
 		default:
@@ -75,9 +79,11 @@ func (h *Hook) readMiddleware(spec map[string]any) {
 		name, _ := fields["name"].(string)
 		namespace, _ := fields["namespace"].(string)
 		if own, ok := strings.CutPrefix(name, h.Namespace+"-"); ok && strings.HasSuffix(name, "@kubernetescrd") {
-			name, namespace = strings.TrimSuffix(own, "@kubernetescrd"), ""
+			name = strings.TrimSuffix(own, "@kubernetescrd")
+			namespace = ""
 		}
-		if namespace = cmp.Or(namespace, h.Namespace); strings.Contains(name, "@") {
+		namespace = cmp.Or(namespace, h.Namespace)
+		if strings.Contains(name, "@") {
 			namespace = ""
 		}
 		h.Chain = append(h.Chain, middlewareKey(namespace, name))

@@ -94,13 +94,15 @@ func (g *gateway) unsupportedSetting() Problem {
 }
 
 func (p *pass) planGateway(g *gateway) {
-	if g.Accepted = p.resolve(g); !g.Accepted.none() {
+	g.Accepted = p.resolve(g)
+	if !g.Accepted.none() {
 		p.keepHooks(g)
 		return
 	}
 	var unhooked Problem
 	g.object, unhooked = p.withListenersOfSets(g.object)
-	if g.Accepted = g.refusal(); !g.Accepted.none() {
+	g.Accepted = g.refusal()
+	if !g.Accepted.none() {
 		g.refused = true
 		return
 	}
@@ -122,11 +124,13 @@ func (p *pass) planGateway(g *gateway) {
 // resolve finds the object and the implementation of a Gateway.
 func (p *pass) resolve(g *gateway) Problem {
 	key := gatewayKey(g.Name)
-	if g.object = p.Gateways.Items[g.Name]; g.object == nil {
+	g.object = p.Gateways.Items[g.Name]
+	if g.object == nil {
 		return cmp.Or(p.Gateways.Problem, notFound(key.String()))
 	}
 	controller := p.controllerOf(g.object)
-	switch g.implementation = cmp.Or(g.implementation, implementationOf(controller)); {
+	g.implementation = cmp.Or(g.implementation, implementationOf(controller))
+	switch {
 	case controller == "":
 		if p.stored(g.hookKey(hook.EnvoyFilterKind.Kind)) != nil { // its proxies go on, and the enforcers still need its routes
 			g.implementation = istio

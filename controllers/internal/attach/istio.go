@@ -42,7 +42,8 @@ func (p *pass) addIstioRoutes(routes []*Route) {
 			if r := &list[i]; shared[r] {
 				p.sharesNames[Key{r.Kind, r.Namespace, r.Name}] = true
 			} else {
-				r.Created, r.Matches = 0, nil
+				r.Created = 0
+				r.Matches = nil
 			}
 		}
 		pool := p.plan.Pools[name]
@@ -115,7 +116,8 @@ func (g *gateway) isDeployedByHand() bool {
 // as a rule of another route.
 func (p *pass) throughIstio(a *Ancestor, g *gateway, t target) {
 	a.Accepted = p.foreignPods(g)
-	if a.DeployedByHand = g.isDeployedByHand(); a.DeployedByHand {
+	a.DeployedByHand = g.isDeployedByHand()
+	if a.DeployedByHand {
 		a.warn(v1alpha1.ReasonUnsupported, p.sharedPods(g))
 	}
 	a.IfNoTraffic = fmt.Sprintf("if clients do send requests, check that the pods of %s have the label %s=%s, and that istioctl proxy-status shows no error",

@@ -13,7 +13,8 @@ func servesHTTP(l gatewayv1.Listener) bool {
 
 // listenersOf returns the listeners that a route selects, by their names, ports and hostnames.
 func (g *gateway) listenersOf(r *Route) (all []gatewayv1.Listener) {
-	sections, ports := r.Sections[g.Name], r.Ports[g.Name]
+	sections := r.Sections[g.Name]
+	ports := r.Ports[g.Name]
 	for _, l := range g.object.Spec.Listeners {
 		ofSet := strings.Contains(string(l.Name), "/")
 		hasName := slices.Contains(sections, string(l.Name)) || !ofSet && slices.Contains(sections, "")

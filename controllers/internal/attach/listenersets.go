@@ -36,7 +36,8 @@ func ListenerSetOf(u *unstructured.Unstructured) (*ListenerSet, error) {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &full); err != nil {
 		return nil, err
 	}
-	parent, prefix := full.Spec.ParentRef, gatewayv1.SectionName(full.Namespace+"/"+full.Name+"/")
+	parent := full.Spec.ParentRef
+	prefix := gatewayv1.SectionName(full.Namespace + "/" + full.Name + "/")
 	s := &ListenerSet{
 		Gateway: types.NamespacedName{Namespace: cmp.Or(string(ptr.Deref(parent.Namespace, "")), full.Namespace), Name: string(parent.Name)},
 		Labels:  full.Labels, Created: full.CreationTimestamp.Unix(), Accepted: meta.IsStatusConditionTrue(full.Status.Conditions, string(gatewayv1.ListenerSetConditionAccepted)),

@@ -40,7 +40,9 @@ func TestTheRouteOfAListenerSetBelongsToItsGateway(t *testing.T) {
 	w.listenerSet("site", "istio", 80, "True")
 	w.route("cart", false, "kind: ListenerSet, name: site")
 	w.policy("HTTPRoute/cart")
-	if got, routes := w.ancestors(), w.plan().Pools["default"].Routes; got != "istio: fine" || len(routes) != 1 || !slices.Equal(routes[0].Hostnames, []string{"site.example"}) {
+	got := w.ancestors()
+	routes := w.plan().Pools["default"].Routes
+	if got != "istio: fine" || len(routes) != 1 || !slices.Equal(routes[0].Hostnames, []string{"site.example"}) {
 		t.Errorf("the policy has %s, and the routes are %+v", got, routes)
 	}
 }

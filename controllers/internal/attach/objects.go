@@ -118,7 +118,8 @@ func HookOf(u *unstructured.Unstructured) (*Hook, error) {
 	}
 	for _, o := range u.GetOwnerReferences() {
 		if owner := (Key{o.Kind, h.Namespace, o.Name}); slices.Contains(hookNames(owner), h.Name) {
-			h.Owner, h.OwnerUID = owner, o.UID
+			h.Owner = owner
+			h.OwnerUID = o.UID
 		}
 	}
 	// The label alone proves nothing, because a user's copy of a hook has it too.

@@ -166,7 +166,8 @@ func (p *pass) unreadableRoutes() Problem {
 // ensure puts a hook in place.
 func (p *pass) ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
 	key := Key{wanted.GetKind(), wanted.GetNamespace(), wanted.GetName()}
-	p.kept[key], p.plan.HookKinds[key.Kind] = true, true
+	p.kept[key] = true
+	p.plan.HookKinds[key.Kind] = true
 	switch problem := p.Hooks[key.Kind].Problem; {
 	case problem.Reason == v1alpha1.ReasonTargetNotFound:
 		return nil, Problem{v1alpha1.ReasonPatchDisabled, problem.Message}

@@ -22,7 +22,8 @@ func TestAncestors(t *testing.T) {
 			p := w.policy(cart)
 			w.plan()
 			limit.Name = "second"
-			p.Spec.Limits, p.Generation = append(p.Spec.Limits, limit), 2
+			p.Spec.Limits = append(p.Spec.Limits, limit)
+			p.Generation = 2
 		}
 	}
 	for name, tc := range map[string]struct {
@@ -140,15 +141,27 @@ func TestSettingsOfThePool(t *testing.T) {
 		istio, traefik string // reasons
 		hook           string // part of the spec of Istio's hook; "" for no hook
 	}{
-		"defaults":          {func(*Pool) {}, "", "", `"failure_mode_allow":true`},
-		"Deny":              {func(p *Pool) { p.Spec.Gateways[1].OnFailure, p.Spec.Gateways[2].OnFailure = "Deny", "Deny" }, "", "", `"failure_mode_allow":false`},
-		"Admit":             {func(p *Pool) { p.Spec.Gateways[2].OnFailure = "Admit" }, "", unsupported, "default-enforcers.sluice-system.svc"},
-		"Baseline":          {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionBaseline }, "", "", "sluice.sluice-system.svc"},
-		"Restricted":        {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionRestricted }, unsupported, unsupported, ""},
-		"TLS":               {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{}, "PEM" }, "", unsupported, `"inline_string":"PEM"`},
-		"TLS, no Secret":    {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, v1alpha1.ReasonReconciling, unsupported, ""},
-		"mutual TLS":        {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{ClientValidation: mutual}, "PEM" }, unsupported, unsupported, ""},
-		"Permissive":        {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{Mode: "Permissive", ClientValidation: mutual}, "PEM" }, "", "", "sluice"},
+		"defaults": {func(*Pool) {}, "", "", `"failure_mode_allow":true`},
+		"Deny": {func(p *Pool) {
+			p.Spec.Gateways[1].OnFailure = "Deny"
+			p.Spec.Gateways[2].OnFailure = "Deny"
+		}, "", "", `"failure_mode_allow":false`},
+		"Admit":      {func(p *Pool) { p.Spec.Gateways[2].OnFailure = "Admit" }, "", unsupported, "default-enforcers.sluice-system.svc"},
+		"Baseline":   {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionBaseline }, "", "", "sluice.sluice-system.svc"},
+		"Restricted": {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionRestricted }, unsupported, unsupported, ""},
+		"TLS": {func(p *Pool) {
+			p.Spec.TLS = &v1alpha1.TLS{}
+			p.CA = "PEM"
+		}, "", unsupported, `"inline_string":"PEM"`},
+		"TLS, no Secret": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, v1alpha1.ReasonReconciling, unsupported, ""},
+		"mutual TLS": {func(p *Pool) {
+			p.Spec.TLS = &v1alpha1.TLS{ClientValidation: mutual}
+			p.CA = "PEM"
+		}, unsupported, unsupported, ""},
+		"Permissive": {func(p *Pool) {
+			p.Spec.TLS = &v1alpha1.TLS{Mode: "Permissive", ClientValidation: mutual}
+			p.CA = "PEM"
+		}, "", "", "sluice"},
 		"your own Service":  {func(p *Pool) { p.Spec.ServiceName = "mine" }, "", "", "mine.sluice-system.svc"},
 		"a special address": {func(p *Pool) { p.GRPC = Address{"127.0.0.1", 7} }, "", "", `"address":"127.0.0.1","port_value":7`},
 	} {

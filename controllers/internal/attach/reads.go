@@ -122,13 +122,15 @@ func readsOf(l *v1alpha1.Limit, table *expression.Table) limitReads {
 			claimsWithSpaces = append(claimsWithSpaces, compiler.ClaimsWithSpaces(e.Source())...)
 		}
 	}
-	conditions, numbers := slices.Clone(l.When), []v1alpha1.Expression{l.Rate.From.Requests, l.Rate.From.StartDay}
+	conditions := slices.Clone(l.When)
+	numbers := []v1alpha1.Expression{l.Rate.From.Requests, l.Rate.From.StartDay}
 	if l.Cost != nil {
 		numbers = append(numbers, *l.Cost)
 	}
 	for i := range l.Overrides {
 		o := &l.Overrides[i]
-		if conditions = append(conditions, o.When...); o.Rate != nil {
+		conditions = append(conditions, o.When...)
+		if o.Rate != nil {
 			numbers = append(numbers, o.Rate.From.Requests, o.Rate.From.StartDay)
 		}
 	}

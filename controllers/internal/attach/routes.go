@@ -126,7 +126,8 @@ func (r *Rule) addHeaderFilters(filters []gatewayv1.HTTPRouteFilter) {
 
 func (r *Route) orderParents() {
 	slices.SortFunc(r.Parents, compareNames)
-	r.Parents, r.Attached = slices.Compact(r.Parents), sortedNames(r.Sections)
+	r.Parents = slices.Compact(r.Parents)
+	r.Attached = sortedNames(r.Sections)
 }
 
 // addMatches adds those of the rule with an index. A rule without any matches all requests.
@@ -146,9 +147,11 @@ func (r *Route) addMatches(index int, rule map[string]any) {
 		case text("path", "type") == "RegularExpression", text("method", "type") == "RegularExpression", service == "" && method != "":
 			m.Conditional = true
 		case service != "":
-			m.Path, m.Exact = "/"+service+"/"+method, method != ""
+			m.Path = "/" + service + "/" + method
+			m.Exact = method != ""
 		case text("path", "type") == "Exact":
-			m.Path, m.Exact = text("path", "value"), true
+			m.Path = text("path", "value")
+			m.Exact = true
 		case r.Kind == KindHTTPRoute:
 			m.Path = "/" + strings.Trim(text("path", "value"), "/")
 		}
@@ -162,7 +165,9 @@ func (r *Route) addParent(ref gatewayv1.ParentReference, statuses []gatewayv1.Ro
 		r.OtherParent = string(*ref.Kind)
 		return
 	}
-	parent, section, isAccepted := Key{string(*ref.Kind), string(*ref.Namespace), string(ref.Name)}, string(ptr.Deref(ref.SectionName, "")), false
+	parent := Key{string(*ref.Kind), string(*ref.Namespace), string(ref.Name)}
+	section := string(ptr.Deref(ref.SectionName, ""))
+	isAccepted := false
 	for _, s := range statuses {
 		accepted := meta.FindStatusCondition(s.Conditions, string(gatewayv1.RouteConditionAccepted))
 		switch {
@@ -177,7 +182,8 @@ func (r *Route) addParent(ref gatewayv1.ParentReference, statuses []gatewayv1.Ro
 		r.Sets = append(r.Sets, SetRef{parent.name(), section, isAccepted})
 		return
 	}
-	if r.Parents = append(r.Parents, parent.name()); isAccepted {
+	r.Parents = append(r.Parents, parent.name())
+	if isAccepted {
 		r.Sections[parent.name()] = append(r.Sections[parent.name()], section)
 		r.Ports[parent.name()] = append(r.Ports[parent.name()], ptr.Deref(ref.Port, 0))
 	}
@@ -187,10 +193,12 @@ func (r *Route) addParent(ref gatewayv1.ParentReference, statuses []gatewayv1.Ro
 // the port there, or add the listener.
 func describes(status, spec gatewayv1.ParentReference) bool {
 	if status.Port == nil || spec.Port == nil {
-		status.Port, spec.Port = nil, nil
+		status.Port = nil
+		spec.Port = nil
 	}
 	if status.SectionName == nil || spec.SectionName == nil {
-		status.SectionName, spec.SectionName = nil, nil
+		status.SectionName = nil
+		spec.SectionName = nil
 	}
 	return reflect.DeepEqual(status, spec)
 }

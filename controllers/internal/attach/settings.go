@@ -166,7 +166,8 @@ func SettingOf(u *unstructured.Unstructured) (*Setting, error) {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &object); err != nil {
 		return nil, err
 	}
-	s, spec := &Setting{Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}}, &object.Spec
+	s := &Setting{Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}}
+	spec := &object.Spec
 	if !isRejected(object.Status) {
 		s.readTargets(spec)
 	}

@@ -39,7 +39,8 @@ func (p *pass) planMiddlewares(routes []*Route) {
 			p.kept[h.Key] = true
 		}
 	}
-	referenced, taken := p.referencedMiddlewares(routes), map[Key]bool{}
+	referenced := p.referencedMiddlewares(routes)
+	taken := map[Key]bool{}
 	for _, r := range routes {
 		taken[ownMiddleware(r)] = true
 	}
@@ -47,11 +48,13 @@ func (p *pass) planMiddlewares(routes []*Route) {
 		policies := p.byTarget[r.Key]
 		for _, name := range r.Attached {
 			if g := p.gateways[name]; g != nil && g.implementation == traefik {
-				g.routes, policies = append(g.routes, r), slices.Concat(policies, p.byTarget[gatewayKey(name)])
+				g.routes = append(g.routes, r)
+				policies = slices.Concat(policies, p.byTarget[gatewayKey(name)])
 			}
 		}
 		key := p.middlewareOf(r, taken)
-		if taken[key] = true; referenced[key] || len(policies) > 0 {
+		taken[key] = true
+		if referenced[key] || len(policies) > 0 {
 			p.planMiddleware(r, key, referenced[key], policies)
 		}
 	}
@@ -83,7 +86,8 @@ func (p *pass) referencedMiddlewares(routes []*Route) map[Key]bool {
 // middlewareOf returns the Middleware that asks about a route. That is the route's own, unless the route refers to a hook that
 // no other route has taken: it was renamed, and has kept its filter.
 func (p *pass) middlewareOf(r *Route, taken map[Key]bool) Key {
-	own, adopted := ownMiddleware(r), Key{}
+	own := ownMiddleware(r)
+	adopted := Key{}
 	for _, rule := range r.Rules {
 		for _, f := range p.expand(rule.Filters) {
 			switch key := f.Middleware; {
@@ -109,7 +113,8 @@ func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1
 		}
 		m := middleware{Key: key, gateways: gateways}
 		for _, u := range hook.Middlewares(key.Name, route, gateways[0].pool.forTraefik()) {
-			if _, m.problem = p.ensure(u); !m.problem.none() { // a chain without one of its parts would break the route
+			_, m.problem = p.ensure(u)
+			if !m.problem.none() { // a chain without one of its parts would break the route
 				p.keepMiddleware(key)
 				break
 			}
@@ -125,7 +130,9 @@ func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1
 // keepMiddleware leaves a Middleware and its parts as they are.
 func (p *pass) keepMiddleware(key Key) {
 	clean, ask := hook.PartNames(key.Name)
-	p.kept[key], p.kept[middlewareKey(key.Namespace, clean)], p.kept[middlewareKey(key.Namespace, ask)] = true, true, true
+	p.kept[key] = true
+	p.kept[middlewareKey(key.Namespace, clean)] = true
+	p.kept[middlewareKey(key.Namespace, ask)] = true
 }
 
 // disconnect makes a Middleware stop calling its pool.

@@ -25,13 +25,15 @@ func (p *pass) throughTraefik(a *Ancestor, g *gateway, t target, r *Route) {
 
 // attachAllToTraefik checks that Traefik asks about all routes of a Gateway, as the Gateway's policies need.
 func (p *pass) attachAllToTraefik(a *Ancestor, g *gateway, t target) {
-	if a.Accepted = p.unreadableRoutes(); !a.Accepted.none() {
+	a.Accepted = p.unreadableRoutes()
+	if !a.Accepted.none() {
 		return
 	}
 	failing := 0
 	for _, r := range g.routes {
 		if problem := p.attachToTraefik(a, g, t, r); !problem.none() {
-			failing, a.Programmed = failing+1, cmp.Or(a.Programmed, problem)
+			failing++
+			a.Programmed = cmp.Or(a.Programmed, problem)
 		}
 	}
 	if failing > 1 {
@@ -42,7 +44,8 @@ func (p *pass) attachAllToTraefik(a *Ancestor, g *gateway, t target) {
 // attachToTraefik returns why Traefik does not ask the pool of a Gateway about the requests of a route as they arrive. It notes
 // in the ancestor what no change of the route's filters would correct.
 func (p *pass) attachToTraefik(a *Ancestor, g *gateway, t target, r *Route) Problem {
-	m, forGateway := p.middlewares[r.Key], t.Kind == KindGateway
+	m := p.middlewares[r.Key]
+	forGateway := t.Kind == KindGateway
 	switch at := slices.Index(m.gateways, g); {
 	case at < 0 && (forGateway || g.pool != m.gateways[0].pool || g.TrustedHops > 0):
 		a.Accepted = cmp.Or(a.Accepted, Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has several Gateways of Traefik, and its Middleware %s, so it names %s: use one route for each Gateway",
@@ -61,7 +64,8 @@ func (p *pass) attachToTraefik(a *Ancestor, g *gateway, t target, r *Route) Prob
 // otherTraefik returns a Gateway beside g through which Traefik serves a route, or the zero Key.
 func (p *pass) otherTraefik(g *gateway, r *Route) Key {
 	for _, name := range r.Attached {
-		listed, object := p.gateways[name], p.Gateways.Items[name]
+		listed := p.gateways[name]
+		object := p.Gateways.Items[name]
 		if name != g.Name && (listed != nil && listed.implementation == traefik || object != nil && p.controllerOf(object) == p.controllerOf(g.object)) {
 			return gatewayKey(name)
 		}
@@ -91,9 +95,11 @@ func (p *pass) filterMissing(r *Route, key Key, named bool) Problem {
 // A route may set headers for its own policies. Its authentication may set them for those of the Gateway too, and the
 // ancestor notes that.
 func (p *pass) filterOrder(a *Ancestor, t target, r *Route, m middleware) Problem {
-	reads, forGateway := p.reads.of(t.policy), t.Kind == KindGateway
+	reads := p.reads.of(t.policy)
+	forGateway := t.Kind == KindGateway
 	for i, rule := range r.Rules {
-		where, asked := fmt.Sprintf("in spec.rules[%d] of %s", i, r.Key), false
+		where := fmt.Sprintf("in spec.rules[%d] of %s", i, r.Key)
+		asked := false
 		for _, f := range p.expand(rule.Filters) {
 			value, changed := reads.changedBy(f.Changes, trustedHopsOf(m.gateways) > 0)
 			switch isHeader := value.From == expression.Header; {

@@ -77,7 +77,9 @@ func TestARenamedRouteKeepsItsMiddleware(t *testing.T) {
 	w.filtered("new", "sluice-old")
 	delete(w.Routes[KindHTTPRoute].Items, types.NamespacedName{Namespace: "shop", Name: "old"})
 	w.policy("HTTPRoute/new")
-	if got, h := w.ancestors(), w.hook("Middleware", "sluice-old"); got != "traefik: fine" || h == nil || !strings.Contains(h.Spec, "/shop/new?") {
+	got := w.ancestors()
+	h := w.hook("Middleware", "sluice-old")
+	if got != "traefik: fine" || h == nil || !strings.Contains(h.Spec, "/shop/new?") {
 		t.Errorf("the policy has %s, and the Middleware is %+v", got, h)
 	}
 }
@@ -90,7 +92,8 @@ func TestThePartsOfAMiddlewareOutlastIt(t *testing.T) {
 	if got := w.hookNames(); !slices.Equal(got, all) {
 		t.Fatalf("the hooks are %q, want %q", got, all)
 	}
-	w.Pools[0].Spec.Gateways, w.readOnly = nil, true
+	w.Pools[0].Spec.Gateways = nil
+	w.readOnly = true
 	if got := w.plan().Pools["default"].Leftover; got.Reason != v1alpha1.ReasonForbidden || !slices.Equal(w.hookNames(), all) {
 		t.Errorf("a failed disconnect has the problem %v, and the hooks %q", got, w.hookNames())
 	}
@@ -104,7 +107,8 @@ func TestAHookOfEnvoyThatStaysIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.pool("other")
 	w.plan()
-	w.Pools[0].Spec.Gateways, w.readOnly = nil, true
+	w.Pools[0].Spec.Gateways = nil
+	w.readOnly = true
 	if pools := w.plan().Pools; !strings.Contains(pools["default"].Leftover.Message, "sluice-istio still calls") || !pools["other"].Leftover.none() {
 		t.Errorf("the pools have %+v", pools)
 	}
@@ -119,7 +123,8 @@ func TestPoliciesKeepTheForwardedHeadersThatTheyRead(t *testing.T) {
 		accepted, want bool
 	}{{"request.path", false, false}, {"request.headers['x-real-ip']", true, true}, {"invalid(", false, true}, {"request.path", true, false}} {
 		p.Generation++
-		if p.Spec.Limits[0].Key = []v1alpha1.Expression{step.key}; step.accepted {
+		p.Spec.Limits[0].Key = []v1alpha1.Expression{step.key}
+		if step.accepted {
 			p.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionAccepted, Status: metav1.ConditionTrue, ObservedGeneration: p.Generation}}
 		}
 		w.plan()

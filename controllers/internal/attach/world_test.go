@@ -27,7 +27,8 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	w := &world{T: t}
-	w.Routes, w.Hooks = map[string]Objects[Route]{}, map[string]Objects[Hook]{}
+	w.Routes = map[string]Objects[Route]{}
+	w.Hooks = map[string]Objects[Hook]{}
 	w.Settings = map[string]Objects[Setting]{}
 	w.gateway("envoy", "gateway.envoyproxy.io/gatewayclass-controller")
 	w.gateway("istio", "istio.io/gateway-controller")
@@ -98,7 +99,9 @@ func (w *world) policy(targets ...string) *v1alpha1.RateLimitPolicy {
 	for _, t := range targets {
 		parts := strings.Split(t, "/")
 		var ref gatewayv1.LocalPolicyTargetReferenceWithSectionName
-		if ref.Kind, ref.Name = gatewayv1.Kind(parts[0]), gatewayv1.ObjectName(parts[1]); len(parts) > 2 {
+		ref.Kind = gatewayv1.Kind(parts[0])
+		ref.Name = gatewayv1.ObjectName(parts[1])
+		if len(parts) > 2 {
 			ref.SectionName = new(gatewayv1.SectionName(parts[2]))
 		}
 		p.Spec.TargetRefs = append(p.Spec.TargetRefs, ref)

@@ -69,10 +69,12 @@ func (t *Table) SetTime(now limit.Instant) {
 // returns the names of the limit. Calls must not overlap, and the caller must not change the map later.
 func (t *Table) SetLimits(limits map[uint64]bool) {
 	old := *t.limits.Swap(&limits)
-	added, changed := false, len(old) != len(limits)
+	added := false
+	changed := len(old) != len(limits)
 	for id, returned := range limits {
 		was, had := old[id]
-		added, changed = added || !had, changed || !had || was != returned
+		added = added || !had
+		changed = changed || !had || was != returned
 	}
 	if added {
 		t.generation.Add(1)
@@ -95,7 +97,8 @@ func (t *Table) Generation() uint64 { return t.generation.Load() }
 
 // Note adds a name, and copies its parts. For a known name it takes no lock, and allocates no memory.
 func (t *Table) Note(id uint64, key limit.Key, parts []string) {
-	s, minute := &t.shards[(key.Lo>>32)*uint64(len(t.shards))>>32], t.minute.Load()
+	s := &t.shards[(key.Lo>>32)*uint64(len(t.shards))>>32]
+	minute := t.minute.Load()
 	if s.slots.Load().knows(key, minute) {
 		return
 	}

@@ -69,7 +69,9 @@ func TestNamesComeOnceInBoundedBatches(t *testing.T) {
 }
 
 func TestPartsAreCopiedAndCut(t *testing.T) {
-	table, reused, longest := newTable(10), []byte("a\x00\xff"), strings.Repeat("x", MaxPart)
+	table := newTable(10)
+	reused := []byte("a\x00\xff")
+	longest := strings.Repeat("x", MaxPart)
 	table.Note(shop, keyOf(shop, 0), []string{unsafe.String(&reused[0], len(reused)), "", longest, "x" + strings.Repeat("é", 200)}) //nolint:gosec // as front ends do
 	clear(reused)
 	want := []string{"a\x00\xff", "", longest, "x" + strings.Repeat("é", 125) + "…"}
@@ -89,7 +91,8 @@ func TestAFloodDisplacesOnlyItsOwnNames(t *testing.T) {
 		if n := len(table.shards[0].queue); n > maxQueue {
 			t.Errorf("%s: %d keys wait for a reader", name, n)
 		}
-		names, text := map[uint64]int{}, 0
+		names := map[uint64]int{}
+		text := 0
 		for _, n := range table.TakeAll(nil) {
 			names[n.Limit]++
 			text += len(n.Parts[0])
@@ -124,7 +127,9 @@ func TestALimitThatLeavesTakesOnlyItsNames(t *testing.T) {
 	noteAll(table, shop, clients, 1)
 	noteAll(table, blog, clients, 1)
 	table.SetLimits(map[uint64]bool{shop: true, blog: true})
-	if got, left := len(table.TakeAll(nil)), len(all(table)); got != 0 || left != clients {
+	got := len(table.TakeAll(nil))
+	left := len(all(table))
+	if got != 0 || left != clients {
 		t.Errorf("%d names are new and %d are left, want 0 and %d", got, left, clients)
 	}
 }
@@ -147,7 +152,8 @@ func TestConcurrentRequestsLoseNoName(t *testing.T) {
 		taken = table.TakeAll(taken)
 	}
 	requests.Wait()
-	if taken = table.TakeAll(taken); len(taken) != clients {
+	taken = table.TakeAll(taken)
+	if len(taken) != clients {
 		t.Errorf("%d names, want %d", len(taken), clients)
 	}
 }
@@ -158,7 +164,9 @@ func BenchmarkNote(b *testing.B) {
 	for name, clients := range map[string]int{"known": maxNames * 9 / 10, "flood": 1 << 40} {
 		b.Run(name, func(b *testing.B) {
 			before := memory.Live()
-			table, parts, i := newTable(maxNames), []string{"customer-1234567890"}, 0
+			table := newTable(maxNames)
+			parts := []string{"customer-1234567890"}
+			i := 0
 			for ; i < maxNames*11/10; i++ {
 				table.Note(shop, keyOf(shop, i%clients), parts)
 			}

@@ -54,7 +54,8 @@ func (s *slots) home(key limit.Key) int {
 }
 
 func (s *slots) next(at int) int {
-	if at++; at == len(s.tags) {
+	at++
+	if at == len(s.tags) {
 		return 0
 	}
 	return at
@@ -131,7 +132,8 @@ func (s *shard) add(e entry, minute uint64, maxNames int) {
 		s.slots.Store(grown)
 	}
 	s.slots.Load().put(e, e.key.Hi&keyMask|inUse|isNew|minute&minuteMask)
-	s.names, s.text = s.names+1, s.text+len(e.text)
+	s.names++
+	s.text += len(e.text)
 	e.limit.Add(e.size())
 	s.list(e.key)
 }
@@ -157,8 +159,10 @@ func (s *shard) list(key limit.Key) {
 // remove deletes a name, and moves later ones into the gap if a search would otherwise stop before them.
 func (s *shard) remove(gap int) {
 	all := s.slots.Load()
-	e, n := &all.entries[gap], len(all.tags)
-	s.names, s.text = s.names-1, s.text-len(e.text)
+	e := &all.entries[gap]
+	n := len(all.tags)
+	s.names--
+	s.text -= len(e.text)
 	e.limit.Add(-e.size())
 	for at := all.next(gap); all.tags[at].Load() != 0; at = all.next(at) {
 		if home := all.home(all.entries[at].key); (at-home+n)%n >= (at-gap+n)%n {
@@ -199,7 +203,9 @@ func (s *shard) keepOnly(keep func(*entry) bool) {
 			s.remove(at)
 		}
 	}
-	if s.queue, s.unlisted = nil, true; s.names == 0 {
+	s.queue = nil
+	s.unlisted = true
+	if s.names == 0 {
 		s.slots.Store(nil)
 	}
 }
@@ -216,11 +222,13 @@ func (s *shard) repeat() {
 // take returns the new names of the limits whose value is true, until their sizes add up to maxBytes. Left is the
 // rest of maxBytes.
 func (s *shard) take(limits map[uint64]bool, maxBytes int) (taken []entry, left int) {
-	all, left := s.slots.Load(), maxBytes
+	all := s.slots.Load()
+	left = maxBytes
 	takeAt := func(at int) {
 		if at >= 0 && all.tags[at].Load()&isNew != 0 && limits[all.entries[at].limit.ID()] {
 			all.tags[at].And(^uint64(isNew))
-			taken, left = append(taken, all.entries[at]), left-all.entries[at].size()
+			taken = append(taken, all.entries[at])
+			left -= all.entries[at].size()
 		}
 	}
 	for ; len(s.queue) > 0 && left > 0; s.queue = s.queue[:len(s.queue)-1] {

@@ -26,7 +26,8 @@ func join(parts []string) string {
 			for back := 1; back < utf8.UTFMax && !utf8.RuneStart(p[end]); back++ {
 				end--
 			}
-			p, mark = p[:end], cutMark
+			p = p[:end]
+			mark = cutMark
 		}
 		text = append(append(append(text, byte(len(p)+len(mark))), p...), mark...)
 	}
@@ -38,7 +39,8 @@ func split(text string) []string {
 	parts := []string{}
 	for text != "" {
 		end := 1 + int(text[0])
-		parts, text = append(parts, text[1:end]), text[end:]
+		parts = append(parts, text[1:end])
+		text = text[end:]
 	}
 	return parts
 }

@@ -51,7 +51,8 @@ func (w *World) Break(from, to string) {
 // Heal ends the effects of Split and Break.
 func (w *World) Heal() {
 	for _, n := range w.nodes {
-		n.group, n.broken = 0, nil
+		n.group = 0
+		n.broken = nil
 	}
 }
 
@@ -100,7 +101,8 @@ func (w *World) travel(from, to *Node, data []byte, delay limit.Span) {
 		slot = w.frames.put(frame{})
 	}
 	f := w.frames.at(slot)
-	f.from, f.to = from, to
+	f.from = from
+	f.to = to
 	f.data = append(f.data[:0], data...)
 	w.queueAt(w.now.Add(delay), frameArrives, slot)
 }

@@ -52,7 +52,9 @@ func (n *Node) Now() limit.Instant {
 // SetClock sets the node's clock to the virtual time plus offset. From then on it gains drift
 // seconds per second. The drift of a poor quartz clock is 100e-6.
 func (n *Node) SetClock(offset limit.Span, drift float64) {
-	n.set, n.offset, n.drift = n.world.now, offset, drift
+	n.set = n.world.now
+	n.offset = offset
+	n.drift = drift
 }
 
 // Pause stalls the node for d, as a suspended machine or a throttled container does. Frames and

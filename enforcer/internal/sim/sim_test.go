@@ -74,7 +74,9 @@ func TestLinkProperties(t *testing.T) {
 	w := sim.New(1, start)
 	link := sim.Link{Loss: .2, Repeat: .1, Min: 2 * ms, Max: 7 * ms}
 	w.Link = func(string, string) sim.Link { return link }
-	got, overtaken, newest := 0, 0, -1
+	got := 0
+	overtaken := 0
+	newest := -1
 	w.Attach("b", func(from string, frame []byte) {
 		at := int(frame[0]) | int(frame[1])<<8
 		if d := w.Now().Sub(start) - limit.Span(at)*ms; from != "a" || d < link.Min || d >= link.Max {
@@ -316,7 +318,8 @@ func TestSteadyRunDoesNotAllocate(t *testing.T) {
 	w := sim.New(1, start)
 	w.Link = func(string, string) sim.Link { return sim.Link{Max: 5 * ms} }
 	w.Attach("b", func(string, []byte) {})
-	out, frame := w.Outbox("a"), make([]byte, 500)
+	out := w.Outbox("a")
+	frame := make([]byte, 500)
 	w.Node("a").Every(0, ms, func() bool {
 		for range 10 {
 			out.Send("b", frame)

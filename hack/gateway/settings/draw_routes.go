@@ -186,7 +186,8 @@ func (c *routeCase) touchWithAuth(d dice) {
 // reads, but in the other direction or on another rule.
 func (c *routeCase) drawHarmlessSettings(d dice, allowsEarly bool) {
 	const other = "x-unread"
-	harmful, opposite := requestModifier, responseModifier
+	harmful := requestModifier
+	opposite := responseModifier
 	if c.reading == readsCost {
 		harmful, opposite = opposite, harmful
 	}

@@ -17,7 +17,8 @@ func main() {
 		fmt.Println("Serves one container registry for tests at each of the addresses:\n  registry 127.0.0.1:5000 [::1]:5000")
 		return
 	}
-	handler, failed := registry.New(), make(chan error)
+	handler := registry.New()
+	failed := make(chan error)
 	for _, address := range os.Args[1:] {
 		go func() { failed <- http.ListenAndServe(address, handler) }()
 	}

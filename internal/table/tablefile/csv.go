@@ -25,14 +25,17 @@ var (
 // readCSV reads a header and rows. It ignores spaces around fields, and rows without any value.
 func (r *reader) readCSV(text io.Reader, head []byte) error {
 	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
-		text, head = macLines{text}, bytes.ReplaceAll(head, []byte("\r"), []byte("\n"))
+		text = macLines{text}
+		head = bytes.ReplaceAll(head, []byte("\r"), []byte("\n"))
 	}
 	if lines := bytes.SplitN(bytes.TrimSpace(head), []byte("\n"), 3); len(lines) > 1 && (ruler.Match(lines[0]) || ruler.Match(lines[1])) {
 		return errors.New("the table is drawn for people to read: export it as CSV, for example with psql --csv")
 	}
 	rowText := &rowBound{from: text, left: maxRowText}
 	in := csv.NewReader(rowText)
-	in.Comma, in.FieldsPerRecord, in.ReuseRecord = separatorIn(head), -1, true
+	in.Comma = separatorIn(head)
+	in.FieldsPerRecord = -1
+	in.ReuseRecord = true
 	if named := separatorLine.FindSubmatch(head); named != nil {
 		in.Comma = rune(named[1][0])
 		_, _ = in.Read() // the next call returns any error of the file again
@@ -110,7 +113,8 @@ var errQuote = errors.New(`a quote is misplaced or not closed: put the whole fie
 // separatorIn returns the most frequent separator outside quotes, in the first line that has one.
 func separatorIn(head []byte) rune {
 	var counts [len(separators)]int
-	best, quoted := 0, false
+	best := 0
+	quoted := false
 	for _, c := range head {
 		switch i := strings.IndexByte(separators, c); {
 		case c == '"':
@@ -119,7 +123,8 @@ func separatorIn(head []byte) rune {
 		case c == '\n' && counts[best] > 0:
 			return rune(separators[best])
 		case i >= 0:
-			if counts[i]++; counts[i] > counts[best] {
+			counts[i]++
+			if counts[i] > counts[best] {
 				best = i
 			}
 		}
@@ -137,12 +142,14 @@ type header struct {
 
 // readHeader sets h. If the header is invalid, it notes a bad row and returns its cause.
 func (r *reader) readHeader(h *header, line int, names []string) (err error) {
-	h.line, h.columns = line, slices.Clone(names)
+	h.line = line
+	h.columns = slices.Clone(names)
 	named := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 	if err = checkColumns(named); err == nil {
 		_, err = r.selectKey(named)
 	}
-	if h.key = slices.Index(names, r.Key); err != nil {
+	h.key = slices.Index(names, r.Key)
+	if err != nil {
 		_ = r.reject(line, err) // reading ends anyway
 	}
 	return err

@@ -82,7 +82,8 @@ func (s *splitter) next() (line int, row []byte, err error) {
 		case c == '[' && !s.inArray, c == ']' && s.inArray:
 			s.inArray = !s.inArray
 		case c != ',' && strings.IndexByte(spaces, c) < 0:
-			line, s.row = s.line, append(s.row[:0], c)
+			line = s.line
+			s.row = append(s.row[:0], c)
 			if err = s.finishRow(line); errors.Is(err, io.EOF) {
 				err = nil
 			}
@@ -94,7 +95,9 @@ func (s *splitter) next() (line int, row []byte, err error) {
 // finishRow reads up to the brace that closes the row. A broken row ends with its line, so that it does not hide the next ones.
 func (s *splitter) finishRow(firstLine int) error {
 	isObject := s.row[0] == '{'
-	depth, quoted, escaped := 1, false, false
+	depth := 1
+	quoted := false
+	escaped := false
 	for depth > 0 {
 		c, err := s.text.ReadByte()
 		if err != nil {
@@ -138,19 +141,22 @@ func appendFields(fields []table.Field, object []byte) ([]table.Field, error) {
 		return fields, fmt.Errorf("the row %w", err)
 	}
 	for {
-		if rest = strings.TrimLeft(rest, spaces+","); rest[0] == '}' {
+		rest = strings.TrimLeft(rest, spaces+",")
+		if rest[0] == '}' {
 			return fields, nil
 		}
 		var f table.Field
 		f.Column, rest = cutString(rest)
-		switch rest = strings.TrimLeft(rest, spaces+":"); rest[0] {
+		rest = strings.TrimLeft(rest, spaces+":")
+		switch rest[0] {
 		case '{', '[':
 			return fields, fmt.Errorf("column %.40q has a nested value: use only strings, numbers and booleans, for example with jq -c '.data[] | {id, plan: .plan.id}'", f.Column)
 		case '"':
 			f.Value, rest = cutString(rest)
 		default:
 			end := strings.IndexAny(rest, spaces+",}")
-			if f.Value, rest = rest[:end], rest[end:]; f.Value == "null" {
+			f.Value, rest = rest[:end], rest[end:]
+			if f.Value == "null" {
 				f.Value = ""
 			}
 		}
@@ -166,10 +172,12 @@ func appendFields(fields []table.Field, object []byte) ([]table.Field, error) {
 
 // cutString decodes the string with which valid JSON begins.
 func cutString(text string) (value, rest string) {
-	end, plain := 1, true
+	end := 1
+	plain := true
 	for ; text[end] != '"'; end++ {
 		if text[end] == '\\' {
-			end, plain = end+1, false
+			end++
+			plain = false
 		}
 	}
 	if plain {

@@ -108,7 +108,8 @@ func openText(from io.Reader) (text *bufio.Reader, head []byte, err error) {
 			err = nil
 		}
 	}
-	if peek(from); err == nil && bytes.HasPrefix(head, []byte("\x1f\x8b")) {
+	peek(from)
+	if err == nil && bytes.HasPrefix(head, []byte("\x1f\x8b")) {
 		var unpacked io.Reader
 		if unpacked, err = gzip.NewReader(text); err == nil {
 			peek(unpacked)
@@ -120,7 +121,8 @@ func openText(from io.Reader) (text *bufio.Reader, head []byte, err error) {
 	if bytes.HasPrefix(head, []byte("PK\x03\x04")) || bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) {
 		return nil, nil, errors.New("the file is a workbook or a zip archive: save it as CSV UTF-8, or unpack it")
 	}
-	if peek(textfile.NewReader(text, head)); err != nil {
+	peek(textfile.NewReader(text, head))
+	if err != nil {
 		return nil, nil, err
 	}
 	for bom := []byte("\ufeff"); bytes.HasPrefix(head, bom); head = head[len(bom):] {
@@ -160,7 +162,8 @@ func (r *reader) add(line int, key string, fields []table.Field) error {
 	if err := r.check(line, key, fields); err != nil {
 		return r.reject(line, err)
 	}
-	if r.Rows++; r.bad == 0 {
+	r.Rows++
+	if r.bad == 0 {
 		r.noteColumns(line, fields)
 		if err := r.put(key, fields); err != nil {
 			return err
@@ -208,7 +211,8 @@ func checkText(text string) error {
 
 // reject notes a bad row. It returns an error only if reading must end.
 func (r *reader) reject(line int, cause error) error {
-	if r.bad++; r.bad <= maxListed {
+	r.bad++
+	if r.bad <= maxListed {
 		first, _, _ := strings.Cut(cause.Error(), "\n")
 		r.listed = append(r.listed, fmt.Sprintf("%s:%d: %s", r.name, line, first))
 	}

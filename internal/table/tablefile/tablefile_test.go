@@ -86,7 +86,9 @@ func TestRows(t *testing.T) {
 
 func TestSuspiciousValuesGetOneWarningForEachColumn(t *testing.T) {
 	const number, date, null = "int() cannot read", "2026-12-15", "an empty field"
-	unknown, asNumber, asDate := table.Reads{}, table.Reads{Numbers: []string{"v"}}, table.Reads{Dates: []string{"v"}}
+	unknown := table.Reads{}
+	asNumber := table.Reads{Numbers: []string{"v"}}
+	asDate := table.Reads{Dates: []string{"v"}}
 	for _, c := range []struct {
 		reads  table.Reads
 		want   string

@@ -35,7 +35,9 @@ func New(t testing.TB) *Authority {
 	a := &Authority{t: t, key: newKey(t)}
 	own := template()
 	own.Subject.CommonName = "authority " + own.SerialNumber.String()
-	own.IsCA, own.BasicConstraintsValid, own.KeyUsage = true, true, x509.KeyUsageCertSign
+	own.IsCA = true
+	own.BasicConstraintsValid = true
+	own.KeyUsage = x509.KeyUsageCertSign
 	der, err := x509.CreateCertificate(rand.Reader, own, own, a.key.Public(), a.key)
 	if err == nil {
 		a.certificate, err = x509.ParseCertificate(der)
@@ -56,7 +58,8 @@ func (a *Authority) Issue(names ...string) Pair {
 // IssueUntil is Issue with the time when it expires.
 func (a *Authority) IssueUntil(end time.Time, names ...string) Pair {
 	a.t.Helper()
-	leaf, key := template(), newKey(a.t)
+	leaf := template()
+	key := newKey(a.t)
 	leaf.NotAfter = end
 	leaf.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for _, name := range names {

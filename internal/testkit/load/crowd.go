@@ -35,7 +35,8 @@ func (c Crowd) Ask(ctx context.Context) Answered {
 			mine := c.ask(ctx, i)
 			mu.Lock()
 			defer mu.Unlock()
-			all.Refused, all.Failed = all.Refused+mine.Refused, all.Failed+mine.Failed
+			all.Refused += mine.Refused
+			all.Failed += mine.Failed
 			all.Latencies = append(all.Latencies, mine.Latencies...)
 		})
 	}
@@ -46,7 +47,8 @@ func (c Crowd) Ask(ctx context.Context) Answered {
 
 // ask is one caller. Its last call is not cut off, so each one has an outcome.
 func (c Crowd) ask(ctx context.Context, caller int) (got Answered) {
-	conn, whole := c.To(caller), context.WithoutCancel(ctx)
+	conn := c.To(caller)
+	whole := context.WithoutCancel(ctx)
 	for n := caller; ctx.Err() == nil; n++ {
 		began := time.Now()
 		_, err := Ask(whole, conn, c.Calls[n%len(c.Calls)], new(rlsv3.RateLimitResponse))

@@ -85,14 +85,16 @@ func (l Load) Offer(ctx context.Context, lasting time.Duration) Offered {
 	}
 	every := time.NewTicker(time.Millisecond)
 	defer every.Stop()
-	due, client := time.Duration(0), 0
+	due := time.Duration(0)
+	client := 0
 	for ctx.Err() == nil {
 		now := time.Since(g.began)
 		if now > lasting {
 			break
 		}
 		for ; due <= now; due += g.gap() {
-			if client = (client + 1) % len(l.Clients); !l.Even {
+			client = (client + 1) % len(l.Clients)
+			if !l.Even {
 				client = g.random.IntN(len(l.Clients))
 			}
 			g.send(ctx, due, client)

@@ -35,7 +35,8 @@ func Within(times []time.Duration, from, to time.Duration) int {
 // WorstWindow is the most times in any stretch of the given length; times are in
 // order.
 func WorstWindow(times []time.Duration, length time.Duration) int {
-	most, first := 0, 0
+	most := 0
+	first := 0
 	for last, t := range times {
 		for times[first] <= t-length {
 			first++
@@ -50,13 +51,15 @@ func WorstWindow(times []time.Duration, length time.Duration) int {
 // stalls, calls arrive late and together, and what a full bucket misses meanwhile
 // no limiter gives back.
 func (o *Offered) Exact(limit Limit, clients int) [][]time.Duration {
-	buckets, all := make([]bucket, clients), make([][]time.Duration, clients)
+	buckets := make([]bucket, clients)
+	all := make([][]time.Duration, clients)
 	for i := range buckets {
 		buckets[i] = newBucket(limit)
 	}
 	for _, a := range o.Answers {
 		b := &buckets[a.Client]
-		if b.fill(a.Came); b.level >= 1 {
+		b.fill(a.Came)
+		if b.level >= 1 {
 			b.level--
 			all[a.Client] = append(all[a.Client], a.Came)
 		}
@@ -81,7 +84,8 @@ func (o *Offered) Excess(limit Limit, clients int) (all []Excess) {
 	for _, a := range o.Answers {
 		if b := &buckets[a.Client]; a.Admitted {
 			b.fill(a.Came)
-			if b.level--; b.level < 0 {
+			b.level--
+			if b.level < 0 {
 				all = append(all, Excess{a.Came, -b.level})
 				b.level = 0
 			}
@@ -147,7 +151,8 @@ func newBucket(l Limit) bucket { return bucket{Limit: l, level: float64(l.Burst)
 
 // fill has come in what does until at.
 func (b *bucket) fill(at time.Duration) {
-	b.level, b.at = min(float64(b.Burst), b.level+b.PerSecond*(at-b.at).Seconds()), at
+	b.level = min(float64(b.Burst), b.level+b.PerSecond*(at-b.at).Seconds())
+	b.at = at
 }
 
 // Refused counts the calls that were denied.

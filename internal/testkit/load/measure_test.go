@@ -47,7 +47,8 @@ func calls(t *rapid.T) Offered {
 // limiter could have admitted all.
 func TestBeyondAnyWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		o, limit := calls(t), Limit{PerSecond: 1, Burst: rapid.IntRange(1, 4).Draw(t, "burst")}
+		o := calls(t)
+		limit := Limit{PerSecond: 1, Burst: rapid.IntRange(1, 4).Draw(t, "burst")}
 		proof := false
 		for _, first := range o.Answers {
 			for _, last := range o.Answers {
@@ -68,13 +69,16 @@ func TestBeyondAnyWindow(t *testing.T) {
 
 func TestWhatAnExactLimiterAdmitsIsNotBeyondIt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		o, limit := calls(t), Limit{PerSecond: .7, Burst: 3}
+		o := calls(t)
+		limit := Limit{PerSecond: .7, Burst: 3}
 		slices.SortFunc(o.Answers, func(a, b Answer) int { return int(a.Came - b.Came) })
 		exact := Offered{}
 		for _, at := range o.Exact(limit, 1)[0] {
 			exact.Answers = append(exact.Answers, Answer{Sent: at, Came: at, Admitted: true})
 		}
-		if beyond, debt := exact.Beyond(limit, 1)[0], exact.Debt(limit, 1)[0]; beyond != 0 || debt > 1e-6 {
+		beyond := exact.Beyond(limit, 1)[0]
+		debt := exact.Debt(limit, 1)[0]
+		if beyond != 0 || debt > 1e-6 {
 			t.Errorf("%d beyond, %v owed, of %v", beyond, debt, exact.Answers)
 		}
 	})

@@ -38,7 +38,8 @@ func Bouncer(t testing.TB, serverURL string, settings ...string) string {
 		}
 	}
 	must := func(err error) {
-		if t.Helper(); err != nil {
+		t.Helper()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -49,7 +50,8 @@ func Bouncer(t testing.TB, serverURL string, settings ...string) string {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	u, err := url.Parse(serverURL)
 	must(err)
-	host, port := u.Hostname(), u.Port()
+	host := u.Hostname()
+	port := u.Port()
 	u.Host, err = ports.Free(t.Context())
 	must(err)
 	must(p.writeFile(filepath.Join(dir, "users"), fmt.Appendf(nil, "%q %q\n", User, Password)))
@@ -59,7 +61,8 @@ func Bouncer(t testing.TB, serverURL string, settings ...string) string {
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	args := slices.Concat(p.asOwner, []string{path, "config"})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // only PgBouncer
-	cmd.Dir, cmd.Stderr = dir, t.Output()
+	cmd.Dir = dir
+	cmd.Stderr = t.Output()
 	endWithParent(cmd)
 	t.Cleanup(func() { stop(); _ = cmd.Wait() })
 	must(cmd.Start())

@@ -234,13 +234,16 @@ func (s *Instance) start(ctx context.Context) error {
 		args = append(args, "-c", setting)
 	}
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...) //nolint:gosec // the test chooses the command
-	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, log, log
+	cmd.Dir = s.dir
+	cmd.Stdout = log
+	cmd.Stderr = log
 	endWithParent(cmd)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	exited := make(chan struct{})
-	s.pid, s.exited = cmd.Process.Pid, exited
+	s.pid = cmd.Process.Pid
+	s.exited = exited
 	go func() {
 		_ = cmd.Wait()
 		close(exited)

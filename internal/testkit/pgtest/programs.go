@@ -42,7 +42,8 @@ var findPrograms = sync.OnceValues(func() (programs, error) {
 	if err != nil {
 		return programs{}, err
 	}
-	if p.chown = os.Chown(probe, nobody, nobody) == nil; p.chown {
+	p.chown = os.Chown(probe, nobody, nobody) == nil
+	if p.chown {
 		p.asOwner = []string{"setpriv", fmt.Sprint("--reuid=", nobody), fmt.Sprint("--regid=", nobody), "--clear-groups", "--pdeathsig=KILL"}
 	} else { // a user namespace that has only root
 		p.asOwner = []string{"unshare", fmt.Sprint("--map-user=", nobody), fmt.Sprint("--map-group=", nobody)}

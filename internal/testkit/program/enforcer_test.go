@@ -24,7 +24,9 @@ func TestRestartUsesTheCurrentFields(t *testing.T) {
 	if err := e.AwaitReady(); !errors.Is(err, ErrEnded) {
 		t.Fatalf("AwaitReady returns %v, want ErrEnded", err)
 	}
-	e.Binary, e.Peers, e.Flags = "echo", []string{"b:1", "c:1"}, []string{"--max-keys", "64"}
+	e.Binary = "echo"
+	e.Peers = []string{"b:1", "c:1"}
+	e.Flags = []string{"--max-keys", "64"}
 	if err := e.Restart(); err != nil {
 		t.Fatal(err)
 	}

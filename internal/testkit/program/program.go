@@ -57,8 +57,10 @@ func (p *Program) Restart() error {
 		return err
 	}
 	defer func() { _ = out.Close() }() // the program has its own
-	cmd, done := p.command(), make(chan struct{})
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd := p.command()
+	done := make(chan struct{})
+	cmd.Stdout = out
+	cmd.Stderr = out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s (make build builds it): %w", p.Name, err)
@@ -67,7 +69,8 @@ func (p *Program) Restart() error {
 		defer close(done)
 		_ = cmd.Wait() // Exit has the result
 	}()
-	p.cmd, p.done = cmd, done
+	p.cmd = cmd
+	p.done = done
 	return nil
 }
 

@@ -123,7 +123,8 @@ func (i *Issuer) answerReview(r *http.Request) ([]byte, error) {
 	if status.User.Username, err = i.Review(r.Context(), review.Spec.Token); err != nil {
 		return nil, err
 	}
-	status.Authenticated, status.Audiences = status.User.Username != "", []string{"sluice"}
+	status.Authenticated = status.User.Username != ""
+	status.Audiences = []string{"sluice"}
 	return json.Marshal(review)
 }
 

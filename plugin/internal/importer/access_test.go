@@ -19,7 +19,8 @@ func checkAdvice(t *testing.T, usual, obstacle string, texts ...string) {
 	}
 	r := importer.Result{Namespace: "shop"}
 	err := r.AddFiles(files)
-	if r.Finish(); err != nil || len(r.Policies) == 0 {
+	r.Finish()
+	if err != nil || len(r.Policies) == 0 {
 		t.Fatalf("%d policies, error %v", len(r.Policies), err)
 	}
 	notes := fmt.Sprint(r.Notes)

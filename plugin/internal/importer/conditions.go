@@ -27,7 +27,8 @@ func (c condition) not() condition {
 func (c condition) alternatives() (all []string) {
 	lists := map[string][]string{} // by the expression that they are compared with
 	for _, n := range c.networks {
-		value, text := string(clientAddress), n.String()
+		value := string(clientAddress)
+		text := n.String()
 		switch {
 		case n.IsSingleIP():
 			text = n.Addr().String()
@@ -124,7 +125,8 @@ func exempt(l *v1alpha1.Limit, networks []netip.Prefix) bool {
 	l.Overrides = slices.Clip(l.Overrides)
 	for _, n := range networks {
 		key := slices.Repeat([]v1alpha1.KeyPattern{"*"}, len(l.Key))
-		if key[place] = v1alpha1.KeyPattern(n.String()); n.IsSingleIP() {
+		key[place] = v1alpha1.KeyPattern(n.String())
+		if n.IsSingleIP() {
 			key[place] = v1alpha1.KeyPattern(n.Addr().String())
 		}
 		if !slices.ContainsFunc(l.Overrides, func(o v1alpha1.Override) bool { return slices.Equal(o.Key, key) }) {

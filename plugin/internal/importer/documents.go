@@ -66,7 +66,8 @@ func (c *converter) convert(n *yaml.Node, depth int) (_ any, err error) {
 	if depth > maxDepth {
 		return nil, errTooDeep
 	}
-	if c.budget -= 1 + len(n.Value); c.budget < 0 {
+	c.budget -= 1 + len(n.Value)
+	if c.budget < 0 {
 		return nil, errors.New("its aliases repeat too much text: write them out")
 	}
 	switch {
@@ -147,7 +148,8 @@ func fieldsOf(v any) map[string]any {
 func field(v any, path ...string) any {
 	for _, name := range path {
 		fields := fieldsOf(v)
-		if v = fields[name]; v != nil {
+		v = fields[name]
+		if v != nil {
 			continue
 		}
 		for _, other := range slices.Sorted(maps.Keys(fields)) {

@@ -136,7 +136,8 @@ type names map[string]int
 func (taken names) unique(text string) string {
 	const longest = 55 // of 63 characters, so that a number fits
 	base := notInNames.ReplaceAllString(strings.ToLower(text), "-")
-	if base = strings.Trim(base[:min(len(base), longest)], "-"); base == "" {
+	base = strings.Trim(base[:min(len(base), longest)], "-")
+	if base == "" {
 		base = "imported"
 	}
 	name := base

@@ -127,13 +127,15 @@ func (r *Result) allowlist(source, list string) (c condition) {
 
 // withControllerKey gives a limit the key that the controller uses. It returns nothing if that has no translation.
 func (r *Result) withControllerKey(source string, l v1alpha1.Limit) []v1alpha1.Limit {
-	key, defs := "$binary_remote_addr", newDefinitions()
+	key := "$binary_remote_addr"
+	defs := newDefinitions()
 	if len(r.ingress.keys) > 1 {
 		r.note(leftOut, source, "several ConfigMaps set %s differently: import each controller with its own Ingresses", keySetting)
 		return nil
 	}
 	for set, its := range r.ingress.keys {
-		key, defs = set, its
+		key = set
+		defs = its
 	}
 	if defs.readsServerName(key, map[string]bool{}) {
 		r.note(leftOut, source, "%s has $server_name: write a limit for each host by hand", keySetting)

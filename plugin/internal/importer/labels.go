@@ -30,7 +30,8 @@ var labelInText = regexp.MustCompile(`(?i)\b(traefik\.[\w.@\[\]-]+)["']?\s*=\s*(
 // labelsInText finds labels in a file for --label-file, a Dockerfile, a script or a job of Nomad.
 func labelsInText(text []byte) (all []label) {
 	for line := range bytes.Lines(text) {
-		if line = bytes.TrimSpace(line); bytes.HasPrefix(line, []byte("#")) || bytes.HasPrefix(line, []byte("//")) {
+		line = bytes.TrimSpace(line)
+		if bytes.HasPrefix(line, []byte("#")) || bytes.HasPrefix(line, []byte("//")) {
 			continue
 		}
 		for _, match := range labelInText.FindAllStringSubmatch(string(line), -1) {
@@ -71,7 +72,8 @@ func setField(fields map[string]any, path []string, value string) bool {
 		if fields[name] == nil {
 			fields[name] = map[string]any{}
 		}
-		if fields = fieldsOf(fields[name]); fields == nil {
+		fields = fieldsOf(fields[name])
+		if fields == nil {
 			return false
 		}
 	}

@@ -99,7 +99,8 @@ func (n *nginx) walk(directives []*nginxconf.Directive, b nginxBlock) {
 		switch {
 		case d.Name == "limit_req":
 			own = append(own, strings.Join(d.Args, " "))
-			b.limits, b.source = own, source
+			b.limits = own
+			b.source = source
 		case d.Name == "limit_req_dry_run":
 			b.dryRun = strings.EqualFold(d.Arg(0), "on")
 		case accessEffects[d.Name] != "":
@@ -127,7 +128,8 @@ func (n *nginx) walk(directives []*nginxconf.Directive, b nginxBlock) {
 func (b *nginxBlock) enter(d *nginxconf.Directive) nginxBlock {
 	child := *b
 	child.path += " > " + brief(d.String())
-	if child.isServer = isServer(d); child.isServer {
+	child.isServer = isServer(d)
+	if child.isServer {
 		child.inServer = true
 		if i := slices.IndexFunc(d.Block, func(d *nginxconf.Directive) bool { return d.Name == "server_name" }); i >= 0 {
 			child.serverName = strings.ToLower(d.Block[i].Arg(0))

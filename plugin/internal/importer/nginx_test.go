@@ -26,7 +26,8 @@ func counterOf(t *testing.T, r *importer.Result, line string) string {
 	}
 	words := strings.Fields(line)
 	target, _ := url.Parse(words[1])
-	headers, query := request.Values{}, request.Values{}
+	headers := request.Values{}
+	query := request.Values{}
 	for _, h := range words[3:] {
 		name, value, _ := strings.Cut(h, "=")
 		headers[name] = value
@@ -205,7 +206,8 @@ func TestADelayedBurstIsOfferedAsAWait(t *testing.T) {
 		{"10r/s", "burst=20 delay=30", "z: 10/1s+21 [source.address]", ""},
 	} {
 		r := importTexts(t, "nginx.conf", "limit_req_zone $remote_addr zone=z:1m rate="+c.rate+"; server { limit_req zone=z "+c.args+"; }")
-		if checkImport(t, r, c.policies, c.note); c.note == "" && strings.Contains(fmt.Sprint(r.Notes), "wait") {
+		checkImport(t, r, c.policies, c.note)
+		if c.note == "" && strings.Contains(fmt.Sprint(r.Notes), "wait") {
 			t.Errorf("%s: %v", c.args, r.Notes)
 		}
 	}

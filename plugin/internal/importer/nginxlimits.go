@@ -69,7 +69,8 @@ func (n *nginx) translate() {
 func (n *nginx) addDomain(b *nginxBlock, uses map[string]map[string]int) (domain nginxDomain) {
 	var all []v1alpha1.Limit
 	for _, args := range b.limits {
-		zone, server := zoneOf(args), ""
+		zone := zoneOf(args)
+		server := ""
 		if n.zones[zone].perServer {
 			server = b.serverName
 		}
@@ -163,7 +164,8 @@ func burstOf(args string) (burst, delayed int64, err error) {
 			return 0, 0, fmt.Errorf(`limit_req has no argument %s: correct it, or add the missing ";"`, arg)
 		}
 	}
-	if burst = int64(numbers["burst"]); !nodelay {
+	burst = int64(numbers["burst"])
+	if !nodelay {
 		delayed = max(0, burst-int64(numbers["delay"]))
 	}
 	return burst, delayed, nil

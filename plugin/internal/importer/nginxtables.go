@@ -33,7 +33,8 @@ func choose(choices []choice, otherwise string, evaluate func(string) ([]outcome
 	for i, c := range append(slices.Clone(choices), choice{result: otherwise}) {
 		when := slices.Clone(earlier)
 		if i < len(choices) {
-			when, earlier = append(when, c.test), append(earlier, c.test.not())
+			when = append(when, c.test)
+			earlier = append(earlier, c.test.not())
 		}
 		outcomes, err := evaluate(c.result)
 		if err != nil {
@@ -71,7 +72,8 @@ func (k *keyReader) lookUpGeo(d *nginxconf.Directive) ([]outcome, error) {
 	if len(d.Args) > 1 && variableName(d.Args[0]) != "remote_addr" {
 		return nil, untranslated(d, "another address than the client's")
 	}
-	results, otherwise := map[netip.Prefix]string{}, ""
+	results := map[netip.Prefix]string{}
+	otherwise := ""
 	for _, e := range d.Block {
 		network, isNetwork := parseNetwork(e.Name)
 		switch {
@@ -116,7 +118,8 @@ func networkChoices(results map[netip.Prefix]string, otherwise string) (choices 
 			inherited = results[around[len(around)-1]]
 		}
 		if g := (group{len(around), results[network]}); g.result != inherited {
-			groups[g], around = append(groups[g], network), append(around, network)
+			groups[g] = append(groups[g], network)
+			around = append(around, network)
 		}
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(groups), func(a, b group) int { return cmp.Or(b.depth-a.depth, cmp.Compare(a.result, b.result)) }) {
@@ -170,7 +173,8 @@ func readMap(d *nginxconf.Directive) (*nginxMap, error) {
 }
 
 func (k *keyReader) lookUpMap(d *nginxconf.Directive, compared bool) (all []outcome, err error) {
-	if k.lookups += len(d.Block) / entriesPerLookup; k.lookups > maxLookups {
+	k.lookups += len(d.Block) / entriesPerLookup
+	if k.lookups > maxLookups {
 		return nil, errTooComplex
 	}
 	m, err := readMap(d)
@@ -218,7 +222,8 @@ func (m *nginxMap) choices(input []part) (choices []choice, otherwise string) {
 	var terms []string
 	known := ""
 	for _, p := range input {
-		terms, known = append(terms, cmp.Or(string(p.value), quote(p.literal))), known+p.literal
+		terms = append(terms, cmp.Or(string(p.value), quote(p.literal)))
+		known += p.literal
 	}
 	if !slices.ContainsFunc(input, func(p part) bool { return p.value != "" }) {
 		return nil, m.resultFor(known)

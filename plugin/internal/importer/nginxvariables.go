@@ -82,7 +82,8 @@ func (defs *definitions) read(directives []*nginxconf.Directive) {
 }
 
 func (defs *definitions) addZone(d *nginxconf.Directive) {
-	name, zone := "", nginxZone{key: d.Arg(0), rate: "1r/s"}
+	name := ""
+	zone := nginxZone{key: d.Arg(0), rate: "1r/s"}
 	for _, arg := range d.Args[min(1, len(d.Args)):] {
 		if value, ok := strings.CutPrefix(arg, "zone="); ok {
 			name, _, _ = strings.Cut(value, ":")
@@ -146,9 +147,11 @@ func (k *keyReader) template(text string, compared bool) ([]outcome, error) {
 		var next []outcome
 		switch at := nginxVariable.FindStringIndex(text); {
 		case at == nil:
-			next, text = literal(text), ""
+			next = literal(text)
+			text = ""
 		case at[0] > 0:
-			next, text = literal(text[:at[0]]), text[at[0]:]
+			next = literal(text[:at[0]])
+			text = text[at[0]:]
 		default:
 			var err error
 			if next, err = k.variable(strings.Trim(text[:at[1]], "${}"), compared); err != nil {
@@ -178,7 +181,8 @@ func literal(text string) []outcome {
 }
 
 func (k *keyReader) variable(name string, compared bool) ([]outcome, error) {
-	if k.lookups++; k.lookups > maxLookups {
+	k.lookups++
+	if k.lookups > maxLookups {
 		return nil, errTooComplex
 	}
 	d := k.variables[strings.ToLower(name)]

@@ -84,7 +84,9 @@ func (r *Result) finishRatelimit() {
 }
 
 func (r *Result) addRatelimitDomain(sources []ratelimitSource) {
-	namespace, domain, source := sources[0].namespace, sources[0].config.Domain, sources[0].name
+	namespace := sources[0].namespace
+	domain := sources[0].config.Domain
+	source := sources[0].name
 	if len(sources) > 1 {
 		source += fmt.Sprintf(" and %d more with the domain %s", len(sources)-1, domain)
 	}
@@ -173,7 +175,8 @@ func limitOfRule(rule *ratelimit.Rule) v1alpha1.Limit {
 		}
 	}
 	if rule.RequestsPerUnit == 0 {
-		l.Rate.Requests, l.Key = 1, append(l.Key, valueAt(rule.Path, 0))[:max(1, len(l.Key))]
+		l.Rate.Requests = 1
+		l.Key = append(l.Key, valueAt(rule.Path, 0))[:max(1, len(l.Key))]
 		l.Overrides = []v1alpha1.Override{{Key: slices.Repeat([]v1alpha1.KeyPattern{"*"}, len(l.Key)), Deny: true}}
 	}
 	return l

@@ -94,7 +94,9 @@ func tenantRules(n int) string {
 func TestRulesOfRatelimit(t *testing.T) {
 	const inJSON = `{"domain": "shop", "descriptors": [{"key": "user", "rate_limit": {"unit": "day", "requests_per_unit": 2}}]}`
 	quoted, _ := json.Marshal(inJSON)
-	user, gold, long := "key: user, "+perDay(2), "key: plan, value: gold, "+perDay(100), strings.Repeat("x", 600)
+	user := "key: user, " + perDay(2)
+	gold := "key: plan, value: gold, " + perDay(100)
+	long := strings.Repeat("x", 600)
 	for name, c := range map[string]struct {
 		files  []string
 		limits string // descriptors, each with the limits that apply

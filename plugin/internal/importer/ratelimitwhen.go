@@ -77,14 +77,16 @@ func (s *selector) rivalsOf(n *ratelimit.Node) *siblings {
 	if known := s.rivals[n]; known != nil {
 		return known
 	}
-	same, out := s.siblings[n.Parent][n.Key], &siblings{}
+	same := s.siblings[n.Parent][n.Key]
+	out := &siblings{}
 	prefix, _, _ := strings.Cut(n.Value, "*")
 	first, _ := slices.BinarySearch(same.named, prefix)
 	for _, value := range same.named[first:] {
 		if !strings.HasPrefix(value, prefix) {
 			break
 		}
-		if s.spent++; n.Accepts(n.Key, value) { // the search counts too, so that it has a bound
+		s.spent++
+		if n.Accepts(n.Key, value) { // the search counts too, so that it has a bound
 			out.named = append(out.named, value)
 		}
 	}
@@ -102,11 +104,13 @@ func (s *selector) rivalsOf(n *ratelimit.Node) *siblings {
 
 // overlap reports whether some value fits two patterns: their beginnings agree, and so do their ends.
 func overlap(a, b string) bool {
-	headA, headB := a[:strings.IndexByte(a, '*')], b[:strings.IndexByte(b, '*')]
+	headA := a[:strings.IndexByte(a, '*')]
+	headB := b[:strings.IndexByte(b, '*')]
 	if !strings.HasPrefix(headA, headB) && !strings.HasPrefix(headB, headA) {
 		return false
 	}
-	tailA, tailB := a[strings.LastIndexByte(a, '*')+1:], b[strings.LastIndexByte(b, '*')+1:]
+	tailA := a[strings.LastIndexByte(a, '*')+1:]
+	tailB := b[strings.LastIndexByte(b, '*')+1:]
 	return strings.HasSuffix(tailA, tailB) || strings.HasSuffix(tailB, tailA)
 }
 
@@ -131,7 +135,8 @@ func (s *selector) selections(rule *ratelimit.Rule) (all [][]v1alpha1.Expression
 		if err != nil {
 			return nil, err
 		}
-		if when = append(when, patterns...); len(lists) > listsPerLimit && len(ranges) == 1 && n.IdentifiesClient() {
+		when = append(when, patterns...)
+		if len(lists) > listsPerLimit && len(ranges) == 1 && n.IdentifiesClient() {
 			ranges = rangesOf(value, lists)
 		} else {
 			when = append(when, excluding(value, lists)...)
@@ -173,7 +178,8 @@ func (s *selector) exclusions(n *ratelimit.Node, value v1alpha1.Expression) (pat
 	rivals := s.rivalsOf(n)
 	for _, p := range rivals.patterns {
 		condition := "!" + fitsPattern(value, p.Value)
-		patterns, s.spent = append(patterns, condition), s.spent+len(condition)
+		patterns = append(patterns, condition)
+		s.spent += len(condition)
 	}
 	for _, name := range rivals.named {
 		s.spent += len(name) + len("'', ")
@@ -211,8 +217,10 @@ func listsOf(value v1alpha1.Expression, named []string) (lists [][]string) {
 	room := 0
 	for _, name := range named {
 		literal := quote(name)
-		if room -= len(literal) + len(", "); room < 0 {
-			lists, room = append(lists, nil), packedLength-len(value)-len(literal)
+		room -= len(literal) + len(", ")
+		if room < 0 {
+			lists = append(lists, nil)
+			room = packedLength - len(value) - len(literal)
 		}
 		lists[len(lists)-1] = append(lists[len(lists)-1], literal)
 	}

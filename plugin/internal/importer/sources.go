@@ -84,7 +84,8 @@ func (r *Result) AddFiles(files []textfile.File) error {
 			f.Text = bytes.ReplaceAll(f.Text, []byte("\r"), []byte("\n"))
 			files[i] = f
 		}
-		if formats[i] = formatOf(f); formats[i] == formatNginx && r.loadable(f) {
+		formats[i] = formatOf(f)
+		if formats[i] == formatNginx && r.loadable(f) {
 			nginx = append(nginx, f)
 		}
 	}

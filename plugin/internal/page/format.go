@@ -48,13 +48,15 @@ func percent(part, whole int64) string {
 
 // step returns the length of a step, to follow the word "per".
 func step(seconds int64) string {
-	n, unit := seconds, "second"
+	n := seconds
+	unit := "second"
 	for _, larger := range []struct {
 		name    string
 		seconds int64
 	}{{"minute", 60}, {"hour", 60 * 60}, {"day", 24 * 60 * 60}} {
 		if seconds%larger.seconds == 0 {
-			n, unit = seconds/larger.seconds, larger.name
+			n = seconds / larger.seconds
+			unit = larger.name
 		}
 	}
 	if n == 1 {

@@ -71,7 +71,8 @@ func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount,
 	if resp == nil || req == nil && f.ReadsRequest() {
 		return 0, Incomplete
 	}
-	reads, unfinished := f.Limit.ResponseCost.Reads(), Incomplete
+	reads := f.Limit.ResponseCost.Reads()
+	unfinished := Incomplete
 	if resp.Aborted {
 		unfinished = Aborted
 	}

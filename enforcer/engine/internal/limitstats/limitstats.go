@@ -82,7 +82,8 @@ func (l *Losses) Tokens() map[uint64]uint64 {
 
 // SetLimits returns the counters for a new snapshot, and keeps those of known limits.
 func (l *Losses) SetLimits(s *policy.Snapshot) Uncounted {
-	all, known := make([]*uncounted, len(s.Meters)), make(map[uint64]*uncounted, len(l.byLimit))
+	all := make([]*uncounted, len(s.Meters))
+	known := make(map[uint64]*uncounted, len(l.byLimit))
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		if m.OwnCost || m.Params.ChargesAlways() {

@@ -59,7 +59,8 @@ func (x *Index) add(domain *policy.Domain) {
 			CompiledLimit: compiled, Name: compiled.Quota.Policy + "/" + compiled.Quota.Limit, Domain: domain.Name,
 			Local: x.rules.Snapshot.Meters[compiled.Meter].Sharing == policy.Local, HasRecord: x.rules.Records(compiled.ID, 0),
 		}
-		x.byID[l.ID], x.byName[l.Name] = l, append(x.byName[l.Name], l)
+		x.byName[l.Name] = append(x.byName[l.Name], l)
+		x.byID[l.ID] = l
 	}
 }
 

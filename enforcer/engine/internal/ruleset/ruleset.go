@@ -85,7 +85,8 @@ func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Meters: make([]account.Meter, 0, len(s.Meters))}
 	for i := range s.Meters {
 		m := &s.Meters[i]
-		rules.MayWait, rules.Slots = rules.MayWait || m.InFlight || m.Sharing == policy.Exact, rules.Slots || m.InFlight
+		rules.MayWait = rules.MayWait || m.InFlight || m.Sharing == policy.Exact
+		rules.Slots = rules.Slots || m.InFlight
 		rules.Queues = rules.Queues || m.HasQueue()
 		rules.Meters = append(rules.Meters, account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
@@ -102,7 +103,8 @@ func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 
 // SetRefs notes where the store keeps the Meters.
 func (rules *Rules) SetRefs(refs []account.Ref) {
-	rules.Refs, rules.ByRef = refs, map[account.Ref]*policy.Meter{}
+	rules.Refs = refs
+	rules.ByRef = map[account.Ref]*policy.Meter{}
 	for i, ref := range refs {
 		rules.ByRef[ref] = &rules.Snapshot.Meters[i]
 	}
@@ -110,9 +112,13 @@ func (rules *Rules) SetRefs(refs []account.Ref) {
 
 // ChooseBackends decides which meters have records, and so the backend of each. Without recording, none has any.
 func (rules *Rules) ChooseBackends(recording bool) {
-	meters, records := rules.Snapshot.Meters, rules.Snapshot.Records()
-	rules.RecordRules, rules.recordRuleOf = make([]*record.Rule, len(meters)), map[meterID]*record.Rule{}
-	rules.Recording, rules.Kinds, rules.Plain = recording, nil, nil
+	meters := rules.Snapshot.Meters
+	records := rules.Snapshot.Records()
+	rules.RecordRules = make([]*record.Rule, len(meters))
+	rules.recordRuleOf = map[meterID]*record.Rule{}
+	rules.Recording = recording
+	rules.Kinds = nil
+	rules.Plain = nil
 	rules.fromOf = map[uint64]*policy.From{}
 	for i := range meters {
 		m := &meters[i]
@@ -124,7 +130,8 @@ func (rules *Rules) ChooseBackends(recording bool) {
 			rules.fromOf[m.Limit] = m.From
 		}
 		k := rules.KindOf(m)
-		rules.Kinds, rules.Plain = append(rules.Kinds, k), append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.HasQueue())
+		rules.Kinds = append(rules.Kinds, k)
+		rules.Plain = append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.HasQueue())
 	}
 }
 

@@ -69,7 +69,8 @@ func (n *node) send(r *testfile.Request, response *testfile.Response) (*exchange
 	if n.fairShare {
 		n.busyUntil = n.now.Add(maxIdle)
 	}
-	switch x.end = n.now.Add(limit.Span(response.After)); {
+	x.end = n.now.Add(limit.Span(response.After))
+	switch {
 	case open == nil || x.ans.Outcome == request.Denied:
 	case response.After > 0:
 		n.keep(x)
@@ -89,7 +90,8 @@ func (n *node) decide(x *exchange) error {
 
 // respond ends an admitted request: it returns its slots, and charges the costs of its response.
 func (x *exchange) respond() {
-	open, r := x.inline.Exchange(), x.response
+	open := x.inline.Exchange()
+	r := x.response
 	response := request.Response{Status: r.Status, Headers: request.Values(r.Headers), Trailers: request.Values(r.Trailers)}
 	if bodies := open.Bodies(); bodies != nil {
 		bodies.BeginResponse(response.Status, response.Headers)
@@ -112,7 +114,8 @@ func (x *exchange) answer() testfile.Answer {
 	if ans.Outcome != request.Denied {
 		return a
 	}
-	if a.Status = quotafields.Status(ans); x.req.HTTP != nil { // onDeny is not for an application that asks
+	a.Status = quotafields.Status(ans)
+	if x.req.HTTP != nil { // onDeny is not for an application that asks
 		a.Status = quotafields.ClientStatus(ans, a.Status)
 	}
 	if ans.Verdict.Quota != nil {

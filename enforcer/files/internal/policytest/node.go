@@ -110,7 +110,8 @@ func (n *node) nextEvent(to limit.Instant, ticksOnTime bool) error {
 	if n.tickAt <= n.now {
 		n.tickAt = n.now.Add(max(limit.Millisecond, n.engine.Tick(n.now, noPeers{})))
 	}
-	if n.events++; n.events > maxEvents {
+	n.events++
+	if n.events > maxEvents {
 		return errTooManyEvents
 	}
 	return nil
@@ -136,7 +137,8 @@ func (n *node) renew(x *exchange) {
 // await steps a call until it has ended, and lets time pass while it is pending.
 func (n *node) await(c *call.Call, step func() (pending bool)) error {
 	for {
-		if n.woken = false; !step() {
+		n.woken = false
+		if !step() {
 			return nil
 		}
 		for again := true; again; again = !n.woken && n.frontend.Runner.Timeout(c) > 0 {

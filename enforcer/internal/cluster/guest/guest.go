@@ -137,7 +137,9 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 	asked := g.host
 	q := question{Guest: g.opts.State(), Received: g.received}
 	if g.confirmed.Load() == asked {
-		q.Usage, q.Names, q.Denials = g.backlog.take(g.opts.Usage), g.names.next(false), g.takeDenials()
+		q.Usage = g.backlog.take(g.opts.Usage)
+		q.Names = g.names.next(false)
+		q.Denials = g.takeDenials()
 		if g.sampling {
 			q.Clients = busiest(g.opts.Clients())
 		}
@@ -164,7 +166,8 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 			}
 			if a.Refers {
 				g.putBack(&q)
-				g.host, g.referred[asked] = "", true
+				g.host = ""
+				g.referred[asked] = true
 				return false
 			}
 			g.confirm(a)
@@ -182,7 +185,8 @@ func (g *Guest) takeDenials() []denial.Sum {
 
 // putBack keeps the usage and the denials of a question that no host has accepted, for the next one.
 func (g *Guest) putBack(q *question) {
-	if g.backlog.putBack(q.Usage); q.Denials != nil {
+	g.backlog.putBack(q.Usage)
+	if q.Denials != nil {
 		g.opts.Denials.Merge(q.Denials)
 	}
 }

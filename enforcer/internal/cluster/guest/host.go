@@ -120,13 +120,16 @@ func (h *Host) answer(q *question) *answer {
 	q.LastHeard = time.Now()
 	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients)), q.Usage.Waiting}
 	h.usage.add(document, digest, q.Usage.Limits)
-	if a.LogsDenials = h.opts.Denials != nil; a.LogsDenials {
+	a.LogsDenials = h.opts.Denials != nil
+	if a.LogsDenials {
 		h.opts.Denials(q.Denials)
 	}
 	if q.Usage.Unavailable > 0 {
 		h.opts.Unavailable(q.Usage.Unavailable)
 	}
-	a.Digest, a.Sample, a.UnavailableStatus = digest, q.LastHeard.Before(h.sampleUntil), h.opts.UnavailableStatus
+	a.Digest = digest
+	a.Sample = q.LastHeard.Before(h.sampleUntil)
+	a.UnavailableStatus = h.opts.UnavailableStatus
 	return a
 }
 

@@ -113,7 +113,8 @@ func (e *encodedDocument) of(d *policy.Document, digest string) ([]byte, error) 
 		if err != nil {
 			return nil, err
 		}
-		e.digest, e.text = digest, text
+		e.digest = digest
+		e.text = text
 	}
 	return e.text, nil
 }

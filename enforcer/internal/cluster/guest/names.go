@@ -89,7 +89,8 @@ func (s *nameSender) confirm(a *answer) (more bool) {
 		return false
 	}
 	if a.NameTable != s.hostTable {
-		if s.hostTable = a.NameTable; a.NameTable != "" {
+		s.hostTable = a.NameTable
+		if a.NameTable != "" {
 			s.table.Repeat()
 		}
 		return a.NameTable != ""

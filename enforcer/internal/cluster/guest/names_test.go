@@ -36,9 +36,11 @@ func newNamingPool() *namingPool {
 	p := &namingPool{pool: newPool("a"), table: newNames()}
 	o := p.guest.opts
 	send := o.Send
-	o.Names, o.Send = p.table, func(node string, message []byte) error {
+	o.Names = p.table
+	o.Send = func(node string, message []byte) error {
 		if q, _, _ := decode(message); q.Names != nil {
-			if p.batches.Add(1); p.lose.Add(-1) >= 0 {
+			p.batches.Add(1)
+			if p.lose.Add(-1) >= 0 {
 				return nil
 			}
 		}

@@ -82,7 +82,9 @@ func (b *backlog) take(read func() Usage) (taken Usage) {
 		b.unsent.addLimit(id, combine(b.totals.Limits[id], u, increase))
 	}
 	taken.Unavailable = b.unsent.Unavailable + increase(b.totals.Unavailable, totals.Unavailable)
-	b.totals, b.unsent.Unavailable, taken.Waiting = totals, 0, totals.Waiting
+	b.totals = totals
+	b.unsent.Unavailable = 0
+	taken.Waiting = totals.Waiting
 	for id, u := range b.unsent.Limits { // in random order, so no limit waits forever
 		if len(taken.Limits) == maxLimits {
 			break
@@ -120,7 +122,8 @@ func (h *hostedUsage) add(d *policy.Document, digest string, reported map[uint64
 				kept[id] = h.limits[id]
 			}
 		}
-		h.digest, h.limits = digest, kept
+		h.digest = digest
+		h.limits = kept
 	}
 	for id, u := range reported {
 		if total, inForce := h.limits[id]; inForce {

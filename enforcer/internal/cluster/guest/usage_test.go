@@ -28,7 +28,8 @@ func (*keptDenials) Forward(bool)              {}
 func (k *keptDenials) Merge(sums []denial.Sum) { k.sums = append(k.sums, sums...) }
 
 func (k *keptDenials) Take() (sums []denial.Sum) {
-	sums, k.sums = k.sums, nil
+	sums = k.sums
+	k.sums = nil
 	return sums
 }
 
@@ -81,7 +82,8 @@ func TestUsageAndDenialsCountOnceWhateverHappensToAQuestion(t *testing.T) {
 		for _, f := range []string{"", "the answer is lost", "the question cannot be sent", "the host has no policies"} {
 			fault = f
 			ask()
-			fault, listed = "", map[string]string{"a": "b", "b": "a"}[listed]
+			fault = ""
+			listed = map[string]string{"a": "b", "b": "a"}[listed]
 			for range 3 {
 				ask()
 			}
@@ -119,7 +121,9 @@ func TestAHostBoundsWhatGuestsReport(t *testing.T) {
 			Usage:   Usage{Limits: map[uint64]LimitUsage{id: {Admitted: 3, Limited: -1}, id + 1: {Admitted: 1}}},
 			Clients: make([]inspect.Share, maxClients+1),
 		})
-		if u, n := h.Usage(), len(h.Clients()); len(u) != 1 || u[id] != (LimitUsage{Admitted: 3}) || n != maxClients {
+		u := h.Usage()
+		n := len(h.Clients())
+		if len(u) != 1 || u[id] != (LimitUsage{Admitted: 3}) || n != maxClients {
 			t.Errorf("the host keeps %v and %d clients", u, n)
 		}
 		time.Sleep(sampleTime + time.Second)
@@ -127,7 +131,8 @@ func TestAHostBoundsWhatGuestsReport(t *testing.T) {
 			t.Errorf("the host still asks for samples, or keeps the silent guest: %d guests", len(h.guests))
 		}
 		document, _ = withLimit("renamed")
-		if h.answer(&question{}); h.Usage()[id] != (LimitUsage{}) {
+		h.answer(&question{})
+		if h.Usage()[id] != (LimitUsage{}) {
 			t.Error("the host keeps the usage of a deleted limit")
 		}
 	})

@@ -27,7 +27,8 @@ func TestAnEnforcerWithoutPeersIsTheWholePool(t *testing.T) {
 	passed := 0
 	v := ViewGate{Forward: func(membership.View) { passed++ }}
 	v.Changed(membership.View{Expected: 1})
-	if v.Release(nil); passed != 1 {
+	v.Release(nil)
+	if passed != 1 {
 		t.Errorf("%d views passed, want 1", passed)
 	}
 }

@@ -48,7 +48,8 @@ func TestTheNumberOfConflictsIsLimited(t *testing.T) {
 	if len(c.seen) > maxConflicts {
 		t.Errorf("%d conflicts are tracked, want at most %d", len(c.seen), maxConflicts)
 	}
-	if c.observe("new", at(1), at(2), start.Add(2*time.Minute)); len(c.seen) != 1 {
+	c.observe("new", at(1), at(2), start.Add(2*time.Minute))
+	if len(c.seen) != 1 {
 		t.Errorf("%d conflicts are tracked after two minutes, want only the new one", len(c.seen))
 	}
 }

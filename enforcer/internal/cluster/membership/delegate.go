@@ -47,7 +47,8 @@ func decodeMeta(b []byte) (m meta) {
 		if n := int(b[1]); n <= min(maxZone, len(b)-2) {
 			m.zone = string(b[2 : 2+n])
 			if rest := b[2+n:]; len(rest) >= 2 {
-				m.revision, m.guest = rest[0], rest[1] == 1
+				m.revision = rest[0]
+				m.guest = rest[1] == 1
 			}
 		}
 	}

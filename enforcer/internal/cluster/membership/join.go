@@ -106,7 +106,8 @@ func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 func (m *Membership) takeZoneChanged() (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	changed, m.zoneChanged = m.zoneChanged, false
+	changed = m.zoneChanged
+	m.zoneChanged = false
 	return changed
 }
 

@@ -11,7 +11,8 @@ import (
 
 func TestMessagesReachOneMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, list := memnet.New(t, 1), &listed{}
+		n := memnet.New(t, 1)
+		list := &listed{}
 		list.set("10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946")
 		received := make(chan string, 3)
 		receive := func(name string) func(*membership.Options) {

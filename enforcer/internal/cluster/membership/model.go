@@ -55,7 +55,8 @@ func (r *Roster) Hear(m Member, alive bool, now time.Time) {
 // View returns the view, and whether it is new. Unless nextChange is zero, the view may change then without an event.
 func (r *Roster) View(now time.Time) (v View, changed bool, nextChange time.Time) {
 	v, nextChange = r.roster.view(now)
-	changed, r.last = r.last == nil || !v.equal(*r.last), &v
+	changed = r.last == nil || !v.equal(*r.last)
+	r.last = &v
 	return v, changed, nextChange
 }
 

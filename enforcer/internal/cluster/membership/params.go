@@ -65,11 +65,15 @@ func config(o Options, port uint16, t memberlist.Transport, d *delegate) *member
 	c := memberlist.DefaultLANConfig()
 	c.Name = o.Name
 	c.Transport = t
-	c.BindPort, c.AdvertisePort = int(port), int(port)
-	c.Delegate, c.Events, c.Conflict = d, d, d
+	c.BindPort = int(port)
+	c.AdvertisePort = int(port)
+	c.Delegate = d
+	c.Events = d
+	c.Conflict = d
 	c.Logger = debugLogger(o.Log)
 
-	c.ProbeInterval, c.ProbeTimeout = probeInterval, probeTimeout
+	c.ProbeInterval = probeInterval
+	c.ProbeTimeout = probeTimeout
 	c.SuspicionMult = suspicionMult
 	// Do not extend a suspicion until others confirm it: in a pool of three, hardly any
 	// enforcer is left to do so.
@@ -77,7 +81,8 @@ func config(o Options, port uint16, t memberlist.Transport, d *delegate) *member
 	// An enforcer that seems slow itself doubles its timeouts. The default is eight times,
 	// which is too long when half of a pool crashes at once: that looks the same.
 	c.AwarenessMaxMultiplier = 2
-	c.GossipInterval, c.GossipNodes = gossipInterval, gossipNodes
+	c.GossipInterval = gossipInterval
+	c.GossipNodes = gossipNodes
 	c.RetransmitMult = retransmitMult
 	c.GossipToTheDeadTime = rememberDead
 	// The name of a dead enforcer is free at once. Zero would mean never.

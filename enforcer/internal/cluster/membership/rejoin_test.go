@@ -54,7 +54,8 @@ func TestASplitHeals(t *testing.T) {
 func TestOneSeedIsEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New(t, 1)
-		seed, alone := &listed{}, &listed{}
+		seed := &listed{}
+		alone := &listed{}
 		seed.set("10.0.0.1:7946")
 		alone.set()
 		peers := []*peer{join(t, n, alone, "a", "10.0.0.1:7946")}
@@ -224,7 +225,8 @@ func TestAdvertise(t *testing.T) {
 		list := &listed{}
 		list.set("10.0.0.1:7946", "10.0.0.2:7946")
 		a := join(t, n, list, "a", "10.0.0.1:7946", func(o *membership.Options) {
-			o.Advertise, o.Listen = o.Listen, netip.MustParseAddrPort("[::]:1234")
+			o.Advertise = o.Listen
+			o.Listen = netip.MustParseAddrPort("[::]:1234")
 		})
 		b := join(t, n, list, "b", "10.0.0.2:7946")
 		awaitOthers(t, 5*time.Second, map[*peer]string{a: "b of 2", b: "a of 2"})

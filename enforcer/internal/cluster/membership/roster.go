@@ -74,7 +74,8 @@ func (r *roster) update(name string, address netip.AddrPort, alive bool, m meta,
 		r.nodes[name] = n
 	}
 	if n.alive != alive {
-		n.alive, n.since = alive, now
+		n.alive = alive
+		n.since = now
 	}
 	n.meta = m
 }
@@ -95,7 +96,8 @@ func (r *roster) updateZone() (changed bool) {
 // at nextChange without a new event. Zero means that it does not.
 func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 	v = View{Self: r.self.member(), Listed: len(r.seeds) > 0}
-	met, holders := r.met(), r.holders()
+	met := r.met()
+	holders := r.holders()
 	for name, n := range r.nodes {
 		expires, dead := r.expiry(n, met[n.address], now)
 		if dead {

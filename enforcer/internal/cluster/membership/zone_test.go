@@ -60,7 +60,8 @@ func TestZonesAreKnownToAll(t *testing.T) {
 func TestAllAgreeOnZonesIfDiscoveryDiffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New(t, 1)
-		withZones, withoutZones := &listed{}, &listed{}
+		withZones := &listed{}
+		withoutZones := &listed{}
 		withZones.set("10.0.0.1:7946@a", "10.0.0.2:7946@b", "10.0.0.3:7946@c")
 		withoutZones.set("10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946")
 		peers := []*peer{

@@ -82,7 +82,8 @@ func (p *Peers) SetView(v membership.View) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	earlier := p.answers
-	p.view, p.answers = &v, map[string]message{}
+	p.view = &v
+	p.answers = map[string]message{}
 	unreachable := 0
 	for _, m := range v.Members {
 		switch {

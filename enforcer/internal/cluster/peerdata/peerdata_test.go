@@ -33,7 +33,8 @@ func viewWithB(state membership.State) membership.View {
 
 // connect returns two enforcers that see each other. The first one has nothing, and has asked the other.
 func connect(ofB *Status) (a, b *Peers) {
-	a, b = &Peers{Node: "a"}, &Peers{Node: "b", Own: func() Status { return *ofB }}
+	a = &Peers{Node: "a"}
+	b = &Peers{Node: "b", Own: func() Status { return *ofB }}
 	a.Send = func(_ string, m []byte) error { b.Receive(m); return nil }
 	b.Send = func(_ string, m []byte) error { a.Receive(m); return nil }
 	a.SetView(viewWithB(membership.Alive))
@@ -131,7 +132,9 @@ func TestOnlyAReadyPeerWithTheSameSeedVouchesForTheCounts(t *testing.T) {
 		"has other keys":    {Status{Ready: true, Seed: "t"}, false},
 	} {
 		a, _ := connect(&c.b)
-		if have, answered := a.HaveCounts("s", true), a.AllAnswered(); have != c.want || !answered {
+		have := a.HaveCounts("s", true)
+		answered := a.AllAnswered()
+		if have != c.want || !answered {
 			t.Errorf("the peer %s: the pool has its counts: %v; all have answered: %v", name, have, answered)
 		}
 	}
@@ -188,7 +191,8 @@ func FuzzPutRows(f *testing.F) {
 		if putRows(editor, rows) != nil {
 			return
 		}
-		first, again := editor.Table(), table.New()
+		first := editor.Table()
+		again := table.New()
 		for part := range table.Parts {
 			if err := putRows(again, appendPart(nil, first, part)); err != nil {
 				t.Fatal(err)

@@ -83,7 +83,8 @@ func (p *Peers) bestFor(name table.Name) (best string) {
 	for node, a := range p.answers {
 		i := slices.Index(a.Tables, name.String())
 		if i >= 0 && i < len(a.PolledAt) && (best == "" || a.PolledAt[i].After(latest)) {
-			best, latest = node, a.PolledAt[i]
+			best = node
+			latest = a.PolledAt[i]
 		}
 	}
 	return best

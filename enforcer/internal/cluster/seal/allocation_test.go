@@ -10,7 +10,8 @@ import (
 func TestADatagramAllocatesNothing(t *testing.T) {
 	suite.WithoutRace(t, "it allocates memory itself")
 	for _, r := range []*seal.Ring{nil, ring(t, 1, 2)} {
-		s, o := seal.NewSealer(r), seal.NewOpener(r)
+		s := seal.NewSealer(r)
+		o := seal.NewOpener(r)
 		payload := make([]byte, 1200)
 		buf := make([]byte, 0, len(payload)+seal.Overhead)
 		allocs := testing.AllocsPerRun(1000, func() {

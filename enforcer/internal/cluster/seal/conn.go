@@ -110,7 +110,8 @@ func Server(conn net.Conn, ring *Ring, port uint16) (*Conn, error) {
 
 func greeting(keys *keySet, channel Channel, port uint16) []byte {
 	b := make([]byte, greetingSize)
-	b[0], b[1] = versionPlain, byte(channel)
+	b[0] = versionPlain
+	b[1] = byte(channel)
 	binary.BigEndian.PutUint16(b[2:], port)
 	if keys != nil {
 		b[0] = versionSealed
@@ -149,7 +150,8 @@ func (c *Conn) derive(keys *keySet, salt []byte, sends, receives string) {
 	for _, key := range keys.keys {
 		c.in.candidates = append(c.in.candidates, candidate{key, mustDerive(key, salt, receives)})
 	}
-	c.out.checked, c.in.checked = keys, keys
+	c.out.checked = keys
+	c.in.checked = keys
 }
 
 // readProof reads the record that proves that the other side has a key.

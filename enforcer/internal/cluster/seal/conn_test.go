@@ -46,11 +46,13 @@ func greet(t testing.TB, rc, rs *seal.Ring) (client, server *seal.Conn, clientEr
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if server, serverErr = seal.Server(ns, rs, 2222); serverErr != nil {
+		server, serverErr = seal.Server(ns, rs, 2222)
+		if serverErr != nil {
 			ns.Close()
 		}
 	}()
-	if client, clientErr = seal.Client(nc, rc, seal.Membership, 1111); clientErr != nil {
+	client, clientErr = seal.Client(nc, rc, seal.Membership, 1111)
+	if clientErr != nil {
 		nc.Close()
 	}
 	<-done

@@ -225,7 +225,8 @@ func (o *Opener) evict() {
 	least := uint64(math.MaxUint64)
 	for salt, session := range o.sessions {
 		if session.used < least {
-			oldest, least = salt, session.used
+			oldest = salt
+			least = session.used
 		}
 	}
 	delete(o.sessions, oldest)

@@ -53,7 +53,8 @@ func TestTheFormatOfADatagram(t *testing.T) {
 
 func TestOpenReturnsThePayload(t *testing.T) {
 	for _, r := range []*seal.Ring{nil, ring(t, 1), ring(t, 1, 2)} {
-		s, o := seal.NewSealer(r), seal.NewOpener(r)
+		s := seal.NewSealer(r)
+		o := seal.NewOpener(r)
 		rapid.Check(t, func(t *rapid.T) {
 			payload := rapid.SliceOfN(rapid.Byte(), 0, 2000).Draw(t, "payload")
 			channel := rapid.SampledFrom([]seal.Channel{seal.Gossip, seal.Membership}).Draw(t, "channel")
@@ -75,7 +76,8 @@ func TestOpenReturnsThePayload(t *testing.T) {
 
 func TestDamagedDatagramsAreRejected(t *testing.T) {
 	for _, r := range []*seal.Ring{nil, ring(t, 1), ring(t, 1, 2)} {
-		s, o := seal.NewSealer(r), seal.NewOpener(r)
+		s := seal.NewSealer(r)
+		o := seal.NewOpener(r)
 		if _, _, err := o.Open(s.Seal(nil, seal.Gossip, []byte("counts"))); err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +136,8 @@ func TestOpenErrors(t *testing.T) {
 
 func TestRepeatedDatagramsAreRejected(t *testing.T) {
 	r := ring(t, 1)
-	s, o := seal.NewSealer(r), seal.NewOpener(r)
+	s := seal.NewSealer(r)
+	o := seal.NewOpener(r)
 	var sent [][]byte
 	for range 2 * seal.WindowSize {
 		sent = append(sent, s.Seal(nil, seal.Gossip, nil))
@@ -181,7 +184,8 @@ func TestWindow(t *testing.T) {
 			}
 			if want {
 				w.Mark(n)
-				seen[n], top = true, max(top, n)
+				seen[n] = true
+				top = max(top, n)
 			}
 		}
 	})
@@ -222,7 +226,8 @@ func TestNoNonceIsUsedTwice(t *testing.T) {
 
 func TestASessionIsReplacedAfterItsLastCount(t *testing.T) {
 	r := ring(t, 1)
-	s, o := seal.NewSealer(r), seal.NewOpener(r)
+	s := seal.NewSealer(r)
+	o := seal.NewOpener(r)
 	salts := map[string]bool{}
 	for i := range 4 {
 		datagram := s.Seal(nil, seal.Gossip, nil)
@@ -243,7 +248,8 @@ func TestASessionIsReplacedAfterItsLastCount(t *testing.T) {
 // one. All datagrams can be opened meanwhile.
 func TestReplacingAKeyLosesNoDatagram(t *testing.T) {
 	ra, rb := ring(t, 1), ring(t, 1)
-	s, o := seal.NewSealer(ra), seal.NewOpener(rb)
+	s := seal.NewSealer(ra)
+	o := seal.NewOpener(rb)
 	exchange := func(step string, want error) []byte {
 		t.Helper()
 		datagram := s.Seal(nil, seal.Gossip, nil)
@@ -315,7 +321,8 @@ func FuzzOpen(f *testing.F) {
 		if len(datagram) > 1500 {
 			return // longer than any datagram
 		}
-		plain, whole := seal.NewOpener(nil), bytes.Clone(datagram)
+		plain := seal.NewOpener(nil)
+		whole := bytes.Clone(datagram)
 		if channel, payload, err := plain.Open(datagram); err == nil {
 			if again := seal.NewSealer(nil).Seal(nil, channel, payload); !bytes.Equal(again, whole) {
 				t.Fatalf("%x opens to %x, which seals to %x", whole, payload, again)
@@ -337,7 +344,8 @@ func BenchmarkDatagram(b *testing.B) {
 		for _, size := range []int{60, 300, 1200} {
 			payload := make([]byte, size)
 			name := fmt.Sprintf("keys=%d/size=%d", len(r.Keys()), size)
-			s, o := seal.NewSealer(r), seal.NewOpener(r)
+			s := seal.NewSealer(r)
+			o := seal.NewOpener(r)
 			b.Run(name+"/seal", func(b *testing.B) {
 				buf := make([]byte, 0, size+seal.Overhead)
 				b.ReportAllocs()

@@ -37,7 +37,8 @@ func (w *Window) Mark(n uint64)       { w.w.mark(n) }
 
 // Pair returns both ends of a stream after the given greetings.
 func Pair(client, server net.Conn, ring *Ring, clientGreeting, serverGreeting []byte) (c, s *Conn) {
-	c, s = &Conn{Conn: client, ring: ring}, &Conn{Conn: server, ring: ring}
+	c = &Conn{Conn: client, ring: ring}
+	s = &Conn{Conn: server, ring: ring}
 	salt := append(append([]byte(nil), clientGreeting...), serverGreeting...)
 	c.derive(ring.load(), salt, purposeClient, purposeServer)
 	s.derive(ring.load(), salt, purposeServer, purposeClient)

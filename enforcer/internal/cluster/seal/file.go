@@ -39,7 +39,8 @@ func (f *File) open() (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.files, f.ring = files, ring
+	f.files = files
+	f.ring = ring
 	return f, nil
 }
 

@@ -188,7 +188,9 @@ func (r *reader) openFirst(body []byte) ([]byte, error) {
 	for _, c := range r.candidates {
 		payload, err := c.aead.Open(nil, r.nonce[:], body, r.length[:])
 		if err == nil {
-			r.key, r.aead, r.candidates = c.key, c.aead, nil
+			r.key = c.key
+			r.aead = c.aead
+			r.candidates = nil
 			r.nextNonce()
 			return payload, nil
 		}

@@ -13,7 +13,9 @@ func TestFramesCauseNoAllocation(t *testing.T) {
 		n := &quiet{}
 		tr := open(t, n, keys(ring(t, bs...)))
 		defer tr.Close()
-		d, to, frame := transport.NewDriver(tr), tr.Addr().String(), make([]byte, transport.MaxDatagram)
+		d := transport.NewDriver(tr)
+		to := tr.Addr().String()
+		frame := make([]byte, transport.MaxDatagram)
 		allocs := testing.AllocsPerRun(500, func() {
 			d.Send(to, frame)
 			for n.received = 0; n.received == 0; {

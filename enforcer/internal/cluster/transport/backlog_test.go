@@ -56,7 +56,8 @@ func TestAnEndlessBacklogLeavesTimeForTicks(t *testing.T) {
 	n := &reacting{}
 	_, d, add := backlog(t, n, 50)
 	n.react = func() {
-		if n.received++; n.received > transport.MaxBatch {
+		n.received++
+		if n.received > transport.MaxBatch {
 			t.Fatalf("still reading after %d frames", transport.MaxBatch)
 		}
 		add()

@@ -17,14 +17,18 @@ import (
 
 func BenchmarkFrame(b *testing.B) {
 	for _, keyed := range []bool{false, true} {
-		name, options := "plain", keys(nil)
+		name := "plain"
+		options := keys(nil)
 		if keyed {
-			name, options = "sealed", keys(ring(b, 1))
+			name = "sealed"
+			options = keys(ring(b, 1))
 		}
 		b.Run(name, func(b *testing.B) {
 			tr := open(b, &quiet{}, options)
 			defer tr.Close()
-			d, to, frame := transport.NewDriver(tr), tr.Addr().String(), make([]byte, 300)
+			d := transport.NewDriver(tr)
+			to := tr.Addr().String()
+			frame := make([]byte, 300)
 			b.ReportAllocs()
 			for b.Loop() {
 				for range 16 {

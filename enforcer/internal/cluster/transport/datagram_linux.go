@@ -62,7 +62,8 @@ func (m *message) init(trap uintptr) {
 
 // transfer makes the system call for b, as soon as await finds the socket ready.
 func (m *message) transfer(name string, await func(func(uintptr) bool) error, b []byte) error {
-	m.header.Namelen, m.data.Base = unix.SizeofSockaddrInet6, unsafe.SliceData(b)
+	m.header.Namelen = unix.SizeofSockaddrInet6
+	m.data.Base = unsafe.SliceData(b)
 	m.data.SetLen(len(b))
 	if err := await(m.try); err != nil || m.errno == 0 {
 		return err

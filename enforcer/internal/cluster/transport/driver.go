@@ -181,7 +181,8 @@ func (d *driver) wait() error {
 	if d.datagrams > 0 {
 		d.batchUntil = now.Add(gossip.Urgent.Duration())
 	}
-	d.datagrams, d.received = 0, false
+	d.datagrams = 0
+	d.received = false
 	if !now.Before(d.nextTick) {
 		return nil
 	}

@@ -17,7 +17,9 @@ import (
 
 func TestTickFollowsRequestedInterval(t *testing.T) {
 	memnet.Test(t, func(t *testing.T) {
-		idle, busy, negative := sender().every(gossip.Idle), sender().every(gossip.Interval), sender().every(-1)
+		idle := sender().every(gossip.Idle)
+		busy := sender().every(gossip.Interval)
+		negative := sender().every(-1)
 		for _, n := range []*node{idle, busy, negative} {
 			run(t, n)
 		}
@@ -168,7 +170,8 @@ func TestDatagramsDroppedBySystemAreCounted(t *testing.T) {
 func TestRunSendsLastFrames(t *testing.T) {
 	memnet.Test(t, func(t *testing.T) {
 		a, b := sender(8, transport.MaxFrame), sender()
-		ta, tb := open(t, a), run(t, b)
+		ta := open(t, a)
+		tb := run(t, b)
 		stop := start(t, ta)
 		connect(ta, tb)
 		wait.Until(t, "frames from a at b", func() bool { return b.receivedFrom(ta.Addr(), transport.MaxFrame) > 2 })

@@ -26,7 +26,11 @@ func (t *Transport) Node() Node { return t.opts.Node }
 // has ended.
 func (t *Transport) Peers() (list []string, total int) {
 	done := make(chan struct{})
-	if t.enqueue(func(d *driver) { list, total = d.peers.list, len(d.peers.byName); close(done) }) {
+	if t.enqueue(func(d *driver) {
+		list = d.peers.list
+		total = len(d.peers.byName)
+		close(done)
+	}) {
 		select {
 		case <-done:
 		case <-t.ended:

@@ -177,7 +177,9 @@ func (l *link) connect(ctx context.Context) (isNew bool, err error) {
 		return false, err
 	}
 	closed := &atomic.Bool{} // a new one for each connection, because watch may outlast it
-	l.backoff, l.conn, l.peerClosed = 0, conn, closed
+	l.backoff = 0
+	l.conn = conn
+	l.peerClosed = closed
 	l.t.streams.Go(panics.Func(func() { watch(conn, closed) }))
 	return true, nil
 }

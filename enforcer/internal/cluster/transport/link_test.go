@@ -67,11 +67,14 @@ func TestSlowPeerDoesNotDelayOthers(t *testing.T) {
 	slow.block = make(chan struct{})
 	a := sender(8, transport.MaxFrame)
 	a.each = 16
-	ta, tslow, tgood := run(t, a), run(t, slow), run(t, good)
+	ta := run(t, a)
+	tslow := run(t, slow)
+	tgood := run(t, good)
 	t.Cleanup(func() { close(slow.block) })
 	connect(ta, tslow, tgood)
 	wait.Until(t, "dropped frames to the slow peer", func() bool { return ta.Stats().Dropped["queue_full"] > 0 })
-	ticks, received := a.tickCount(), good.receivedFrom(ta.Addr(), 8)
+	ticks := a.tickCount()
+	received := good.receivedFrom(ta.Addr(), 8)
 	wait.Until(t, "ticks, and frames at the other peer", func() bool {
 		return a.tickCount() > ticks+20 && good.receivedFrom(ta.Addr(), 8) > received+20 && good.receivedFrom(ta.Addr(), transport.MaxFrame) > 20
 	})
@@ -100,7 +103,8 @@ func TestKeyRotationLosesNoFrame(t *testing.T) {
 		firstA, firstB := a.lastSent(), b.lastSent()
 		exchange := func() {
 			t.Helper()
-			nextA, nextB := a.lastSent()+10, b.lastSent()+10
+			nextA := a.lastSent() + 10
+			nextB := b.lastSent() + 10
 			wait.Until(t, "new frames on both sides", func() bool {
 				return b.hasFrame(ta.Addr(), nextA) && b.hasFrame(ta.Addr(), nextA+1) && a.hasFrame(tb.Addr(), nextB) && a.hasFrame(tb.Addr(), nextB+1)
 			})

@@ -61,7 +61,8 @@ func TestMembershipPackets(t *testing.T) {
 }
 
 func TestMembershipSendsBeforeRun(t *testing.T) {
-	ta, tb := open(t, sender()), run(t, sender())
+	ta := open(t, sender())
+	tb := run(t, sender())
 	defer ta.Close()
 	if _, err := ta.Membership().WriteTo([]byte("early"), tb.Addr().String()); err != nil {
 		t.Fatal(err)

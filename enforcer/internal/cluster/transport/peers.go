@@ -82,6 +82,7 @@ func (t *peerTable) add(name string, known map[netip.AddrPort]*peer) (*peer, err
 	if p == nil {
 		p = &peer{address: address, name: address.String()}
 	}
-	t.byName[name], t.byAddress[address] = p, p
+	t.byName[name] = p
+	t.byAddress[address] = p
 	return p, nil
 }

@@ -41,7 +41,8 @@ func (s *socket) read(b []byte) (n int, from netip.AddrPort, dropped uint32, err
 		return 0, from, 0, err
 	}
 	if lost, ok := lostOf(s.control[:size]); ok {
-		dropped, s.lost = lost-s.lost, lost
+		dropped = lost - s.lost
+		s.lost = lost
 	}
 	return n, unmap(from), dropped, nil
 }

@@ -153,7 +153,8 @@ type limitedLog struct {
 // warn logs a problem with a peer, unless it has logged the same message and reason within
 // logEvery.
 func (l *limitedLog) warn(message string, peer netip.AddrPort, err error) {
-	now, key := time.Now(), message
+	now := time.Now()
+	key := message
 	if r, ok := reasonOf(err); ok {
 		key += reasonNames[r]
 	}

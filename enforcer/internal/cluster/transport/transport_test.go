@@ -128,7 +128,8 @@ func TestRejectedFramesAreCountedAndRarelyLogged(t *testing.T) {
 	a := sender()
 	a.err = errors.New("wrong pool")
 	ta := run(t, a, logTo(&log))
-	conn, sealer := udpClient(t, ta), seal.NewSealer(nil)
+	conn := udpClient(t, ta)
+	sealer := seal.NewSealer(nil)
 	wait.Until(t, "20 rejected frames", func() bool {
 		_, _ = conn.Write(sealer.Seal(nil, seal.Gossip, []byte("x")))
 		return ta.Stats().Refused >= 20

@@ -47,7 +47,8 @@ func TestNoBalanceOfSlotsWithoutTheirOwner(t *testing.T) {
 // A client with demand would make the shares of the others smaller.
 func TestABalanceIsNoDemandForAFairShare(t *testing.T) {
 	l := oneSlot("1h")
-	l.Algorithm, l.Key = policy.FairShare, []string{"request.path"}
+	l.Algorithm = policy.FairShare
+	l.Key = []string{"request.path"}
 	f, req := alone(t, l)
 	if all, err := f.Balances(req); err != nil || len(all) != 1 || all[0].Left != 1 || all[0].Approximate {
 		t.Errorf("the balances are %+v, %v", all, err)
@@ -75,7 +76,8 @@ func TestTheLongestHandleFitsIntoAURL(t *testing.T) {
 	f, req := alone(t, append(slices.Repeat([]policy.Limit{perYear(large)}, hold.MaxParts), slices.Repeat([]policy.Limit{oneSlot("1h")}, hold.MaxSlots)...)...)
 	req.Cost = large
 	handle := reserve(t, f, req, 24*time.Hour)
-	if t.Log(len(handle)); len(handle) > 5000 || url.PathEscape(handle) != handle {
+	t.Log(len(handle))
+	if len(handle) > 5000 || url.PathEscape(handle) != handle {
 		t.Errorf("the handle has %d characters: %s", len(handle), handle)
 	}
 	if err := f.Settle(t.Context(), handle, 1); err != nil {

@@ -60,7 +60,8 @@ func TestFiveFailedLoginsBanAClientAtEveryNode(t *testing.T) {
 			if banned := p.logIn(p.nodes, 100, 200); failed != 5 || banned != 0 {
 				t.Errorf("%d wrong passwords were tried, and %d logins during the ban; want 5 and 0", failed, banned)
 			}
-			if p.Run(limit.Minute); p.logIn(p.nodes, 1, 200) != 1 {
+			p.Run(limit.Minute)
+			if p.logIn(p.nodes, 1, 200) != 1 {
 				t.Error("the client is denied after its ban")
 			}
 		})

@@ -125,7 +125,8 @@ func newBodies(x *Exchange, op *Reserve) *Bodies {
 
 // prepareUsage prepares for the usage, if any of some limits reads it.
 func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
-	reads, rewrite := false, false
+	reads := false
+	rewrite := false
 	for _, l := range limits {
 		if l.Needs.Usage == "" {
 			continue
@@ -224,12 +225,17 @@ func (b *Bodies) refuse(q *request.Quota, why *request.Refusal) {
 
 // deny denies the request without asking the engine. The Refusal may be nil.
 func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
-	waited, wasAdmitted := b.ans.Waited, !b.awaited && !b.isDenied()
+	waited := b.ans.Waited
+	wasAdmitted := !b.awaited && !b.isDenied()
 	b.ans.Reset(0)
-	b.ans.Outcome, b.ans.KnownDomain, b.ans.Waited, b.ans.Refusal = request.Denied, true, waited, why
+	b.ans.Outcome = request.Denied
+	b.ans.KnownDomain = true
+	b.ans.Waited = waited
+	b.ans.Refusal = why
 	v.Denied = true
 	b.noteCallID()
-	if b.ans.Verdict = v; b.awaited && !b.deciding {
+	b.ans.Verdict = v
+	if b.awaited && !b.deciding {
 		b.decided()
 	} else if f := b.first.frontend; wasAdmitted && f.Explain != nil {
 		f.Explain(b.req, b.ans, Timing{})
@@ -247,7 +253,8 @@ func (b *Bodies) noteCallID() {
 //
 // An application may answer a request whose body never ends. Unless it has failed, the limits decide by what has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
-	switch b.responded = true; {
+	b.responded = true
+	switch {
 	case b.Discards():
 		return false, b.discard(0, true)
 	case status == http.StatusSwitchingProtocols && b.budget != nil && b.kind != modelusage.Socket && strings.EqualFold(request.Find(headers, "upgrade"), "websocket"):
@@ -302,15 +309,21 @@ func (b *Bodies) secondDecision() Reserve {
 	}
 	b.req.MaxWait = 0
 	op := Reserve{Check: Check{Engine: b.first.frontend.Engine, Request: b.req, Answer: b.ans}, Reservation: newReservation(0)}
-	r, first := &op.Reservation, &b.final
-	r.SlotsOnly, r.AwaitsResponse, r.Timeout, r.MaxSlotTimeout = first.SlotsOnly, true, first.Timeout, first.MaxSlotTimeout
-	r.Stage, op.waited = first.Stage.Second(b.ans, &expected), b.ans.Waited
+	r := &op.Reservation
+	first := &b.final
+	r.SlotsOnly = first.SlotsOnly
+	r.AwaitsResponse = true
+	r.Timeout = first.Timeout
+	r.MaxSlotTimeout = first.MaxSlotTimeout
+	r.Stage = first.Stage.Second(b.ans, &expected)
+	op.waited = b.ans.Waited
 	return op
 }
 
 // endSecond ends the operation of secondDecision.
 func (b *Bodies) endSecond(op *Reserve) {
-	b.ans.Waited, b.deciding = op.waited, false
+	b.ans.Waited = op.waited
+	b.deciding = false
 	b.timing.Peers += op.timing().Peers
 	if b.ans.Outcome == request.Denied {
 		b.noteCallID()

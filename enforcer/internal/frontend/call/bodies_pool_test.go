@@ -29,7 +29,8 @@ func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
 		budget := []policy.Limit{quota, refilling}[gap%2]
 		budget.Sharing = "Exact"
 		p := newSimulatedPool(t, 3, compile(t, budget))
-		admitted, waiting := 0, make([]*Reserve, 40)
+		admitted := 0
+		waiting := make([]*Reserve, 40)
 		for ms, decided := 0, 0; decided < len(waiting); ms++ {
 			for i := 0; i < len(waiting) && i*gap <= ms; i++ {
 				if i*gap == ms {
@@ -38,7 +39,8 @@ func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
 				}
 				if r := waiting[i]; r != nil {
 					if pending, _ := r.Step(p.Now(), polling{}); !pending {
-						waiting[i], decided = nil, decided+1
+						waiting[i] = nil
+						decided++
 					}
 					if r.granted {
 						admitted++
@@ -99,7 +101,8 @@ func TestAWebSocketLearnsWhatOtherNodesHaveCharged(t *testing.T) {
 		for _, r := range sockets {
 			p.end(r, &request.Response{Status: 101, Usage: request.Usage{Final: true}})
 		}
-		if p.expectUsed(total); total < 1000 || total > 1000+5*100 {
+		p.expectUsed(total)
+		if total < 1000 || total > 1000+5*100 {
 			t.Errorf("five sockets use %d tokens, want 1000 and at most one more response each", total)
 		}
 	})

@@ -121,7 +121,8 @@ func (b *Bodies) Discards() bool { return b != nil && b.toDiscard > 0 }
 
 func (b *Bodies) beginDiscarding() {
 	if b.fields != nil && !b.fields.Complete() && !b.atHeaders && !b.responded && b.left <= maxDiscarded {
-		b.toDiscard, b.withheld = maxDiscarded, nil
+		b.toDiscard = maxDiscarded
+		b.withheld = nil
 	}
 }
 
@@ -179,7 +180,8 @@ func ReadParts(read func([]byte, bool) ([]byte, bool, Action), parts [][]byte, e
 	for i := 0; i < len(parts) && next != Deny; i++ {
 		part, changes, action := read(parts[i], end && i == len(parts)-1)
 		if changes && !changed {
-			out, changed = slices.Concat(parts[:i]...), true
+			out = slices.Concat(parts[:i]...)
+			changed = true
 		}
 		if changed {
 			out = append(out, part...)

@@ -24,7 +24,8 @@ func (b *Bodies) Describe(resp *request.Response) {
 		*u = request.Usage{Final: true}
 	case b.kind != modelusage.Work && resp.Background != "" && u.Final: // an earlier request has caused the work
 		b.settleDeferred(&request.Response{Status: resp.Status, Usage: *u, Background: resp.Background})
-		*u, resp.Background = request.Usage{Final: true}, ""
+		*u = request.Usage{Final: true}
+		resp.Background = ""
 	case b.kind == modelusage.Stored && u.Total() > 0: // the server has run a model although the path promised otherwise
 		b.chargeSkipped(resp)
 	case b.kind == modelusage.Stored:
@@ -84,7 +85,8 @@ func (b *Bodies) closeSocket() Action {
 type socketBudget struct{ *Bodies }
 
 func (b socketBudget) Charge(u *request.Usage) {
-	if b.charge(&request.Response{Status: http.StatusOK, Usage: *u}); u.Estimated {
+	b.charge(&request.Response{Status: http.StatusOK, Usage: *u})
+	if u.Estimated {
 		b.noteUnread()
 	}
 }

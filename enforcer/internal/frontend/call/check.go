@@ -60,11 +60,13 @@ func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 func (c *Check) start(now limit.Instant) *queueing.Turn {
 	if c.Request.MaxWait > 0 && !c.watch.running {
 		timeout := c.callerTimeout()
-		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
+		c.turn.Began = now
+		c.turn.MaxWait = min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
 		c.turn.Bytes = c.Request.Size()
 	}
 	c.stepped = now
-	if c.watch.start(now); c.turn.MaxWait <= 0 {
+	c.watch.start(now)
+	if c.turn.MaxWait <= 0 {
 		return nil
 	}
 	return &c.turn
@@ -161,5 +163,6 @@ func (c *Check) lastWaiter(now limit.Instant) Waiter {
 // abandon sets the answer to a request whose caller has left.
 func abandon(req *request.Request, ans *request.Answer) {
 	ans.Reset(len(req.Descriptors))
-	ans.Outcome, ans.KnownDomain = request.Abandoned, true
+	ans.Outcome = request.Abandoned
+	ans.KnownDomain = true
 }

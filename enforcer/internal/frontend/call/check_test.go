@@ -14,8 +14,10 @@ func (p *simulatedPool) late(domain string, oneWay limit.Span) (n int) {
 	for i := range 20 {
 		r := p.reservation(0, domain, fmt.Sprint(p.Now(), i), 1)
 		for pending := true; pending; p.Run(limit.Millisecond) {
-			if pending, _ = r.Step(p.Now(), polling{}); pending && r.Timeout(p.Now()) == 0 {
-				pending, _ = false, r.Expire(p.Now())
+			pending, _ = r.Step(p.Now(), polling{})
+			if pending && r.Timeout(p.Now()) == 0 {
+				pending = false
+				_ = r.Expire(p.Now())
 			}
 		}
 		if r.Answer.Verdict.Unavailable {

@@ -134,7 +134,9 @@ func (v *visit) leave() {
 }
 
 func (v *visit) finish() {
-	v.over, v.took, v.ended = true, v.Now().Sub(v.began), append(v.ended, v)
+	v.over = true
+	v.took = v.Now().Sub(v.began)
+	v.ended = append(v.ended, v)
 	if !v.granted {
 		v.after(100 * limit.Millisecond)
 		return

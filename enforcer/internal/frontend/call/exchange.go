@@ -64,7 +64,8 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 	p := pendingPool.Get().(*Pending)
 	defer pendingPool.Put(p)
 	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newExchangeReservation(0), kind: kind}
-	p.op.Reservation.MaxSlotTimeout, p.op.Reservation.Stage = slotLease, stage
+	p.op.Reservation.MaxSlotTimeout = slotLease
+	p.op.Reservation.Stage = stage
 	p.call = Call{Operation: &p.op, Caller: req.Caller}
 	if pending, _ := f.Runner.Start(&p.call); pending { // the answer says what an error means for the request
 		_ = f.Runner.Wait(&p.call)
@@ -84,7 +85,8 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 // newExchangeReservation is newReservation for a caller that sees the response.
 func newExchangeReservation(timeout time.Duration) engine.Reservation {
 	r := newReservation(timeout)
-	r.AwaitsResponse, r.Timeout = true, cmp.Or(r.Timeout, responseTimeout)
+	r.AwaitsResponse = true
+	r.Timeout = cmp.Or(r.Timeout, responseTimeout)
 	return r
 }
 
@@ -94,8 +96,10 @@ func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
 	x := f.holdsOf(op)
 	if op.Reservation.Stage != nil && op.granted {
 		with := cmp.Or(x, &Exchange{frontend: f})
-		if with.bodies = newBodies(with, op); with.bodies != nil {
-			x, with.bodies.timing = with, op.timing()
+		with.bodies = newBodies(with, op)
+		if with.bodies != nil {
+			x = with
+			with.bodies.timing = op.timing()
 		}
 	}
 	if x == nil || !x.bodies.Awaited() {
@@ -197,7 +201,8 @@ func (x *Exchange) renew(holds Holds, timeout limit.Span, stop *atomic.Bool) {
 	if x.ended || holds.IsZero() {
 		return
 	}
-	at, pause := len(x.renewals), max(timeout.Duration()/renewalsPerTimeout, minRenewalPause)
+	at := len(x.renewals)
+	pause := max(timeout.Duration()/renewalsPerTimeout, minRenewalPause)
 	x.renewals = append(x.renewals, time.AfterFunc(pause, func() {
 		defer panics.Recover()
 		if stop != nil && stop.Load() || !x.scheduleRenewal(at, pause) {
@@ -227,7 +232,8 @@ func (x *Exchange) stopRenewing() (wasRunning bool) {
 	for _, renewal := range x.renewals {
 		renewal.Stop()
 	}
-	wasRunning, x.ended = !x.ended, true
+	wasRunning = !x.ended
+	x.ended = true
 	return wasRunning
 }
 
@@ -277,7 +283,8 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 	}
 	for i := range holds.responses {
 		h := &holds.responses[i]
-		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && costs[h.ID] != h.Estimate && !h.IsTicket {
+		costs[h.ID] = e.ResponseCost(h, req, resp)
+		if costs[h.ID] > 0 && costs[h.ID] != h.Estimate && !h.IsTicket {
 			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
 		}
 	}

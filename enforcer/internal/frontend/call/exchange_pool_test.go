@@ -192,7 +192,9 @@ func TestAnEstimateOutlivesItsNode(t *testing.T) {
 }
 
 func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
-	other, cheaper, short := daily(1000, ""), daily(1000, "usage.output / 10"), policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1000, Per: "1s"}}
+	other := daily(1000, "")
+	cheaper := daily(1000, "usage.output / 10")
+	short := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1000, Per: "1s"}}
 	for name, change := range map[string]func(*simulatedPool, policy.Limit){
 		"more nodes": func(p *simulatedPool, _ policy.Limit) {
 			for range 3 {
@@ -249,7 +251,10 @@ func TestResponseCostsWithoutRecords(t *testing.T) {
 			p.Run(2 * limit.Second)
 			var ans request.Answer
 			_ = p.run(&Check{Engine: p.nodes[0], Request: webRequest(), Answer: &ans})
-			if tokens, shared, slots := ans.Applied[0].Remaining, ans.Applied[1].Remaining, ans.Applied[2].Remaining; tokens != 600 || shared > 250 || slots != 2 {
+			tokens := ans.Applied[0].Remaining
+			shared := ans.Applied[1].Remaining
+			slots := ans.Applied[2].Remaining
+			if tokens != 600 || shared > 250 || slots != 2 {
 				t.Errorf("%d tokens, %d shared tokens and %d slots are left", tokens, shared, slots)
 			}
 		})
@@ -259,7 +264,8 @@ func TestResponseCostsWithoutRecords(t *testing.T) {
 // reserveAll is /v1/reserve with a cost of 10.
 func (p *simulatedPool) reserveAll() string {
 	r := p.opening(0)
-	r.Request.Cost, r.Reservation = 10, engine.Reservation{Hold: r.Reservation.Hold, Timeout: limit.Minute}
+	r.Request.Cost = 10
+	r.Reservation = engine.Reservation{Hold: r.Reservation.Hold, Timeout: limit.Minute}
 	if err := p.run(r); err != nil {
 		p.t.Fatal(err)
 	}
@@ -314,7 +320,8 @@ func TestAnItemizedSettlementWhileThePolicyChanges(t *testing.T) {
 	first, second := daily(1000, "usage.output"), daily(1000, "usage.output")
 	p := newSimulatedPool(t, 2, compile(t, first))
 	p.nodes[0].SetPolicy(p.Now(), compile(t, first, second))
-	handle, s := p.reserveAll(), request.Settlement{Costs: map[string]limit.Amount{"web/limit-0": 5, "web/limit-1": 6}}
+	handle := p.reserveAll()
+	s := request.Settlement{Costs: map[string]limit.Amount{"web/limit-0": 5, "web/limit-1": 6}}
 	if err := p.settleItemized(1, handle, s); !errors.Is(err, ErrNoAnswer) {
 		t.Errorf("a node that lacks the policy answers %v", err)
 	}

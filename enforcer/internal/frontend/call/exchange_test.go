@@ -97,7 +97,8 @@ func TestWhatAResponseCosts(t *testing.T) {
 			expectUsed(t, f, req, c.want)
 			reason := ""
 			for e, count := range f.Engine.EstimatedCosts() {
-				if reason = e.Reason.String(); count != 1 {
+				reason = e.Reason.String()
+				if count != 1 {
 					t.Errorf("counted %d times", count)
 				}
 			}
@@ -125,8 +126,13 @@ func TestEachLimitOfAnExchangeGetsItsOwnCost(t *testing.T) {
 
 func TestADeniedRequestHasNoResponseCost(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
-		enforced, shadow, attempts := daily(100, failedLogin), daily(100, failedLogin), daily(1, "")
-		enforced.Sharing, shadow.Sharing, shadow.Mode, attempts.Charge = sharing, sharing, policy.Shadow, policy.Always
+		enforced := daily(100, failedLogin)
+		shadow := daily(100, failedLogin)
+		attempts := daily(1, "")
+		enforced.Sharing = sharing
+		shadow.Sharing = sharing
+		shadow.Mode = policy.Shadow
+		attempts.Charge = policy.Always
 		f, req := alone(t, enforced, shadow, attempts)
 		open(t, f, req).End(&request.Response{Status: 401})
 		var ans request.Answer
@@ -141,18 +147,22 @@ func TestACheckOnlyAsksForAResponseCost(t *testing.T) {
 	l := daily(5, failedLogin)
 	l.Key = []string{"descriptor['user']"}
 	f, req := alone(t, l)
-	req.Cost, req.Descriptors = 3, []request.Descriptor{{Entries: []request.Entry{{Key: "user", Value: "alice"}}}}
+	req.Cost = 3
+	req.Descriptors = []request.Descriptor{{Entries: []request.Entry{{Key: "user", Value: "alice"}}}}
 	var ans request.Answer
 	for range 10 {
-		if f.Decide(req, &ans); ans.Outcome != request.Admitted {
+		f.Decide(req, &ans)
+		if ans.Outcome != request.Admitted {
 			t.Fatalf("the outcome is %v", ans.Outcome)
 		}
 	}
 	expectUsed(t, f, req, 0)
-	req.Descriptors[0].HasCost, req.Descriptors[0].Cost = true, 5
+	req.Descriptors[0].HasCost = true
+	req.Descriptors[0].Cost = 5
 	f.Decide(req, &ans)
 	req.Descriptors[0].HasCost = false
-	if f.Decide(req, &ans); ans.Outcome != request.Denied {
+	f.Decide(req, &ans)
+	if ans.Outcome != request.Denied {
 		t.Errorf("after the cost of a descriptor has used up the quota, the outcome is %v", ans.Outcome)
 	}
 }
@@ -164,21 +174,24 @@ func TestTheRequestAloneCanDecideAResponseCost(t *testing.T) {
 		path string
 		want request.Outcome
 	}{{"/", request.Admitted}, {"/export", request.Admitted}, {"/export", request.Admitted}, {"/export", request.Denied}, {"/", request.Admitted}} {
-		if req.HTTP.Path = c.path; f.Open(req, &ans) != nil || ans.Outcome != c.want {
+		req.HTTP.Path = c.path
+		if f.Open(req, &ans) != nil || ans.Outcome != c.want {
 			t.Errorf("request %d has an exchange, or the outcome %v", i, ans.Outcome)
 		}
 	}
 	req.HTTP.Path = "/login"
 	open(t, f, req).End(&request.Response{Status: 401})
 	expectUsed(t, f, req, 5)
-	if req.HTTP.Path = "/"; f.Open(req, &ans) != nil || ans.Outcome != request.Denied {
+	req.HTTP.Path = "/"
+	if f.Open(req, &ans) != nil || ans.Outcome != request.Denied {
 		t.Errorf("without tokens, the outcome is %v", ans.Outcome)
 	}
 }
 
 func TestAnOverrideAppliesToAResponseCost(t *testing.T) {
 	l := daily(10, "usage.output")
-	l.Key, l.Overrides = []string{"request.host"}, []policy.Override{
+	l.Key = []string{"request.host"}
+	l.Overrides = []policy.Override{
 		{Key: []string{"gold"}, Rate: &policy.Rate{Requests: 100, Per: "24h"}}, {Key: []string{"free"}, Unlimited: true},
 	}
 	f, req := alone(t, l)
@@ -190,7 +203,8 @@ func TestAnOverrideAppliesToAResponseCost(t *testing.T) {
 	l.Rate.Per = "1m" // so it is not billed
 	f, req = alone(t, l)
 	var ans request.Answer
-	if req.HTTP.Host = "free"; f.Open(req, &ans) != nil || ans.Outcome != request.Admitted {
+	req.HTTP.Host = "free"
+	if f.Open(req, &ans) != nil || ans.Outcome != request.Admitted {
 		t.Errorf("an unlimited client has an exchange, or the outcome %v", ans.Outcome)
 	}
 }
@@ -225,7 +239,8 @@ func TestAnExchangeIsRenewedUntilItEnds(t *testing.T) {
 
 func TestALocalLimitCannotHaveAResponseCost(t *testing.T) {
 	l := daily(5, failedLogin)
-	l.Name, l.Sharing = "logins", "Local"
+	l.Name = "logins"
+	l.Sharing = "Local"
 	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
 	if err == nil || !strings.Contains(err.Error(), "use Gossip or Exact") {
 		t.Errorf("the error is %v", err)

@@ -37,7 +37,8 @@ type Timing struct {
 }
 
 func (f *Frontend) record(req *request.Request, ans *request.Answer, t Timing) {
-	if f.Record(req, ans); f.Explain != nil {
+	f.Record(req, ans)
+	if f.Explain != nil {
 		f.Explain(req, ans, t)
 	}
 }
@@ -92,7 +93,9 @@ func (f *Frontend) beginHolding(req *request.Request, ans *request.Answer, await
 	}
 	p = pendingPool.Get().(*Pending)
 	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(0)}
-	p.op.Reservation.SlotTimeout, p.op.Reservation.AwaitsResponse, p.op.Reservation.Timeout = slotTimeout, awaitsResponse, responseTimeout
+	p.op.Reservation.SlotTimeout = slotTimeout
+	p.op.Reservation.AwaitsResponse = awaitsResponse
+	p.op.Reservation.Timeout = responseTimeout
 	return f.start(p, &p.op)
 }
 

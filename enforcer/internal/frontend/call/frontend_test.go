@@ -72,10 +72,12 @@ func TestACanceledReservationReturnsItsTokens(t *testing.T) {
 	if _, err := op.Step(f.Runner.now(), nil); err != nil || op.Holds().IsZero() {
 		t.Fatalf("reserved %v, %v", op.Holds(), err)
 	}
-	if op.Cancel(f.Runner.now()); ans.Outcome != request.Abandoned || !op.Holds().IsZero() {
+	op.Cancel(f.Runner.now())
+	if ans.Outcome != request.Abandoned || !op.Holds().IsZero() {
 		t.Errorf("the outcome is %v, with the holds %v", ans.Outcome, op.Holds())
 	}
-	if f.Decide(req, &ans); ans.Outcome != request.Admitted {
+	f.Decide(req, &ans)
+	if ans.Outcome != request.Admitted {
 		t.Errorf("the next request is %v with %d tokens left", ans.Outcome, ans.Verdict.Remaining)
 	}
 }
@@ -92,7 +94,8 @@ func TestASettlementCountsAlthoughItsCallerHasLeft(t *testing.T) {
 	if err := f.Settle(left, handle, 50); !errors.Is(err, ErrCallerLeft) {
 		t.Errorf("Settle returns %v", err)
 	}
-	if f.Decide(req, &ans); ans.Verdict.Remaining != 49 {
+	f.Decide(req, &ans)
+	if ans.Verdict.Remaining != 49 {
 		t.Errorf("%d tokens are left, want 100 - 50 - 1", ans.Verdict.Remaining)
 	}
 }
@@ -145,7 +148,8 @@ func TestEveryKindOfCallSharesTheBound(t *testing.T) {
 		if waited := time.Since(began); waited != 0 {
 			t.Errorf("a reservation and a settlement waited for %v", waited)
 		}
-		if f.Cancel(&first); f.Runner.waiting.Load() != maxWaiting-1 {
+		f.Cancel(&first)
+		if f.Runner.waiting.Load() != maxWaiting-1 {
 			t.Errorf("%d calls wait, want %d", f.Runner.waiting.Load(), maxWaiting-1)
 		}
 	})

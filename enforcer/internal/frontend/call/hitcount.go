@@ -37,7 +37,8 @@ func (t *CountHits) Step(now limit.Instant, w Waiter) (pending bool, err error) 
 		return !t.waiter.answered.Load(), nil
 	}
 	t.watch.start(now)
-	t.waiter.next, t.Call.Waiter = w, &t.waiter
+	t.Call.Waiter = &t.waiter
+	t.waiter.next = w
 	return t.Tallies.Begin(now, &t.Call), nil
 }
 

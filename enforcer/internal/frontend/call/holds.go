@@ -63,7 +63,9 @@ func (h Holds) split() (slots, tokens Holds) {
 
 // handleOf returns the handle of a granted reservation.
 func handleOf(e *engine.Engine, r *engine.Reservation) string {
-	tickets, responses, b := r.Tickets(), r.ResponseHolds(), []byte{0}
+	tickets := r.Tickets()
+	responses := r.ResponseHolds()
+	b := []byte{0}
 	if len(tickets)+len(responses) == 0 {
 		return r.Handle().String()
 	}
@@ -103,9 +105,12 @@ func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
 	positions := make([]int, len(responses)) // of their tickets
 	for i := range responses {
 		h := &responses[i]
-		h.Descriptor, positions[i] = int(r.Uvarint(request.MaxDescriptors))-1, int(r.Uvarint(hold.MaxParts))-1
-		if h.IsTicket = positions[i] >= 0; !h.IsTicket {
-			h.ID, h.LimitID = hold.ID{Hi: r.Uint64(), Lo: handle.ID.Lo}, r.Uint64()
+		h.Descriptor = int(r.Uvarint(request.MaxDescriptors)) - 1
+		positions[i] = int(r.Uvarint(hold.MaxParts)) - 1
+		h.IsTicket = positions[i] >= 0
+		if !h.IsTicket {
+			h.ID = hold.ID{Hi: r.Uint64(), Lo: handle.ID.Lo}
+			h.LimitID = r.Uint64()
 			h.Estimate = limit.Amount(r.Uvarint(uint64(decide.MaxFixedRequests)))
 		}
 	}
@@ -115,7 +120,9 @@ func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
 	}
 	for i, at := range positions {
 		if h := &responses[i]; h.IsTicket {
-			h.ID, h.LimitID, h.Estimate = hold.ID(tickets[at].ID()), tickets[at].Rule().Limit, tickets[at].Estimate()
+			h.ID = hold.ID(tickets[at].ID())
+			h.LimitID = tickets[at].Rule().Limit
+			h.Estimate = tickets[at].Estimate()
 		}
 	}
 	return holdsOf(handle, b[0] == 1, tickets, responses), nil

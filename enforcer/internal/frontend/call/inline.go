@@ -41,8 +41,10 @@ func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, re
 		c.op.Check = Check{Engine: f.Engine, Request: req, Answer: ans}
 		c.Call = Call{Operation: &c.op.Check, Caller: req.Caller}
 		if reserves {
-			c.op.Reservation, c.Operation = newExchangeReservation(reserveFor), &c.op
-			c.op.Reservation.Stage, c.op.kind = stage, kind
+			c.op.Reservation = newExchangeReservation(reserveFor)
+			c.Operation = &c.op
+			c.op.Reservation.Stage = stage
+			c.op.kind = kind
 			if c.Leased {
 				c.op.Reservation.MaxSlotTimeout = slotLease
 			}

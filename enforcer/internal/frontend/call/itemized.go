@@ -165,7 +165,8 @@ func (it *itemizer) addResponseCosts(e *engine.Engine) error {
 		if _, named := it.costs[h.ID]; named || l == nil || l.ResponseCost == nil || it.Response == nil && it.Cost != nil {
 			continue
 		}
-		if h.Limit = l.CompiledLimit; it.Response != nil && it.Request == nil && h.ReadsRequest() {
+		h.Limit = l.CompiledLimit
+		if it.Response != nil && it.Request == nil && h.ReadsRequest() {
 			return fmt.Errorf(`the cost of %s reads the request too: repeat it as "request", or send the cost in "costs"`, l.Name)
 		}
 		priced = append(priced, h)

@@ -46,7 +46,8 @@ type stopwatch struct {
 // start does nothing if the stopwatch is already running.
 func (s *stopwatch) start(now limit.Instant) {
 	if !s.running {
-		s.began, s.running = now, true
+		s.began = now
+		s.running = true
 	}
 }
 

@@ -25,7 +25,8 @@ type Reserve struct {
 
 // Step implements Operation.
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
-	r.Reservation.Turn, r.Reservation.WantsTickets = r.start(now), true
+	r.Reservation.Turn = r.start(now)
+	r.Reservation.WantsTickets = true
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
 	if err != nil && r.deniesAfter(err) {
@@ -40,7 +41,8 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 // SetUnavailable sets the answer to a request that is denied because its limits cannot be checked now.
 func SetUnavailable(req *request.Request, ans *request.Answer) {
 	ans.Reset(len(req.Descriptors))
-	ans.Outcome, ans.KnownDomain = request.Denied, true
+	ans.Outcome = request.Denied
+	ans.KnownDomain = true
 	ans.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
 }
 
@@ -59,7 +61,8 @@ func (r *Reserve) Expire(now limit.Instant) error {
 // Cancel implements Operation. An owner may already have granted a slot or tokens, and only a
 // decision finds them. So Cancel decides a pending request, and returns whatever it got.
 func (r *Reserve) Cancel(now limit.Instant) {
-	if r.leave(now); r.watch.running {
+	r.leave(now)
+	if r.watch.running {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
 		newSettle(r.Engine, r.Holds(), 0, nil, ^r.Reservation.Hold.Lo).Send(now)

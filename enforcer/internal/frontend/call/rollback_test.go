@@ -14,7 +14,9 @@ import (
 
 func (p *simulatedPool) reserve(estimate limit.Amount, timeout limit.Span) Holds {
 	r := &Reserve{Reservation: engine.Reservation{Hold: hold.ID{Hi: p.Rand().Uint64(), Lo: p.Rand().Uint64()}, Timeout: timeout}}
-	r.Engine, r.Request, r.Answer = p.nodes[0], &request.Request{Domain: "web", Cost: estimate, HTTP: &request.HTTP{}}, new(request.Answer)
+	r.Engine = p.nodes[0]
+	r.Request = &request.Request{Domain: "web", Cost: estimate, HTTP: &request.HTTP{}}
+	r.Answer = new(request.Answer)
 	if err := p.run(r); err != nil || len(r.Holds().tickets) != 1 {
 		p.t.Fatalf("the reservation has %d tickets (%v)", len(r.Holds().tickets), err)
 	}
@@ -37,7 +39,8 @@ func (p *simulatedPool) left() (tokens limit.Amount) {
 	p.Run(3 * limit.Second)
 	for ; tokens <= 1000; tokens += 10 {
 		c := &Check{Engine: p.nodes[0], Request: &request.Request{Domain: "web", Cost: 10, HTTP: &request.HTTP{}}, Answer: new(request.Answer)}
-		if _ = p.run(c); c.Answer.Outcome != request.Admitted {
+		_ = p.run(c)
+		if c.Answer.Outcome != request.Admitted {
 			break
 		}
 		p.Run(50 * limit.Millisecond)

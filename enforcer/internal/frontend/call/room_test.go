@@ -30,7 +30,8 @@ func teams(t *testing.T, namespaces ...string) *policy.Snapshot {
 	var all []policy.Policy
 	for _, namespace := range namespaces {
 		for name, l := range kinds {
-			l.Name, l.Key = "limit", []string{"request.host"}
+			l.Name = "limit"
+			l.Key = []string{"request.host"}
 			all = append(all, policy.Policy{Namespace: namespace, Name: name, Domain: namespace + "." + name, Limits: []policy.Limit{l}})
 		}
 	}
@@ -44,7 +45,8 @@ func teams(t *testing.T, namespaces ...string) *policy.Snapshot {
 // reservation returns a reservation of a client that lasts for a day.
 func (p *simulatedPool) reservation(node int, domain, client string, cost limit.Amount) *Reserve {
 	r := &Reserve{Reservation: engine.Reservation{Hold: hold.ID{Hi: p.Rand().Uint64(), Lo: p.Rand().Uint64()}, Timeout: limit.Day}}
-	r.Engine, r.Answer = p.nodes[node%len(p.nodes)], new(request.Answer)
+	r.Engine = p.nodes[node%len(p.nodes)]
+	r.Answer = new(request.Answer)
 	r.Request = &request.Request{Domain: domain, Cost: cost, HTTP: &request.HTTP{Host: client}}
 	return r
 }
@@ -81,9 +83,11 @@ func (p *simulatedPool) granted(domain, clients string, cost limit.Amount, first
 func (p *simulatedPool) use(namespace, clients string) {
 	p.t.Helper()
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		rounds, cost := 1, limit.Amount(10)
+		rounds := 1
+		cost := limit.Amount(10)
 		if kind == "slots" {
-			rounds, cost = 2, 1
+			rounds = 2
+			cost = 1
 		}
 		for range rounds {
 			if n := p.granted(namespace+"."+kind, clients, cost, 0); n != 20 {
@@ -191,7 +195,8 @@ func TestTheRoomOfDeletedPoliciesIsFreeAtOnce(t *testing.T) {
 	}
 	p.Run(35 * limit.Second)
 	before := p.frames
-	if p.Run(10 * limit.Second); p.frames-before > 300 {
+	p.Run(10 * limit.Second)
+	if p.frames-before > 300 {
 		t.Errorf("the idle pool sends %d frames in 10 s", p.frames-before)
 	}
 }

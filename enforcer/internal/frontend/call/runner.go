@@ -65,7 +65,9 @@ func (c *Call) Release() {
 	if c.ignoreDrain != nil {
 		c.ignoreDrain()
 	}
-	c.runner, c.counted, c.ignoreDrain = nil, false, nil
+	c.runner = nil
+	c.counted = false
+	c.ignoreDrain = nil
 }
 
 // Runner drives Operations in real time. An enforcer has one. It is safe for concurrent use.
@@ -96,7 +98,8 @@ func (r *Runner) Drain() { r.drain() }
 // Step advances a call without blocking. While the call is pending, step it again when w is woken,
 // and when its Timeout has dropped to 0.
 func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
-	now, op := r.now(), c.Operation
+	now := r.now()
+	op := c.Operation
 	switch {
 	case hasLeft(c.Caller):
 		op.Cancel(now)
@@ -130,7 +133,8 @@ func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err 
 		c.counted = false
 		r.waiting.Add(-1)
 	case !queued && !c.counted:
-		if c.counted = true; r.waiting.Add(1) > maxWaiting {
+		c.counted = true
+		if r.waiting.Add(1) > maxWaiting {
 			return false, c.Operation.Expire(now)
 		}
 	}

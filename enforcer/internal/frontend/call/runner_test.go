@@ -43,7 +43,8 @@ func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, lim
 		t.Fatal(err)
 	}
 	now := clock.New()
-	names, nodes := [2]string{"a", "b"}, [2]*engine.Engine{}
+	names := [2]string{"a", "b"}
+	nodes := [2]*engine.Engine{}
 	for i, name := range names {
 		if nodes[i], err = engine.New(engine.Options{Node: limit.NodeID(name), Seed: match.Seed{byte(i)}, Born: now.Now(), MaxKeys: 1000}); err != nil {
 			t.Fatal(err)
@@ -59,7 +60,8 @@ func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, lim
 			node.Tick(now.Now(), &out)
 			for at := i; len(out) > 0; { // until both have nothing to answer
 				frames := out
-				out, at = nil, 1-at
+				out = nil
+				at = 1 - at
 				for _, frame := range frames {
 					_ = nodes[at].Receive(now.Now(), names[1-at], frame, &out)
 				}
@@ -124,7 +126,8 @@ func TestARequestWaitsLongerDuringAHandOver(t *testing.T) {
 			f, req := silentAfter(t, "Deny", func(*engine.Engine, limit.Instant) bool { return true })
 			req.Patience = c.timeout
 			began := time.Now()
-			if f.Decide(req, new(request.Answer)); time.Since(began) != c.took {
+			f.Decide(req, new(request.Answer))
+			if time.Since(began) != c.took {
 				t.Errorf("with the timeout %v, a request waits for %v, want %v", c.timeout.Duration(), time.Since(began), c.took)
 			}
 		})
@@ -149,7 +152,8 @@ func TestACallerThatLeavesIsNotCharged(t *testing.T) {
 		d, req := silentOwner(t, "Admit")
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		req.Caller, req.Patience = ctx, 20*limit.Millisecond
+		req.Caller = ctx
+		req.Patience = 20 * limit.Millisecond
 		var ans request.Answer
 		left := 0
 		d.Record = func(_ *request.Request, ans *request.Answer) {
@@ -176,7 +180,8 @@ func TestTheNumberOfWaitingCallsIsBounded(t *testing.T) {
 		d.Runner.waiting.Store(maxWaiting)
 		began := time.Now()
 		var ans request.Answer
-		if d.Decide(req, &ans); time.Since(began) != 0 || ans.Outcome != request.Admitted {
+		d.Decide(req, &ans)
+		if time.Since(began) != 0 || ans.Outcome != request.Admitted {
 			t.Errorf("%v after %v, want admitted immediately", ans.Outcome, time.Since(began))
 		}
 		if got := d.Runner.waiting.Load(); got != maxWaiting {

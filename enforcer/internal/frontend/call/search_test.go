@@ -29,7 +29,9 @@ func TestASettlementThatOvertakesItsHoldIsNotLost(t *testing.T) {
 	p := newSimulatedPool(t, 3, compile(t, perMinute()))
 	p.Split([]string{"0"})
 	r := &Reserve{Reservation: engine.Reservation{Hold: p.holdOwnedBy(1), Timeout: limit.Hour}}
-	r.Engine, r.Request, r.Answer = p.nodes[0], &request.Request{Domain: "web", Cost: 200, HTTP: &request.HTTP{}}, new(request.Answer)
+	r.Engine = p.nodes[0]
+	r.Request = &request.Request{Domain: "web", Cost: 200, HTTP: &request.HTTP{}}
+	r.Answer = new(request.Answer)
 	if _, err := r.Step(p.Now(), nil); err != nil || r.Answer.Outcome != request.Admitted {
 		t.Fatalf("the reservation is %s (%v)", r.Answer.Outcome, err)
 	}

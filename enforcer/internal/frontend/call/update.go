@@ -123,7 +123,8 @@ func (u *Update) deferCosts(now limit.Instant, holds []engine.ResponseHold, id s
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
-	if pending = u.locate(now, w); !pending {
+	pending = u.locate(now, w)
+	if !pending {
 		pending, err = u.stepTickets(now, w)
 	}
 	for i := range u.owned {

@@ -51,7 +51,8 @@ func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
 	end := func(cost int64) ending {
 		return func(f *Frontend, r *Reserve) { f.exchangeOf(r).EndWithCost(cost, nil, nil) }
 	}
-	rate, both := []policy.Limit{perYear(100)}, []policy.Limit{perYear(100), oneSlot("1h")}
+	rate := []policy.Limit{perYear(100)}
+	both := []policy.Limit{perYear(100), oneSlot("1h")}
 	for name, c := range map[string]struct {
 		limits []policy.Limit
 		end    ending
@@ -71,7 +72,8 @@ func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
 		if err := f.Runner.Run(nil, op); err != nil || !op.granted {
 			t.Fatalf("%s: the reservation is not granted (%v)", name, err)
 		}
-		if c.end(f, op); left(f) != c.want {
+		c.end(f, op)
+		if left(f) != c.want {
 			t.Errorf("%s: %v are left, want %v", name, left(f), c.want)
 		}
 	}
@@ -96,7 +98,8 @@ func TestAnExpiredSlotDoesNotFailItsHold(t *testing.T) {
 
 func TestACanceledReservationReturnsItsFinalCosts(t *testing.T) {
 	input, requests := perYear(100), perYear(100)
-	input.Key, requests.Cost = []string{"descriptor['input']"}, "7"
+	input.Key = []string{"descriptor['input']"}
+	requests.Cost = "7"
 	f, req := alone(t, input, requests)
 	req.Descriptors = []request.Descriptor{{Entries: []request.Entry{{Key: "input"}}, Cost: 60, HasCost: true}, {}}
 	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: new(request.Answer)}, Reservation: newReservation(time.Hour)}
@@ -105,7 +108,8 @@ func TestACanceledReservationReturnsItsFinalCosts(t *testing.T) {
 	}
 	op.Cancel(f.Runner.now())
 	var ans request.Answer
-	if f.Decide(req, &ans); ans.Applied[0].Remaining != 100-7 || ans.Applied[1].Remaining != 100-60 {
+	f.Decide(req, &ans)
+	if ans.Applied[0].Remaining != 100-7 || ans.Applied[1].Remaining != 100-60 {
 		t.Errorf("the next request leaves %+v", ans.Applied)
 	}
 }

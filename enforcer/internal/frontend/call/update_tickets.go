@@ -72,7 +72,8 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 		case record.Open:
 		}
 	}
-	u.queries, u.renewing = u.queries[:0], true
+	u.queries = u.queries[:0]
+	u.renewing = true
 	for _, t := range u.tickets {
 		u.queries = append(u.queries, records.Renew(now, t, now.Add(u.timeout), w))
 	}

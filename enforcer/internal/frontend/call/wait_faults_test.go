@@ -92,7 +92,8 @@ func TestLostFramesLeakNoSlotAndStrandNoRequest(t *testing.T) {
 		}
 	}
 	c.loops("audit", anyNode, 20, limit.Minute)
-	if c.Run(limit.Second); c.inUse != 20 || c.mostInUse != 20 {
+	c.Run(limit.Second)
+	if c.inUse != 20 || c.mostInUse != 20 {
 		t.Errorf("%d slots are free in the end, and up to %d were in use", c.inUse, c.mostInUse)
 	}
 }
@@ -118,7 +119,8 @@ func TestAnOlderOwnerDeniesAtOnce(t *testing.T) {
 	c.send("a", 0, limit.Minute, nil)
 	c.Run(10 * ms)
 	v := c.send("b", (c.owner()+1)%3, ms, nil)
-	if c.Run(10 * ms); !v.over || v.Answer.Outcome != request.Denied || v.Answer.Unavailable() {
+	c.Run(10 * ms)
+	if !v.over || v.Answer.Outcome != request.Denied || v.Answer.Unavailable() {
 		t.Errorf("the request is still waiting, or got %+v", v.Answer.Verdict)
 	}
 }
@@ -142,7 +144,8 @@ func TestAWaitWithoutTheOwner(t *testing.T) {
 func TestRemovingALimitDeniesNobodyAtANodeThatLagsBehind(t *testing.T) {
 	withoutQueue := bucket("Exact")
 	withoutQueue.Wait = nil
-	withoutQueue.Rate.Requests, withoutQueue.Burst = 100, 50
+	withoutQueue.Rate.Requests = 100
+	withoutQueue.Burst = 50
 	other := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
 	for name, l := range map[string]policy.Limit{"Exact": withoutQueue, "shared": sharedRate(100, 50), "slots": capacity(20)} {
 		for lagging := range 3 {

@@ -43,7 +43,8 @@ func (c *crowd) busiestSecond() (most limit.Amount) {
 		if !v.granted {
 			continue
 		}
-		second, sum = append(second, v), sum+v.Request.Cost
+		second = append(second, v)
+		sum += v.Request.Cost
 		for ; v.began.Add(v.took).Sub(second[0].began.Add(second[0].took)) > limit.Second; second = second[1:] {
 			sum -= second[0].Request.Cost
 		}
@@ -233,7 +234,8 @@ func TestABucketOutlivesItsQueue(t *testing.T) {
 		c.Run(250 * ms)
 		end(c, all)
 		c.Run(1500 * ms)
-		c.maxWait, c.ended = 0, nil
+		c.maxWait = 0
+		c.ended = nil
 		for range 5 {
 			c.send("a", 0, ms, nil)
 		}

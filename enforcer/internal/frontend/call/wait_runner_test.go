@@ -23,8 +23,10 @@ func fullCapacity(t *testing.T) (*Frontend, func(context.Context) *request.Answe
 		t.Fatalf("the slot is not free: %v", err)
 	}
 	return f, func(ctx context.Context) *request.Answer {
-		waits, ans := *req, new(request.Answer)
-		waits.MaxWait, waits.Caller = limit.Minute, ctx
+		waits := *req
+		ans := new(request.Answer)
+		waits.MaxWait = limit.Minute
+		waits.Caller = ctx
 		_, _ = f.Reserve(&waits, ans, time.Hour)
 		return ans
 	}
@@ -87,7 +89,8 @@ func TestTheSlotsOfAnExchangeNeedRenewals(t *testing.T) {
 				f.Engine.Tick(f.Runner.now(), new(outbox))
 			}
 			var next request.Answer
-			if f.Decide(req, &next); (next.Outcome == request.Denied) != renews {
+			f.Decide(req, &next)
+			if (next.Outcome == request.Denied) != renews {
 				t.Errorf("renews: %v: the next request is %v", renews, next.Outcome)
 			}
 		})

@@ -58,8 +58,10 @@ func TestABurstIsDelayedToTheRate(t *testing.T) {
 				t.Errorf("%s: request %d is admitted after %v", name, i+1, took)
 			}
 		}
-		if pool.loops("audit", anyNode, 2, limit.Minute); len(c.limits) > 1 {
-			if pool.Run(limit.Second); pool.inUse != 2 {
+		pool.loops("audit", anyNode, 2, limit.Minute)
+		if len(c.limits) > 1 {
+			pool.Run(limit.Second)
+			if pool.inUse != 2 {
 				t.Errorf("%s: %d of 2 slots are free afterwards", name, pool.inUse)
 			}
 		}
@@ -101,7 +103,8 @@ func TestAFloodLeavesRoomInTheLinesForTokens(t *testing.T) {
 	for range 8 {
 		c.send("modest", 0, ms, nil)
 	}
-	if c.Run(2 * limit.Second); len(c.denied("modest")) > 0 || len(c.denied("flood")) != 18 {
+	c.Run(2 * limit.Second)
+	if len(c.denied("modest")) > 0 || len(c.denied("flood")) != 18 {
 		t.Errorf("%d modest requests are denied, and %d of the flood, want 0 and 18", len(c.denied("modest")), len(c.denied("flood")))
 	}
 }

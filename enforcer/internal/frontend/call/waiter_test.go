@@ -22,7 +22,8 @@ func TestAWaiterForgetsEarlierWakeUps(t *testing.T) {
 		if woken() {
 			t.Error("woken by an earlier request")
 		}
-		if w.Wake(); !woken() {
+		w.Wake()
+		if !woken() {
 			t.Error("not woken")
 		}
 	}

@@ -46,7 +46,8 @@ func (b Bindings) add(text string) bool {
 	switch kind {
 	case "serviceaccount":
 		var a token.Account
-		if a.Namespace, a.Name, _ = strings.Cut(name, "/"); !isNamespace(a.Namespace) || a.Name == "" {
+		a.Namespace, a.Name, _ = strings.Cut(name, "/")
+		if !isNamespace(a.Namespace) || a.Name == "" {
 			return false
 		}
 		set = setOf(b.accounts, a)

@@ -81,7 +81,8 @@ func (c *Caller) useCertificate(local net.Addr) bool {
 
 // useToken identifies the caller by the last of its tokens, which the nearest proxy has added.
 func (c *Caller) useToken(tokens []string) {
-	g, text := c.frontend.guard, ""
+	g := c.frontend.guard
+	text := ""
 	if len(tokens) > 0 {
 		text = strings.TrimPrefix(tokens[len(tokens)-1], "Bearer ")
 	}

@@ -41,7 +41,8 @@ func restricted(t testing.TB) (*Frontend, string) {
 
 func TestAKnownCallerCostsAlmostNoAllocation(t *testing.T) {
 	f, text := restricted(t)
-	r, values := httptest.NewRequest(http.MethodGet, "/", nil), []string{text}
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	values := []string{text}
 	if n := testing.AllocsPerRun(100, func() {
 		r.Header[Header] = values
 		if _, err := f.AuthorizeDomain(r, "shop.web"); err != nil {
@@ -142,7 +143,8 @@ func FuzzParseBindings(f *testing.F) {
 
 func BenchmarkAKnownToken(b *testing.B) {
 	f, text := restricted(b)
-	r, values := httptest.NewRequest(http.MethodGet, "/", nil), []string{text}
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
+	values := []string{text}
 	for b.Loop() {
 		r.Header[Header] = values
 		if _, err := f.AuthorizeDomain(r, "shop.web"); err != nil {

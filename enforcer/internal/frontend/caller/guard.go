@@ -116,7 +116,8 @@ type Frontend struct {
 
 // Frontend returns the checks of a front end. Metrics have its name as a label.
 func (g *Guard) Frontend(name string) *Frontend {
-	f, action := &Frontend{guard: g}, "allowed"
+	f := &Frontend{guard: g}
+	action := "allowed"
 	if g.refuses {
 		action = "refused"
 	}

@@ -106,7 +106,8 @@ func (f *Files) Config(validate bool, protocols ...string) *tls.Config {
 		now := f.current.Load()
 		c := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{now.pair}}
 		if validate && now.clientCAs != nil {
-			c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, now.clientCAs
+			c.ClientAuth = tls.RequireAndVerifyClientCert
+			c.ClientCAs = now.clientCAs
 		}
 		return c, nil
 	}

@@ -112,8 +112,10 @@ func serial(t *testing.T, p certtest.Pair) string {
 
 func TestNewFilesAreUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authority, in := certtest.New(t), newFolder(t)
-		first, second := authority.Issue(name), authority.IssueUntil(time.Now().Add(2*time.Hour), name)
+		authority := certtest.New(t)
+		in := newFolder(t)
+		first := authority.Issue(name)
+		second := authority.IssueUntil(time.Now().Add(2*time.Hour), name)
 		var log bytes.Buffer
 		files, err := certificate.Open(in.paths(first), slog.New(slog.NewTextHandler(&log, nil)))
 		if err != nil {
@@ -162,7 +164,10 @@ func TestNewFilesAreUsed(t *testing.T) {
 }
 
 func TestClientCertificates(t *testing.T) {
-	authority, clients, more, others := certtest.New(t), certtest.New(t), certtest.New(t), certtest.New(t)
+	authority := certtest.New(t)
+	clients := certtest.New(t)
+	more := certtest.New(t)
+	others := certtest.New(t)
 	in := newFolder(t)
 	files, err := certificate.Open(in.paths(authority.Issue(name), clients, more), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -206,7 +211,9 @@ func TestClientCertificates(t *testing.T) {
 // A client cannot resume its session after its certificate authority has been removed.
 func TestASessionEndsWhenItsAuthorityIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authority, before, after := certtest.New(t), certtest.New(t), certtest.New(t)
+		authority := certtest.New(t)
+		before := certtest.New(t)
+		after := certtest.New(t)
 		in := newFolder(t)
 		pair := authority.Issue(name)
 		files, err := certificate.Open(in.paths(pair, before), slog.New(slog.DiscardHandler))
@@ -214,7 +221,8 @@ func TestASessionEndsWhenItsAuthorityIsRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 		go files.Run(t.Context())
-		server, client := files.Config(true), authority.Client(name, before.Issue("envoy"))
+		server := files.Config(true)
+		client := authority.Client(name, before.Issue("envoy"))
 		client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 		for _, resumes := range []bool{false, true} {
 			conn, err := shake(t, server, client)
@@ -231,7 +239,8 @@ func TestASessionEndsWhenItsAuthorityIsRemoved(t *testing.T) {
 }
 
 func TestOpenErrors(t *testing.T) {
-	authority, in := certtest.New(t), newFolder(t)
+	authority := certtest.New(t)
+	in := newFolder(t)
 	pair := authority.Issue(name)
 	good := in.paths(pair)
 	key := in.write("other.key", authority.Issue(name).Key)

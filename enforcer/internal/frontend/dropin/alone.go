@@ -41,8 +41,11 @@ func (r Replicas) Watch(ctx context.Context) {
 				r.Log.Info("this replica counts together with others")
 			}
 			seconds = 0
-		} else if seconds++; seconds == aloneAfter {
-			r.Log.Warn("this replica counts alone, because it reaches no other: if there are several, check SLUICE_PEERS and the gossip port")
+		} else {
+			seconds++
+			if seconds == aloneAfter {
+				r.Log.Warn("this replica counts alone, because it reaches no other: if there are several, check SLUICE_PEERS and the gossip port")
+			}
 		}
 	}
 }

@@ -19,7 +19,8 @@ func (s *Service) answer(c *decision, ans *request.Answer) {
 	ans.Reset(len(c.rules))
 	ans.KnownDomain = c.known
 	for i, h := range c.counted {
-		r, used := c.rules[i], c.used(i, h)
+		r := c.rules[i]
+		used := c.used(i, h)
 		allowed := uint64(r.RequestsPerUnit)
 		v := request.Verdict{
 			Quota: &r.quota, Denied: used > allowed && c.cost(i) >= 0,
@@ -28,9 +29,11 @@ func (s *Service) answer(c *decision, ans *request.Answer) {
 		if v.Denied {
 			v.RetryAfter = v.ResetAfter
 		}
-		ans.Descriptors[i], ans.Applied = v, append(ans.Applied, v)
+		ans.Applied = append(ans.Applied, v)
+		ans.Descriptors[i] = v
 		if !r.Shadow && !s.options.Shadow && !v.Denied && (ans.Verdict.Quota == nil || v.Remaining < ans.Verdict.Remaining) {
-			ans.Outcome, ans.Verdict = request.Admitted, v
+			ans.Outcome = request.Admitted
+			ans.Verdict = v
 		}
 	}
 	switch denying := s.denying(c, ans); {
@@ -38,14 +41,16 @@ func (s *Service) answer(c *decision, ans *request.Answer) {
 	case s.options.Shadow:
 		c.shadowed = true
 	default:
-		ans.Outcome, ans.Verdict = request.Denied, ans.Descriptors[denying]
+		ans.Outcome = request.Denied
+		ans.Verdict = ans.Descriptors[denying]
 	}
 }
 
 // denying returns the index of a descriptor that denies the call, or -1. An ordinary limit denies on its
 // own. Quotas deny only if all of them are used up.
 func (s *Service) denying(c *decision, ans *request.Answer) int {
-	usedUp, quotaLeft := -1, false
+	usedUp := -1
+	quotaLeft := false
 	for i, r := range c.rules {
 		over := r != nil && !r.Shadow && ans.Descriptors[i].Denied
 		switch {

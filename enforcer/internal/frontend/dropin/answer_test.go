@@ -23,7 +23,8 @@ func TestMetadataOfTheQuotasThatAreLeft(t *testing.T) {
 	} {
 		answer, _ := s.ShouldRateLimit(t.Context(), callOf("model=small,cost=1 model=large"))
 		got, _ := json.Marshal(answer.GetDynamicMetadata().AsMap())
-		if want = `{"descriptors":[{"entries":["model=small"],"hitsAddend":1},{"entries":["model=large"]}],"domain":"web"` + want + "}"; string(got) != want {
+		want = `{"descriptors":[{"entries":["model=small"],"hitsAddend":1},{"entries":["model=large"]}],"domain":"web"` + want + "}"
+		if string(got) != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -51,6 +51,8 @@ func (c *decision) conceal(ans *request.Answer) {
 		if ans.Verdict.Quota == &r.quota {
 			ans.Verdict.Quota = r.concealed
 		}
-		ans.Descriptors[i].Quota, applied[0].Quota, applied = r.concealed, r.concealed, applied[1:]
+		ans.Descriptors[i].Quota = r.concealed
+		applied[0].Quota = r.concealed
+		applied = applied[1:]
 	}
 }

@@ -63,7 +63,8 @@ func newService(t *testing.T, now *limit.Instant, o dropin.Options) *dropin.Serv
 		o.Now = func() limit.Instant { return *now }
 	}
 	o.Record = func(*request.Request, *request.Answer, time.Duration) {}
-	o.Runner, o.Tallies = call.NewRunner(o.Now), e.Tallies()
+	o.Runner = call.NewRunner(o.Now)
+	o.Tallies = e.Tallies()
 	s := dropin.New(o)
 	if _, err := s.SetTree(tree); err != nil {
 		t.Fatal(err)
@@ -79,12 +80,14 @@ func callOf(text string) *rlsv3.RateLimitRequest {
 		d := &ratelimitv3.RateLimitDescriptor{}
 		for entry := range strings.SplitSeq(descriptor, ",") {
 			if entry[0] == '/' {
-				call.Domain, entry = "shop/edge/http", "httproute/shop"+entry+"/rule/0/match/0/*"
+				call.Domain = "shop/edge/http"
+				entry = "httproute/shop" + entry + "/rule/0/match/0/*"
 			}
 			key, value, hasValue := strings.Cut(entry, "=")
 			switch n, _ := strconv.Atoi(value); {
 			case key == "cost":
-				d.HitsAddend, d.IsNegativeHits = wrapperspb.UInt64(uint64(max(n, -n))), n < 0
+				d.HitsAddend = wrapperspb.UInt64(uint64(max(n, -n)))
+				d.IsNegativeHits = n < 0
 			case key == "limit":
 				d.Limit = &ratelimitv3.RateLimitDescriptor_RateLimitOverride{RequestsPerUnit: uint32(n), Unit: typev3.RateLimitUnit_HOUR}
 			case hasValue:

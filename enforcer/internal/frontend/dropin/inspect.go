@@ -74,7 +74,9 @@ func (s *Service) Look(c *inspect.Client) (*inspect.Counter, error) {
 	if key := r.describe().Key; len(key) != len(c.Key) {
 		return nil, fmt.Errorf("limit %s has the key [%s]: write one value for each part; the question has %d", c.Name, strings.Join(key, ", "), len(c.Key))
 	}
-	now, values, entries := s.options.Now(), c.Key, make([]request.Entry, len(r.Path))
+	now := s.options.Now()
+	values := c.Key
+	entries := make([]request.Entry, len(r.Path))
 	for i, n := range r.Path {
 		entries[i] = request.Entry{Key: n.Key, Value: n.Value}
 		if n.IdentifiesClient() {

@@ -88,10 +88,12 @@ func (l *Loader) update(configs []ratelimit.Config, problems error) {
 	if fmt.Sprint(problems) == l.problems && reflect.DeepEqual(configs, l.configs) {
 		return
 	}
-	l.configs, l.problems = configs, fmt.Sprint(problems)
+	l.configs = configs
+	l.problems = fmt.Sprint(problems)
 	defer l.Changed()
 	tree, err := l.Service.rules.Load().tree.Next(configs)
-	if problems = errors.Join(problems, err); problems != nil && len(tree.Rules) == 0 {
+	problems = errors.Join(problems, err)
+	if problems != nil && len(tree.Rules) == 0 {
 		l.report("the configuration has no usable rule, so it is not in force", problems)
 		return
 	}

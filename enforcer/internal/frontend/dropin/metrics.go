@@ -102,7 +102,8 @@ type usage struct{ admitted, denied, admittedCalls, deniedCalls atomic.Uint64 }
 func (s *Service) addHits(c *decision, denied bool) {
 	var calls *atomic.Uint64
 	for i, h := range c.counted {
-		r, used := c.rules[i], c.used(i, h)
+		r := c.rules[i]
+		used := c.used(i, h)
 		for _, t := range s.metrics.tables {
 			if hits := t.of(r, c.Domain, c.Descriptors[i].Entries); hits != nil {
 				hits.add(r, h.Hits, used, s.options.NearRatio)

@@ -109,7 +109,8 @@ func (p *pusher) pushCounters() {
 		}
 	}
 	for i := range p.service {
-		c, m := &p.service[i], &dto.Metric{}
+		c := &p.service[i]
+		m := &dto.Metric{}
 		_ = c.Write(m) // a counter has no error
 		value := uint64(m.GetCounter().GetValue())
 		count(c.name, value-c.pushed)

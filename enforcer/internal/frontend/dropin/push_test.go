@@ -36,7 +36,8 @@ func TestSinksGetTheNamesOfRatelimit(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		go s.Push(ctx, 10*time.Second)
 		unknown, forged := callOf("a b"), callOf("team=x")
-		unknown.Domain, forged.Descriptors[0].Entries[0].Value = "other", "x:1|c\nforged"
+		unknown.Domain = "other"
+		forged.Descriptors[0].Entries[0].Value = "x:1|c\nforged"
 		s.ShouldRateLimit(ctx, unknown)
 		s.ShouldRateLimit(ctx, forged)
 		for _, call := range []string{"net=192.0.2.0/24,host=a:80", "a=1,b=2,c=3,limit=5", ""} {
@@ -47,9 +48,11 @@ func TestSinksGetTheNamesOfRatelimit(t *testing.T) {
 		want := map[string]uint64{"rate_limit.other.domain_not_found": 2, "call.should_rate_limit.service_error": 1}
 		const network = "rate_limit.web.net_192_0_2_0/24.host_a_80"
 		for _, rule := range []string{network, "rate_limit.web.a_1.b_2.c_3", "rate_limit.web.team_x_1_c_forged"} {
-			want[rule+".total_hits"], want[rule+".within_limit"] = 1, 1
+			want[rule+".total_hits"] = 1
+			want[rule+".within_limit"] = 1
 		}
-		if want[network+".near_limit"] = 1; !maps.Equal(out.counts, want) {
+		want[network+".near_limit"] = 1
+		if !maps.Equal(out.counts, want) {
 			t.Errorf("after two pushes the sink has\n%v, want\n%v", out.counts, want)
 		}
 

@@ -13,7 +13,8 @@ func TestParallelRefundsGiveBackOnlyWhatWasUsed(t *testing.T) {
 		var s *dropin.Service
 		untilRefund := 0
 		s = newService(t, nil, dropin.Options{Now: func() limit.Instant {
-			if untilRefund--; untilRefund == 0 {
+			untilRefund--
+			if untilRefund == 0 {
 				checkStep(t, s, "team=a,cost=-3: 4")
 			}
 			return 0

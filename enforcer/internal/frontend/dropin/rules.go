@@ -74,7 +74,8 @@ func nameOf(domain, rule string) inspect.Name {
 // describes the rules as policies, for operators. It matches no request. The error names unusable
 // metadata, whose rules are still in force.
 func (s *Service) SetTree(tree *ratelimit.Tree) (_ *policy.Snapshot, problems error) {
-	old, next := s.rules.Load(), &rules{tree: tree, byName: map[inspect.Name]*rule{}}
+	old := s.rules.Load()
+	next := &rules{tree: tree, byName: map[inspect.Name]*rule{}}
 	var policies []policy.Policy
 	at := map[string]int{}
 	for _, source := range tree.Rules {
@@ -88,9 +89,11 @@ func (s *Service) SetTree(tree *ratelimit.Tree) (_ *policy.Snapshot, problems er
 		}
 		r.byValue = r.Detailed || slices.ContainsFunc(r.Path, func(n *ratelimit.Node) bool { return n.ValueToMetric || n.HasKeyPattern() })
 		problems = errors.Join(problems, r.convertMetadata())
-		next.all, next.byName[name] = append(next.all, r), r
+		next.all = append(next.all, r)
+		next.byName[name] = r
 		if _, known := at[r.Domain]; !known {
-			at[r.Domain], policies = len(policies), append(policies, policy.Policy{Namespace: name.Namespace, Name: name.Policy, Domain: r.Domain})
+			at[r.Domain] = len(policies)
+			policies = append(policies, policy.Policy{Namespace: name.Namespace, Name: name.Policy, Domain: r.Domain})
 		}
 		if p := &policies[at[r.Domain]]; !r.Unlimited {
 			p.Limits = append(p.Limits, r.describe())

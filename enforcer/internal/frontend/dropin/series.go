@@ -94,7 +94,8 @@ func (t *seriesTable) of(r *rule, domain string, entries []request.Entry) *serie
 // ofValue returns the series for labels that a client has chosen. If there is no room, it returns otherwise.
 func (t *seriesTable) ofValue(l labels, otherwise *series) *series {
 	t.mu.RLock()
-	s, full := t.findLocked(l), len(t.ofValues) >= maxValueSeries
+	s := t.findLocked(l)
+	full := len(t.ofValues) >= maxValueSeries
 	t.mu.RUnlock()
 	switch {
 	case s != nil:
@@ -104,7 +105,8 @@ func (t *seriesTable) ofValue(l labels, otherwise *series) *series {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s = t.findLocked(l); s == nil {
+	s = t.findLocked(l)
+	if s == nil {
 		s = &series{}
 		t.ofValues[labels{strings.Clone(l[0]), strings.Clone(l[1]), strings.Clone(l[2])}] = s // not the rest of a long value
 	}
@@ -123,7 +125,8 @@ func (t *seriesTable) all() map[labels]*series {
 
 // labels returns the labels for the entries of a descriptor. Without entries it returns those of the rule.
 func (r *rule) labels(n naming, domain string, entries []request.Entry) (l labels) {
-	names, levels := []string{domain}, max(len(r.Path), len(entries))
+	names := []string{domain}
+	levels := max(len(r.Path), len(entries))
 	if n == byLabels {
 		levels = min(levels, len(l)-1)
 	}

@@ -107,7 +107,8 @@ func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitReques
 	s.prepare(c)
 	var ans request.Answer
 	if err := s.count(ctx, c); err != nil { // the caller has left
-		ans.Outcome, ans.KnownDomain = request.Abandoned, true
+		ans.Outcome = request.Abandoned
+		ans.KnownDomain = true
 		s.record(c, &ans, time.Since(began))
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
@@ -119,7 +120,8 @@ func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitReques
 
 // record reports a call. With Options.Explain, it conceals the names in the answer.
 func (s *Service) record(c *decision, ans *request.Answer, took time.Duration) {
-	if s.options.Record(c.Request, ans, took); s.options.Explain == nil {
+	s.options.Record(c.Request, ans, took)
+	if s.options.Explain == nil {
 		return
 	}
 	if ans.Outcome != request.Abandoned {
@@ -132,10 +134,12 @@ func translate(in *rlsv3.RateLimitRequest) *request.Request {
 	req := &request.Request{Domain: in.GetDomain(), Cost: max(1, limit.Amount(in.GetHitsAddend())), Descriptors: make([]request.Descriptor, len(in.GetDescriptors()))}
 	for i, d := range in.GetDescriptors() {
 		out := &req.Descriptors[i]
-		out.HasCost, out.Cost = d.GetHitsAddend() != nil, limit.Amount(min(d.GetHitsAddend().GetValue(), math.MaxInt64))
+		out.HasCost = d.GetHitsAddend() != nil
+		out.Cost = limit.Amount(min(d.GetHitsAddend().GetValue(), math.MaxInt64))
 		if d.GetIsNegativeHits() {
 			if !out.HasCost {
-				out.HasCost, out.Cost = true, req.Cost
+				out.HasCost = true
+				out.Cost = req.Cost
 			}
 			out.Cost = -out.Cost
 		}
@@ -165,7 +169,8 @@ func (c *decision) override(i int, o *ratelimitv3.RateLimitDescriptor_RateLimitO
 	if r := newRule(source, nameOf(c.Domain, "override")); r.quota.Per != 0 {
 		r.byValue = true
 		if c.rules[i] != nil {
-			r.usage, r.series = c.rules[i].usage, c.rules[i].series
+			r.usage = c.rules[i].usage
+			r.series = c.rules[i].series
 		}
 		c.rules[i] = r
 	}

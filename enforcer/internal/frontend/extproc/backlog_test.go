@@ -119,7 +119,8 @@ func TestASocketMustKeepUpWithItsClient(t *testing.T) {
 func TestTheSmallestBodyComesFirstAndTheLargestIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q queue
-		turns, refusals := make(chan int, 5), make(chan int, 5)
+		turns := make(chan int, 5)
+		refusals := make(chan int, 5)
 		for _, bytes := range []int{maxBacklog / 2, 3, maxBacklog / 4, 1, maxBacklog / 3} {
 			go func() {
 				if !q.enter(t.Context(), bytes, time.Now().Add(time.Second)) {

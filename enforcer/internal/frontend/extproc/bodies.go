@@ -20,7 +20,8 @@ func (x *exchange) readBody(a *arrival) (*extprocv3.ProcessingResponse, error) {
 	if a.kind == requestBody {
 		read = x.bodies.Request
 	}
-	deadline, late := x.deadlineOf(a), false
+	deadline := x.deadlineOf(a)
+	late := false
 	inTurn := func(piece []byte, end bool) ([]byte, bool, call.Action) {
 		late = time.Now().After(deadline) || !x.server.reading.enter(x.stream.Context(), a.bytes, deadline)
 		if late {

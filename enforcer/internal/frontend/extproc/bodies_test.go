@@ -239,7 +239,8 @@ func TestUsageThatIsNotUnderstoodIsReported(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {
 		var paths []string
 		s.options.Frontend.NoteUnread = func(_ uint64, path string) { paths = append(paths, path) }
-		ok, other := respond(false, ":status: 200", jsonType), download(`{"spent": 5}`, true)
+		ok := respond(false, ":status: 200", jsonType)
+		other := download(`{"spent": 5}`, true)
 		s.play(post("/generate"), upload("{}", true), ok, other)
 		s.play(post("/aborted"), upload("{}", true), ok)
 		s.play(post("/failed"), upload("{}", true), respond(false, ":status: 400", jsonType), other)

@@ -8,7 +8,8 @@ import (
 
 func TestCountingTokensNeedsNoBudget(t *testing.T) {
 	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
-		ok, generated := respond(false, ":status: 200", jsonType), download(`{"usage": {"output_tokens": 60}}`, true)
+		ok := respond(false, ":status: 200", jsonType)
+		generated := download(`{"usage": {"output_tokens": 60}}`, true)
 		s.play(post("/v1/messages/count_tokens"), ok, generated) // a server that runs its model for any path
 		s.expectUsed(60)
 		s.play(post(chat), upload("{}", true), ok, generated)

@@ -155,7 +155,8 @@ func (x *exchange) answer(a *arrival) error {
 		return err
 	}
 	x.undecided = x.bodies.Awaited()
-	x.answeredKind, x.answeredAt = a.kind, time.Now()
+	x.answeredKind = a.kind
+	x.answeredAt = time.Now()
 	return nil
 }
 
@@ -189,7 +190,8 @@ func (x *exchange) read(a *arrival) (r *extprocv3.ProcessingResponse, err error)
 		}
 		x.ended = x.ended || a.end && err == nil
 	case responseTrailers:
-		x.ended, x.response.Trailers = true, &a.headers
+		x.ended = true
+		x.response.Trailers = &a.headers
 	case requestHeaders:
 	default:
 		r = nil // a later Envoy may send other messages
@@ -220,9 +222,11 @@ func (x *exchange) deny() *extprocv3.ProcessingResponse {
 // readHeaders returns the answer to the response's headers, which adds the RateLimit headers.
 func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 	h := &m.headers
-	x.ended, x.response.Headers = m.end, h
+	x.ended = m.end
+	x.response.Headers = h
 	x.response.Status, _ = strconv.Atoi(h.Get(":status")) // Envoy has checked it
-	changesBody, next := false, call.Forward
+	changesBody := false
+	next := call.Forward
 	if x.bodies != nil {
 		changesBody, next = x.bodies.BeginResponse(x.response.Status, h)
 	}

@@ -72,7 +72,9 @@ func TestEnvoyIsAskedOnlyForWhatLimitsRead(t *testing.T) {
 
 func TestWhatAStreamCosts(t *testing.T) {
 	type messages = []*extprocv3.ProcessingRequest
-	ok, okCall, okEvents := respond(false, ":status: 200"), respond(false, ":status: 200", "content-type: application/grpc"), respond(false, ":status: 200", events)
+	ok := respond(false, ":status: 200")
+	okCall := respond(false, ":status: 200", "content-type: application/grpc")
+	okEvents := respond(false, ":status: 200", events)
 	for name, c := range map[string]struct {
 		cost     string
 		messages messages
@@ -201,7 +203,8 @@ func TestAStreamKeepsNoBody(t *testing.T) {
 	const streams, maxBytes = 50, 64 << 10
 	run(t, "", []policy.Limit{daily(1e9, "usage.total")}, func(s *stage) {
 		s.status(post(chat)) // opens the connection
-		text, before := strings.Repeat("a", 2*maxBytes), memory.Live()
+		text := strings.Repeat("a", 2*maxBytes)
+		before := memory.Live()
 		for range streams {
 			one := s.open()
 			one.send(post(chat))

@@ -21,7 +21,8 @@ const (
 // pass sends the chunks of a form that never ends. It returns what the application gets, and the status of a denial or 200.
 func (s *stage) pass(chunks ...string) (got string, status int) {
 	s.Helper()
-	one, before := s.open(), len(s.explained)
+	one := s.open()
+	before := len(s.explained)
 	defer one.leave()
 	one.send(post("/", formType))
 	for _, chunk := range chunks {
@@ -216,7 +217,8 @@ func TestADenialAnswersACallOfJSONRPC(t *testing.T) {
 func TestASmallRequestHasItsLength(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {
 		for body, changes := range map[string]bool{`{"stream": false}`: false, `{"stream": true}`: true} {
-			one, m := s.open(), upload(body, true)
+			one := s.open()
+			m := upload(body, true)
 			removed := one.send(post(chat, fmt.Sprint("content-length: ", len(body)))).GetRequestHeaders().GetResponse().GetHeaderMutation().GetRemoveHeaders()
 			r := one.send(m)
 			var want []string

@@ -67,7 +67,10 @@ func runPolicy(t *testing.T, name string, web policy.Policy, test func(*stage)) 
 	for i := range web.Limits {
 		web.Limits[i].Name = fmt.Sprint("limit-", i)
 	}
-	web.Namespace, web.Name, web.Domain, web.Usage = "shop", "web", "web", policy.OpenAI
+	web.Namespace = "shop"
+	web.Name = "web"
+	web.Domain = "web"
+	web.Usage = policy.OpenAI
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{web}})
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +88,10 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
 	s := &stage{T: t, now: now}
-	record := func(req *request.Request, _ *request.Answer) { s.decided, s.domain = *req.HTTP, req.Domain }
+	record := func(req *request.Request, _ *request.Answer) {
+		s.decided = *req.HTTP
+		s.domain = req.Domain
+	}
 	explain := func(_ *request.Request, ans *request.Answer, t call.Timing) {
 		s.explained = append(s.explained, fmt.Sprint(ans.Outcome, " ", t.Began != 0))
 	}

@@ -72,7 +72,8 @@ func hookOf(ctx context.Context) (hook, error) {
 	} else if h.domain != "" {
 		return h, nil
 	}
-	if h.gateway = get(gatewayKey); h.gateway == "" {
+	h.gateway = get(gatewayKey)
+	if h.gateway == "" {
 		return invalid("add %s with the domain of the policies, or %s with NAMESPACE/NAME of the Gateway", domainKey, gatewayKey)
 	}
 	namespace, name, _ := strings.Cut(h.gateway, "/")
@@ -88,7 +89,8 @@ func clientOf(m *message, hops int) string {
 	if hops == 0 || strings.HasSuffix(m.source, ":0") {
 		return m.source
 	}
-	client, first := m.source, true
+	client := m.source
+	first := true
 	peer, _ := canonical.Address(m.source)
 	for _, h := range slices.Backward(m.headers) {
 		for list := h.Value; h.Name == "x-forwarded-for" && list != "" && hops > 0; first = false {
@@ -96,7 +98,9 @@ func clientOf(m *message, hops int) string {
 			if !ok {
 				return client
 			}
-			if client, list = entry, rest; !first || address != peer { // most Envoys append their peer
+			client = entry
+			list = rest
+			if !first || address != peer { // most Envoys append their peer
 				hops--
 			}
 		}

@@ -82,9 +82,12 @@ func (m *message) Decode(data []byte) error {
 }
 
 func (m *message) decodePart(d *decoder, k kind, data []byte) {
-	m.kind, m.headers, m.body = k, m.headers[:0], nil
+	m.kind = k
+	m.headers = m.headers[:0]
+	m.body = nil
 	m.end = k == requestTrailers || k == responseTrailers
-	isBody, isHeaders := k == requestBody || k == responseBody, k == requestHeaders || k == responseHeaders
+	isBody := k == requestBody || k == responseBody
+	isHeaders := k == requestHeaders || k == responseHeaders
 	for f := range d.fields(data) {
 		switch {
 		case f.isVarint:
@@ -155,7 +158,8 @@ func (d *decoder) next(data *[]byte, f *field) bool {
 	for len(*data) > 0 {
 		number, encoding, size := protowire.ConsumeTag(*data)
 		if size > 0 {
-			*data, *f = (*data)[size:], field{number: number, isVarint: encoding == protowire.VarintType}
+			*data = (*data)[size:]
+			*f = field{number: number, isVarint: encoding == protowire.VarintType}
 			switch encoding {
 			case protowire.BytesType:
 				f.bytes, size = protowire.ConsumeBytes(*data)
@@ -169,7 +173,8 @@ func (d *decoder) next(data *[]byte, f *field) bool {
 			d.err = protowire.ParseError(size)
 			return false
 		}
-		if *data = (*data)[size:]; f.isVarint || encoding == protowire.BytesType {
+		*data = (*data)[size:]
+		if f.isVarint || encoding == protowire.BytesType {
 			return true
 		}
 	}

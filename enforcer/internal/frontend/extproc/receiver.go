@@ -129,11 +129,13 @@ func (r *receiver) note(a *arrival, asked time.Time, size int) {
 		r.burst = 0
 	}
 	if paused || r.behind.IsZero() || r.since > envoyBuffer {
-		r.behind, r.since = a.began, 0
+		r.behind = a.began
+		r.since = 0
 	}
 	r.burst += size + messageBytes
 	r.since += size
-	a.behind, a.bytes = r.behind, min(r.burst, longBurst)
+	a.behind = r.behind
+	a.bytes = min(r.burst, longBurst)
 }
 
 // receiveLarge reads a message when there is room for it, and gives up before Envoy does.
@@ -143,7 +145,8 @@ func (r *receiver) receiveLarge(ctx context.Context, a *arrival, size int) error
 		return errBacklog
 	}
 	a.room = r.large
-	m, done := new(message), make(chan error, 1)
+	m := new(message)
+	done := make(chan error, 1)
 	go func() {
 		defer panics.Recover()
 		done <- r.read(m, size)

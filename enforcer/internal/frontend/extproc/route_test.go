@@ -27,7 +27,8 @@ func TestTheRouteOfARequest(t *testing.T) {
 		} {
 			one := s.open(gatewayKey, "edge/public")
 			one.send(withAttributes(post("/"), map[string]any{"xds.route_name": c.name, ruleAttribute: c.rule}))
-			if one.expectEnd(); s.domain != c.want || s.decided.Route.Domain() != c.want {
+			one.expectEnd()
+			if s.domain != c.want || s.decided.Route.Domain() != c.want {
 				s.Errorf("%s: the domain is %s, want %s", what, s.domain, c.want)
 			}
 		}

@@ -105,7 +105,8 @@ func New(o Options) *Server {
 		o.Status = quotafields.Status
 	}
 	s := &Server{options: o, endStreams: newStep(), closeOthers: newStep(), endSlotStreams: newStep()}
-	s.reading.free, s.large.free = runtime.GOMAXPROCS(0), largeAtOnce
+	s.reading.free = runtime.GOMAXPROCS(0)
+	s.large.free = largeAtOnce
 	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }
 	return s
 }
@@ -190,10 +191,15 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	w.query, _ = received.Describe(&w.http)
 	w.tokens = tokens{encoded: m.tokens}
-	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route, w.http.JSON = &m.headers, &w.query, &w.tokens, nil, nil
+	w.http.Headers = &m.headers
+	w.http.Query = &w.query
+	w.http.JWT = &w.tokens
+	w.http.Route = nil
+	w.http.JSON = nil
 	wait := limit.Span(h.maxWait)
 	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, MaxWait: wait, Patience: wait + decisionTimeout, Caller: ctx}
-	if w.req.Body = request.BodyFollows; m.end {
+	w.req.Body = request.BodyFollows
+	if m.end {
 		w.req.Body = request.BodyAbsent
 	}
 	if h.gateway != "" {

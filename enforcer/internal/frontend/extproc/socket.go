@@ -36,7 +36,8 @@ func (x *exchange) sightOf(minor int) sight {
 
 // inferHandshake stands in for the headers of a response, by the first byte of its body.
 func (x *exchange) inferHandshake(first byte) {
-	x.response.Status, x.response.Headers = http.StatusOK, new(canonical.Headers)
+	x.response.Status = http.StatusOK
+	x.response.Headers = new(canonical.Headers)
 	// A frame begins with its final bit, or else with the opcode 1 or 2. JSON, events and gzip begin otherwise.
 	if first >= 0x80 || first <= 2 {
 		x.response.Status = http.StatusSwitchingProtocols

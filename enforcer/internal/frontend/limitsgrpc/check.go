@@ -86,7 +86,9 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 	if all := in.GetRequests(); len(all) == 1 && all[0].GetWait() != nil {
 		return s.checkAlone(in, stream, deadline, &from)
 	}
-	out, late, waiting := &limitsv1.CheckResponse{}, (chan *limitsv1.Decision)(nil), 0
+	out := &limitsv1.CheckResponse{}
+	late := (chan *limitsv1.Decision)(nil)
+	waiting := 0
 	for i, r := range in.GetRequests() {
 		c, pending := s.begin(ctx, deadline, &from, r)
 		if pending == nil {
@@ -116,7 +118,8 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 			return status.FromContextError(ctx.Err()).Err()
 		}
 		out = &limitsv1.CheckResponse{Decisions: []*limitsv1.Decision{<-late}}
-		for waiting--; len(late) > 0; waiting-- {
+		waiting--
+		for ; len(late) > 0; waiting-- {
 			out.Decisions = append(out.Decisions, <-late)
 		}
 	}
@@ -194,13 +197,16 @@ func (s *Service) decide(ctx context.Context, deadline time.Time, from *caller.C
 func (s *Service) begin(ctx context.Context, deadline time.Time, from *caller.Caller, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
 	c.ans.Outcome = request.NotLimited // an invalid request would keep that of an earlier one
-	if c.namespace, c.refused = from.Domain(in.GetDomain()); c.refused != nil {
+	c.namespace, c.refused = from.Domain(in.GetDomain())
+	if c.refused != nil {
 		return c, nil
 	}
-	if c.invalid = c.read(ctx, deadline, in); c.invalid != nil {
+	c.invalid = c.read(ctx, deadline, in)
+	if c.invalid != nil {
 		return c, nil
 	}
-	if c.lookUp(s); c.lacksHeaders() {
+	c.lookUp(s)
+	if c.lacksHeaders() {
 		return c, nil
 	}
 	var pending *call.Pending
@@ -236,7 +242,8 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 		return &limitsv1.Decision{Request: uint32(position), Error: quotafields.RefusedRefund(&c.ans), PermissionDenied: true}
 	}
 	d := c.decision()
-	d.Request, d.Hold = uint32(position), s.callers.Bind(c.hold, c.namespace)
+	d.Request = uint32(position)
+	d.Hold = s.callers.Bind(c.hold, c.namespace)
 	if c.hold != "" && c.in.GetReportsResponse() {
 		d.ResponseReads = responseReadsOf(s.frontend.ResponseLimits(c.hold))
 	}
@@ -250,7 +257,10 @@ func (s *Service) observeDecision(c *check) {
 
 // read fills the request. The deadline may be zero.
 func (c *check) read(ctx context.Context, deadline time.Time, in *limitsv1.Request) error {
-	c.in, c.began, c.http, c.hold = in, time.Now(), request.HTTP{}, ""
+	c.in = in
+	c.began = time.Now()
+	c.http = request.HTTP{}
+	c.hold = ""
 	c.req = request.Request{Domain: in.GetDomain(), Cost: 1, Caller: ctx, Descriptors: c.req.Descriptors[:0]}
 	if in == nil {
 		return errors.New("request is missing: send it, with at least its domain")
@@ -292,7 +302,8 @@ func (c *check) decision() *limitsv1.Decision {
 	v := &c.ans.Verdict
 	d := c.withDescription(&limitsv1.Decision{Admitted: c.ans.Outcome != request.Denied && c.ans.Outcome != request.Abandoned})
 	if c.ans.Outcome == request.Abandoned {
-		d.Unavailable, d.RetryAfterUs = true, new(time.Second.Microseconds())
+		d.Unavailable = true
+		d.RetryAfterUs = new(time.Second.Microseconds())
 		return d
 	}
 	if c.in.GetWithRate() && c.description != nil {
@@ -304,17 +315,20 @@ func (c *check) decision() *limitsv1.Decision {
 		d.Http = c.httpAnswer()
 	}
 	if v.Quota != nil {
-		d.Limit, d.InFlight = c.names.Of(v.Quota, quotafields.Name), v.Quota.InFlight
+		d.Limit = c.names.Of(v.Quota, quotafields.Name)
+		d.InFlight = v.Quota.InFlight
 	}
 	if c.ans.Unavailable() {
-		d.Unavailable, d.RetryAfterUs = true, new(min(v.RetryAfter, limit.Second).Duration().Microseconds())
+		d.Unavailable = true
+		d.RetryAfterUs = new(min(v.RetryAfter, limit.Second).Duration().Microseconds())
 		return d
 	}
 	if v.Quota == nil {
 		return d
 	}
 	if q := v.Quota; q.Per > 0 {
-		d.Remaining, d.ResetAfterUs = int64(v.Remaining), v.ResetAfter.Duration().Microseconds()
+		d.Remaining = int64(v.Remaining)
+		d.ResetAfterUs = v.ResetAfter.Duration().Microseconds()
 		if c.in.GetWithRate() {
 			d.Rate = rateOf(q)
 		}
@@ -341,7 +355,9 @@ func (c *check) httpAnswer() *limitsv1.HTTPAnswer {
 		status := quotafields.ClientStatus(&c.ans, c.status(&c.ans))
 		out.Problem = quotafields.AppendDenial(nil, &c.ans, status)
 		if c.ans.OnDeny() != nil {
-			out.Status, out.ContentType, out.Message = int32(status), quotafields.ContentType(&c.ans), quotafields.Explanation(&c.ans)
+			out.Status = int32(status)
+			out.ContentType = quotafields.ContentType(&c.ans)
+			out.Message = quotafields.Explanation(&c.ans)
 		}
 	}
 	if quotafields.Replaces(&c.ans) {

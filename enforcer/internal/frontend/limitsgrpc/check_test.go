@@ -47,7 +47,8 @@ func (brokenStream) Context() context.Context { return context.Background() }
 func (brokenStream) Send(*limitsv1.CheckResponse) error { return io.ErrClosedPipe }
 
 func TestASlotReturnsIfItsAnswerCannotBeSent(t *testing.T) {
-	s, take := withOneSlot(t), &limitsv1.Request{Domain: "web", TakeSlots: true}
+	s := withOneSlot(t)
+	take := &limitsv1.Request{Domain: "web", TakeSlots: true}
 	if err := s.Check(&limitsv1.CheckRequest{Requests: []*limitsv1.Request{take}}, brokenStream{}); err == nil {
 		t.Error("Check does not report the broken stream")
 	}

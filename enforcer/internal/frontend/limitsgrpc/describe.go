@@ -107,7 +107,8 @@ func readsOf(l expression.Lookups) *limitsv1.Reads {
 
 // lookUp finds the description of the request's domain, if the caller asks for it.
 func (c *check) lookUp(s *Service) {
-	if c.description = nil; c.in.KnownDescription != nil {
+	c.description = nil
+	if c.in.KnownDescription != nil {
 		c.description = s.descriptions.of(s.frontend.Engine.Snapshot(), c.in.GetDomain())
 	}
 }

@@ -25,8 +25,10 @@ func (s *recordingStream) Send(m *limitsv1.CheckResponse) error {
 }
 
 func TestACallHasEachDescriptionOnce(t *testing.T) {
-	s, stream := withOneSlot(t), &recordingStream{}
-	asks, earlierRelease := &limitsv1.Request{Domain: "web", KnownDescription: new(uint64)}, &limitsv1.Request{Domain: "web"}
+	s := withOneSlot(t)
+	stream := &recordingStream{}
+	asks := &limitsv1.Request{Domain: "web", KnownDescription: new(uint64)}
+	earlierRelease := &limitsv1.Request{Domain: "web"}
 	if err := s.Check(&limitsv1.CheckRequest{Requests: []*limitsv1.Request{asks, asks, earlierRelease}, AnswerWithinUs: 1}, stream); err != nil {
 		t.Fatal(err)
 	}

@@ -38,10 +38,12 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	if c.lookUp(s); c.lacksHeaders() {
+	c.lookUp(s)
+	if c.lacksHeaders() {
 		return &limitsv1.ReserveResponse{Decision: c.withDescription(&limitsv1.Decision{SendAgain: true})}, nil
 	}
-	c.req.UnknownCost, c.req.KeepEstimate = in.GetRequest().Cost == nil, in.GetKeepEstimate()
+	c.req.UnknownCost = in.GetRequest().Cost == nil
+	c.req.KeepEstimate = in.GetKeepEstimate()
 	c.req.MaxDuration = limit.Span(in.GetTimeout().AsDuration()) // 0 without a timeout
 	hold, err := s.frontend.Reserve(&c.req, &c.ans, timeout)
 	if err != nil {

@@ -17,7 +17,8 @@ func (s *Service) settleItemized(ctx context.Context, outer *limitsv1.SettleRequ
 	if outer.GetHold() != "" {
 		return status.Error(codes.InvalidArgument, "hold and itemized are both set: send only itemized.hold, because an earlier release would ignore itemized")
 	}
-	in, from := outer.GetItemized(), s.callers.GRPC(ctx)
+	in := outer.GetItemized()
+	from := s.callers.GRPC(ctx)
 	if err := from.Hold(in.GetHold()); err != nil {
 		return err
 	}
@@ -52,10 +53,12 @@ func responseReadsOf(limits []*policy.CompiledLimit) *limitsv1.ResponseReads {
 	if len(limits) == 0 {
 		return nil
 	}
-	out, all := &limitsv1.ResponseReads{}, []expression.Lookup(nil)
+	out := &limitsv1.ResponseReads{}
+	all := []expression.Lookup(nil)
 	for _, l := range limits {
 		reads := l.ResponseCost.Reads()
-		out.Request, all = out.Request || reads.HTTP || reads.Descriptor, append(all, l.ResponseCost.Lookups()...)
+		out.Request = out.Request || reads.HTTP || reads.Descriptor
+		all = append(all, l.ResponseCost.Lookups()...)
 	}
 	lookups := expression.NewLookups(all)
 	out.Headers, out.Trailers = namesOf(lookups, expression.ResponseHeader), namesOf(lookups, expression.ResponseTrailer)

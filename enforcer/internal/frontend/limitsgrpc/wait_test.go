@@ -28,7 +28,9 @@ func TestAWaitEndsWithADenialBeforeTheDeadline(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		out, err := reserveWithin(ctx, s, time.Hour)
-		if d, took := out.GetDecision(), time.Since(began); err != nil || d.GetAdmitted() || d.GetUnavailable() || took < deadline/2 || took >= deadline {
+		d := out.GetDecision()
+		took := time.Since(began)
+		if err != nil || d.GetAdmitted() || d.GetUnavailable() || took < deadline/2 || took >= deadline {
 			t.Errorf("after %v: %v, %v", took, out, err)
 		}
 	})

@@ -95,7 +95,8 @@ func (c *conn) overdue(n int, more bool) bool {
 	if now.Sub(c.emptyAt) <= c.patience() {
 		return false
 	}
-	c.stale, c.emptyAt = unread(c.TCPConn), now
+	c.stale = unread(c.TCPConn)
+	c.emptyAt = now
 	return true
 }
 

@@ -51,7 +51,8 @@ func newIO(c *net.TCPConn) io.ReadWriter {
 func (t *transfer) call(trap, fd uintptr) (ready bool) {
 	for {
 		n, errno := systemCall(trap, fd, t.buffer[t.done:])
-		switch t.errno = errno; errno {
+		t.errno = errno
+		switch errno {
 		case unix.EINTR:
 			continue
 		case 0:
@@ -80,7 +81,8 @@ func (r *rawIO) run(op string, t *transfer, await func(func(uintptr) bool) error
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.buffer, t.done = p, 0
+	t.buffer = p
+	t.done = 0
 	err := await(t.try)
 	t.buffer = nil
 	if failed, ok := errors.AsType[*net.OpError](err); ok {

@@ -75,7 +75,8 @@ func runnable() func() int {
 	return func() int {
 		s := samples.Get().(*[1]metrics.Sample)
 		defer samples.Put(s)
-		if metrics.Read(s[:]); s[0].Value.Kind() != metrics.KindUint64 {
+		metrics.Read(s[:])
+		if s[0].Value.Kind() != metrics.KindUint64 {
 			return 0 // a later version of Go has no such metric
 		}
 		return int(s[0].Value.Uint64())
@@ -118,21 +119,25 @@ func (g *Throttle) release() {
 func (g *Throttle) step() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now, room := g.now(), mostRunnable-g.inProgress()
+	now := g.now()
+	room := mostRunnable - g.inProgress()
 	for room > 0 && len(g.waiting) > 0 {
 		last := len(g.waiting) - 1
 		newest := g.waiting[last]
-		g.waiting[last], g.waiting = nil, g.waiting[:last]
+		g.waiting[last] = nil
+		g.waiting = g.waiting[:last]
 		newest.late <- false
 		room -= 2 + newest.size/callSize
 		if last > 0 && now.After(g.waiting[0].deadline) {
 			g.waiting[0].late <- true
-			g.waiting[0], g.waiting = nil, g.waiting[1:]
+			g.waiting[0] = nil
+			g.waiting = g.waiting[1:]
 			room--
 		}
 	}
 	if len(g.waiting) == 0 {
-		g.waiting, g.releases = nil, false
+		g.waiting = nil
+		g.releases = false
 		g.behind.Store(false)
 	}
 	return len(g.waiting) > 0

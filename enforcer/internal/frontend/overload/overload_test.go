@@ -151,14 +151,17 @@ func TestAPatientConnectionWaitsLonger(t *testing.T) {
 	s := newStage()
 	_, server := connect(t, s.Throttle)
 	server.late.Store(true)
-	if SetPatience(server.LocalAddr(), time.Second); Late(server.LocalAddr()) {
+	SetPatience(server.LocalAddr(), time.Second)
+	if Late(server.LocalAddr()) {
 		t.Error("the first call is late by the default patience")
 	}
 	server.overdue(100, true)
-	if s.passed.Add(int64(time.Second)); server.overdue(100, true) {
+	s.passed.Add(int64(time.Second))
+	if server.overdue(100, true) {
 		t.Error("a call is late within its patience")
 	}
-	if s.passed.Add(1); !server.overdue(100, true) {
+	s.passed.Add(1)
+	if !server.overdue(100, true) {
 		t.Error("a call is not late after its patience")
 	}
 }

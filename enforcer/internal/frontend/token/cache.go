@@ -122,12 +122,14 @@ func (c *cache) insertLocked(e *entry, group string) {
 		c.evictLocked(c.largestLocked())
 	}
 	if c.entries == nil {
-		c.entries, c.groups = map[string]*entry{}, map[string]map[*entry]struct{}{}
+		c.entries = map[string]*entry{}
+		c.groups = map[string]map[*entry]struct{}{}
 	}
 	if c.groups[group] == nil {
 		c.groups[group] = map[*entry]struct{}{}
 	}
-	c.entries[e.text], c.groups[group][e] = e, struct{}{}
+	c.entries[e.text] = e
+	c.groups[group][e] = struct{}{}
 }
 
 // largestLocked returns the namespace with the most tokens.
@@ -135,7 +137,8 @@ func (c *cache) largestLocked() (largest string) {
 	size := 0
 	for namespace, group := range c.groups {
 		if namespace != untrusted && len(group) > size {
-			largest, size = namespace, len(group)
+			largest = namespace
+			size = len(group)
 		}
 	}
 	return largest
@@ -155,7 +158,8 @@ func (c *cache) removeLocked(e *entry) {
 	}
 	delete(c.entries, e.text)
 	for _, group := range [...]string{untrusted, e.account.Namespace} {
-		if delete(c.groups[group], e); len(c.groups[group]) == 0 {
+		delete(c.groups[group], e)
+		if len(c.groups[group]) == 0 {
 			delete(c.groups, group)
 		}
 	}

@@ -51,7 +51,8 @@ func (v *Verifier) followKeys(ctx context.Context) {
 				"path", keysPath, "error", err)
 		}
 		next := keysInterval
-		if failed = err != nil; failed {
+		failed = err != nil
+		if failed {
 			next = keysRetry
 		}
 		select {

@@ -70,9 +70,11 @@ func (v *Verifier) Run(ctx context.Context) {
 // requestReview starts the review of a cached token, if the budget allows it. Otherwise the token keeps
 // its verdict, and a later call tries again.
 func (v *Verifier) requestReview(e *entry, now time.Time, from Sender) {
-	b, source := v.signed, e.account.Namespace
+	b := v.signed
+	source := e.account.Namespace
 	if !e.signed && e.verdict.Load() != valid {
-		b, source = v.unsigned, from.Address().String()
+		b = v.unsigned
+		source = from.Address().String()
 	}
 	if b.allow(source, now) {
 		v.enqueue(e)

@@ -132,7 +132,8 @@ func (v *Verifier) admit(text string, now time.Time, from Sender) (*entry, error
 	if known && parsed.Claims(key) != nil {
 		return nil, ErrInvalid
 	}
-	if e.signed = known; known {
+	e.signed = known
+	if known {
 		e.waitUntil = now.Add(firstReviewWait)
 		return v.cache.add(e, now), nil
 	}

@@ -41,7 +41,8 @@ func expect(t *testing.T, v *Verifier, what, text string, want error) {
 func TestBadTokensAreRefusedWithoutTheAPIServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := tokentest.New()
-		v, good := run(t, cluster, nil), cluster.Token("shop", "web")
+		v := run(t, cluster, nil)
+		good := cluster.Token("shop", "web")
 		parts, other := strings.Split(good, "."), strings.Split(cluster.Token("bank", "web"), ".")
 		for what, c := range map[string]struct {
 			text string
@@ -68,7 +69,8 @@ func TestBadTokensAreRefusedWithoutTheAPIServer(t *testing.T) {
 func TestATokenIsReviewedOnceAndEndsAtItsExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := tokentest.New()
-		v, text := run(t, cluster, nil), cluster.Issue("system:serviceaccount:shop:web", "sluice", time.Minute)
+		v := run(t, cluster, nil)
+		text := cluster.Issue("system:serviceaccount:shop:web", "sluice", time.Minute)
 		for range 60 {
 			expect(t, v, "before the expiry", text, nil)
 			time.Sleep(time.Second)
@@ -83,7 +85,9 @@ func TestATokenIsReviewedOnceAndEndsAtItsExpiry(t *testing.T) {
 func TestRevokedTokensStopWorking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := tokentest.New()
-		v, unused, used := run(t, cluster, nil), cluster.Token("shop", "web"), cluster.Token("shop", "web")
+		v := run(t, cluster, nil)
+		unused := cluster.Token("shop", "web")
+		used := cluster.Token("shop", "web")
 		expect(t, v, "valid", used, nil)
 		cluster.Revoke(unused)
 		cluster.Revoke(used)
@@ -104,7 +108,8 @@ func TestTokensWorkWhileTheAPIServerIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var saved []byte
 		cluster := tokentest.New()
-		v, text := run(t, cluster, &saved), cluster.Token("shop", "web")
+		v := run(t, cluster, &saved)
+		text := cluster.Token("shop", "web")
 		expect(t, v, "before", text, nil)
 		cluster.Down.Store(true)
 		for range 3 {
@@ -129,7 +134,9 @@ func (hanging) Review(ctx context.Context, _ string) (string, error) {
 func TestASlowReviewDelaysOnlyTheFirstCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := tokentest.New()
-		v, text, began := run(t, hanging{cluster}, nil), cluster.Token("shop", "web"), time.Now()
+		v := run(t, hanging{cluster}, nil)
+		text := cluster.Token("shop", "web")
+		began := time.Now()
 		expect(t, v, "first", text, nil)
 		expect(t, v, "second", text, nil)
 		if took := time.Since(began); took > 10*time.Millisecond {
@@ -155,7 +162,8 @@ func TestAFloodOfForeignTokensHarmsNobody(t *testing.T) {
 	const seconds = 40
 	synctest.Test(t, func(t *testing.T) {
 		cluster, foreign := tokentest.New(), tokentest.New()
-		v, known := run(t, cluster, nil), cluster.Token("shop", "web")
+		v := run(t, cluster, nil)
+		known := cluster.Token("shop", "web")
 		expect(t, v, "before", known, nil)
 		for n := range 25 * seconds {
 			if _, err := v.Verify(t.Context(), foreign.Token("shop", "web"), host(n)); err == nil {
@@ -203,11 +211,15 @@ func TestAFullCacheEvictsFromTheLargestNamespace(t *testing.T) {
 	add("shop", 100)
 	add("flood", 2*maxTrusted)
 	add("blog", 100)
-	if all, shop, blog := len(c.entries), len(c.groups["shop"]), len(c.groups["blog"]); all != maxTrusted || shop != 100 || blog != 100 {
+	all := len(c.entries)
+	shop := len(c.groups["shop"])
+	blog := len(c.groups["blog"])
+	if all != maxTrusted || shop != 100 || blog != 100 {
 		t.Errorf("%d tokens, %d of shop and %d of blog; want %d, 100 and 100", all, shop, blog, maxTrusted)
 	}
 	now = now.Add(2 * sweepInterval)
-	if add("late", 1); len(c.entries) != 1 || len(c.groups) != 1 {
+	add("late", 1)
+	if len(c.entries) != 1 || len(c.groups) != 1 {
 		t.Errorf("after the expiry: %d tokens of %d namespaces, want 1", len(c.entries), len(c.groups))
 	}
 }

@@ -85,9 +85,11 @@ func New(config *rest.Config, log *slog.Logger) (*Guard, error) {
 
 // Admit implements admin.Guard.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (admin.Caller, bool) {
-	token, audience := r.Header.Get(v1alpha1.AdminTokenHeader), v1alpha1.AdminTokenAudience
+	token := r.Header.Get(v1alpha1.AdminTokenHeader)
+	audience := v1alpha1.AdminTokenAudience
 	if scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " "); token == "" && strings.EqualFold(scheme, "Bearer") {
-		token, audience = bearer, ""
+		token = bearer
+		audience = ""
 	}
 	// The filter would not tell who the user is, and would answer an invalid token with 500.
 	who, err := g.tokens.review(r.Context(), token, audience, addressOf(r))

@@ -60,7 +60,8 @@ func accepts(account, audience string) *string {
 
 // admit returns the status of a refusal, or 200.
 func admit(g admin.Guard, from, token string) int {
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/state", nil)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodGet, "/v1/state", nil)
 	r.RemoteAddr = from + ":1"
 	r.Header.Set(v1alpha1.AdminTokenHeader, token)
 	if _, ok := g.Admit(w, r, true); ok != (w.Code == http.StatusOK) {

@@ -133,7 +133,8 @@ func (c *Console) Figures(ctx context.Context) *Figures {
 func (c *Console) shares(ctx context.Context) []Share {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	own, began := c.share(), time.Now()
+	own := c.share()
+	began := time.Now()
 	failed := make(chan string, len(own.Peers))
 	waiting := map[string]bool{}
 	for _, p := range own.Peers {

@@ -229,7 +229,8 @@ func TestANamedAddressAppearsOnce(t *testing.T) {
 func TestEnforcersSeeEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool("a", "b", "c", "d")
-		p.silent["d"], p.digest["c"] = true, "other"
+		p.silent["d"] = true
+		p.digest["c"] = "other"
 		var got []string
 		for _, e := range p.figures(t, "b").Enforcers {
 			got = append(got, fmt.Sprintf("%s in %s: answers %v, current %v, connected %v, apart %v", e.Node, e.Zone, e.Answers, e.Current, e.Connected, e.Apart))

@@ -103,10 +103,12 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 			}
 		}
 	}
-	shadow, plain := map[inspect.Name]bool{}, map[inspect.Name]bool{}
+	shadow := map[inspect.Name]bool{}
+	plain := map[inspect.Name]bool{}
 	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
 		f.Limits = append(f.Limits, limitOf(name, p, l, usage[name]))
-		shadow[name], plain[name] = l.Mode == policy.Shadow, l.KeyVisibility == policy.KeyPlain
+		shadow[name] = l.Mode == policy.Shadow
+		plain[name] = l.KeyVisibility == policy.KeyPlain
 	})
 	f.Limits, f.MoreLimits = busiest(f.Limits)
 	f.Clients = mergeClients(shares, shadow, plain)
@@ -134,7 +136,8 @@ func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, usage *Usage)
 		out.Rate += ", then a ban of " + l.Ban
 	}
 	if f := l.InFlight; f != nil {
-		out.Rate, out.Queued = fmt.Sprintf("%d in flight", f.Requests), l.Wait != nil && !out.Shadow
+		out.Rate = fmt.Sprintf("%d in flight", f.Requests)
+		out.Queued = l.Wait != nil && !out.Shadow
 	}
 	if l.Wait != nil {
 		out.Rate += ", waits up to " + l.Wait.UpTo

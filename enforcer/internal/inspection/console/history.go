@@ -90,7 +90,8 @@ func sinceStep(t time.Time) time.Duration { return t.Sub(t.Truncate(step)) }
 func (r *recorder) record(read func() Reading) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	reading, now := read(), time.Now()
+	reading := read()
+	now := time.Now()
 	r.taken++
 	r.times = append(r.times[max(0, len(r.times)-intervals):], now)
 	for id := range reading.Totals {
@@ -103,7 +104,8 @@ func (r *recorder) record(read func() Reading) {
 		if !present {
 			totals = l.last
 		}
-		if l.add(r.taken, totals); !present && l.ring == nil {
+		l.add(r.taken, totals)
+		if !present && l.ring == nil {
 			delete(r.limits, id)
 		}
 	}
@@ -116,7 +118,8 @@ func (l *recorded) add(reading int, totals Totals) {
 	l.last = totals
 	switch {
 	case admitted > 0 || limited > 0:
-		if l.used = reading; l.ring == nil {
+		l.used = reading
+		if l.ring == nil {
 			l.ring = &ring{}
 		}
 	case l.ring == nil || reading-l.used >= intervals:
@@ -124,7 +127,9 @@ func (l *recorded) add(reading int, totals Totals) {
 		return
 	}
 	at := reading % intervals
-	l.ring.admitted[at], l.ring.limited[at], l.ring.shadow[at] = float32(admitted), float32(limited), totals.Shadow
+	l.ring.admitted[at] = float32(admitted)
+	l.ring.limited[at] = float32(limited)
+	l.ring.shadow[at] = totals.Shadow
 }
 
 // since returns the tokens since earlier totals. If a total has decreased, both have begun again at zero.
@@ -151,7 +156,8 @@ func (r *recorder) past(q *pastQuestion, read func() Reading) *past {
 	begin := time.Now().Add(-q.Age - steps*step)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	reading, now := read(), time.Now()
+	reading := read()
+	now := time.Now()
 	r.notePeers(reading.Peers, now)
 	position := func(t time.Time) float64 { return float64(t.Sub(begin)) / float64(step) }
 	out := &past{Round: q.Round, Since: position(r.times[0]), Limits: map[uint64]tokens{}, Peers: map[string][2]float64{}}
@@ -203,10 +209,12 @@ func (s *stepSums) add(from, to, admitted, limited float64, shadow bool) {
 
 // whole rounds tokens, and keeps their sum. It returns nil if all are zero.
 func whole(sums *[steps]float64) []float32 {
-	out, rest := make([]float32, steps), 0.0
+	out := make([]float32, steps)
+	rest := 0.0
 	for i, n := range sums {
 		rounded := max(0, math.Round(n+rest))
-		out[i], rest = float32(rounded), n+rest-rounded
+		out[i] = float32(rounded)
+		rest = n + rest - rounded
 	}
 	if slices.Max(out) == 0 {
 		return nil

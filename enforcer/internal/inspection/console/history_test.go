@@ -52,7 +52,8 @@ func (p *changingPool) join(names ...string) {
 		read := func() Reading {
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			n, d := int64(time.Since(started)/time.Second), &oneLimit.Policies[0]
+			n := int64(time.Since(started) / time.Second)
+			d := &oneLimit.Policies[0]
 			r := Reading{Totals: map[uint64]Totals{policy.LimitID(d, &d.Limits[0]): {10 * n, n, p.shadow}}}
 			for other := range p.members {
 				if other != name {
@@ -99,14 +100,18 @@ func (p *changingPool) plot(name string) string {
 		return append(slices.Clone(values), make([]float32, steps)...)[i]
 	}
 	var runs []string
-	last, n := "", 0
+	last := ""
+	n := 0
 	for i, coverage := range f.History.Coverage {
-		text, plot := string(coverage), f.Limits[0].Plot
+		text := string(coverage)
+		plot := f.Limits[0].Plot
 		if coverage != Unknown {
 			text += fmt.Sprintf(" %v/%v/%v", at(plot.Admitted, i), at(plot.Denied, i), at(plot.WouldDeny, i))
 		}
 		if text != last {
-			runs, last, n = append(runs, ""), text, 0
+			runs = append(runs, "")
+			last = text
+			n = 0
 		}
 		n++
 		runs[len(runs)-1] = fmt.Sprintf("%d×%s", n, text)
@@ -221,7 +226,8 @@ func TestTheLargestHistoryFitsInAMessage(t *testing.T) {
 
 // BenchmarkRecord measures one reading of 10,000 busy limits.
 func BenchmarkRecord(b *testing.B) {
-	r, reading := newRecorder(time.Now()), Reading{Totals: map[uint64]Totals{}}
+	r := newRecorder(time.Now())
+	reading := Reading{Totals: map[uint64]Totals{}}
 	for n := int64(1); b.Loop(); n++ {
 		for id := range uint64(10_000) {
 			reading.Totals[id] = Totals{Admitted: n}

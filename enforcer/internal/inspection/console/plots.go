@@ -114,7 +114,8 @@ func (c *Console) currentRound(limits []Limit, shares []Share) (r *round, missin
 	defer c.mu.Unlock()
 	now := time.Now()
 	if c.round == nil || now.Sub(c.round.end) >= step && now.Sub(c.roundAt) >= 2*answerTimeout { // another call may wait for answers
-		c.round, c.roundAt = newRound(now.Add(-sinceStep(now)), limits), now
+		c.round = newRound(now.Add(-sinceStep(now)), limits)
+		c.roundAt = now
 	}
 	for i := range shares {
 		if shares[i].HasPast && c.round.lacks(shares[i].Node) {
@@ -127,7 +128,8 @@ func (c *Console) currentRound(limits []Limit, shares []Share) (r *round, missin
 func newRound(end time.Time, limits []Limit) *round {
 	r := &round{id: rand.Uint64(), end: end, sums: map[uint64]*stepSums{}, since: map[string]float64{}, seen: map[string][2]float64{}}
 	for i := range limits {
-		r.limits, r.sums[limits[i].id] = append(r.limits, limits[i].id), &stepSums{}
+		r.limits = append(r.limits, limits[i].id)
+		r.sums[limits[i].id] = &stepSums{}
 	}
 	return r
 }
@@ -210,12 +212,14 @@ func (r *round) coverage() []Coverage {
 	}
 	out := make([]Coverage, steps)
 	for i := range out {
-		if out[i] = Complete; float64(i) < oldest-positionError {
+		out[i] = Complete
+		if float64(i) < oldest-positionError {
 			out[i] = Unknown
 		}
 	}
 	for node, seen := range r.seen {
-		from, to := seen[0]-1, seen[1]+1 // it may have run from the previous reading, and until the next
+		from := seen[0] - 1
+		to := seen[1] + 1 // it may have run from the previous reading, and until the next
 		if since, answered := r.since[node]; answered {
 			if since <= max(seen[0], 0)+positionError {
 				continue

@@ -95,7 +95,8 @@ func (c *Console) share() Share {
 	if time.Since(c.ownAt) < shareReuse {
 		return c.own
 	}
-	state, clients := c.opts.State(), c.opts.Clients()
+	state := c.opts.State()
+	clients := c.opts.Clients()
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
 		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(), HasPast: true,
@@ -124,7 +125,8 @@ func (c *Console) share() Share {
 			l.Fullest = c.opts.Used(l.Name)
 		}
 	}
-	c.own, c.ownAt = s, time.Now()
+	c.own = s
+	c.ownAt = time.Now()
 	return s
 }
 
@@ -146,12 +148,14 @@ type meter struct{ before, last *report.State }
 // measure returns the limits that have been used, and whether their rates are known.
 func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 	if m.last == nil || now.Now.Sub(m.last.Now) >= minMeasured {
-		m.before, m.last = m.last, now
+		m.before = m.last
+		m.last = now
 	}
 	if m.before != nil && now.Now.Sub(m.before.Now) > maxMeasured {
 		m.before = nil
 	}
-	counted, elapsed := map[inspect.Name]report.Usage{}, 0.0
+	counted := map[inspect.Name]report.Usage{}
+	elapsed := 0.0
 	if m.before != nil {
 		base := now.Base(m.before)
 		each(base, func(name inspect.Name, u report.Usage) { counted[name] = u })
@@ -164,7 +168,8 @@ func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited}
 		if elapsed > 0 {
 			went := u.Since(counted[name])
-			out.Admitted, out.Limited = float64(went.Admitted)/elapsed, float64(went.Limited)/elapsed
+			out.Admitted = float64(went.Admitted) / elapsed
+			out.Limited = float64(went.Limited) / elapsed
 		}
 		usages = append(usages, out)
 	})

@@ -84,7 +84,10 @@ func descriptors(values ...string) (all []request.Descriptor) {
 }
 
 func TestEachKindOfDenialHasItsClientAndReason(t *testing.T) {
-	perUser := func(l *policy.Limit) { l.When, l.Key = nil, []string{"descriptor['user']"} }
+	perUser := func(l *policy.Limit) {
+		l.When = nil
+		l.Key = []string{"descriptor['user']"}
+	}
 	own := &request.OwnLimit{Quota: request.Quota{Limit: "override", Requests: 1, Burst: 1, Per: limit.Hour}}
 	for name, c := range map[string]struct {
 		limit   func(*policy.Limit)
@@ -104,13 +107,18 @@ func TestEachKindOfDenialHasItsClientAndReason(t *testing.T) {
 		"a high cost": {request: func(r *request.Request) { r.Cost = 2 }, want: []string{"l ALICE cost_too_high 3"}},
 		"slots": {
 			limit: func(l *policy.Limit) {
-				l.Algorithm, l.Rate, l.InFlight = "", policy.Rate{}, &policy.InFlight{Requests: 1, Timeout: "1m"}
+				l.Algorithm = ""
+				l.Rate = policy.Rate{}
+				l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"}
 			},
 			want: []string{"l ALICE in_flight 2"},
 		},
 		"a queue": {
 			limit: func(l *policy.Limit) {
-				l.Algorithm, l.Rate, l.InFlight, l.Wait = "", policy.Rate{}, &policy.InFlight{Requests: 1, Timeout: "1m"}, &policy.Wait{UpTo: "1s"}
+				l.Algorithm = ""
+				l.Rate = policy.Rate{}
+				l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"}
+				l.Wait = &policy.Wait{UpTo: "1s"}
 			},
 			request: func(r *request.Request) { r.MaxWait = limit.Second }, want: []string{"l ALICE wait_timeout 2"},
 		},
@@ -142,7 +150,8 @@ func TestEachKindOfDenialHasItsClientAndReason(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, req := newNode(t, 100, hourly("l", c.limit)), requestOf("l", "alice")
+				n := newNode(t, 100, hourly("l", c.limit))
+				req := requestOf("l", "alice")
 				if c.request != nil {
 					c.request(req)
 				}
@@ -152,7 +161,8 @@ func TestEachKindOfDenialHasItsClientAndReason(t *testing.T) {
 				for _, s := range n.take() {
 					got = append(got, strings.TrimSpace(names.Replace(fmt.Sprintln(s.Name, strings.Join(s.Client, ","), s.Reason, s.Count, s.Shadow, s.Key))))
 				}
-				if slices.Sort(got); !slices.Equal(got, c.want) {
+				slices.Sort(got)
+				if !slices.Equal(got, c.want) {
 					t.Errorf("%q, want %q", got, c.want)
 				}
 			})
@@ -182,7 +192,9 @@ func flood(t *testing.T, flooded string) (answer denial.Answer) {
 		}
 		stop()
 		synctest.Wait()
-		search, lines, denied := denial.NewSearch(denial.Question{Key: []string{"secret-of-alice"}, Limit: denial.Name{Limit: "quiet"}}), 0, int64(0)
+		search := denial.NewSearch(denial.Question{Key: []string{"secret-of-alice"}, Limit: denial.Name{Limit: "quiet"}})
+		lines := 0
+		denied := int64(0)
 		scanner := denial.Scanner{
 			Found: func(e denial.Entry) {
 				search.Add(e.Sum)
@@ -197,7 +209,8 @@ func flood(t *testing.T, flooded string) (answer denial.Answer) {
 			}
 			scanner.Line(line)
 		}
-		if answer = search.Answer(); lines > rate*seconds || denied != 2*clients+3 {
+		answer = search.Answer()
+		if lines > rate*seconds || denied != 2*clients+3 {
 			t.Errorf("%d lines with %d denials", lines, denied)
 		}
 	})

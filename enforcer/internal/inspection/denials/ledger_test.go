@@ -25,7 +25,9 @@ func TestALedgerIsBoundedAndSaysWhatItOmits(t *testing.T) {
 			denial.Name
 			key string
 		}
-		l, denied, total := newLedger(rapid.IntRange(minLines, 40).Draw(t, "lines")), map[client]int64{}, int64(0)
+		l := newLedger(rapid.IntRange(minLines, 40).Draw(t, "lines"))
+		denied := map[client]int64{}
+		total := int64(0)
 		for _, n := range rapid.SliceOfN(rapid.Uint64Range(0, 999), 0, 300).Draw(t, "denials") {
 			namespace, limit := fmt.Sprint(n%5), fmt.Sprint(n/5%7)
 			l.deny(namespace, limit, n/35)
@@ -37,7 +39,8 @@ func TestALedgerIsBoundedAndSaysWhatItOmits(t *testing.T) {
 			t.Fatalf("%d sums in %d lines, counted as %d; at most %d", len(sums), counted, l.lines, l.maxLines)
 		}
 		for _, s := range sums {
-			if total -= s.Count; s.Reason != denial.Omitted {
+			total -= s.Count
+			if s.Reason != denial.Omitted {
 				denied[client{s.Name, s.Key}] -= s.Count
 			}
 		}
@@ -63,7 +66,8 @@ func TestAFloodDoesNotDisplaceTheClientOfAnotherLimit(t *testing.T) {
 		l := newLedger(1000)
 		for n := range uint64(100_000) {
 			namespace, limit := flooded(n)
-			if l.deny(namespace, limit, n); n%30_000 == 29_999 {
+			l.deny(namespace, limit, n)
+			if n%30_000 == 29_999 {
 				l.deny("shop", "quiet", 7)
 			}
 		}

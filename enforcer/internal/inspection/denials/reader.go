@@ -61,20 +61,34 @@ type counter struct {
 }
 
 func (r *reader) begin(e *engine.Engine, now limit.Instant, req *request.Request, ans *request.Answer) {
-	r.engine, r.now, r.req, r.ans = e, now, req, ans
+	r.engine = e
+	r.now = now
+	r.req = req
+	r.ans = ans
 	var s *policy.Snapshot
 	if e != nil {
 		s = e.Snapshot()
 	}
 	if s != r.snapshot || r.limits == nil {
-		r.snapshot, r.limits, r.last, r.counted = s, map[denial.Name]*known{}, nil, map[counter]bool{}
+		r.snapshot = s
+		r.limits = map[denial.Name]*known{}
+		r.last = nil
+		r.counted = map[counter]bool{}
 	}
-	r.budget, r.steps, r.charges = expression.Budget{}, 0, r.charges[:0]
-	r.in.Budget, r.in.HTTP = &r.budget, req.HTTP
+	r.budget = expression.Budget{}
+	r.steps = 0
+	r.charges = r.charges[:0]
+	r.in.Budget = &r.budget
+	r.in.HTTP = req.HTTP
 	clear(r.counted)
 }
 
-func (r *reader) end() { r.req, r.ans, r.in.HTTP, r.in.Descriptor = nil, nil, nil, nil }
+func (r *reader) end() {
+	r.req = nil
+	r.ans = nil
+	r.in.HTTP = nil
+	r.in.Descriptor = nil
+}
 
 // repeats reports whether another descriptor of the request had the same counter.
 func (r *reader) repeats(name denial.Name, client uint64) bool {
@@ -94,17 +108,20 @@ func nameOf(q *request.Quota) denial.Name {
 // clientOf returns the client of the verdict at a position in Answer.Applied, or with -1 the first client of the limit.
 func (r *reader) clientOf(q *request.Quota, at int) client {
 	c := client{name: nameOf(q)}
-	if c.limit = r.limitOf(c.name); c.limit == nil {
+	c.limit = r.limitOf(c.name)
+	if c.limit == nil {
 		return r.ofDescriptor(q, at)
 	}
 	r.in.Descriptor = nil
 	if c.limit.Reads.Descriptor {
-		if r.in.Descriptor = r.descriptorOf(c, at); r.in.Descriptor == nil {
+		r.in.Descriptor = r.descriptorOf(c, at)
+		if r.in.Descriptor == nil {
 			return client{name: c.name, unknown: true}
 		}
 	}
 	r.in.Reuse()
-	r.key, r.steps = r.key[:0], r.steps+c.limit.Work.Steps(&r.in)
+	r.key = r.key[:0]
+	r.steps += c.limit.Work.Steps(&r.in)
 	for _, key := range c.limit.Key {
 		part := "" // as in a decision, if the expression fails or the call cannot afford it
 		if r.steps < expression.MaxCallCost/2 && (r.in.HTTP != nil || !c.limit.Reads.HTTP) {
@@ -175,7 +192,8 @@ func (r *reader) descriptorOf(c client, at int) *request.Descriptor {
 // ofDescriptor is clientOf for a limit that a descriptor has brought, and for a rule of envoyproxy/ratelimit. The key has
 // the values of all entries.
 func (r *reader) ofDescriptor(q *request.Quota, at int) client {
-	c, earlier := client{name: nameOf(q), unknown: true}, 0
+	c := client{name: nameOf(q), unknown: true}
+	earlier := 0
 	for i := range r.ans.Applied[:max(at, 0)] {
 		if r.ans.Applied[i].Quota == q {
 			earlier++
@@ -187,14 +205,17 @@ func (r *reader) ofDescriptor(q *request.Quota, at int) client {
 		if !isOwn && (r.snapshot != nil || r.ans.Descriptors[i].Quota != q) {
 			continue
 		}
-		if earlier--; earlier >= 0 {
+		earlier--
+		if earlier >= 0 {
 			continue
 		}
 		r.key = r.key[:0]
 		for _, e := range d.Entries {
 			r.key = append(r.key, e.Value)
 		}
-		if c.key, c.unknown = r.key, false; isOwn {
+		c.key = r.key
+		c.unknown = false
+		if isOwn {
 			c.name = r.nameOfOwn(q)
 		}
 		break
@@ -206,7 +227,8 @@ func (r *reader) ofDescriptor(q *request.Quota, at int) client {
 func (r *reader) nameOfOwn(q *request.Quota) denial.Name {
 	name := nameOf(q)
 	if domain := r.domain(); domain != nil && len(domain.Limits) > 0 {
-		name.Namespace, name.Policy = domain.Limits[0].Quota.Namespace, domain.Limits[0].Quota.Policy
+		name.Namespace = domain.Limits[0].Quota.Namespace
+		name.Policy = domain.Limits[0].Quota.Policy
 	}
 	return name
 }
@@ -216,7 +238,8 @@ func (r *reader) isBanned(c client) bool {
 		return false
 	}
 	if r.seedAt == 0 || r.now.Sub(r.seedAt) > seedLife {
-		r.seed, r.seedAt = r.engine.Seed().Value, r.now
+		r.seed = r.engine.Seed().Value
+		r.seedAt = r.now
 	}
 	return r.engine.Records().Banned(r.now, match.Hash(r.seed, c.limit.ID, c.key), c.limit.ban) > 0
 }

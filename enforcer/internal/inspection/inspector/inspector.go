@@ -42,7 +42,8 @@ func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 	for n := range e.Limits {
 		f := &e.Limits[n]
 		records := policy.Records{Kept: f.Records, Reason: f.RecordsReason}.BesideOldNode()
-		f.Records, f.RecordsReason = records.Kept, records.Reason
+		f.Records = records.Kept
+		f.RecordsReason = records.Reason
 	}
 	return e, nil
 }
@@ -99,7 +100,9 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 		out.ByRequest = l.DependsOnRequest()
 	}
 	kept := i.Engine.Kept(now, name, c.Key)
-	out.Node, out.KeptBy, out.Lent = i.Node, string(kept.By), int64(kept.Lent)
+	out.Node = i.Node
+	out.KeptBy = string(kept.By)
+	out.Lent = int64(kept.Lent)
 	return out, nil
 }
 

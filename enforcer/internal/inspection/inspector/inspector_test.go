@@ -20,7 +20,8 @@ func TestExplainSaysThatAnOldNodeTurnsRecordsOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now, i := limit.InstantOf(time.Now()), &Inspector{}
+	now := limit.InstantOf(time.Now())
+	i := &Inspector{}
 	if i.Engine, err = engine.New(engine.Options{Node: "a", MaxKeys: 1000}); err != nil {
 		t.Fatal(err)
 	}

@@ -85,7 +85,8 @@ func (i *Inspector) Export(s *backup.Selection) (*backup.Part, error) {
 		return nil, err
 	}
 	part := &backup.Part{Seed: i.seed()}
-	if part.Rows = i.Engine.Records().AppendPart(nil, s.Part); part.Seed != i.seed() {
+	part.Rows = i.Engine.Records().AppendPart(nil, s.Part)
+	if part.Seed != i.seed() {
 		return nil, inspect.Unavailable("the hash seed of the pool has just changed: try again")
 	}
 	return part, nil
@@ -134,9 +135,11 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 
 // awaitDelivery waits until the other keepers of some records have this node's rows.
 func (i *Inspector) awaitDelivery(keys []limit.Key) error {
-	records, deadline := i.Engine.Records(), time.Now().Add(deliveryTimeout)
+	records := i.Engine.Records()
+	deadline := time.Now().Add(deliveryTimeout)
 	for stamps := records.Stamps(); ; time.Sleep(deliveryPoll) {
-		if keys = records.Undelivered(keys, stamps); len(keys) == 0 {
+		keys = records.Undelivered(keys, stamps)
+		if len(keys) == 0 {
 			return i.majority() // deliveries also end when their peer is gone
 		}
 		if time.Now().After(deadline) {

@@ -15,7 +15,8 @@ import (
 // twice in a pool. It omits rows that have ended and only wait for their removal.
 func (i *Inspector) Stored(levels iter.Seq2[limit.Key, record.Level]) iter.Seq[*inspect.Stored] {
 	return func(yield func(*inspect.Stored) bool) {
-		now, known := i.Now(), metersOf(i.Engine.Snapshot())
+		now := i.Now()
+		known := metersOf(i.Engine.Snapshot())
 		for k, l := range levels {
 			tokens := l.UnsharedAt(now)
 			if l.Local || i.Engine.OwnsLevel(k, l.Rule) {

@@ -61,7 +61,8 @@ func BenchmarkObserved(b *testing.B) {
 			without()
 			var ours, theirs []float64
 			for b.Loop() {
-				ours, theirs = append(ours, with()), append(theirs, without())
+				ours = append(ours, with())
+				theirs = append(theirs, without())
 			}
 			b.ReportMetric(slices.Min(ours)/slices.Min(theirs), "ratio")
 			b.ReportMetric(slices.Min(ours)-slices.Min(theirs), "more-ns/op")

@@ -46,7 +46,8 @@ func frontEndOf(label string, req *request.Request) *capability.FrontEnd {
 // has the features of all limits in the domain. Slots are left to slotUses, unless the front end skips the limit.
 func (c *decided) evidence(l *policy.CompiledLimit, ofDomain capability.Feature) (shown, present capability.Feature) {
 	const kinds = capability.Request | capability.Descriptors
-	needs, has := l.Features(), c.features()
+	needs := l.Features()
+	has := c.features()
 	lacks := c.frontEnd.Lacks(needs)
 	switch {
 	case c.req.Counted != nil && c.req.Counted(l.Quota): // it is skipped, or has counted the request before a redirect

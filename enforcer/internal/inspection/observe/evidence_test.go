@@ -47,10 +47,12 @@ func TestTheFirstCallShowsWhatAFrontEndLacks(t *testing.T) {
 		var log strings.Builder
 		o := observed(t, policy.Policy{Namespace: "shop", Name: "web", Domain: "web", Limits: tc.limits})
 		o.log = slog.New(slog.NewTextHandler(&log, nil))
-		tc.req.Domain, tc.req.Cost = "web", 1
+		tc.req.Domain = "web"
+		tc.req.Cost = 1
 		for _, when := range []string{"after one call", "after two"} {
 			frontend(o, tc.label).Decide(&tc.req, &request.Answer{})
-			got, want := o.Unsupplied(), min(1, len(tc.want))
+			got := o.Unsupplied()
+			want := min(1, len(tc.want))
 			if len(got) != want || strings.Count(log.String(), "\n") != want || want > 0 && !strings.Contains(got[0].Message, tc.want) {
 				t.Errorf("%s, %s: the warnings are %v, and the log has %q; want %q", name, when, got, &log, tc.want)
 			}

@@ -44,12 +44,15 @@ type majority struct {
 // add counts a sample, and reports whether the majority begins with it.
 func (m *majority) add(hit bool) (begins bool) {
 	if m.samples >= maxSamples {
-		m.hits, m.samples = m.hits/2, m.samples/2
+		m.hits = m.hits / 2
+		m.samples = m.samples / 2
 	}
-	if m.samples++; hit {
+	m.samples++
+	if hit {
 		m.hits++
 	}
-	excess, before := m.hits-m.samples/2, m.holds
+	excess := m.hits - m.samples/2
+	before := m.holds
 	m.holds = excess > 0 && (before || excess > 1.5*math.Sqrt(m.samples))
 	return m.holds && !before
 }
@@ -104,7 +107,8 @@ func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.
 			}
 			m.limits[name] = e
 		}
-		if e.until = now.Add(suppliedFor); e.add(f, req, m.seed) {
+		e.until = now.Add(suppliedFor)
+		if e.add(f, req, m.seed) {
 			begun = append(begun, e.warnings(name)...)
 		}
 	}
@@ -121,7 +125,9 @@ func lacksValue(reads expression.Reads, h *request.HTTP) bool {
 
 func (m *mismatches) pruneLocked(now limit.Instant) {
 	if m.limits == nil {
-		m.limits, m.failing, m.seed = map[policy.Name]*evidence{}, map[policy.Name]failure{}, maphash.MakeSeed()
+		m.limits = map[policy.Name]*evidence{}
+		m.failing = map[policy.Name]failure{}
+		m.seed = maphash.MakeSeed()
 	}
 	if now >= m.pruneAt {
 		m.pruneAt = now.Add(suppliedFor)
@@ -150,10 +156,13 @@ func (e *evidence) isAbout(l *policy.CompiledLimit) bool {
 // add counts a sample, and reports whether a warning begins with it.
 func (e *evidence) add(f *match.Finding, req *request.Request, seed maphash.Seed) (begins bool) {
 	e.samples++
-	isEmpty, isProxy := true, false
+	isEmpty := true
+	isProxy := false
 	for i, part := range f.Key {
-		if e.emptyFor[i]++; part.Value != "" {
-			e.emptyFor[i], isEmpty = 0, false
+		e.emptyFor[i]++
+		if part.Value != "" {
+			e.emptyFor[i] = 0
+			isEmpty = false
 		}
 		begins = begins || e.emptyFor[i] == manySamples && !e.empty.holds
 		if address, ok := addressIn(f.Limit.Key[i], part.Value); ok {
@@ -178,7 +187,8 @@ func addressIn(part *expression.String, value string) (netip.Addr, bool) {
 // only its private address shows it: a Gateway with hardly any other clients, or many browsers at one address.
 func (e *evidence) isProxy(address netip.Addr, req *request.Request, seed maphash.Seed) bool {
 	if e.samples%maxSamples == 0 {
-		e.addresses, e.agents = 0, 0
+		e.addresses = 0
+		e.agents = 0
 	}
 	e.addresses |= 1 << (maphash.Comparable(seed, address) % 64)
 	if h := req.HTTP; h != nil {

@@ -28,7 +28,8 @@ func send(o *Observer, throughGateway bool, c client) string {
 		for i := 0; i < len(pairs); i += 2 {
 			headers = append(headers, canonical.Header{Name: pairs[i], Value: pairs[i+1]})
 		}
-		req.HTTP.Source, req.HTTP.Headers = source, &headers
+		req.HTTP.Source = source
+		req.HTTP.Headers = &headers
 		f.Decide(req, &request.Answer{})
 		time.Sleep(47 * time.Millisecond)
 	}
@@ -44,7 +45,8 @@ func warningsOf(o *Observer) (text string) {
 
 func keyedBy(key ...string) policy.Policy {
 	p := shopPolicy("p", "", "", policy.Target{Kind: request.HTTPRoute, Name: "cart"})
-	p.Limits[0].Key, p.Limits[0].Rate.Requests = key, 1
+	p.Limits[0].Key = key
+	p.Limits[0].Rate.Requests = 1
 	return p
 }
 
@@ -111,7 +113,8 @@ func TestAWarningAboutTrafficEndsByItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			o := observed(t, keyedBy("request.headers['x-key']"))
 			before := send(o, false, withKey(0))
-			if end(t, o); before == "" || warningsOf(o) != "" {
+			end(t, o)
+			if before == "" || warningsOf(o) != "" {
 				t.Errorf("%s: the warnings were %q, and are %q", name, before, warningsOf(o))
 			}
 		})

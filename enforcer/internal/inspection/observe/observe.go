@@ -71,7 +71,8 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 
 // Recorder returns the function that records the requests of a front end.
 func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Answer) {
-	left, snapshot := o.Refused.Counter(frontend, admin.CallerGone), o.engine.Snapshot
+	left := o.Refused.Counter(frontend, admin.CallerGone)
+	snapshot := o.engine.Snapshot
 	unavailable := o.Refused.Counter(frontend, admin.Unavailable)
 	return func(req *request.Request, ans *request.Answer) {
 		if ans.Outcome == request.Abandoned {

@@ -36,9 +36,11 @@ func (m *impatience) update(now limit.Instant, queues map[uint64]queueing.Stats)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.limits
-	m.limits, begun = map[uint64]denials{}, map[uint64]bool{}
+	m.limits = map[uint64]denials{}
+	begun = map[uint64]bool{}
 	for id := range queues {
-		d, count := before[id], queues[id].CouldNotWait
+		d := before[id]
+		count := queues[id].CouldNotWait
 		if count > d.count {
 			if d.until <= now {
 				begun[id] = true

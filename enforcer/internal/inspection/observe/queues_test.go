@@ -14,7 +14,8 @@ func TestTheWarningAboutCallersThatCannotWaitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := shopPolicy("web", "request.path", "")
 		p.Limits[0].Wait = &policy.Wait{UpTo: "1s"}
-		o, id := observed(t, p), policy.LimitID(&p, &p.Limits[0])
+		o := observed(t, p)
+		id := policy.LimitID(&p, &p.Limits[0])
 		for _, step := range []struct {
 			after  time.Duration
 			denied uint64

@@ -24,8 +24,10 @@ const (
 // limits with keyVisibility: Plain.
 func (o *Observer) Shares() *inspect.Shares {
 	snapshot := o.engine.Snapshot()
-	limits, listed := map[inspect.Name]*policy.CompiledLimit{}, map[inspect.Name]int{}
-	shares, named := []inspect.Share{}, []inspect.Share{}
+	limits := map[inspect.Name]*policy.CompiledLimit{}
+	listed := map[inspect.Name]int{}
+	shares := []inspect.Share{}
+	named := []inspect.Share{}
 	for _, b := range o.Busiest(math.MaxInt) {
 		l, known := limits[b.Name]
 		if !known {
@@ -120,6 +122,7 @@ func setOverride(share *inspect.Share, meter *policy.Meter, at int) {
 	}
 	if meter.Fair != nil && at+1 < len(meter.Fair.Classes) {
 		class := meter.Fair.Classes[at+1]
-		share.Weight, share.Minimum = class.Weight, class.Minimum
+		share.Weight = class.Weight
+		share.Minimum = class.Minimum
 	}
 }

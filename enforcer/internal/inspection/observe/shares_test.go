@@ -12,7 +12,8 @@ import (
 func TestSharesHaveTheOverrideThatARequestSelected(t *testing.T) {
 	p := shopPolicy("web", "request.path", "")
 	l := &p.Limits[0]
-	l.Algorithm, l.KeyVisibility = policy.FairShare, policy.KeyPlain
+	l.Algorithm = policy.FairShare
+	l.KeyVisibility = policy.KeyPlain
 	l.Overrides = []policy.Override{
 		{Key: []string{"/partner"}, Weight: 2},
 		{When: []string{"request.method == 'PUT'"}, Weight: 5},

@@ -51,7 +51,8 @@ func (t *traffic) isNewLocked(key, gateway string) bool {
 func (t *traffic) insert(s *policy.Snapshot, target *policy.Attached, gateway string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.pruneLocked(s); t.isNewLocked(target.Key, gateway) {
+	t.pruneLocked(s)
+	if t.isNewLocked(target.Key, gateway) {
 		t.targets[target.Key] = append(t.targets[target.Key], report.Traffic{
 			Gateway: strings.Clone(gateway), Kind: target.Kind, Namespace: target.Namespace, Name: target.Name, Rule: target.Rule,
 		})
@@ -71,7 +72,8 @@ func (t *traffic) pruneLocked(s *policy.Snapshot) {
 
 // Traffic returns the targets for which requests have arrived, in any order.
 func (o *Observer) Traffic() (all []report.Traffic) {
-	s, t := o.engine.Snapshot(), &o.traffic
+	s := o.engine.Snapshot()
+	t := &o.traffic
 	if s == nil {
 		return nil
 	}

@@ -63,7 +63,8 @@ func routed(gateway, name, rule string) *request.Request {
 }
 
 func TestTrafficHasTheTargetsOfRequests(t *testing.T) {
-	gateway, cart := policy.Target{Kind: request.Gateway, Name: "own"}, policy.Target{Kind: request.HTTPRoute, Name: "cart"}
+	gateway := policy.Target{Kind: request.Gateway, Name: "own"}
+	cart := policy.Target{Kind: request.HTTPRoute, Name: "cart"}
 	checkout := policy.Target{Kind: request.HTTPRoute, Name: "cart", Rule: "checkout"}
 	o := observed(t, shopPolicy("p", "''", "", gateway, cart, checkout))
 	f := frontend(o, "extproc")
@@ -73,7 +74,8 @@ func TestTrafficHasTheTargetsOfRequests(t *testing.T) {
 		for _, seen := range o.Traffic() {
 			got = append(got, strings.TrimSpace(fmt.Sprint(seen.Gateway, " ", seen.Namespace, "/", seen.Name, " ", seen.Rule)))
 		}
-		if slices.Sort(got); !slices.Equal(got, want) || len(o.Warnings()) > 0 {
+		slices.Sort(got)
+		if !slices.Equal(got, want) || len(o.Warnings()) > 0 {
 			t.Errorf("%s: the traffic is %q with the warnings %q, want %q", when, got, o.Warnings(), want)
 		}
 	}
@@ -125,7 +127,8 @@ func TestValuesThatAFrontEndCannotSupply(t *testing.T) {
 				_, remedy, _ := strings.Cut(u.Message, ": ")
 				got = append(got, fmt.Sprint(u.Frontend, " ", u.Policy, " ", u.Value, ": ", strings.Join(strings.Fields(remedy)[:2], " ")))
 			}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("%s: %q, want %q", when, got, want)
 			}
 		}

@@ -93,7 +93,8 @@ func (u *unreadUsage) current(now limit.Instant, s *policy.Snapshot) (all []repo
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id, calls := range u.limits {
-		l, recent := s.BodyReaders[id], recentCalls(now, calls)
+		l := s.BodyReaders[id]
+		recent := recentCalls(now, calls)
 		if len(recent) > 0 && l != nil && l.Reads.Usage {
 			all = append(all, unreadWarning(l, recent))
 		}

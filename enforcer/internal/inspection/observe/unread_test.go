@@ -14,7 +14,8 @@ func TestTheWarningAboutUnreadUsageNamesSeveralPaths(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := shopPolicy("web", "''", "usage.total")
 		p.Usage = policy.Auto
-		o, id := observed(t, p), policy.LimitID(&p, &p.Limits[0])
+		o := observed(t, p)
+		id := policy.LimitID(&p, &p.Limits[0])
 		note := o.UnreadUsage("ext_proc")
 		expect := func(paths string) {
 			t.Helper()

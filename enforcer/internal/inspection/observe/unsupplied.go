@@ -195,7 +195,8 @@ func reportedValue(f capability.Feature, l *policy.CompiledLimit, at *capability
 // one limit of each policy for each feature and front end, in any order. It also has the keys that the traffic contradicts,
 // the limits whose callers have not waited or taken no slots, and those whose usage was not understood.
 func (o *Observer) Unsupplied() []report.Unsupplied {
-	now, s := o.now(), o.engine.Snapshot()
+	now := o.now()
+	s := o.engine.Snapshot()
 	return slices.Concat(
 		o.keys.current(now, s),
 		waitWarnings(s, o.impatient.current(now)),

@@ -131,7 +131,8 @@ func (v *visit) setKey(key []string) {
 	}
 	keep := strings.Clone
 	if size > maxKey {
-		v.shown, keep = Shown(key), PlainPart
+		v.shown = Shown(key)
+		keep = PlainPart
 	}
 	for i, part := range key {
 		key[i] = keep(part)
@@ -146,7 +147,8 @@ func (c *Clients) take(at limit.Instant) (weight int64) {
 	defer c.mu.Unlock()
 	if at > c.until {
 		c.watched.Store(false)
-		c.visits, c.next = nil, 0
+		c.visits = nil
+		c.next = 0
 		return 0
 	}
 	c.skipped++
@@ -155,7 +157,8 @@ func (c *Clients) take(at limit.Instant) (weight int64) {
 		return 0
 	}
 	c.nextAt = c.nextAt.Add(sampleEvery)
-	weight, c.skipped = c.skipped, 0
+	weight = c.skipped
+	c.skipped = 0
 	return weight
 }
 
@@ -176,7 +179,10 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.watched.Load() {
-		c.since, c.skipped, c.visits, c.next = now, 0, nil, 0
+		c.since = now
+		c.skipped = 0
+		c.visits = nil
+		c.next = 0
 	}
 	c.until = now.Add(watchedFor)
 	c.watched.Store(true)
@@ -209,7 +215,8 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 	out := make([]Busy, 0, min(most, len(ids)))
 	for _, id := range ids[:cap(out)] {
 		b := *sums[id]
-		b.PerSecond, b.Denied = b.PerSecond/seconds, b.Denied/seconds
+		b.PerSecond = b.PerSecond / seconds
+		b.Denied = b.Denied / seconds
 		out = append(out, b)
 	}
 	return out

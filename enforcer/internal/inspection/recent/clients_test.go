@@ -103,7 +103,8 @@ func TestASampleOfManyRequestsHasTheirRates(t *testing.T) {
 // Clients choose their keys, and a header may have a megabyte.
 func TestLongKeysTakeLittleMemory(t *testing.T) {
 	const requests, size = 200, 64 << 10
-	c, long := newClock(t), strings.Repeat("k", size)
+	c := newClock(t)
+	long := strings.Repeat("k", size)
 	c.snapshot.Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: "l"}).PlainKey = true
 	c.busiest(1)
 	before := memory.Live()

@@ -31,7 +31,9 @@ func describe(req *request.Request, ans *request.Answer) *inspect.Seen {
 	cost := int64(req.Cost)
 	seen.Cost = &cost
 	if h := req.HTTP; h != nil {
-		seen.Method, seen.Path, seen.Host = clip(h.Method, maxMethod), path(h.Path), clip(h.Host, maxHost)
+		seen.Method = clip(h.Method, maxMethod)
+		seen.Path = path(h.Path)
+		seen.Host = clip(h.Host, maxHost)
 		if h.Source != "" {
 			seen.Source.Address = address(h.Source)
 		}
@@ -71,7 +73,8 @@ func descriptors(all []request.Descriptor, omitted *int) []requestjson.Descripto
 	for i := range all {
 		n := min(left, len(all[i].Entries))
 		*omitted += len(all[i].Entries) - n
-		if left -= n; n == 0 {
+		left -= n
+		if n == 0 {
 			continue
 		}
 		var d requestjson.Descriptor

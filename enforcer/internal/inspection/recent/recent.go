@@ -72,7 +72,8 @@ func (r *Requests) keep(s *shelf, frontend string, req *request.Request, ans *re
 		return false
 	}
 	seen := describe(req, ans)
-	seen.Time, seen.Frontend = r.now().Time().UTC(), frontend
+	seen.Time = r.now().Time().UTC()
+	seen.Frontend = frontend
 	s.requests[(s.next.Add(1)-1)%kept].Store(seen)
 	return true
 }

@@ -12,7 +12,8 @@ import (
 )
 
 func TestSelectingTheRequestsOfRoutes(t *testing.T) {
-	r, limited := recent.New(func() limit.Instant { return 1 }), &request.Answer{KnownDomain: true, Applied: []request.Verdict{{Quota: quota}}}
+	r := recent.New(func() limit.Instant { return 1 })
+	limited := &request.Answer{KnownDomain: true, Applied: []request.Verdict{{Quota: quota}}}
 	add(r, "gateway:edge/a", "a", answers["not_limited"])
 	add(r, "gateway:edge/a:httproute/shop/cart/pay", "b", limited)
 	add(r, "gateway:edge/b:httproute/bank/x:httproute/shop/cart", "c", answers["not_limited"])

@@ -27,7 +27,8 @@ func (e *Reporter) NewConsole() *console.Console {
 				if !b.IsCut() {
 					c.Use = e.used(b.Client)
 				}
-				c.Key, c.PlainKey = b.ShownKey(), b.PlainKey(plain[b.Name])
+				c.PlainKey = b.PlainKey(plain[b.Name])
+				c.Key = b.ShownKey()
 				out = append(out, c)
 			}
 			return out
@@ -91,7 +92,8 @@ func (e *Reporter) reading() console.Reading {
 
 // consolePeers describes the other enforcers.
 func (e *Reporter) consolePeers(peers []gossip.Peer) []console.Peer {
-	now, out := e.Now(), []console.Peer{}
+	now := e.Now()
+	out := []console.Peer{}
 	for _, p := range peers {
 		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: p.Heard && now.Sub(p.LastHeard) <= recentPeer})
 	}
@@ -126,7 +128,8 @@ func (e *Reporter) consoleState() report.State {
 	for i := range s.Unsupplied {
 		all = append(all, s.Unsupplied[i].String())
 	}
-	if s.Warnings = append(s.Warnings, all[:min(len(all), most)]...); len(all) > most {
+	s.Warnings = append(s.Warnings, all[:min(len(all), most)]...)
+	if len(all) > most {
 		s.Warnings = append(s.Warnings, "more limits have a warning: see the status of their policies, or run kubectl sluice explain")
 	}
 	return s

@@ -23,7 +23,8 @@ func (e *Reporter) GuestUsage() guest.Usage {
 	}
 	e.Observer.NoteQueues(r.Queues)
 	for id := range r.Queues {
-		u, queue := out.Limits[id], r.Queues[id]
+		u := out.Limits[id]
+		queue := r.Queues[id]
 		u.Queue = guest.QueueUsageOf(&queue)
 		out.Limits[id] = u
 		if queue.Waiting > 0 {

@@ -29,7 +29,8 @@ func (e *Reporter) Register(registry prometheus.Registerer) error {
 // counts returns the values of the enforcer's metrics.
 func (e *Reporter) counts() admin.Counts {
 	now := e.Now()
-	r, t := e.reportWithGuests(), e.Transport.Stats()
+	r := e.reportWithGuests()
+	t := e.Transport.Stats()
 	dropped := t.Dropped
 	for reason, n := range map[string]uint64{
 		"malformed": r.Gossip.Malformed + r.Lease.Malformed, "stranger": r.Gossip.Strange + r.Lease.Strange,
@@ -60,7 +61,9 @@ func (e *Reporter) counts() admin.Counts {
 		Tables: e.tables(), WithoutTable: r.WithoutTable, Now: now.Time(),
 	}
 	if s := e.storage(); s != nil {
-		c.Stored, c.StorageFailed, c.Database = s.Counters, s.Problem != "", s.Database
+		c.Stored = s.Counters
+		c.StorageFailed = s.Problem != ""
+		c.Database = s.Database
 	}
 	if e.TLS != nil {
 		c.TLS = &admin.TLS{Expires: e.TLS.Expires(), Stale: e.TLS.Stale()}
@@ -73,7 +76,9 @@ func (e *Reporter) counts() admin.Counts {
 			c.Peers++
 		}
 	}
-	c.Limits, c.Refunds, c.Queues = limitsOf(now, &r), refundsOf(&r), queuesOf(&r)
+	c.Limits = limitsOf(now, &r)
+	c.Refunds = refundsOf(&r)
+	c.Queues = queuesOf(&r)
 	c.Estimates = estimatesOf(r.Snapshot, e.Engine.EstimatedCosts())
 	return c
 }

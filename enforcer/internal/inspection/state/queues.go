@@ -44,7 +44,8 @@ func queuesOf(r *engine.Report) (all []admin.Queue) {
 
 // cumulative returns the waits as the buckets of a histogram.
 func cumulative(s *queueing.Stats) map[float64]uint64 {
-	buckets, sum := make(map[float64]uint64, len(s.Waits)), uint64(0)
+	buckets := make(map[float64]uint64, len(s.Waits))
+	sum := uint64(0)
 	for i, n := range s.Waits {
 		sum += n
 		buckets[queueing.Bounds[i].Duration().Seconds()] = sum

@@ -77,19 +77,22 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.Policies = policiesOf(now, &r)
 	}
 	recording, _ := e.Engine.Recording()
-	s.GossipKeys, s.RecordsOff = e.keyNames(), !recording
+	s.GossipKeys = e.keyNames()
+	s.RecordsOff = !recording
 	if e.Host != nil {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}
 	e.addObserved(&s)
-	s.Storage, s.Tables = e.storage(), e.tables()
+	s.Storage = e.storage()
+	s.Tables = e.tables()
 	if r.Snapshot != nil {
 		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
 	}
 	for _, p := range r.Peers {
 		peer := report.Peer{Address: p.Address, Zone: p.Zone}
 		if p.Heard {
-			peer.Node, peer.LastHeard = string(p.Name), new(time.Time)
+			peer.Node = string(p.Name)
+			peer.LastHeard = new(time.Time)
 			*peer.LastHeard = p.LastHeard.Time()
 		}
 		s.Peers = append(s.Peers, peer)
@@ -118,7 +121,8 @@ func (e *Reporter) Guest() report.Guest {
 	if s := e.Engine.Snapshot(); s != nil {
 		g.Document = s.Digest
 	}
-	g.Traffic, g.Unsupplied = someOf(e.Observer.Traffic()), firstOfEachNamespace(e.Observer.Unsupplied())
+	g.Traffic = someOf(e.Observer.Traffic())
+	g.Unsupplied = firstOfEachNamespace(e.Observer.Unsupplied())
 	g.SlotsTaken = someOf(e.Observer.SlotsTaken())
 	return g
 }

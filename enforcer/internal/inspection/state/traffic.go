@@ -13,13 +13,17 @@ const maxListed = 256
 
 // addObserved adds what this enforcer and its guests have seen of targets, missing values and slots, and removes it from the guests.
 func (e *Reporter) addObserved(s *report.State) {
-	s.Traffic, s.Unsupplied = e.Observer.Traffic(), e.Observer.Unsupplied()
+	s.Traffic = e.Observer.Traffic()
+	s.Unsupplied = e.Observer.Unsupplied()
 	s.SlotsTaken = e.Observer.SlotsTaken()
 	for i := range s.Guests {
 		g := &s.Guests[i]
-		s.Traffic, s.Unsupplied = append(s.Traffic, g.Traffic...), append(s.Unsupplied, g.Unsupplied...)
+		s.Traffic = append(s.Traffic, g.Traffic...)
+		s.Unsupplied = append(s.Unsupplied, g.Unsupplied...)
 		s.SlotsTaken = append(s.SlotsTaken, g.SlotsTaken...)
-		g.Traffic, g.Unsupplied, g.SlotsTaken = nil, nil, nil
+		g.Traffic = nil
+		g.Unsupplied = nil
+		g.SlotsTaken = nil
 	}
 	slices.Sort(s.SlotsTaken)
 	s.SlotsTaken = slices.Compact(s.SlotsTaken)
@@ -27,7 +31,8 @@ func (e *Reporter) addObserved(s *report.State) {
 	slices.SortFunc(s.Traffic, func(a, b report.Traffic) int {
 		return slices.Compare([]string{a.Namespace, a.Name, a.Kind, a.Rule, a.Gateway}, []string{b.Namespace, b.Name, b.Kind, b.Rule, b.Gateway})
 	})
-	s.Traffic, s.Unsupplied = slices.Compact(s.Traffic), firstOfEachNamespace(s.Unsupplied)
+	s.Traffic = slices.Compact(s.Traffic)
+	s.Unsupplied = firstOfEachNamespace(s.Unsupplied)
 }
 
 // firstOfEachNamespace sorts a list, and shortens it to maxListed. Namespaces with the most entries lose theirs first.
@@ -36,10 +41,12 @@ func firstOfEachNamespace(all []report.Unsupplied) []report.Unsupplied {
 		return slices.Compare([]string{a.Namespace, a.Policy, a.Value, a.Frontend, a.Limit}, []string{b.Namespace, b.Policy, b.Value, b.Frontend, b.Limit})
 	}
 	slices.SortFunc(all, order)
-	if all = slices.Compact(all); len(all) <= maxListed {
+	all = slices.Compact(all)
+	if len(all) <= maxListed {
 		return all
 	}
-	counts, rank := map[string]int{}, map[report.Unsupplied]int{}
+	counts := map[string]int{}
+	rank := map[report.Unsupplied]int{}
 	for _, u := range all {
 		rank[u] = counts[u.Namespace]
 		counts[u.Namespace]++

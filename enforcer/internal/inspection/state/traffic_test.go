@@ -23,7 +23,9 @@ func TestAHostReportsWhatItsGuestsHaveSeen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cart, web, small := report.Traffic{Name: "cart"}, report.Traffic{Name: "web"}, report.Unsupplied{Namespace: "small"}
+	cart := report.Traffic{Name: "cart"}
+	web := report.Traffic{Name: "web"}
+	small := report.Unsupplied{Namespace: "small"}
 	s := report.State{Guests: []report.Guest{{Traffic: []report.Traffic{web, cart}}, {Traffic: []report.Traffic{web}, Unsupplied: []report.Unsupplied{small}}}}
 	for i := range 2 * maxListed {
 		s.Guests[0].Unsupplied = append(s.Guests[0].Unsupplied, report.Unsupplied{Namespace: "large", Policy: fmt.Sprint(i)})

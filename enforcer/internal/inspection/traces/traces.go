@@ -59,7 +59,8 @@ func limitsOf(ans *request.Answer) []attribute.KeyValue {
 	var remaining []int64
 	for _, v := range ans.Applied {
 		if len(names) < maxLimits {
-			names, remaining = append(names, quotafields.FullName(v.Quota)), append(remaining, int64(v.Remaining))
+			names = append(names, quotafields.FullName(v.Quota))
+			remaining = append(remaining, int64(v.Remaining))
 		}
 		if Exceeded(ans, &v) && len(denying) < maxLimits {
 			denying = append(denying, quotafields.FullName(v.Quota))

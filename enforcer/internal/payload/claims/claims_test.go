@@ -48,7 +48,8 @@ func TestClaims(t *testing.T) {
 			t.Errorf("claim %s of issuer %q is %q, want %q", tc.name, tc.issuer, got, tc.want)
 		}
 	}
-	if tokens.Reset(nil); tokens.Claim("", "sub") != "" {
+	tokens.Reset(nil)
+	if tokens.Claim("", "sub") != "" {
 		t.Error("a request without tokens has the claims of the request before")
 	}
 }

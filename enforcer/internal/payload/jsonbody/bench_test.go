@@ -30,9 +30,11 @@ func large(size int) map[string][2]string {
 // BenchmarkReader reports the time for a MiB, and how it compares with that of json.Valid. The two take turns, so that
 // both get the same machine.
 func BenchmarkReader(b *testing.B) {
-	fields, bodies := enforced("model", "messages.0.role"), large(1<<20)
+	fields := enforced("model", "messages.0.role")
+	bodies := large(1 << 20)
 	for _, name := range slices.Sorted(maps.Keys(bodies)) {
-		body, headers := []byte(bodies[name][1]), request.Values{"content-type": bodies[name][0]}
+		body := []byte(bodies[name][1])
+		headers := request.Values{"content-type": bodies[name][0]}
 		b.Run(name, func(b *testing.B) {
 			var own, peer time.Duration
 			for b.Loop() {

@@ -19,7 +19,8 @@ var supersetsOfASCII = regexp.MustCompile(
 	`^(iso[-_]?8859[-_]\d+|latin-?\d+|(windows-|cp)(125\d|874)|koi8-[ru]|tis-620|macintosh|euc-(jp|kr)|gb(k|2312|18030)|big5|shift[-_]jis|windows-31j)$`)
 
 func charsetOf(label string) charset {
-	switch label = strings.ToLower(label); {
+	label = strings.ToLower(label)
+	switch {
 	case label == "", label == "utf-8", label == "utf8", label == "us-ascii", label == "ascii":
 		return isUTF8
 	case supersetsOfASCII.MatchString(label):

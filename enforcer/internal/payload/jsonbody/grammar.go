@@ -90,7 +90,9 @@ func (g *grammar) top() *frame { return &g.frames[len(g.frames)-1] }
 func (g *grammar) next(p []byte) (t token, n int) {
 	for t == endOfChunk && n < len(p) {
 		f := g.top()
-		start, s, table := n, g.state, f.steps()
+		start := n
+		s := g.state
+		table := f.steps()
 		for s < firstAction && n < len(p) {
 			if s < firstScalar {
 				start = n

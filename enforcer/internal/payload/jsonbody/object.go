@@ -125,7 +125,8 @@ func (o *object) enter() {
 		f.keys = o.namesBelow()
 	}
 	o.levels = append(o.levels, l)
-	f.watchesNext, f.watchesEnd = l.matters > 0, true
+	f.watchesNext = l.matters > 0
+	f.watchesEnd = true
 }
 
 // namesBelow returns the rest of each field's name that begins with the path, which ends with a dot or is empty.
@@ -170,11 +171,13 @@ func (o *object) beginValue(isArray bool) (wanted, leads bool) {
 			wanted = true
 		case !f.isAtOrBelow(o.path):
 		case len(f.folded) == n:
-			wanted, leads = true, leads || isArray
+			wanted = true
+			leads = leads || isArray
 		case slices.Contains(f.parents, n): // some parsers merge the two, and others keep one
 			o.values.reject(f, "is within a field that occurs twice. Send each key once.")
 		default:
-			f.parents, leads = append(f.parents, n), true
+			f.parents = append(f.parents, n)
+			leads = true
 		}
 	}
 	return wanted, leads
@@ -193,7 +196,8 @@ func (o *object) deliver(text string, first byte) {
 			f.list = keep(f.list, []byte(strings.ReplaceAll(text, ",", "%2C")), MaxValue)
 		case f.folded != string(o.path):
 		case first == '[':
-			f.list, f.listDepth = f.list[:0], depth+1
+			f.list = f.list[:0]
+			f.listDepth = depth + 1
 		default:
 			f.first = first
 			o.values.set(f, text)
@@ -207,7 +211,8 @@ func (o *object) leave() {
 	o.closed = len(o.levels) == 0
 	for i := range o.values.fields {
 		if f := &o.values.fields[i]; f.listDepth > len(o.levels) {
-			f.listDepth, f.first = 0, '['
+			f.listDepth = 0
+			f.first = '['
 			o.values.set(f, string(f.list))
 		}
 	}

@@ -77,7 +77,8 @@ func agree(t *rapid.T, contentType string, body []byte, want func(name string) s
 		r.Write(rest[:n])
 		rest = rest[n:]
 	}
-	if r.End(); r.Refusal() != nil {
+	r.End()
+	if r.Refusal() != nil {
 		t.Fatalf("%q is refused: %v", body, r.Refusal())
 	}
 	for _, name := range names {
@@ -103,7 +104,8 @@ func TestAgreesWithTheWritersOfForms(t *testing.T) {
 	contents := rapid.StringOfN(rapid.RuneFrom([]rune("a-X\r\n&=;%+ é")), 0, 30, -1)
 	rapid.Check(t, func(t *rapid.T) {
 		var upload bytes.Buffer
-		w, form := multipart.NewWriter(&upload), url.Values{}
+		w := multipart.NewWriter(&upload)
+		form := url.Values{}
 		w.SetBoundary("XyZ")
 		for _, name := range rapid.SliceOfDistinct(rapid.SampledFrom([]string{"a", "b", "a.b", "x"}), rapid.ID).Draw(t, "names") {
 			file, _ := w.CreateFormFile("file", `a "b".mp3`)

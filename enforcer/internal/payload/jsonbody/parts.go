@@ -65,7 +65,8 @@ func (m *parts) unread() int {
 func (m *parts) write(p []byte) {
 	for len(p) > 0 && !m.values.failed {
 		n := min(len(p), windowSize)
-		m.window, p = append(m.window, p[:n]...), p[n:]
+		m.window = append(m.window, p[:n]...)
+		p = p[n:]
 		rest := m.window
 		for !m.values.failed {
 			consumed := m.step(rest)
@@ -120,7 +121,9 @@ func (m *parts) endDelimiter(p []byte) int {
 	case "--":
 		m.state = inEpilogue
 	case crlf:
-		m.state, m.text, m.wanted = inHeaders, m.text[:0], false
+		m.state = inHeaders
+		m.text = m.text[:0]
+		m.wanted = false
 	default:
 		m.values.fail(http.StatusBadRequest, strayBoundary)
 	}
@@ -146,7 +149,9 @@ func (m *parts) read(p []byte) {
 		}
 		n := from + at + len(blankLine) - before
 		m.endHeaders(string(m.text[:from+at]), m.consumed+int64(n))
-		m.state, m.text, p = inContent, m.text[:0], p[n:]
+		m.state = inContent
+		m.text = m.text[:0]
+		p = p[n:]
 	}
 	if m.wanted {
 		m.text = keep(m.text, p, MaxValue)
@@ -168,7 +173,8 @@ func (m *parts) endHeaders(headers string, at int64) {
 		m.values.each(&m.name, m.rejectAsEncoded)
 		return
 	}
-	m.wanted, m.onlyASCII = m.values.beginValue(&m.name, at), encoding == extendsASCII
+	m.wanted = m.values.beginValue(&m.name, at)
+	m.onlyASCII = encoding == extendsASCII
 }
 
 func (m *parts) rejectAsEncoded(f *field) { m.values.reject(f, notPlain) }
@@ -202,7 +208,8 @@ func parseHeaders(headers string) (name string, encoding charset, ok bool) {
 			if ok || err != nil || kind != "form-data" || hasExtendedParameter(value) || isUnclear(params["name"], value) {
 				return "", 0, false
 			}
-			name, ok = params["name"], true
+			name = params["name"]
+			ok = true
 		case "content-type":
 			_, params, err := mime.ParseMediaType(value)
 			encoding = max(encoding, charsetOf(params["charset"]))

@@ -183,7 +183,8 @@ func (r *Reader) Write(chunk []byte) {
 func (r *Reader) begin(p []byte, offset int64) []byte {
 	const mark = "\xef\xbb\xbf"
 	for len(p) > 0 && (strings.IndexByte(space, p[0]) >= 0 || offset < int64(len(mark)) && p[0] == mark[offset]) {
-		p, offset = p[1:], offset+1
+		p = p[1:]
+		offset++
 	}
 	if len(p) == 0 {
 		return nil

@@ -226,7 +226,8 @@ func TestLargestBody(t *testing.T) {
 		r.Write(chunk)
 	}
 	before := status(r)
-	if r.Write(chunk[:1]); before != 0 || status(r) != 413 {
+	r.Write(chunk[:1])
+	if before != 0 || status(r) != 413 {
 		t.Errorf("status %d at the largest size and %d above it, want none and 413", before, status(r))
 	}
 }
@@ -266,7 +267,8 @@ func TestAfterFreeze(t *testing.T) {
 		decided := r.Get("a")
 		r.Freeze()
 		r.Write([]byte(c.after))
-		if r.End(); status(r) != c.status || r.Get("a") != decided {
+		r.End()
+		if status(r) != c.status || r.Get("a") != decided {
 			t.Errorf("%q, then %q: status %d, want %d; a went from %q to %q", c.before, c.after, status(r), c.status, decided, r.Get("a"))
 		}
 	}

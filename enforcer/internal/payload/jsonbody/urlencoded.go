@@ -52,7 +52,9 @@ func (u *urlencoded) endName() {
 		name = []byte(plain)
 	}
 	u.name.set(name)
-	u.text, u.inValue, u.wanted = u.text[:0], true, u.values.beginValue(&u.name, u.read)
+	u.text = u.text[:0]
+	u.inValue = true
+	u.wanted = u.values.beginValue(&u.name, u.read)
 }
 
 func (u *urlencoded) endPair(semicolon bool) {
@@ -69,7 +71,9 @@ func (u *urlencoded) endPair(semicolon bool) {
 			}
 		})
 	}
-	u.text, u.inValue, u.wanted = u.text[:0], false, false
+	u.text = u.text[:0]
+	u.inValue = false
+	u.wanted = false
 }
 
 func (u *urlencoded) end() {

@@ -83,7 +83,8 @@ func (v *values) beginValue(name *formName, at int64) (wanted bool) {
 		}
 		wanted = true
 		if f.Enforced {
-			v.firstAt, v.openAt = cmp.Or(v.firstAt, at), at
+			v.firstAt = cmp.Or(v.firstAt, at)
+			v.openAt = at
 		}
 	}
 	return wanted
@@ -125,7 +126,8 @@ func (v *values) set(f *field, value string) {
 	case v.frozen && value != f.value:
 		v.reject(f, "comes after the request was admitted. Send it earlier in the body, before any file.")
 	default:
-		f.value, f.seen = value, true
+		f.value = value
+		f.seen = true
 	}
 }
 

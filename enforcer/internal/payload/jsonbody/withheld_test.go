@@ -15,7 +15,8 @@ func TestNoPartOfAValuePassesUnchecked(t *testing.T) {
 		multipartType: part("x", "", file) + part("a", "", "@@") + part("y", "", file) + part("a", "", "@@") + part("z", "", file) + lastBoundary,
 	} {
 		for _, freezes := range []bool{false, true} {
-			r, passed := New(enforced("a"), request.Values{"content-type": contentType}), ""
+			r := New(enforced("a"), request.Values{"content-type": contentType})
+			passed := ""
 			for i := range len(body) - 1 {
 				r.Write([]byte{body[i]})
 				decided := freezes && r.HasAll()
@@ -38,7 +39,8 @@ func TestNothingIsWithheldForShadowLimits(t *testing.T) {
 	for contentType, body := range map[string]string{formType: "a=1", multipartType: part("a", "", "1")} {
 		r := New([]Field{{Name: "a"}}, request.Values{"content-type": contentType})
 		for i := range len(body) {
-			if r.Write([]byte{body[i]}); r.Withheld() > 0 {
+			r.Write([]byte{body[i]})
+			if r.Withheld() > 0 {
 				t.Fatalf("%d bytes of %q are withheld", r.Withheld(), body[:i+1])
 			}
 		}
@@ -53,7 +55,8 @@ func TestWhatIsWithheldHasABound(t *testing.T) {
 		{formType, `{"x":"&a=1&` + endless},
 	} {
 		r := New(enforced("a"), request.Values{"content-type": c[0]})
-		if r.Write([]byte(c[1])); status(r) != 400 {
+		r.Write([]byte(c[1]))
+		if status(r) != 400 {
 			t.Errorf("%.60q: status %d, want 400", c[1], status(r))
 		}
 	}

@@ -73,7 +73,8 @@ func TestAFileAboveTheMemoryOfAPoolStopsNoOther(t *testing.T) {
 			for _, p := range l.Engine.Snapshot().Document.Policies {
 				when = append(when, p.Name+":"+p.Limits[0].When[0])
 			}
-			got, rejected := strings.Join(when, " "), l.Rejected()
+			got := strings.Join(when, " ")
+			rejected := l.Rejected()
 			if got == wantWhen && strings.Contains(rejected, wantRejected) && (rejected == "") == (wantRejected == "") {
 				return nil
 			}

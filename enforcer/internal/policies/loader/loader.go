@@ -69,12 +69,14 @@ func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
 	if err != nil {
 		return err
 	}
-	files.Protection, files.Standalone = l.Protection, true
+	files.Protection = l.Protection
+	files.Standalone = true
 	document, err := files.Load(ctx)
 	if err != nil {
 		return fmt.Errorf("--policies %s:\n%w", path, err)
 	}
-	l.source, l.path = files, path
+	l.source = files
+	l.path = path
 	if err := l.apply(document); err != nil {
 		return err
 	}
@@ -210,7 +212,8 @@ func (l *Loader) applyLocked(d *policy.Document) error {
 	if err != nil {
 		return err
 	}
-	wanted, waits := snapshot.TableReads(), l.waits(d)
+	wanted := snapshot.TableReads()
+	waits := l.waits(d)
 	if len(waits) > 0 {
 		if snapshot, err = l.compiler.Compile(withLastVersions(d, waits)); err != nil {
 			return err

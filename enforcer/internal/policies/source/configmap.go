@@ -48,10 +48,12 @@ func (c *ConfigMaps) check(all []corev1.ConfigMap, update func(Update)) {
 	document, digest, err := c.document(index, chunks)
 	switch {
 	case err != nil && err.Error() != c.lastError:
-		c.lastError, c.lastDigest = err.Error(), ""
+		c.lastError = err.Error()
+		c.lastDigest = ""
 		update(Update{Err: err})
 	case err == nil && digest != c.lastDigest:
-		c.lastError, c.lastDigest = "", digest
+		c.lastError = ""
+		c.lastDigest = digest
 		update(Update{Document: document})
 	}
 }

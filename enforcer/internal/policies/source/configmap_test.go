@@ -65,7 +65,8 @@ func apply(t *testing.T, client kubernetes.Interface, c *corev1.ConfigMap) {
 
 func TestTheDocumentOfConfigMapsIsFollowed(t *testing.T) {
 	client := fake.NewClientset()
-	updates, done := make(chan source.Update, 100), make(chan struct{})
+	updates := make(chan source.Update, 100)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		source.NewConfigMaps(client, namespace, "default", slog.New(slog.DiscardHandler)).Run(t.Context(), func(u source.Update) { updates <- u })

@@ -93,10 +93,12 @@ func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
 		}
 	}
 	if err != nil {
-		f.lastDigest, f.lastError = "", err.Error()
+		f.lastDigest = ""
+		f.lastError = err.Error()
 		return nil, err
 	}
-	f.lastDigest, f.lastError = document.Digest(), ""
+	f.lastDigest = document.Digest()
+	f.lastError = ""
 	if f.overBudget != nil {
 		f.lastError = f.overBudget.Error()
 	}
@@ -183,7 +185,9 @@ func (f *Files) assemble(policies []located) (*policy.Document, error) {
 	if len(errs) > 0 {
 		return nil, errors.Join(append(errs, overBudget...)...)
 	}
-	f.document, f.overBudget, f.warnings = result.Document, errors.Join(overBudget...), warnings
+	f.document = result.Document
+	f.overBudget = errors.Join(overBudget...)
+	f.warnings = warnings
 	return result.Document, nil
 }
 
@@ -211,7 +215,8 @@ func (f *Files) Run(ctx context.Context, update func(Update)) {
 
 // reload reads the files, and reports the result if it is new.
 func (f *Files) reload(ctx context.Context, update func(Update)) {
-	digestBefore, errorBefore := f.lastDigest, f.lastError
+	digestBefore := f.lastDigest
+	errorBefore := f.lastError
 	document, err := f.Load(ctx)
 	switch {
 	case ctx.Err() != nil:

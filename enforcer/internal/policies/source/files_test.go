@@ -162,7 +162,8 @@ func follow(t *testing.T, f *source.Files) <-chan source.Update {
 	if _, err := f.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	updates, done := make(chan source.Update, 100), make(chan struct{})
+	updates := make(chan source.Update, 100)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		f.Run(t.Context(), func(u source.Update) { updates <- u })

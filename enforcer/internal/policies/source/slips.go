@@ -47,7 +47,8 @@ func rateOf(requests, number, unit string) string {
 		number = "1"
 	}
 	if days, err := strconv.Atoi(number); unit == "d" && err == nil {
-		number, unit = strconv.Itoa(24*days), "h"
+		number = strconv.Itoa(24 * days)
+		unit = "h"
 	}
 	return fmt.Sprintf("{requests: %s, per: %s%s}", requests, number, unit)
 }
@@ -55,7 +56,9 @@ func rateOf(requests, number, unit string) string {
 // quotedList returns a list in which each expression has quotes.
 func quotedList(inside string) string {
 	var items []string
-	depth, quote, start := 0, rune(0), 0
+	depth := 0
+	quote := rune(0)
+	start := 0
 	for i, c := range inside + "," {
 		switch {
 		case c == quote:
@@ -72,7 +75,8 @@ func quotedList(inside string) string {
 			if _, err := strconv.Unquote(item); err != nil || item[0] != '"' {
 				item = strconv.Quote(item)
 			}
-			items, start = append(items, item), i+1
+			items = append(items, item)
+			start = i + 1
 		}
 	}
 	return "[" + strings.Join(items, ", ") + "]"

@@ -110,7 +110,8 @@ func (f *Files) readsLocked(i int) (reads table.Reads) {
 
 // serveLocked puts the last good version of a file in force, and logs its warnings if they are new.
 func (f *Files) serveLocked(i int) {
-	v, reads := &f.versions[i], f.readsLocked(i)
+	v := &f.versions[i]
+	reads := f.readsLocked(i)
 	for _, name := range f.servedLocked(i) {
 		f.Tables.Of(name).Store(v.rows)
 	}
@@ -165,8 +166,10 @@ func (f *Files) Run(ctx context.Context) {
 func (f *Files) load(ctx context.Context, i int) error {
 	file := f.flags[i]
 	f.mu.Lock()
-	old, served := f.versions[i], f.servedLocked(i)
-	reads, room := f.readsLocked(i), f.roomLocked(i)
+	old := f.versions[i]
+	served := f.servedLocked(i)
+	reads := f.readsLocked(i)
+	room := f.roomLocked(i)
 	f.mu.Unlock()
 
 	next, err := read(ctx, file, room)
@@ -233,7 +236,8 @@ func (f *Files) Describe(name table.Name, now time.Time) report.Table {
 	v := &f.versions[tablefile.Find(f.flags, name)]
 	t := report.Table{Namespace: name.Namespace, Name: name.Name, Rows: v.rows.Len(), Bytes: v.rows.Bytes(), LastWrite: v.written, LastPoll: now}
 	if v.problem != "" {
-		t.Problem, t.LastPoll = v.problem, v.since
+		t.Problem = v.problem
+		t.LastPoll = v.since
 	}
 	return t
 }

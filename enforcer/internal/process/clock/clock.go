@@ -35,7 +35,8 @@ func After(earlier limit.Instant) *Clock {
 	now := time.Now()
 	c := &Clock{start: limit.InstantOf(now), at: now}
 	if ahead := earlier.Sub(c.start); ahead > 0 && ahead <= maxAhead {
-		c.start, c.ahead = earlier, ahead
+		c.start = earlier
+		c.ahead = ahead
 	}
 	return c
 }

@@ -23,7 +23,8 @@ func TestOldUsageWithinTheAllowanceIsNotCharged(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newPool(c.params, 2, false, 1)
-			denied, lowest := 0, 100.
+			denied := 0
+			lowest := 100.
 			for range 2000 {
 				if !p.request(0, 1) {
 					denied++
@@ -76,7 +77,9 @@ func TestAllowancesOfManyNodesDoNotExceedTheLimit(t *testing.T) {
 		all = append(all, c.offer(i, 24, seconds*limit.Second, 1))
 	}
 	c.Run(seconds * limit.Second)
-	if got, most := admitted(all), seconds*1000+1000; float64(got) > 1.01*float64(most) {
+	got := admitted(all)
+	most := seconds*1000 + 1000
+	if float64(got) > 1.01*float64(most) {
 		t.Errorf("%d requests were admitted in %d s, want at most %d", got, seconds, most)
 	}
 }

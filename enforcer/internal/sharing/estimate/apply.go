@@ -91,7 +91,8 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	if !continues {
 		l.restart(rec, from.Incarnation, rep.Generation)
 	}
-	rec.seq, rec.endedForecast = from.Seq, Forecast{}
+	rec.seq = from.Seq
+	rec.endedForecast = Forecast{}
 	rec.clockAgrees = sameIncarnation && rec.clockAgrees || rep.Window.isRecent(p, now)
 	refunds := rep.Used < rec.Used
 	l.applyUsage(rec, rep, continues)
@@ -136,8 +137,11 @@ func (l *Ledger) restart(rec *record, incarnation uint32, generation uint16) {
 	l.setForecast(rec, Forecast{Used: int64(rec.usedAt(l.now, l.integral)), At: l.now})
 	l.handOver.lateEnded += rec.usedSince(l.handOver.since)
 	rec.Forecast = Forecast{At: l.now}
-	rec.incarnation, rec.generation = incarnation, generation
-	rec.sent, rec.usedAtHandOver, rec.unreachable = sentUpdate{}, 0, false
+	rec.incarnation = incarnation
+	rec.generation = generation
+	rec.sent = sentUpdate{}
+	rec.usedAtHandOver = 0
+	rec.unreachable = false
 	rec.overflowSeen = 0 // the report's age limits the refund
 }
 

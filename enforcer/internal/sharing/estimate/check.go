@@ -163,7 +163,8 @@ func (c *check) needsUpdate(rec *record) bool {
 // message.
 func (c *check) isSelfWrong(rec *record) bool {
 	sent := &rec.sent
-	rate, demand := c.rate-rec.predictedRate(c.probability), c.totalDemand-rec.Demand
+	rate := c.rate - rec.predictedRate(c.probability)
+	demand := c.totalDemand - rec.Demand
 	switch {
 	case !sent.valid,
 		math.Abs(sent.levelError(c.Ledger, rec.usedAt(c.now, c.integral))) >= c.rule.tokens(selfMargin),
@@ -197,7 +198,8 @@ func (c *check) isWrong(rec *record) bool {
 // shortest time between two of its updates. With very many nodes, updates are less precise and
 // less frequent.
 func (c *check) margin() (tokens float64, minInterval limit.Span) {
-	r, part := c.rule, coarseTolerance
+	r := c.rule
+	part := coarseTolerance
 	if c.urgent {
 		part = tolerance
 	}
@@ -216,7 +218,8 @@ func (c *check) margin() (tokens float64, minInterval limit.Span) {
 // updateInactive updates all nodes that do not use the counter, coarsely, when it is nearly
 // exhausted. A client whose requests move to another node is limited there at once.
 func (c *check) updateInactive() {
-	r, sent := c.rule, &c.sentOthers
+	r := c.rule
+	sent := &c.sentOthers
 	endOfBurst := r.lowRate && sent.valid && c.usedAt > sent.at && c.usedAt.Sub(sent.at) < preciseRepeat // no refill corrects the nodes
 	repeatPrecise := (c.crowded || endOfBurst) && c.now.Sub(sent.at) > preciseRepeat
 	if !c.nearLimit && !sent.valid && !repeatPrecise {
@@ -297,6 +300,7 @@ func (c *check) updateBackup(backup int32) {
 	}
 	u := c.newUpdate(0, 0)
 	u.Backup = true
-	*sent, c.backup = c.newSent(&u, 0), backup
+	*sent = c.newSent(&u, 0)
+	c.backup = backup
 	c.to.Send(backup, &u)
 }

@@ -14,7 +14,8 @@ func usage(used int64, level, rate float64) estimate.Report {
 }
 
 func TestWhichNodesGetUpdates(t *testing.T) {
-	ms, s := limit.Millisecond, limit.Second
+	ms := limit.Millisecond
+	s := limit.Second
 	type step struct {
 		at     limit.Span
 		node   int32 // that reports; 0: none
@@ -156,10 +157,12 @@ func TestBackupIsRenewed(t *testing.T) {
 	o := newOwner(hourly, 5, start)
 	wantCopy := func(event string, backup int32, level float64) {
 		t.Helper()
-		if o.check(start, 1, backup); !o.sent[backup].Backup || o.sent[backup].Level != level {
+		o.check(start, 1, backup)
+		if !o.sent[backup].Backup || o.sent[backup].Level != level {
 			t.Errorf("%s: sent %v, want a copy with %v tokens for node %d", event, o.sent, level, backup)
 		}
-		if o.check(start, 1, backup); len(o.sent) > 0 {
+		o.check(start, 1, backup)
+		if len(o.sent) > 0 {
 			t.Errorf("%s: the next check sent %v, want nothing", event, o.sent)
 		}
 	}

@@ -37,7 +37,8 @@ func TestTokensAreConserved(t *testing.T) {
 			node := rapid.IntRange(0, nodes-1).Draw(t, "node")
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
 			case 0:
-				if c.request(node, -3); c.nodes[node].estimate == nil {
+				c.request(node, -3)
+				if c.nodes[node].estimate == nil {
 					t.Fatal("the estimate of a counter in use was deleted")
 				}
 			case 1:
@@ -87,7 +88,11 @@ func TestTheLevelOfTheLedgerIsRight(t *testing.T) {
 						}
 					}
 					c.spread(1000*times, 5*limit.Second, weights...)
-					measuring, level, usedBefore, sum, n := false, 1000., int64(0), 0., 0.
+					measuring := false
+					level := 1000.
+					usedBefore := int64(0)
+					sum := 0.
+					n := 0.
 					c.Every(c.Now(), limit.Millisecond, func() bool {
 						used := int64(0)
 						for _, n := range c.nodes {

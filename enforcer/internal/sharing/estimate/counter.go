@@ -45,7 +45,8 @@ func (c *Counter) Receive(now limit.Instant, u *Update) {
 // usage than this node, so that is at least a burst.
 func (c *Counter) Fill(now limit.Instant) {
 	back := max(c.Params.Used(*c.State, now), c.Params.Burst()) + c.Params.Aside(*c.State, now)
-	*c.State, c.Estimate.uncharged = c.Params.Move(*c.State, now, -back), 0
+	*c.State = c.Params.Move(*c.State, now, -back)
+	c.Estimate.uncharged = 0
 	c.Estimate.Count(c.Params, c.Rule, now, -back, true)
 	c.Estimate.ReportAgain()
 }
@@ -90,7 +91,8 @@ func (v *view) mayComeNear() bool {
 // room that a slow limit leaves a client just below it, and reporting the real usage takes few messages
 // there. So nodes predict such a client only if it requests too much, or if its bucket has ample room.
 func (v *view) predicts() bool {
-	r, requested := v.rule, &v.requested
+	r := v.rule
+	requested := &v.requested
 	hasRoom := r.refill && !v.near && (!v.soon || r.burst > r.tokens(ampleBurst))
 	if !v.isSlow() || hasRoom || v.now < v.contendedUntil {
 		return true

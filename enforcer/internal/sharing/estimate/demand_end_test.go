@@ -19,7 +19,8 @@ func TestTheDemandEndsAfterAPause(t *testing.T) {
 		{"a busy client pauses for 2.5 s", 10 * ms, 2500 * ms, true},
 		{"a slow client misses two requests", 1000 * ms, 2500 * ms, false},
 	} {
-		n, now := newNode(bucket(1, 10*limit.Second, 20), 3), start
+		n := newNode(bucket(1, 10*limit.Second, 20), 3)
+		now := start
 		n.receive(now, estimate.Update{Level: 0, Rate: .1, Demand: 1})
 		for range 200 {
 			now = now.Add(c.gap)

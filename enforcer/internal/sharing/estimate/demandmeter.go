@@ -54,8 +54,10 @@ func (d *demandMeter) observe(now limit.Instant, n float64) {
 }
 
 func (d *demandMeter) startPeriod(now limit.Instant) {
-	d.previous, d.previousTime = d.current, since(d.began, now)
-	d.current, d.began = 0, now
+	d.previous = d.current
+	d.previousTime = since(d.began, now)
+	d.current = 0
+	d.began = now
 }
 
 func (d *demandMeter) fastRateAt(now limit.Instant) float64 {
@@ -78,13 +80,16 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 	rate := (d.previous + d.current) / max(minRateTime, measured)
 	if fast := d.fastRateAt(now); d.hasChanged(rate, fast, measured) {
 		rate = fast
-		d.previous, d.previousTime = 0, 0
-		d.current, d.began = rate*fastRateTime, now.Add(-limit.Span(fastRateTime*float64(limit.Second)))
+		d.previous = 0
+		d.previousTime = 0
+		d.current = rate * fastRateTime
+		d.began = now.Add(-limit.Span(fastRateTime * float64(limit.Second)))
 	}
 	fell := d.previousTime == 0 && d.began > d.last // the slow average has restarted during the pause
 	switch pause := seconds(now.Sub(d.last) - lateRequestTime); {
 	case pause > endedTime && (fell || pause*rate > d.tokens(endedTokens)):
-		d.cost, rate = 0, 0
+		d.cost = 0
+		rate = 0
 	case pause*rate > d.tokens(silentTokens):
 		rate = d.tokens(silentTokens) / pause
 	}

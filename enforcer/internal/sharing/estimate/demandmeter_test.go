@@ -78,7 +78,8 @@ func TestTheRateOfLargeCosts(t *testing.T) {
 		{"one among small ones", []limit.Amount{1, 1, 1, 3000, 1, 1, 1}, false},
 		{"twelve", slices.Repeat([]limit.Amount{300, 200}, 6), true},
 	} {
-		n, now := newNode(bucket(100_000, limit.Hour, 100_000), 3), start
+		n := newNode(bucket(100_000, limit.Hour, 100_000), 3)
+		now := start
 		n.receive(now, estimate.Update{Level: 100_000})
 		for _, cost := range c.costs {
 			now = now.Add(limit.Millisecond)

@@ -70,6 +70,8 @@ type ShareState struct {
 
 // withShareFields returns rep with the fields that users of package share read.
 func (rep Report) withShareFields() Report {
-	rep.Era, rep.Taken, rep.Untold = rep.Generation, rep.Used, rep.Unreported
+	rep.Era = rep.Generation
+	rep.Taken = rep.Used
+	rep.Untold = rep.Unreported
 	return rep
 }

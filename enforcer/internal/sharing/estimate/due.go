@@ -9,7 +9,8 @@ import (
 // Due reports whether the owner needs a report of a settled counter. It does if its prediction
 // for this node is wrong by more than a margin, or if the node has used up its allowance.
 func (c *Counter) Due(now limit.Instant) bool {
-	e, r := c.Estimate, c.Rule
+	e := c.Estimate
+	r := c.Rule
 	if r.Alone() {
 		return false
 	}
@@ -75,7 +76,8 @@ func (v *view) isForecastWrong() bool {
 
 // isDemandWrong reports whether the reported demand is wrong and the other nodes need the new one.
 func (v *view) isDemandWrong() bool {
-	demand, reported := v.requested.rate(v.now), v.reported.Demand
+	demand := v.requested.rate(v.now)
+	reported := v.reported.Demand
 	relevant := v.isDemandRelevant(demand)
 	switch {
 	case reported > 0 && (demand < v.rule.tokens(minDemand) || !relevant && demand < idlePart*reported): // requests have stopped
@@ -160,8 +162,10 @@ func spanUpToMax(seconds float64) limit.Span {
 // ends the owner's prediction. It reports whether the owner still predicts usage of this node.
 func (e *Estimate) EndForecast(now limit.Instant) (predicted bool) {
 	if e.reported.active() && now.Sub(e.requested.last) > minCheckInterval {
-		e.endsForecast, e.mustReport = true, true
-		e.requested, e.admittedRate = demandMeter{price: e.requested.price}, 0
+		e.endsForecast = true
+		e.mustReport = true
+		e.requested = demandMeter{price: e.requested.price}
+		e.admittedRate = 0
 	}
 	return e.reported.active()
 }

@@ -46,7 +46,8 @@ func TestTheSmallestCostThatCausesAReport(t *testing.T) {
 			n.receive(now, update)
 			cost := limit.Amount(1)
 			for ; cost < 1000; cost++ {
-				same, e := *n, *n.estimate
+				same := *n
+				e := *n.estimate
 				same.estimate = &e
 				same.request(now, cost)
 				if same.counter().Due(now) {
@@ -72,7 +73,8 @@ func TestRandomArrivalsCauseFewReports(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
 			demand := c.load * rate / 2
 			n := newNode(bucket(rate, limit.Second, rate), 2)
-			reports, now := 0, start
+			reports := 0
+			now := start
 			for now < start.Add(12*limit.Second) {
 				now = now.Add(limit.Span(random.ExpFloat64() / demand * float64(limit.Second)))
 				n.receive(now, estimate.Update{Level: 25, Rate: rate / 2, Demand: demand, Others: 1, KnowsNode: true, Seen: n.estimate.Used(), Generation: 1})

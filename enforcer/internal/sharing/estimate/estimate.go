@@ -190,7 +190,8 @@ func (e *Estimate) admission(r *Rule, level, tokens float64, now limit.Instant) 
 	if !r.continuous || !e.requested.isSteady() {
 		return probability, probability * tokens
 	}
-	common, admitted := r.probability(level, totalDemand, 1), e.integral-e.integralAtRequest
+	common := r.probability(level, totalDemand, 1)
+	admitted := e.integral - e.integralAtRequest
 	if r.lowRate { // forecasts are constant, so there is no admission integral
 		common = min(probability, r.rate/totalDemand)
 		admitted = common * since(e.requested.last, now)
@@ -201,7 +202,8 @@ func (e *Estimate) admission(r *Rule, level, tokens float64, now limit.Instant) 
 // steadyDemand returns the demand at this node, in tokens per second. While the measured demand
 // agrees with the reported one, it returns the latter, which the other nodes use too.
 func (e *Estimate) steadyDemand(r *Rule, now limit.Instant) float64 {
-	measured, reported := e.requested.rate(now), e.reported.Demand
+	measured := e.requested.rate(now)
+	reported := e.reported.Demand
 	if r.lowRate || !e.requested.isSteady() || measured <= reported*steadyDemandPart {
 		return measured
 	}
@@ -274,7 +276,8 @@ func (e *Estimate) CountEarlier(p *decide.Params, now limit.Instant, cost limit.
 
 // countDemand updates the credit and the demand after a request.
 func (e *Estimate) countDemand(p *decide.Params, r *Rule, now limit.Instant, cost limit.Amount, admitted bool) {
-	e.integralAtRequest, e.requested.price = e.integral, float32(r.price)
+	e.integralAtRequest = e.integral
+	e.requested.price = float32(r.price)
 	if e.probability < 1 {
 		e.credit += e.earned
 		if admitted {
@@ -341,7 +344,8 @@ func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.
 	e.registering = e.registering && !u.KnowsNode
 	e.raising = e.raising && e.registering
 	e.predictOthers(r, u, now)
-	e.updatedAt, e.ownerAnswered = now, true
+	e.updatedAt = now
+	e.ownerAnswered = true
 	if u.Precise {
 		e.mustReport = e.mustReport || e.isSilent(now) && e.HasUnreported(now)
 		e.preciseUntil = now.Add(reportingTime)
@@ -375,7 +379,9 @@ func (e *Estimate) predictOthers(r *Rule, u *Update, now limit.Instant) {
 	if u.Demand > 0 {
 		probability = r.commonProbability(u.Level+r.slack, u.Demand+e.reported.Demand)
 	}
-	e.othersRate, e.othersDemand, e.others = u.Rate, u.Demand, u.Others
+	e.othersRate = u.Rate
+	e.othersDemand = u.Demand
+	e.others = u.Others
 	e.othersUnthrottled = r.unthrottledRate(u, probability)
 
 	ownerHasReport := u.KnowsNode && since(e.reported.At, now) > answerHops*r.hopTime

@@ -195,7 +195,9 @@ func TestAClientThatMovesBetweenNodesGetsItsPart(t *testing.T) {
 	const visit, cycle = 20 * limit.Millisecond, 200 * limit.Millisecond
 	n := newNode(bucket(rate, limit.Second, rate), nodes)
 	random := rand.New(rand.NewPCG(1, 2))
-	now, requests, admitted := start, 0., 0.
+	now := start
+	requests := 0.
+	admitted := 0.
 	for now < start.Add(20*limit.Second) {
 		now = now.Add(limit.Span(random.ExpFloat64() / demand * float64(limit.Second)))
 		if since := now.Sub(start) % cycle; since > visit {

@@ -107,10 +107,12 @@ func (r *Rule) admissionIntegral(level, totalDemand, unthrottledRate, constantRa
 		if level+netRefill*d < 1 {
 			return 0
 		}
-		level, d = 1, d-(1-level)/netRefill
+		d -= (1 - level) / netRefill
+		level = 1
 	}
 	steps := min(1+int(d/(r.fastSettleTime/stepsPerSettle)), maxSteps)
-	step, sum := d/float64(steps), 0.0
+	step := d / float64(steps)
+	sum := 0.0
 	for range steps {
 		probability := r.probability(level, totalDemand, 1)
 		sum += probability * step

@@ -84,7 +84,8 @@ func (l *Ledger) HandOver(p *decide.Params, r *Rule, now limit.Instant) Report {
 // CancelHandOver makes this node the owner again.
 func (l *Ledger) CancelHandOver() {
 	if l.phase == handingOver {
-		l.phase, l.handOver = serving, handOver{}
+		l.phase = serving
+		l.handOver = handOver{}
 	}
 }
 
@@ -116,7 +117,9 @@ func (l *Ledger) applyHandOver(from Sender, rep *Report) {
 	switch {
 	case !former.handedOver && l.now.Sub(l.createdAt) <= acceptHandOverTime:
 		l.takeOver(rep)
-		former.handedOver, former.sender, former.lateApplied = true, from, rep.Used
+		former.handedOver = true
+		former.sender = from
+		former.lateApplied = rep.Used
 	case former.handedOver && former.sender.Node == from.Node && former.sender.Incarnation == from.Incarnation && rep.Used > former.lateApplied:
 		tokens := l.unreported.chargeable(float64(rep.Used - former.lateApplied))
 		former.lateApplied = rep.Used
@@ -203,10 +206,12 @@ func (l *Ledger) SeedExcept(p *decide.Params, r *Rule, e *Estimate, s decide.Sta
 			l.setState(s, level+float64(unreported))
 		}
 	}
-	rate, demand := e.othersRate, e.othersDemand
+	rate := e.othersRate
+	demand := e.othersDemand
 	l.unreported.othersRate = max(l.unreported.othersRate, rate)
 	if e.reported.active() { // otherwise its own usage would look like that of a missing node
-		rate, demand = rate+e.currentAdmittedRate(now), demand+e.requested.rate(now)
+		rate += e.currentAdmittedRate(now)
+		demand += e.requested.rate(now)
 	}
 	l.unreported.learn(r, rate, demand, level)
 }

@@ -89,7 +89,9 @@ func (n *node) requestWithinAllowance(now limit.Instant, cost limit.Amount) bool
 	if n.counted == 0 {
 		n.unreported = 0
 	}
-	n.counted, n.countedAt, n.unreported = n.counted+float32(cost), now, max(0, n.unreported+int64(cost))
+	n.counted += float32(cost)
+	n.countedAt = now
+	n.unreported = max(0, n.unreported+int64(cost))
 	if n.rule.MustReport(n.counted) {
 		n.startEstimate(now)
 		n.estimate.CountFirst(now, cost)
@@ -101,12 +103,16 @@ func (n *node) startEstimate(now limit.Instant) {
 	n.generation++
 	n.estimate = &estimate.Estimate{}
 	n.estimate.Start(&n.rule, now, n.state, n.unreported, float64(n.counted), n.generation)
-	n.unreported, n.counted = 0, 0
+	n.unreported = 0
+	n.counted = 0
 }
 
 func (n *node) deleteEstimate(now limit.Instant) {
 	used, unreported := n.estimate.Unreported()
-	n.estimate, n.unreported, n.counted, n.countedAt = nil, used, float32(unreported), now
+	n.estimate = nil
+	n.unreported = used
+	n.counted = float32(unreported)
+	n.countedAt = now
 }
 
 // receive applies an update from the owner.
@@ -215,7 +221,8 @@ func (c *pool) sendUpdates() {
 func (c *pool) Send(i int32, u *estimate.Update) {
 	c.updates++
 	c.seq++
-	sent, seq := *u, c.seq
+	sent := *u
+	seq := c.seq
 	if !c.send(int(i), func() { c.receive(int(i), sent, seq) }) {
 		c.At(c.Now().Add(lossDetected), func() { c.ledger.SendAgain(i) })
 	}

@@ -68,7 +68,8 @@ func TestLedgerInvariants(t *testing.T) {
 }
 
 func (h *history) checkSums(event string) {
-	got, want := h.Sums(), h.ForecastSums()
+	got := h.Sums()
+	want := h.ForecastSums()
 	for _, c := range []struct {
 		name      string
 		got, want float64
@@ -89,7 +90,8 @@ func (h *history) drawNode() int32 { return rapid.Int32Range(1, 3).Draw(h.t, "no
 func (h *history) send(node int32, rep estimate.Report) {
 	h.seq++
 	h.used[node] += rapid.Int64Range(0, 200).Draw(h.t, "used")
-	rep.Used, rep.Generation = h.used[node], 1
+	rep.Used = h.used[node]
+	rep.Generation = 1
 	rep.Level = rapid.Float64Range(-100, 1000).Draw(h.t, "level")
 	rep.Demand = rapid.Float64Range(0, 2000).Draw(h.t, "demand")
 	rep.Rate = rep.Demand * rapid.Float64Range(0, 1).Draw(h.t, "admitted")

@@ -113,7 +113,9 @@ func (l *Ledger) settle(p *decide.Params, r *Rule, now limit.Instant) {
 	if now <= l.now {
 		return
 	}
-	began, duration, before := l.now, since(l.now, now), l.level()
+	began := l.now
+	duration := since(l.now, now)
+	before := l.level()
 	l.now = now
 	passed := r.admissionIntegral(before+r.slack, l.totalDemand, l.proportionalDemand, l.constantRate, duration)
 	used := l.constantRate*duration + l.proportionalDemand*passed
@@ -144,7 +146,8 @@ func (l *Ledger) rescale(p *decide.Params, now limit.Instant) {
 	if l.params != nil && *l.params != *p {
 		l.state = decide.Rescale(l.state, now, l.params, p)
 		l.deepestOverdraft = max(l.deepestOverdraft, -p.Level(l.state, now)) // admitted under the old limit
-		l.sentOthers.valid, l.sentBackup.valid = false, false
+		l.sentOthers.valid = false
+		l.sentBackup.valid = false
 		for i := range l.records {
 			l.records[i].sent.valid = false
 		}

@@ -38,7 +38,8 @@ func (o *overflowLog) fill(rate float64, now limit.Instant) {
 func (o *overflowLog) add(tokens, rate float64, span limit.Span, now limit.Instant) {
 	o.advance(now)
 	span = max(1, span)
-	began, end := now.Add(-span), now
+	began := now.Add(-span)
+	end := now
 	for slot := o.newest; slot > o.newest-overflowSlots && end > began; slot-- {
 		start := max(slotStart(slot), began)
 		o.recent[slot%overflowSlots] += float32(tokens * float64(end.Sub(start)) / float64(span))
@@ -65,7 +66,8 @@ func (o *overflowLog) refund(tokens, rate float64, age limit.Span, now limit.Ins
 	older := 0.0
 	if age > overflowRecentTime {
 		older = o.refundOlder(tokens * (1 - float64(overflowRecentTime)/float64(age)))
-		tokens, age = tokens-older, overflowRecentTime
+		tokens -= older
+		age = overflowRecentTime
 	}
 	return older + o.refundRecent(tokens, rate, now.Add(-age))
 }

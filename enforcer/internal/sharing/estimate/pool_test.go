@@ -51,9 +51,11 @@ func TestAPoolAdmitsWhatOneNodeWouldAdmit(t *testing.T) {
 				c.link = lan
 				all := c.spread(1000*load, seconds*limit.Second, weights...)
 				c.Run(seconds * limit.Second)
-				want, margin := 1000*load*seconds, 1.
+				want := 1000 * load * seconds
+				margin := 1.
 				if load > 1 {
-					want, margin = 1000*seconds+1000, 100
+					want = 1000*seconds + 1000
+					margin = 100
 				}
 				near(t, "the number of admitted requests", float64(admitted(all)), want, margin)
 			})
@@ -70,7 +72,8 @@ func TestAllNodesAdmitTheSamePart(t *testing.T) {
 	c.link = lan
 	all := c.spread(10_000, 10*limit.Second, weights...)
 	c.Run(10 * limit.Second)
-	sum, squares := 0., 0.
+	sum := 0.
+	squares := 0.
 	for _, a := range all {
 		sum += a.ratio()
 		squares += a.ratio() * a.ratio()
@@ -125,7 +128,8 @@ func TestRefunds(t *testing.T) {
 		age        limit.Span
 		generation uint16
 	}
-	s, ms := limit.Second, limit.Millisecond
+	s := limit.Second
+	ms := limit.Millisecond
 	for _, c := range []struct {
 		name    string
 		reports []report

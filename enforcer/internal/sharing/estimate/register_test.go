@@ -49,7 +49,8 @@ func TestALedgerIsIdleWhenTheCounterIsFullAgain(t *testing.T) {
 func TestAnOwnerAnswersTheRegistrationOfAQuietNode(t *testing.T) {
 	o := newOwner(hourly, 3, start)
 	o.apply(start, 1, 1, estimate.Report{Used: 10, Level: 990, Generation: 1, Register: true})
-	if o.check(start.Add(limit.Millisecond), 0, 2); !o.sent[1].KnowsNode {
+	o.check(start.Add(limit.Millisecond), 0, 2)
+	if !o.sent[1].KnowsNode {
 		t.Errorf("the node gets %+v, want an update that knows it", o.sent[1])
 	}
 }

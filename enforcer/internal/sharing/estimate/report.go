@@ -81,8 +81,11 @@ func (c *Counter) Report(now limit.Instant) Report {
 	}
 	if v.registering {
 		rep.Unreported = max(0, v.unreportedAtMove+v.used-v.usedAtMove)
-		rep.Register, rep.OthersRate, rep.OthersDemand = true, Round(v.othersRate), Round(v.othersDemand)
-		rep.Window, rep.Raise = windowOf(c.Params, *c.State, now), v.raising
+		rep.Register = true
+		rep.OthersRate = Round(v.othersRate)
+		rep.OthersDemand = Round(v.othersDemand)
+		rep.Window = windowOf(c.Params, *c.State, now)
+		rep.Raise = v.raising
 	}
 	v.markReported(&rep)
 	return rep.withShareFields()
@@ -98,8 +101,10 @@ func (c *Counter) Register(now limit.Instant) Report {
 // Raise takes a state that was counted in another way, if more of it is used. The node registers with the owner, which
 // keeps the lowest level. So any number of nodes may raise the same counter.
 func (c *Counter) Raise(now limit.Instant, s decide.State) {
-	if c.Settle(now); c.Params.Level(s, now) < c.Params.Level(*c.State, now) {
-		*c.State, c.Estimate.raising = s, true
+	c.Settle(now)
+	if c.Params.Level(s, now) < c.Params.Level(*c.State, now) {
+		*c.State = s
+		c.Estimate.raising = true
 		c.Estimate.register(now)
 		c.Estimate.ReportAgain()
 	}
@@ -107,7 +112,8 @@ func (c *Counter) Raise(now limit.Instant, s decide.State) {
 
 func (e *Estimate) register(now limit.Instant) {
 	if !e.registering {
-		e.registering, e.usedAtMove = true, e.used
+		e.registering = true
+		e.usedAtMove = e.used
 		e.timelyAt = 0 // the next owner has another clock
 		e.unreportedAtMove = max(0, int64(math.Round(float64(e.used)-e.reported.usedAt(now, e.integral))))
 	}
@@ -116,7 +122,8 @@ func (e *Estimate) register(now limit.Instant) {
 // demandToReport returns the demand that the other nodes should use, in tokens per second. While
 // a change may be random, each report contains only a part of it.
 func (v *view) demandToReport() float64 {
-	measured, steady := v.requested.rate(v.now), v.steadyDemand(v.rule, v.now)
+	measured := v.requested.rate(v.now)
+	steady := v.steadyDemand(v.rule, v.now)
 	return steady + (measured-steady)*demandStep
 }
 
@@ -126,7 +133,8 @@ func (v *view) demandToReport() float64 {
 // A node admits slightly more or less than its part of the refill while it corrects the level. It
 // does not report that: the correction ends soon, and the others would compensate for it later.
 func (v *view) rateToReport() float64 {
-	demand, rate := v.steadyDemand(v.rule, v.now), v.currentAdmittedRate(v.now)
+	demand := v.steadyDemand(v.rule, v.now)
+	rate := v.currentAdmittedRate(v.now)
 	pause := seconds(v.now.Sub(v.admittedAt) - lateRequestTime)
 	uncertain := rate*admittedRateTime < v.requested.tokensOfRequests(admittedRateRequests) || rate*pause > v.rule.tokens(admittedRatePause)
 	demandIsReliable := v.requested.isReliable() && !v.rule.lowRate && v.level >= v.rule.tokens(1)
@@ -146,7 +154,9 @@ func (v *view) rateToReport() float64 {
 func (v *view) markReported(rep *Report) {
 	v.reported = Forecast{Used: rep.Used, Rate: rep.Rate, Demand: rep.Demand, At: v.now}
 	v.reported.begin(v.rule, rep.Demand+v.othersDemand, v.integral)
-	v.unreported, v.decayedAt, v.mustReport = 0, v.now, false
+	v.unreported = 0
+	v.decayedAt = v.now
+	v.mustReport = false
 	if v.near && !v.endsForecast {
 		v.reportingUntil = max(v.reportingUntil, v.now.Add(reportingTime))
 	}

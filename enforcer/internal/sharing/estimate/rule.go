@@ -231,9 +231,11 @@ func (r *Rule) margin(level, nodes float64) float64 {
 	if r.lowRate {
 		return r.tokens(halfToken)
 	}
-	part, least := tolerance, float64(minMargin)
+	part := tolerance
+	least := float64(minMargin)
 	if !r.continuous {
-		part, least = windowTolerance, halfToken
+		part = windowTolerance
+		least = halfToken
 	}
 	return max(r.tokens(least), part*max(level, r.rate*correctionTime)/math.Sqrt(nodes))
 }

@@ -46,7 +46,8 @@ func TestAllowancesAreASmallPartOfTheLimit(t *testing.T) {
 		p, r, nodes := drawRule(t)
 		const steps = 200
 		step := p.Per() / steps
-		used, unreported := 0, float32(0) // of one node
+		used := 0
+		unreported := float32(0) // of one node
 		for range steps {
 			for !r.MustReport(unreported + 1) {
 				used++
@@ -101,7 +102,8 @@ func admittedFirst(p *decide.Params, r *estimate.Rule) (n limit.Amount) {
 		if !ok {
 			break
 		}
-		s, n = next, n+1
+		s = next
+		n++
 	}
 	return n
 }
@@ -155,7 +157,8 @@ func TestALeavingNodeReportsEachToken(t *testing.T) {
 	if r.MustReport(1) {
 		t.Error("a node reports the first of 1000 tokens")
 	}
-	if r = r.Leaving(); !r.MustReport(1) {
+	r = r.Leaving()
+	if !r.MustReport(1) {
 		t.Error("a leaving node does not report its last token")
 	}
 }

@@ -29,11 +29,13 @@ func encodePast(p *decide.Params, s decide.State, now limit.Instant) (past uint1
 		return 0
 	}
 	length, left := subWindowAt(p, now)
-	from, until := now, now.Add(left)
+	from := now
+	until := now.Add(left)
 	for range subWindows {
 		returned := p.Level(s, until) - p.Level(s, from)
 		past = past<<pastBits | uint16(math.Round(pastUnit*returned/used))
-		from, until = until, until.Add(length)
+		from = until
+		until = until.Add(length)
 	}
 	return past
 }

@@ -19,7 +19,8 @@ func (l *Ledger) NodeDown(p *decide.Params, r *Rule, node int32, silentSince, no
 	if silentSince > 0 && silence > 0 && !rec.unreachable {
 		used -= (used - float64(rec.Used)) * min(1, silence/since(rec.At, now))
 	}
-	rec.endedForecast, rec.endedAt = rec.Forecast, now
+	rec.endedForecast = rec.Forecast
+	rec.endedAt = now
 	l.correctForecast(rec, Forecast{Used: int64(used), At: now}, 0, now)
 }
 
@@ -34,7 +35,8 @@ func (l *Ledger) NodeNotDown(p *decide.Params, r *Rule, node int32, now limit.In
 	l.settle(p, r, now)
 	rec := &l.records[i]
 	next := rec.endedForecast
-	next.Used, next.At = int64(next.usedAt(now, l.integral)), now
+	next.Used = int64(next.usedAt(now, l.integral))
+	next.At = now
 	rec.endedForecast = Forecast{}
 	l.correctForecast(rec, next, 0, now)
 }
@@ -48,13 +50,16 @@ func (l *Ledger) NodeUnreachable(p *decide.Params, r *Rule, node int32, now limi
 	}
 	l.records[i].unreachable = true
 	if u := &l.unreported; u.reason != unreachable { // the usage of an earlier partition
-		u.charged, u.returnedRate, u.returnedDemand = 0, 0, 0
+		u.charged = 0
+		u.returnedRate = 0
+		u.returnedDemand = 0
 	}
 	if l.records[i].Demand > 0 {
 		l.settle(p, r, now)
 		rec := &l.records[i]
 		next := rec.Forecast
-		next.Used, next.At = int64(rec.usedAt(now, l.integral)), now
+		next.Used = int64(rec.usedAt(now, l.integral))
+		next.At = now
 		l.setForecast(rec, next)
 	}
 }

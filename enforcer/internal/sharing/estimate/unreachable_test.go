@@ -34,7 +34,8 @@ func TestReturningNodeIsChargedOnce(t *testing.T) {
 			report(start, 1, 1, 0, false)
 			report(start, 2, 1, 0, false)
 			o.NodeUnreachable(&o.params, &o.rule, 2, start)
-			now, pool := start, estimate.Pool{PredictFor: estimate.Hold}
+			now := start
+			pool := estimate.Pool{PredictFor: estimate.Hold}
 			for seq := uint32(2); now < start.Add(away); seq++ {
 				now = now.Add(100 * limit.Millisecond)
 				report(now, 1, seq, int64(now.Sub(start)/limit.Millisecond)/2, false)

@@ -108,7 +108,8 @@ func (l *Ledger) subtractRegistered(rate, demand float64) {
 	restRate := max(0, u.Rate-rate)
 	restDemand := max(0, u.Demand-max(demand, rate))
 	if u.proportional && restDemand < minUnregisteredNode*l.totalDemand/l.rule.nodes {
-		restRate, restDemand = 0, 0
+		restRate = 0
+		restDemand = 0
 	}
 	l.setUnreported(restRate, restDemand, u.At)
 }
@@ -118,7 +119,9 @@ func (l *Ledger) subtractRegistered(rate, demand float64) {
 func (l *Ledger) reserveForUnreachable(part float64) {
 	u := &l.unreported
 	if u.reason != unreachable {
-		u.reason, u.returnedRate, u.returnedDemand = unreachable, 0, 0
+		u.reason = unreachable
+		u.returnedRate = 0
+		u.returnedDemand = 0
 	}
 	reachableDemand := l.totalDemand - u.Demand - u.returnedDemand
 	rate := part*l.rule.rate - u.returnedRate
@@ -149,7 +152,8 @@ func (l *Ledger) endUnreported(ownerSilentSince limit.Instant) {
 		}
 	}
 	l.setUnreported(0, 0, l.now)
-	u.Forecast, u.reason = Forecast{}, none
+	u.Forecast = Forecast{}
+	u.reason = none
 }
 
 // predictedPart returns how much of the former owner's silence to refund. During that silence, nodes have charged at most

@@ -58,7 +58,10 @@ func (s *sentUpdate) levelError(l *Ledger, ownUsed float64) float64 {
 // setError uses the error that follows from a node's report.
 func (s *sentUpdate) setError(l *Ledger, levelError float64, ownUsed int64) {
 	if s.valid {
-		s.initialError, s.totalUsed, s.ownUsed, s.integral = levelError, l.totalUsed, float64(ownUsed), l.integral
+		s.initialError = levelError
+		s.totalUsed = l.totalUsed
+		s.ownUsed = float64(ownUsed)
+		s.integral = l.integral
 	}
 }
 
@@ -98,7 +101,9 @@ func (c *check) update(rec *record) {
 	used := rec.usedAt(c.now, c.integral)
 	seen := math.Floor(used)
 	u := c.newUpdate(rec.predictedRate(c.probability), rec.Demand)
-	u.KnowsNode, u.Seen, u.Generation = true, int64(seen), rec.generation
+	u.KnowsNode = true
+	u.Seen = int64(seen)
+	u.Generation = rec.generation
 	u.Level += used - seen // the node subtracts its whole tokens
 	if c.now.Sub(rec.At) < touchedTime {
 		u.Others--

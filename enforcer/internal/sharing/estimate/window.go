@@ -116,11 +116,13 @@ func (e *Estimate) applyWindow(p *decide.Params, s decide.State, u *Update, now 
 // is not enough. Tokens that have left the window are missing.
 func (l *Ledger) timedTokens(rec *record, rep *Report) (decide.State, bool) {
 	own, ok := rep.Window.state(l.params, l.now)
-	tokens, awaitsHandOver := rep.Used-rec.Used, rec.usedAtHandOver != 0 && l.now.Sub(l.createdAt) <= acceptHandOverTime
+	tokens := rep.Used - rec.Used
+	awaitsHandOver := rec.usedAtHandOver != 0 && l.now.Sub(l.createdAt) <= acceptHandOverTime
 	if !ok || tokens < 1 || rep.Register || rec.active() || awaitsHandOver {
 		return decide.State{}, false
 	}
-	p, at := l.params, rep.Window.At
+	p := l.params
+	at := rep.Window.At
 	used := p.Newest(own, at, limit.Amount(tokens))
 	isOlder := p.IdleAt(used) < p.IdleAt(p.Debit(decide.State{}, at, 1)) // a repeated report has the time of the repetition
 	return used, tokens > 1 || isOlder
@@ -137,7 +139,8 @@ func (l *Ledger) chargeTimed(used decide.State) {
 // time, as in a network split or while this node was paused. It assumes that the node has used its tokens evenly, so the older ones
 // no longer count. If they were recent after all, the node's own level shows that.
 func (l *Ledger) chargeAbsence(rec *record, next Forecast, rep *Report, absence limit.Span) {
-	p, tokens := l.params, float64(next.Used-rec.Used)
+	p := l.params
+	tokens := float64(next.Used - rec.Used)
 	if rec.unreachable {
 		rec.unreachable = false
 		tokens = l.nodeReturned(tokens, &next)

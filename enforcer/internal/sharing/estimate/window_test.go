@@ -28,7 +28,8 @@ func TestTheWindowOfAnUpdate(t *testing.T) {
 		{"the receiver has a token bucket", fixed, bucket(20, limit.Second, 20), 0, 0, ms, ms, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n, state := newNode(c.receiver, 3), c.sender.Debit(decide.State{}, start.Add(c.usedAt), 18)
+			n := newNode(c.receiver, 3)
+			state := c.sender.Debit(decide.State{}, start.Add(c.usedAt), 18)
 			n.receive(start.Add(c.receivedAt), estimate.Update{Level: 2, Window: estimate.Window{At: start.Add(c.sentAt), State: state.Words()}})
 			near(t, "level", n.level(start.Add(c.readAt)), c.want, .01)
 		})
@@ -70,7 +71,8 @@ func TestWhichClientsOfASlowLimitArePredicted(t *testing.T) {
 		{"denied twice", 18, 2, true},
 		{"far above the limit, before the first denial", 100, 0, true},
 	} {
-		n, now := newNode(must(decide.SlidingWindow(20, limit.Second)), 3), start
+		n := newNode(must(decide.SlidingWindow(20, limit.Second)), 3)
+		now := start
 		for left := 15; left > 0; left-- {
 			now = now.Add(limit.Second / c.perSecond)
 			if left <= c.denials {

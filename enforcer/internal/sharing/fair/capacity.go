@@ -113,7 +113,8 @@ type Decision struct {
 
 // Count adds a decision to the next report.
 func (c *Capacity) Count(d Decision) {
-	level, tokens := c.Level(), float64(d.Tokens)
+	level := c.Level()
+	tokens := float64(d.Tokens)
 	followsLevel := c.rule.Share(d.Variant, level) == c.rule.Class(d.Variant).Weight*level
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -175,8 +176,11 @@ func (c *Capacity) report(ago limit.Span) (all []message) {
 
 func (c *Capacity) resetLocked() {
 	c.surge = surgeFactor * min(c.paidTokens, c.rule.Total*seconds(interval))
-	c.usage, c.paidCalls, c.paidTokens = usage{}, 0, 0
+	c.usage = usage{}
+	c.paidCalls = 0
+	c.paidTokens = 0
 	for variant := range c.active {
-		c.active[variant], c.denied[variant] = c.active[variant][:0], c.denied[variant][:0]
+		c.active[variant] = c.active[variant][:0]
+		c.denied[variant] = c.denied[variant][:0]
 	}
 }

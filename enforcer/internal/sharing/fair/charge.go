@@ -33,7 +33,9 @@ type Charge struct {
 
 // Quote converts a cost to its price. A price above a full bucket is denied. Tokens is what the usage counts.
 func (c *Charge) Quote(cost, tokens limit.Amount) (price limit.Amount) {
-	c.cost, c.tokens, c.price = cost, tokens, c.Capacity.Price(c.Variant, cost)
+	c.cost = cost
+	c.tokens = tokens
+	c.price = c.Capacity.Price(c.Variant, cost)
 	switch {
 	case c.Always:
 	case cost > c.Burst: // no share is large enough
@@ -49,7 +51,8 @@ func (c *Charge) Quote(cost, tokens limit.Amount) (price limit.Amount) {
 
 // Claim notes whether the client's bucket admits the quoted price. Call it before reading the total bucket.
 func (c *Charge) Claim(passes bool) {
-	if c.passes = passes; passes && c.cost > 0 && !c.Always {
+	c.passes = passes
+	if passes && c.cost > 0 && !c.Always {
 		c.claimed = c.cost
 	}
 	c.others = c.Capacity.Claim(c.claimed)
@@ -99,7 +102,8 @@ type Verdict struct {
 
 // Take returns the tokens to charge to the total bucket, and the fee that the client pays although the request is denied.
 func (c *Charge) Take(now limit.Instant, v Verdict) (tokens, fee limit.Amount) {
-	if tokens, fee = c.outcome(v); c.room.Take(tokens) {
+	tokens, fee = c.outcome(v)
+	if c.room.Take(tokens) {
 		c.Capacity.Bypass(now, &c.room, tokens)
 	}
 	return tokens, fee
@@ -128,7 +132,8 @@ func (c *Charge) outcome(v Verdict) (tokens, fee limit.Amount) {
 func (c *Charge) Count(tokens, fee, left limit.Amount, admits bool) {
 	d := Decision{Client: c.Client, Variant: c.Variant, Tokens: tokens, Left: left, Denied: !admits}
 	if fee > 0 && c.noRoom {
-		d.Tokens, d.Unserved = c.tokens, true
+		d.Tokens = c.tokens
+		d.Unserved = true
 	}
 	c.Capacity.Count(d)
 }

@@ -66,11 +66,15 @@ func (c *control) latest() (sum usage) {
 }
 
 // restart drops the averages, which a new owner does not have.
-func (c *control) restart() { c.mean, c.credit = c.latest(), 0 }
+func (c *control) restart() {
+	c.mean = c.latest()
+	c.credit = 0
+}
 
 // next returns the water level that follows another one after d seconds.
 func (c *control) next(level, d float64) float64 {
-	total, latest := c.rule.Total, c.latest()
+	total := c.rule.Total
+	latest := c.latest()
 	if latest.calls > 0 && latest.tokens > 0 {
 		c.cost += (latest.tokens/latest.calls - c.cost) * min(1, latest.calls*d/averageRequests)
 	}

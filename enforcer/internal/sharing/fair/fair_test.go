@@ -14,12 +14,14 @@ import (
 
 func TestGuaranteedSharesAddUpToTheCapacity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, clients := &Rule{Total: 1000, Classes: []Class{{Weight: 1}}}, []float64{float64(rapid.IntRange(1, 5000).Draw(t, "clients"))}
+		r := &Rule{Total: 1000, Classes: []Class{{Weight: 1}}}
+		clients := []float64{float64(rapid.IntRange(1, 5000).Draw(t, "clients"))}
 		for range rapid.IntRange(0, 5).Draw(t, "overrides") {
 			r.Classes = append(r.Classes, Class{Weight: rapid.Float64Range(1, 1e6).Draw(t, "weight"), Minimum: rapid.Float64Range(0, 200).Draw(t, "minimum")})
 			clients = append(clients, 1)
 		}
-		sum, level := 0.0, r.levelFor(r.Total, clients)
+		sum := 0.0
+		level := r.levelFor(r.Total, clients)
 		for variant, n := range clients {
 			sum += n * r.Share(uint16(variant), level)
 		}
@@ -31,7 +33,9 @@ func TestGuaranteedSharesAddUpToTheCapacity(t *testing.T) {
 
 func TestTheCensusCountsEachClientOnce(t *testing.T) {
 	for clients, tolerance := range map[int]float64{1: 0, 127: 0, 1000: .3, 100_000: .3} {
-		all, random, nodes := make(census, 1), &Capacity{}, [3]sample{}
+		all := make(census, 1)
+		random := &Capacity{}
+		nodes := [3]sample{}
 		for i := range clients {
 			hash := uint32(random.draw() * (1 << 32))
 			nodes[i%3].add(hash)
@@ -51,7 +55,8 @@ const released = "83" + "0100000000000000073f800000400000004040000040800000" + "
 	"03000000000000000700000100000005" + "0400000000000000073f000000"
 
 func TestTheBytesOnTheWire(t *testing.T) {
-	frame, want := []byte{Version}, []message{
+	frame := []byte{Version}
+	want := []message{
 		{kind: kindUsage, limit: 7, usage: usage{1, 2, 3, 4}},
 		{kind: kindActive, limit: 7, variant: 1, sample: sample{5, 6}},
 		{kind: kindDenied, limit: 7, sample: sample{5}},
@@ -80,7 +85,8 @@ func TestANodeWithoutAnOwnerLendsNothing(t *testing.T) {
 	for client := range uint64(4) {
 		c.Count(Decision{Client: limit.Key{Lo: client}, Tokens: 1})
 	}
-	if n.Tick(limit.Instant(limit.Hour), discard{}); c.Level() != 25 {
+	n.Tick(limit.Instant(limit.Hour), discard{})
+	if c.Level() != 25 {
 		t.Errorf("each of 4 clients gets %v of 100", c.Level())
 	}
 }

@@ -24,7 +24,8 @@ func NewNode(seed uint64) *Node { return &Node{seed: seed, view: pool.Alone()} }
 
 // SetView implements pool.Protocol.
 func (n *Node) SetView(_ limit.Instant, v *pool.View) {
-	n.view, n.packers = v, make(map[int32]*pool.Packer, len(v.Peers))
+	n.view = v
+	n.packers = make(map[int32]*pool.Packer, len(v.Peers))
 	for _, p := range v.Peers {
 		if p.Reachable {
 			n.packers[p.Number] = &pool.Packer{}
@@ -44,7 +45,8 @@ func (n *Node) owner(c *Capacity) int32 {
 // SetRules replaces the capacities, and returns them by limit. Don't change the result.
 func (n *Node) SetRules(rules map[uint64]*Rule) map[uint64]*Capacity {
 	old := n.capacities
-	n.capacities, n.sorted = make(map[uint64]*Capacity, len(rules)), nil
+	n.capacities = make(map[uint64]*Capacity, len(rules))
+	n.sorted = nil
 	for _, id := range slices.Sorted(maps.Keys(rules)) {
 		c := old[id]
 		if before := c; before == nil || !before.rule.equal(rules[id]) {
@@ -55,7 +57,8 @@ func (n *Node) SetRules(rules map[uint64]*Rule) map[uint64]*Capacity {
 				c.levelAt = before.levelAt
 			}
 		}
-		n.capacities[id], n.sorted = c, append(n.sorted, c)
+		n.sorted = append(n.sorted, c)
+		n.capacities[id] = c
 	}
 	return n.capacities
 }

@@ -60,7 +60,8 @@ func (r *Rule) levelFor(total float64, clients []float64) float64 {
 	const lowest = 1e-12 // of Total, so that prices stay finite
 	level := r.Total
 	for { // each round finds more clients whose minimum is above their part
-		rest, weights := total, 0.0
+		rest := total
+		weights := 0.0
 		for variant, n := range clients {
 			if c := r.Class(uint16(variant)); c.Minimum > c.Weight*level {
 				rest -= n * c.Minimum

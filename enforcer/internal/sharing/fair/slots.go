@@ -72,7 +72,8 @@ func (s *Slots) update(key limit.Key, change func(*slotClient)) {
 
 func (s *Slots) sum(c slotClient, sign int) {
 	for int(c.variant) >= len(s.active) {
-		s.active, s.held = append(s.active, 0), append(s.held, 0)
+		s.active = append(s.active, 0)
+		s.held = append(s.held, 0)
 	}
 	s.active[c.variant] += float64(sign)
 	s.inUse += sign * int(c.inUse)
@@ -85,7 +86,11 @@ func (s *Slots) sum(c slotClient, sign int) {
 
 // Add counts slots that a client takes, or with a negative n returns.
 func (s *Slots) Add(key limit.Key, variant uint16, n int) {
-	s.update(key, func(c *slotClient) { c.inUse, c.variant, c.asked = c.inUse+int32(n), variant, true })
+	s.update(key, func(c *slotClient) {
+		c.inUse += int32(n)
+		c.variant = variant
+		c.asked = true
+	})
 }
 
 // Admits reports whether a client may take another slot, and remembers its demand.
@@ -93,7 +98,9 @@ func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 	s.setRule(r)
 	s.update(key, func(c *slotClient) {
 		c.others[0] = max(c.others[0], int32(s.peak())-c.peak())
-		c.variant, c.asked, c.minimum = variant, true, int32(r.Class(variant).Minimum)
+		c.variant = variant
+		c.asked = true
+		c.minimum = int32(r.Class(variant).Minimum)
 	})
 	if s.Free(r, key, variant) == 0 {
 		s.deny(r, key)
@@ -103,7 +110,8 @@ func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 		if c.queued {
 			s.queue.remove(key)
 		}
-		c.starving, c.queued = 0, false
+		c.starving = 0
+		c.queued = false
 	})
 	return true
 }
@@ -123,7 +131,8 @@ func (s *Slots) deny(r *Rule, key limit.Key) {
 	}
 	s.update(key, func(c *slotClient) {
 		if greedy {
-			c.held, c.denied = true, true
+			c.held = true
+			c.denied = true
 			return
 		}
 		if !c.queued && c.starving > 0 && c.starving < starvingPeriods { // also denied in an earlier period
@@ -148,7 +157,8 @@ func (s *Slots) setRule(r *Rule) {
 
 // Free returns how many more slots a client may take.
 func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
-	c, share := s.clients[key], r.Share(variant, s.level(r))
+	c := s.clients[key]
+	share := r.Share(variant, s.level(r))
 	allowed := max(1, wholeSlots(share))                // in a crowd, slots would otherwise stay idle while all clients are held back
 	if !c.held || s.heldInUse < int(r.Total)-s.peak() { // the fractions of the shares leave a slot
 		allowed = int32(math.Ceil(share))
@@ -205,7 +215,8 @@ func wholeSlots(share float64) int32 { return int32(share + 1e-9) }
 func (s *Slots) peak() int { return max(s.peaks[0], s.peaks[1]) }
 
 func (s *Slots) level(r *Rule) float64 {
-	guaranteed, rest := r.levelFor(r.Total, s.active), r.Total-float64(s.peak())
+	guaranteed := r.levelFor(r.Total, s.active)
+	rest := r.Total - float64(s.peak())
 	if rest < 0 {
 		return guaranteed
 	}
@@ -217,7 +228,8 @@ func (s *Slots) Expire(now limit.Instant) bool {
 	if now.Sub(s.period) < slotMemory {
 		return true
 	}
-	s.period, s.peaks = now, [2]int{0, s.peaks[0]}
+	s.period = now
+	s.peaks = [2]int{0, s.peaks[0]}
 	for key, c := range s.clients {
 		if c.inUse == 0 && !c.asked && c.kept() == 0 && c.starving <= 1 {
 			s.sum(c, -1)
@@ -234,16 +246,20 @@ func (s *Slots) Expire(now limit.Instant) bool {
 
 // age moves a client to the next period.
 func (c *slotClient) age() {
-	if c.quiet = min(c.quiet+1, minimumPeriods); c.asked || c.inUse > 0 {
+	c.quiet = min(c.quiet+1, minimumPeriods)
+	if c.asked || c.inUse > 0 {
 		c.quiet = 0
 	}
 	if c.quiet == minimumPeriods {
 		c.minimum = 0
 	}
-	c.held, c.asked, c.denied = c.denied, false, false
+	c.held = c.denied
+	c.asked = false
+	c.denied = false
 	c.starving = max(1, c.starving) - 1
 	c.queued = c.queued && c.starving > 0
-	c.peaks, c.others = [2]int32{0, c.peaks[0]}, [2]int32{0, c.others[0]}
+	c.peaks = [2]int32{0, c.peaks[0]}
+	c.others = [2]int32{0, c.others[0]}
 }
 
 // Status describes the capacity.

@@ -38,7 +38,8 @@ func (s *slotSim) after(d limit.Span, f func()) {
 
 // run advances the time, and returns the mean utilization, from 0 to 1.
 func (s *slotSim) run(d limit.Span) float64 {
-	s.busySteps, s.steps = 0, 0
+	s.busySteps = 0
+	s.steps = 0
 	for end := s.now.Add(d); s.now < end; s.now = s.now.Add(step) {
 		s.Expire(s.now)
 		for _, f := range s.events[s.now] {
@@ -48,7 +49,8 @@ func (s *slotSim) run(d limit.Span) float64 {
 		if s.inUse > int(s.rule.Total) || len(s.queue.keys) > maxQueue {
 			s.t.Fatalf("%d slots are in use, and %d clients are queued", s.inUse, len(s.queue.keys))
 		}
-		s.busySteps, s.steps = s.busySteps+s.inUse, s.steps+1
+		s.busySteps += s.inUse
+		s.steps++
 	}
 	return float64(s.busySteps) / float64(s.steps) / s.rule.Total
 }
@@ -80,7 +82,8 @@ func (s *slotSim) busy(key limit.Key) {
 
 // retry sends a request up to so many times, a second apart as Retry-After says.
 func (s *slotSim) retry(key limit.Key, variant uint16, attempts int, admitted *bool) {
-	if *admitted = s.request(key, variant, func() {}); !*admitted && attempts > 1 {
+	*admitted = s.request(key, variant, func() {})
+	if !*admitted && attempts > 1 {
 		s.after(limit.Second, func() { s.retry(key, variant, attempts-1, admitted) })
 	}
 }
@@ -99,7 +102,8 @@ func TestANewcomerGetsASlotAmongBusyClients(t *testing.T) {
 			s.run(5*limit.Second + limit.Span(seed)*70*limit.Millisecond)
 			admitted := false
 			s.retry(s.newClient(), 1, c.attempts, &admitted)
-			if s.run(limit.Span(c.attempts) * limit.Second); !admitted {
+			s.run(limit.Span(c.attempts) * limit.Second)
+			if !admitted {
 				t.Errorf("%+v, seed %d: the newcomer got no slot", c, seed)
 			}
 		}
@@ -129,7 +133,8 @@ func TestClientsThatGiveUpLeaveFewSlotsIdle(t *testing.T) {
 		}
 		admitted := false
 		s.retry(s.newClient(), 0, 20, &admitted)
-		if s.run(20 * limit.Second); !admitted {
+		s.run(20 * limit.Second)
+		if !admitted {
 			t.Errorf("%+v: a client that keeps trying got no slot", c)
 		}
 	}
@@ -140,10 +145,12 @@ func TestTheQueueIsBounded(t *testing.T) {
 	for range 2 * maxQueue {
 		s.retry(s.newClient(), 0, 4, new(bool))
 	}
-	if s.run(3 * limit.Second); len(s.queue.keys) < maxQueue-1 {
+	s.run(3 * limit.Second)
+	if len(s.queue.keys) < maxQueue-1 {
 		t.Errorf("%d clients are queued, want a full queue", len(s.queue.keys))
 	}
-	if s.run(10 * limit.Second); len(s.queue.keys)+len(s.clients) > 0 {
+	s.run(10 * limit.Second)
+	if len(s.queue.keys)+len(s.clients) > 0 {
 		t.Errorf("%d clients are queued and %d known after all have left", len(s.queue.keys), len(s.clients))
 	}
 }
@@ -152,7 +159,8 @@ func TestTheQueueIsBounded(t *testing.T) {
 func TestTheSlotsOfAMinimumAreNotLent(t *testing.T) {
 	for _, parallel := range []int{1, 4} {
 		s := newSlotSim(t, 1, 12, 4)
-		greedy, checkout := []limit.Key{s.newClient(), s.newClient()}, s.newClient()
+		greedy := []limit.Key{s.newClient(), s.newClient()}
+		checkout := s.newClient()
 		for i := range 40 {
 			s.busy(greedy[i%2])
 		}
@@ -227,7 +235,9 @@ func TestANewcomerDoesNotBorrowTheSlotsOfASteadyClient(t *testing.T) {
 
 func TestAnActiveClientFindsItsWholeMinimum(t *testing.T) {
 	s := newSlotSim(t, 1, 20, 10)
-	checkout, greedy, borrowed := s.newClient(), s.newClient(), 0
+	checkout := s.newClient()
+	greedy := s.newClient()
+	borrowed := 0
 	for range 20 {
 		s.use(checkout, 1, 1)
 		borrowed += s.take(greedy, 0, 2)

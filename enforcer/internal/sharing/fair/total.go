@@ -119,7 +119,8 @@ func (r *Rule) rounding() float64 { return 2*r.Total*seconds(1) + 1e-12*r.Burst 
 
 // Remaining returns the highest cost that Admits accepts.
 func (r *Room) Remaining() limit.Amount {
-	total, reserve := r.total+r.rule.rounding(), r.rule.reserve()
+	total := r.total + r.rule.rounding()
+	reserve := r.rule.reserve()
 	if total >= r.rule.Burst {
 		return limit.Amount(r.rule.Burst)
 	}

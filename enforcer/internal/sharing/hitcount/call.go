@@ -32,12 +32,16 @@ type Call struct {
 // Begin counts the hits of a call. If it returns true, some owners have to answer: wait for the Waiter or
 // for Patience, and then call Finish.
 func (n *Node) Begin(now limit.Instant, c *Call) (waits bool) {
-	c.missing, c.began, n.usedAt = 0, now, now
+	c.missing = 0
+	c.began = now
+	n.usedAt = now
 	for i := range c.Hits {
 		h := &c.Hits[i]
 		known := n.table.total(h.ID)
 		h.Hits = min(h.Hits, maxTotal)
-		h.Total, h.number, h.owner = n.sum(known, h.Hits, h.Cap), 0, n.owner(h.Key)
+		h.Total = n.sum(known, h.Hits, h.Cap)
+		h.number = 0
+		h.owner = n.owner(h.Key)
 		if h.owner == nil || h.owner.silent(now) {
 			n.publish(h.ID, h.Total)
 			continue
@@ -45,7 +49,9 @@ func (n *Node) Begin(now limit.Instant, c *Call) (waits bool) {
 		if known <= h.Limit {
 			n.number++
 			c.missing++
-			h.call, h.number, n.waiting[n.number] = c, n.number, h
+			h.call = c
+			h.number = n.number
+			n.waiting[n.number] = h
 		}
 		add := message{kind: kindAdd, id: h.ID, number: h.number, total: known, hits: h.Hits}
 		if h.Cap != nil {
@@ -65,7 +71,8 @@ func (n *Node) Finish(c *Call) {
 			continue
 		}
 		delete(n.waiting, h.number)
-		h.Total, h.number = n.sum(n.table.total(h.ID), h.Hits, h.Cap), 0
+		h.Total = n.sum(n.table.total(h.ID), h.Hits, h.Cap)
+		h.number = 0
 		n.publish(h.ID, h.Total)
 		if h.owner.heardAt < c.began {
 			h.owner.missedAt = c.began
@@ -88,7 +95,8 @@ func (n *Node) sum(total, hits uint64, upto *ID) uint64 {
 // publish raises a hit count, and sends it to all peers with the next Tick.
 func (n *Node) publish(id ID, total uint64) {
 	if e := n.table.raise(id, total); e != nil && !e.changed && len(n.peers) > 0 {
-		e.changed, n.changed = true, append(n.changed, id)
+		e.changed = true
+		n.changed = append(n.changed, id)
 	}
 }
 
@@ -108,7 +116,8 @@ func (n *Node) receiveSum(m *message) {
 		return
 	}
 	delete(n.waiting, m.number)
-	h.Total, h.number = m.total, 0
+	h.Total = m.total
+	h.number = 0
 	h.call.missing--
 	if h.call.missing == 0 {
 		h.call.Waiter.Wake()

@@ -69,7 +69,8 @@ func (m *message) appendTo(b []byte) []byte {
 	b = append(b, byte(m.kind))
 	numbers := [...]uint64{m.from.ends, m.from.index, m.next.ends, m.next.index}
 	if m.kind < kindFetch {
-		b, numbers = wire.AppendKey(b, m.id.Key), [...]uint64{m.id.Ends, m.total, m.hits, m.number}
+		b = wire.AppendKey(b, m.id.Key)
+		numbers = [...]uint64{m.id.Ends, m.total, m.hits, m.number}
 	}
 	for _, n := range numbers {
 		b = binary.AppendUvarint(b, n)
@@ -86,9 +87,13 @@ func decode(frame []byte) (seedTag uint32, all []message, err error) {
 		m := message{kind: kind(r.Byte())}
 		r.Require(m.kind >= kindAdd && m.kind <= kindPage)
 		if m.kind < kindFetch {
-			m.id, m.total, m.hits, m.number = ID{r.Key(), number()}, number(), number(), r.Uvarint(math.MaxUint64)
+			m.id = ID{r.Key(), number()}
+			m.total = number()
+			m.hits = number()
+			m.number = r.Uvarint(math.MaxUint64)
 		} else {
-			m.from, m.next = position{number(), number()}, position{number(), number()}
+			m.from = position{number(), number()}
+			m.next = position{number(), number()}
 		}
 		all = append(all, m)
 	}

@@ -41,7 +41,8 @@ func (p *pool) setLoss(loss float64) {
 
 func (p *pool) boot(nodes ...int) {
 	for _, i := range nodes {
-		p.nodes[i], p.numbers[i] = hitcount.New(1000), p.numbers[i]+3
+		p.nodes[i] = hitcount.New(1000)
+		p.numbers[i] += 3
 	}
 	for i, n := range p.nodes {
 		view := lease.Pool{Owns: true}
@@ -61,11 +62,13 @@ func idOf(client int) hitcount.ID {
 }
 
 func (p *pool) call(node, client int, hits uint64) {
-	n, c := p.nodes[node], &hitcount.Call{Hits: []hitcount.Hit{{ID: idOf(client), Hits: hits, Limit: 10}}, Waiter: patient{}}
+	n := p.nodes[node]
+	c := &hitcount.Call{Hits: []hitcount.Hit{{ID: idOf(client), Hits: hits, Limit: 10}}, Waiter: patient{}}
 	n.Begin(p.Now(), c)
 	n.Flush(p.Now(), p.Outbox(fmt.Sprint(node)))
 	p.At(p.Now().Add(hitcount.Patience), func() {
-		if n.Finish(c); c.Hits[0].Total <= 10 {
+		n.Finish(c)
+		if c.Hits[0].Total <= 10 {
 			p.within++
 		}
 	})
@@ -87,7 +90,8 @@ func TestParallelCallsGetExactlyTheLimit(t *testing.T) {
 			p.call(p.Rand().IntN(3), seed, 1)
 			p.Run(limit.Millisecond / 10)
 		}
-		if p.Run(limit.Second); p.within != 10 {
+		p.Run(limit.Second)
+		if p.within != 10 {
 			t.Errorf("seed %d: %d calls are within a limit of 10", seed, p.within)
 		}
 		p.allHave(t, seed, 100)
@@ -98,7 +102,8 @@ func TestParallelCallsGetExactlyTheLimit(t *testing.T) {
 
 func TestParallelHitsStopAtTheirCap(t *testing.T) {
 	for seed := range 20 {
-		p, used := newPool(uint64(seed)), idOf(100+seed)
+		p := newPool(uint64(seed))
+		used := idOf(100 + seed)
 		p.call(0, 100+seed, 7)
 		p.Run(limit.Second)
 		for i, n := range p.nodes {
@@ -160,7 +165,8 @@ func TestFetchBacksOffFromASilentPeer(t *testing.T) {
 		}
 		return sim.Link{Loss: 1}
 	}
-	if p.Run(limit.Minute); frames == 0 || frames > 120 {
+	p.Run(limit.Minute)
+	if frames == 0 || frames > 120 {
 		t.Errorf("a silent peer got %d frames in a minute, want 1 to 120", frames)
 	}
 	p.setLoss(0)
@@ -192,9 +198,11 @@ const (
 func TestTheBytesOnTheWire(t *testing.T) {
 	for question, answer := range map[string]string{question: answer, cappedQuestion: cappedAnswer} {
 		frame, _ := hex.DecodeString(question)
-		n, out := newPool(1).nodes[0], &recorder{}
+		n := newPool(1).nodes[0]
+		out := &recorder{}
 		err := n.Receive(0, "1", frame, nil)
-		if n.Flush(0, out); out.frame != answer || err != nil {
+		n.Flush(0, out)
+		if out.frame != answer || err != nil {
 			t.Errorf("the answer to %s is %s (%v)", question, out.frame, err)
 		}
 	}
@@ -210,7 +218,8 @@ func FuzzReceive(f *testing.F) {
 		p.call(0, 0, 3)
 		p.Run(20 * limit.Millisecond)
 		p.nodes[0].Receive(p.Now(), "1", frame[:min(len(frame), 1200)], nil)
-		if p.Run(20 * limit.Millisecond); p.nodes[0].Total(idOf(0)) < 3 {
+		p.Run(20 * limit.Millisecond)
+		if p.nodes[0].Total(idOf(0)) < 3 {
 			t.Error("a frame has lowered a tally")
 		}
 	})

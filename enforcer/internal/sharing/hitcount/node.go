@@ -75,9 +75,15 @@ func New(maxCounts int) *Node {
 func (n *Node) SetView(_ limit.Instant, v *pool.View) {
 	old := n.byNumber
 	if v.SeedTag != n.view.SeedTag { // all clients have other keys
-		n.header, n.table.windows, n.table.size, n.changed, old = appendHeader(nil, v.SeedTag), nil, 0, nil, nil
+		n.header = appendHeader(nil, v.SeedTag)
+		n.table.windows = nil
+		n.table.size = 0
+		n.changed = nil
+		old = nil
 	}
-	n.view, n.peers, n.byNumber = v, nil, map[int32]*peer{}
+	n.view = v
+	n.peers = nil
+	n.byNumber = map[int32]*peer{}
 	for _, m := range v.Peers {
 		if !m.Reachable {
 			continue
@@ -86,7 +92,9 @@ func (n *Node) SetView(_ limit.Instant, v *pool.View) {
 		if p == nil {
 			p = &peer{}
 		}
-		p.Member, n.peers, n.byNumber[m.Number] = m, append(n.peers, p), p
+		n.peers = append(n.peers, p)
+		n.byNumber[m.Number] = p
+		p.Member = m
 	}
 }
 
@@ -139,7 +147,8 @@ func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	for _, p := range n.peers {
 		if p.needsFetch(now) {
-			p.fetching, p.sentAt = true, now
+			p.fetching = true
+			p.sentAt = now
 			p.backoff.Sent(now)
 			n.add(p, message{kind: kindFetch, from: p.next})
 		}
@@ -167,7 +176,8 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 		return pool.ErrStranger
 	}
 	p := n.byNumber[sender.Number]
-	p.heardAt, n.usedAt = now, now
+	p.heardAt = now
+	n.usedAt = now
 	for i, m := range messages {
 		switch m.kind {
 		case kindAdd:
@@ -181,7 +191,9 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 		case kindPage:
 			if m.from == p.next && !p.fetched {
 				p.backoff.Answered(now, p.sentAt)
-				p.next, p.fetched, p.fetching = m.next, m.next == position{}, false
+				p.fetched = m.next == position{}
+				p.next = m.next
+				p.fetching = false
 			}
 		}
 	}

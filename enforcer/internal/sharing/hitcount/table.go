@@ -93,8 +93,10 @@ func (t *table) evict(by limit.Key) {
 			lowest = at
 		}
 	}
-	gone, last := w.entries[lowest].key, w.entries[n-1]
-	w.entries[lowest], w.index[last.key] = last, int32(lowest)
+	gone := w.entries[lowest].key
+	last := w.entries[n-1]
+	w.index[last.key] = int32(lowest)
+	w.entries[lowest] = last
 	w.entries = w.entries[:n-1]
 	delete(w.index, gone)
 	t.size--

@@ -33,7 +33,8 @@ func (p *Plan) newTable(t *Table) *Table {
 	if p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.tables = append(p.tables, t); p.claims != nil {
+		p.tables = append(p.tables, t)
+		if p.claims != nil {
 			t.setLimits(p.claims)
 		}
 	}
@@ -147,7 +148,8 @@ func (t *Table) Of(id uint64, variant uint16) *Limit {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if l = t.limits[id]; l == nil {
+	l = t.limits[id]
+	if l == nil {
 		l = t.add(id)
 	}
 	return l
@@ -192,15 +194,18 @@ func newNamespace(limits int64) *namespace {
 func (t *Table) setLimits(plan map[uint64]Claim) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.plan, t.byName = plan, map[string]*namespace{}
+	t.plan = plan
+	t.byName = map[string]*namespace{}
 	firstTiers := map[*namespace]int64{}
 	for _, claim := range plan {
 		n := t.byName[claim.Namespace]
 		if n == nil {
 			n = newNamespace(0)
-			t.byName[claim.Namespace], firstTiers[n] = n, t.tierOf(claim)
+			t.byName[claim.Namespace] = n
+			firstTiers[n] = t.tierOf(claim)
 		}
-		if n.inForce++; n.tiers == nil && t.tierOf(claim) != firstTiers[n] {
+		n.inForce++
+		if n.tiers == nil && t.tierOf(claim) != firstTiers[n] {
 			n.tiers = &tiers{}
 		}
 	}

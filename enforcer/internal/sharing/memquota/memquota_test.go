@@ -49,7 +49,8 @@ func (m *model) insert(id uint64) (victim uint64) {
 		m.entries = append(m.entries, id)
 	} else {
 		i := m.Victim(0, m.Of(id, 0), m.slots())
-		victim, m.entries[i] = m.entries[i], id
+		victim = m.entries[i]
+		m.entries[i] = id
 		m.Of(victim, 0).Add(-1)
 	}
 	m.Of(id, 0).Add(1)
@@ -125,7 +126,8 @@ func TestNothingIsEvictedBelowAnEqualPart(t *testing.T) {
 				if victim == 0 || victim == id {
 					continue
 				}
-				inNamespace, inLimit := 1+m.count(func(of uint64) bool { return of/10 == victim/10 }), int(1+m.Of(victim, 0).size.Load())
+				inNamespace := 1 + m.count(func(of uint64) bool { return of/10 == victim/10 })
+				inLimit := int(1 + m.Of(victim, 0).size.Load())
 				if inNamespace < size/4 || inLimit < size/4/3 {
 					t.Fatalf("limit %d has evicted an entry of limit %d, which had %d of the %d in its namespace", id, victim, inLimit, inNamespace)
 				}

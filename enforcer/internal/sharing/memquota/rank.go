@@ -52,17 +52,22 @@ func (t *Table) rank(now limit.Instant) {
 	defer t.busy.Unlock()
 	t.namespaces, t.spare = t.spare[:0], t.namespaces
 	for _, n := range t.spare {
-		n.sum, n.largest, n.used, n.counted = 0, 0, 0, 0
+		n.sum = 0
+		n.largest = 0
+		n.used = 0
+		n.counted = 0
 	}
 	total, deleted, largest := t.sumUp()
 	var counted, mostCounted int64
 	for _, n := range t.namespaces {
-		if n.counted = n.sum; n.tiers != nil {
+		n.counted = n.sum
+		if n.tiers != nil {
 			if reserved := n.tiers.divide(n.sum); t.grows {
 				n.counted -= reserved
 			}
 		}
-		counted, mostCounted = counted+n.counted, max(mostCounted, n.counted)
+		counted += n.counted
+		mostCounted = max(mostCounted, n.counted)
 	}
 	floor := floorOf(counted, mostCounted, int64(len(t.namespaces)))
 	for _, n := range t.spare {
@@ -82,7 +87,8 @@ func (t *Table) rank(now limit.Instant) {
 
 // publish stores the result of a ranking. Namespaces with at least floor entries give them up.
 func (n *namespace) publish(floor int64) {
-	switch n.size.Store(n.sum); {
+	n.size.Store(n.sum)
+	switch {
 	case n.counted == 0 || n.counted < floor:
 		n.floor.Store(safe)
 	case n.tiers != nil:
@@ -107,8 +113,11 @@ func (t *Table) sumUp() (total, deleted, largest int64) {
 			if n.tiers != nil {
 				n.tiers.members = append(n.tiers.members[:n.used], member{l, l.tier.Load(), size})
 			}
-			n.sum, n.largest, n.used = n.sum+size, max(n.largest, size), n.used+1
-			total, largest = total+size, max(largest, n.sum)
+			n.sum += size
+			n.largest = max(n.largest, size)
+			n.used++
+			total += size
+			largest = max(largest, n.sum)
 		}
 	}
 	return total, deleted, largest
@@ -140,11 +149,13 @@ func (t *Table) Admits(now limit.Instant, l *Limit, entries, size int) bool {
 		return false
 	}
 	t.refresh(now)
-	nominal, own := int64(size), n.size.Load()
+	nominal := int64(size)
+	own := n.size.Load()
 	// Copies and hand-overs can take a namespace above the nominal size. That must not be at the cost of others.
 	others := t.total.Load() - max(0, t.largest.Load()-nominal) - min(own, nominal)
 	part := nominal / (guaranteedPart * t.inForce.Load())
-	most, counted := nominal, own
+	most := nominal
+	counted := own
 	if n.tiers != nil {
 		most *= 2
 	}

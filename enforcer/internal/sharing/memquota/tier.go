@@ -63,8 +63,10 @@ func (ts *tiers) divide(entries int64) (reserved int64) {
 		reserve := above / reservePart / max(1, sharers)
 		var sum, largest int64
 		for _, m := range tier {
-			sum, largest = sum+m.size, max(largest, m.size)
-			above, reserved = above+max(0, m.size-reserve), reserved+min(m.size, reserve)
+			sum += m.size
+			largest = max(largest, m.size)
+			above += max(0, m.size-reserve)
+			reserved += min(m.size, reserve)
 		}
 		seen += sum
 		for _, m := range tier {
@@ -72,7 +74,8 @@ func (ts *tiers) divide(entries int64) (reserved int64) {
 			m.reserve.Store(reserve)
 		}
 		if largest > reserve {
-			yielding, ts.floor = tier[0].tier, max(reserve+1, floorOf(sum, largest, int64(len(tier))))
+			yielding = tier[0].tier
+			ts.floor = max(reserve+1, floorOf(sum, largest, int64(len(tier))))
 		}
 	}
 	ts.yielding.Store(yielding)

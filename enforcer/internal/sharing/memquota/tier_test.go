@@ -32,7 +32,8 @@ func (m *model) grow(id uint64) (victims []uint64) {
 			break
 		}
 		m.Of(m.entries[i], 0).Add(-1)
-		victims, m.entries = append(victims, m.entries[i]), slices.Delete(m.entries, i, i+1)
+		victims = append(victims, m.entries[i])
+		m.entries = slices.Delete(m.entries, i, i+1)
 	}
 	m.entries = append(m.entries, id)
 	m.Of(id, 0).Add(1)

@@ -93,7 +93,9 @@ func (s *Slots) Largest() int {
 
 // choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any.
 func (s *Slots) choose(isCandidate func(*Limit) bool) int {
-	victim, least, random := -1, 0.0, s.Key.Hi^s.Key.Lo
+	victim := -1
+	least := 0.0
+	random := s.Key.Hi ^ s.Key.Lo
 	for draws, seen := 0, 0; draws < maxDraws && seen < s.Sample && s.Len > 0; draws++ {
 		random = random*6364136223846793005 + 1442695040888963407 // Knuth's generator
 		slot := int((random >> 32) * uint64(s.Len) >> 32)
@@ -103,7 +105,8 @@ func (s *Slots) choose(isCandidate func(*Limit) bool) int {
 			return slot
 		default:
 			if worth := s.Worth(slot); victim < 0 || worth < least {
-				victim, least = slot, worth
+				victim = slot
+				least = worth
 			}
 			seen++
 		}

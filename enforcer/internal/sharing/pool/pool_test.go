@@ -41,7 +41,9 @@ func TestBackoff(t *testing.T) {
 	} {
 		var b pool.Backoff
 		c.events(&b)
-		if silence, timeout := b.Silence(at(c.now)), b.Timeout(at(c.now), shortest); silence != c.silence*ms || timeout != c.timeout*ms {
+		silence := b.Silence(at(c.now))
+		timeout := b.Timeout(at(c.now), shortest)
+		if silence != c.silence*ms || timeout != c.timeout*ms {
 			t.Errorf("%s: silence %v and timeout %v, want %d ms and %d ms", c.name, silence.Duration(), timeout.Duration(), c.silence, c.timeout)
 		}
 	}
@@ -115,7 +117,8 @@ func TestPacker(t *testing.T) {
 			}
 			want = append(want, frame)
 		}
-		if p.Flush("peer", &got); !slices.EqualFunc(got, want, bytes.Equal) {
+		p.Flush("peer", &got)
+		if !slices.EqualFunc(got, want, bytes.Equal) {
 			t.Errorf("%s: frames\n%x, want\n%x", c.name, got, want)
 		}
 	}
@@ -133,8 +136,14 @@ func TestDigest(t *testing.T) {
 		change func(*pool.View)
 		same   bool
 	}{
-		{"the view of a peer", func(v *pool.View) { v.Self.Name, v.Peers[1].Name = "c", "a" }, true},
-		{"other numbers and addresses", func(v *pool.View) { v.Peers[1].Number, v.Peers[1].Address = 9, "x" }, true},
+		{"the view of a peer", func(v *pool.View) {
+			v.Self.Name = "c"
+			v.Peers[1].Name = "a"
+		}, true},
+		{"other numbers and addresses", func(v *pool.View) {
+			v.Peers[1].Number = 9
+			v.Peers[1].Address = "x"
+		}, true},
 		{"a guest", func(v *pool.View) { v.Peers = append(v.Peers, pool.Member{Name: "d", Number: 3, Guest: true}) }, true},
 		{"another name", func(v *pool.View) { v.Peers[0].Name = "d" }, false},
 		{"another zone", func(v *pool.View) { v.Peers[0].Zone = "east" }, false},
@@ -156,7 +165,9 @@ func TestFrameNumbersKeepTheLatestPeers(t *testing.T) {
 	for i := range peers {
 		f.Keep(strconv.Itoa(i), uint32(i+1))
 	}
-	oldest, latest, again := f.Resume("0"), f.Resume(strconv.Itoa(peers-1)), f.Resume(strconv.Itoa(peers-1))
+	oldest := f.Resume("0")
+	latest := f.Resume(strconv.Itoa(peers - 1))
+	again := f.Resume(strconv.Itoa(peers - 1))
 	if oldest != 0 || latest != peers || again != 0 {
 		t.Errorf("the oldest peer resumes at %d, and the latest at %d and then %d; want 0, %d and 0", oldest, latest, again, peers)
 	}

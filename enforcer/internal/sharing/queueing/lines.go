@@ -74,8 +74,12 @@ func (q *Lines[T]) Push(client limit.Key, priority fair.Priority, p *Place[T]) {
 	} else {
 		l.Newest.newer = p
 	}
-	p.line, p.older, p.newer = l, l.Newest, nil
-	l.Newest, l.Len, l.priority = p, l.Len+1, priority
+	p.line = l
+	p.older = l.Newest
+	p.newer = nil
+	l.Newest = p
+	l.Len++
+	l.priority = priority
 	q.len++
 	q.longest.Put(l)
 }
@@ -96,7 +100,9 @@ func (q *Lines[T]) Remove(p *Place[T]) {
 	} else {
 		p.newer.older = p.older
 	}
-	p.line, p.older, p.newer = nil, nil, nil
+	p.line = nil
+	p.older = nil
+	p.newer = nil
 	q.len--
 	l.Len--
 	if l.Len > 0 {

@@ -99,7 +99,8 @@ func (o *Order) SetRule(now limit.Instant, rule *fair.Rule) {
 
 // Set replaces the demand of a client.
 func (o *Order) Set(now limit.Instant, key limit.Key, d Demand) {
-	c, class := o.clients[key], o.rule.Class(d.Variant)
+	c := o.clients[key]
+	class := o.rule.Class(d.Variant)
 	switch {
 	case c == nil && !d.Waits:
 		return
@@ -116,7 +117,9 @@ func (o *Order) Set(now limit.Instant, key limit.Key, d Demand) {
 		c.service = 0
 		beginsToWait = d.Waits
 	}
-	c.Demand, c.class, c.seenAt = d, class, now
+	c.Demand = d
+	c.class = class
+	c.seenAt = now
 	c.contested = min(c.contested, d.InUse)
 	if beginsToWait {
 		o.tierOf(c).beginWait(now, c)
@@ -190,7 +193,8 @@ func (o *Order) shareIn(priority fair.Priority) float64 {
 func (o *Order) divide(priority fair.Priority, slots, weight float64) float64 {
 	share := slots / weight
 	for {
-		slotsLeft, weightLeft := slots, weight
+		slotsLeft := slots
+		weightLeft := weight
 		for _, c := range o.withMinimum {
 			kept := min(float64(c.InUse), c.class.Minimum)
 			if c.class.Priority == priority && kept > share*c.class.Weight {

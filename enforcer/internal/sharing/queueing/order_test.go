@@ -18,7 +18,8 @@ var seeds = flag.Int("seeds", 160, "number of random services for the laws of th
 func randomService(t *testing.T, seed uint64, crowd bool) *service {
 	r := rand.New(rand.NewPCG(seed, 1))
 	between := func(a, b float64) float64 { return a * math.Pow(b/a, r.Float64()) }
-	slots, shortest := int(between(1, 201)), between(.02, 10)
+	slots := int(between(1, 201))
+	shortest := between(.02, 10)
 	size := float64(slots)
 	s := &service{slots: slots, end: 5000 * shortest / size}
 	s.patience = s.end / 6
@@ -35,7 +36,8 @@ func randomService(t *testing.T, seed uint64, crowd bool) *service {
 		case g.invents && open:
 			g.load = size * between(.5, 2)
 		case g.invents:
-			g.clients, g.loops = int(between(size, min(2000, 20*size))), 1
+			g.clients = int(between(size, min(2000, 20*size)))
+			g.loops = 1
 		case open:
 			g.load = size * between(.05, 2)
 		default:
@@ -58,7 +60,8 @@ func randomService(t *testing.T, seed uint64, crowd bool) *service {
 	returning := new(*newcomers)
 	newcomers.invents = true
 	if crowd {
-		returning.twin, newcomers.load = newcomers, 0
+		returning.twin = newcomers
+		newcomers.load = 0
 	}
 	s.groups = append(s.groups, newcomers, returning)
 	return s.run(t, seed)
@@ -90,7 +93,8 @@ func (s *service) outranksProbes() bool {
 // parts returns which part of its due each group has got that had requests waiting nine tenths of the time. No request is
 // interrupted, so a group counts only if it is due 30 of its own requests, and 10 of the longest kind.
 func (s *service) parts() (all []float64) {
-	longest, measured := 0.0, s.end-s.begin
+	longest := 0.0
+	measured := s.end - s.begin
 	for _, g := range s.groups {
 		longest = max(longest, g.length)
 	}

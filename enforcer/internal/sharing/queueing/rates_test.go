@@ -92,9 +92,11 @@ func (v *vendor) step() {
 
 // fairLevel returns the max-min fair part of the rate for a weight of 1.
 func (v *vendor) fairLevel() float64 {
-	low, high := 0., 1.
+	low := 0.
+	high := 1.
 	for range 40 {
-		middle, sum := (low+high)/2, 0.
+		middle := (low + high) / 2
+		sum := 0.
 		for _, w := range v.workers {
 			sum += min(w.demand, middle*w.weight)
 		}
@@ -108,13 +110,15 @@ func (v *vendor) fairLevel() float64 {
 }
 
 func TestClientsGetTheirSharesOfARateWhateverTheyCost(t *testing.T) {
-	worst, slowest := 1., 0.
+	worst := 1.
+	slowest := 0.
 	for seed := range uint64(*seeds / 4) {
 		v := randomVendor(seed)
 		for range vendorSteps {
 			v.step()
 		}
-		level, weights := v.fairLevel(), 0.
+		level := v.fairLevel()
+		weights := 0.
 		for _, w := range v.workers {
 			weights += w.weight
 		}

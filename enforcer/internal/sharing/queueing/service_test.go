@@ -85,14 +85,17 @@ func (s *service) copy() *service {
 }
 
 func (s *service) run(t *testing.T, seed uint64) *service {
-	s.t, s.random = t, rand.New(rand.NewPCG(seed, 2))
+	s.t = t
+	s.random = rand.New(rand.NewPCG(seed, 2))
 	s.begin = cmp.Or(s.begin, s.end/5)
-	s.grants, s.byKey = map[fair.Priority]int{}, map[limit.Key]*customer{}
+	s.grants = map[fair.Priority]int{}
+	s.byKey = map[limit.Key]*customer{}
 	s.events = NewRanking(func(a, b *event) bool { return a.at < b.at }, func(e *event) *int { return &e.position })
 	rule := &fair.Rule{Total: float64(s.slots)}
 	for i, g := range s.groups {
 		rule.Classes = append(rule.Classes, g.class)
-		g.variant, g.end = uint16(i), cmp.Or(g.end, math.Inf(1))
+		g.variant = uint16(i)
+		g.end = cmp.Or(g.end, math.Inf(1))
 		s.start(g)
 	}
 	s.order = NewOrder(rule)
@@ -230,7 +233,8 @@ func (s *service) checkShare(c *customer) {
 	if c.inUse == 0 || float64(c.inUse) < c.class.Minimum || s.random.Float64() > checkedPart {
 		return
 	}
-	slots, demands := s.slots, map[demand]int{}
+	slots := s.slots
+	demands := map[demand]int{}
 	for _, other := range s.byKey {
 		if other.class.Priority == c.class.Priority {
 			demands[other.demand()]++
@@ -246,7 +250,8 @@ func (s *service) checkShare(c *customer) {
 // sample compares the slots of each group with those that the oracle gives it: first the minimums, and then the rest to each
 // priority in turn, by weight.
 func (s *service) sample() {
-	wanted, left := 0, float64(s.slots)
+	wanted := 0
+	left := float64(s.slots)
 	byPriority := map[fair.Priority]map[demand]int{fair.High: {}, fair.Normal: {}, fair.Low: {}}
 	for _, c := range s.byKey {
 		d := c.demand()
@@ -298,7 +303,8 @@ func sumAt(demands map[demand]int, level float64) (sum float64) {
 
 // waterLevel returns the level at which the shares add up to some slots, or at which all demands are met.
 func waterLevel(demands map[demand]int, slots float64) float64 {
-	low, high := 0.0, max(0, slots)
+	low := 0.0
+	high := max(0, slots)
 	for range 32 {
 		middle := (low + high) / 2
 		if sumAt(demands, middle) > slots {

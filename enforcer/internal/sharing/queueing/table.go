@@ -115,7 +115,8 @@ func (t *Table) take(now limit.Instant, turn *Turn, s *seat, q *queue) bool {
 		q.Ended[Full]++
 		return false
 	}
-	s.queue, s.deadline = q, turn.deadline(q.Rule)
+	s.queue = q
+	s.deadline = turn.deadline(q.Rule)
 	t.requests.add(q.requests, 1)
 	t.bytes.add(q.bytes, extra)
 	q.Waiting++
@@ -128,7 +129,8 @@ func (t *Table) vacate(now limit.Instant, turn *Turn, s *seat, end End) {
 	if q == nil {
 		return
 	}
-	s.queue, turn.Waited = nil, now.Sub(turn.Began)
+	s.queue = nil
+	turn.Waited = now.Sub(turn.Began)
 	t.requests.add(q.requests, -1)
 	t.bytes.add(q.bytes, -turn.extraBytes())
 	q.Waiting--
@@ -179,8 +181,10 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 	if q == nil {
 		return false, false
 	}
-	line, seated := q.lines.Of(b.Counter), turn.inLine.queue == q && turn.counter == b.Counter
-	leads, sleep := line == nil || line.Oldest.Value == turn, max(b.Retry, minSleep)
+	line := q.lines.Of(b.Counter)
+	seated := turn.inLine.queue == q && turn.counter == b.Counter
+	leads := line == nil || line.Oldest.Value == turn
+	sleep := max(b.Retry, minSleep)
 	if !leads {
 		sleep = max(0, line.Oldest.Value.wakeAt.Sub(now)) + limit.Span(line.Len)*b.Refill
 	}
@@ -216,7 +220,8 @@ func (t *Table) join(now limit.Instant, turn *Turn, q *queue, b *Bucket) bool {
 	if !t.take(now, turn, &turn.inLine, q) {
 		return false
 	}
-	turn.place.Value, turn.counter = turn, b.Counter
+	turn.place.Value = turn
+	turn.counter = b.Counter
 	q.lines.Push(b.Counter, fair.Normal, &turn.place)
 	if q.lines.Len() <= q.Requests {
 		return true

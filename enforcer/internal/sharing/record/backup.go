@@ -41,7 +41,8 @@ func decodeGroups(b []byte, f func(key limit.Key, in entries, group []byte)) err
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key
 		start := len(b) - r.Len()
-		if key, in = d.group(&r, in[:0]); r.Failed() || len(in) == 0 {
+		key, in = d.group(&r, in[:0])
+		if r.Failed() || len(in) == 0 {
 			return ErrMalformed
 		}
 		f(key, in, b[start:len(b)-r.Len()])

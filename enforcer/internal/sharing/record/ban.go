@@ -40,7 +40,8 @@ func (n *Node) Banned(now limit.Instant, counter limit.Key, ban *Rule) limit.Spa
 		return 0
 	}
 	sh.activate(r)
-	if r.usedAt = now; now.Sub(r.askedAt) > refreshTime && !n.view.Load().keeps(r.key) { // it may have missed a reset
+	r.usedAt = now
+	if now.Sub(r.askedAt) > refreshTime && !n.view.Load().keeps(r.key) { // it may have missed a reset
 		r.asks = true
 		n.markDirty(sh, r, r.dueAt(now, ban, false))
 	}
@@ -121,7 +122,8 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 // lastUse returns the time of the latest request or settlement in the entries of a window.
 func (rs entries) lastUse() (last limit.Instant) {
 	for i := range rs {
-		if last = max(last, rs[i].at); rs[i].kind == receipt && rs[i].version == settled {
+		last = max(last, rs[i].at)
+		if rs[i].kind == receipt && rs[i].version == settled {
 			last = max(last, rs[i].time)
 		}
 	}
@@ -137,7 +139,8 @@ func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Ru
 	}
 	r = n.open(now, sh, banKey(counter), ban)
 	sh.activate(r)
-	r.usedAt, r.tellAll = now, true
+	r.usedAt = now
+	r.tellAll = true
 	after := max(now, r.entries.coveredUntil())
 	empty := &details{state: ban.Params.Debit(decide.State{}, since, 1)}
 	n.merge(now, sh, r, entries{{kind: checkpoint, rule: ban, since: after, time: after, at: now, details: empty}}, self)

@@ -12,10 +12,13 @@ func BenchmarkTake(b *testing.B) {
 	const keys = 10_000
 	for name, rule := range map[string]*Rule{"monthly": monthly(decide.MaxRequests), "bucket": bucket(decide.MaxRequests, day)} {
 		b.Run(name, func(b *testing.B) {
-			n, now, i := lone(0), start, 0
+			n := lone(0)
+			now := start
+			i := 0
 			n.SetView(now, pairView(true))
 			for b.Loop() {
-				now, i = now+1000, i+1
+				now += 1000
+				i++
 				n.Take(now, &Charge{Key: keyOf(i % keys), Rule: rule, Cost: 1})
 			}
 		})
@@ -26,14 +29,17 @@ func BenchmarkTake(b *testing.B) {
 func BenchmarkMerge(b *testing.B) {
 	for _, cells := range []int{3, 30} {
 		b.Run(fmt.Sprint(cells, " cells"), func(b *testing.B) {
-			n, rule, now := lone(0), monthly(decide.MaxRequests), start
+			n := lone(0)
+			rule := monthly(decide.MaxRequests)
+			now := start
 			for i := range cells {
 				writer := lone(1 + i)
 				now = start.Add(limit.Span(i/3) * day)
 				writer.Add(now, key, rule, 1)
 				n.learn(now, writer.entriesOf(key))
 			}
-			in, sh := n.entriesOf(key)[cells-1:], n.shardOf(key)
+			in := n.entriesOf(key)[cells-1:]
+			sh := n.shardOf(key)
 			for b.Loop() {
 				in[0].version++
 				n.merge(now, sh, sh.find(key), in, 1)

@@ -61,7 +61,8 @@ func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens 
 	if tokens > 0 {
 		rule = rule.ForBills()
 	} else {
-		rule, tokens = rule.withVariant(rule.Variant|BillVariant|refundVariant), -max(tokens, -rule.maxCount())
+		tokens = -max(tokens, -rule.maxCount())
+		rule = rule.withVariant(rule.Variant | BillVariant | refundVariant)
 	}
 	c := n.ownCell(now, sh, r, rule)
 	c.add(now, tokens)
@@ -96,10 +97,13 @@ func (n *Node) dropBills(now limit.Instant, r *record) {
 	if !slices.ContainsFunc(r.entries, onlyBills) {
 		return
 	}
-	until, keptFrom, count := n.storedUntil(now, r), limit.Never, 0
+	until := n.storedUntil(now, r)
+	keptFrom := limit.Never
+	count := 0
 	for i := range r.entries {
 		if c := &r.entries[i]; c.rule.OnlyBills() {
-			if count++; until < r.entries.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
+			count++
+			if until < r.entries.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
 				keptFrom = min(keptFrom, c.end)
 			}
 		}

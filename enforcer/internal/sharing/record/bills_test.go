@@ -14,7 +14,9 @@ func (n *Node) billed() limit.Amount {
 }
 
 func TestALateRefundIsBilledInItsOwnPeriod(t *testing.T) {
-	n, rule, february := lone(0), monthly(100), start.Add(31*day)
+	n := lone(0)
+	rule := monthly(100)
+	february := start.Add(31 * day)
 	n.take(february.Add(-sec), rule, 60)
 	n.take(february, rule, -60)
 	n.take(february.Add(sec), rule, 70)
@@ -29,19 +31,22 @@ func TestALateRefundIsBilledInItsOwnPeriod(t *testing.T) {
 }
 
 func TestAnUndoneRefundIsNotBilled(t *testing.T) {
-	n, rule := lone(0), monthly(100)
+	n := lone(0)
+	rule := monthly(100)
 	n.take(start, rule, 10)
 	c := Charge{Key: key, Rule: rule, Cost: -50}
 	n.Take(start, &c)
 	n.Undo(start, &c)
-	if expectUsed(t, n, start, rule, 10); n.billed() != 10 {
+	expectUsed(t, n, start, rule, 10)
+	if n.billed() != 10 {
 		t.Errorf("%d tokens are billed, want 10", n.billed())
 	}
 }
 
 // Release 0.3 reads the entries as if their rule had no flags.
 func TestEntriesThatOnlyBillChangeNoLevelOfRelease03(t *testing.T) {
-	n, rule := lone(0), monthly(100)
+	n := lone(0)
+	rule := monthly(100)
 	n.take(start, rule, 10)
 	n.Bill(start, key, rule, -500)
 	n.Bill(start, key, rule, 70)
@@ -60,7 +65,10 @@ func TestEntriesThatOnlyBillChangeNoLevelOfRelease03(t *testing.T) {
 }
 
 func TestEntriesThatOnlyBillDoNotDelayCheckpoints(t *testing.T) {
-	n, short, long, now := lone(0), bucket(100, sec), monthly(100), start
+	n := lone(0)
+	short := bucket(100, sec)
+	long := monthly(100)
+	now := start
 	for range 3000 {
 		now = now.Add(100 * ms)
 		n.SetStored(&Stored{Pool: now})
@@ -74,7 +82,9 @@ func TestEntriesThatOnlyBillDoNotDelayCheckpoints(t *testing.T) {
 }
 
 func TestEntriesThatOnlyBillWaitForTheDatabase(t *testing.T) {
-	n, rule, later := lone(0), monthly(100), start.Add(2*day+2*hour)
+	n := lone(0)
+	rule := monthly(100)
+	later := start.Add(2*day + 2*hour)
 	n.Bill(start, key, rule, 7)
 	n.take(later, rule, 1)
 	for _, c := range []struct {
@@ -82,7 +92,8 @@ func TestEntriesThatOnlyBillWaitForTheDatabase(t *testing.T) {
 		want   limit.Amount
 	}{{later.Add(-2 * hour), 8}, {later.Add(2 * hour), 1}} {
 		n.SetStored(&Stored{Pool: c.stored})
-		if n.sweepAt(max(later, c.stored)); n.billed() != c.want {
+		n.sweepAt(max(later, c.stored))
+		if n.billed() != c.want {
 			t.Errorf("the entries have %d tokens, want %d", n.billed(), c.want)
 		}
 	}
@@ -93,13 +104,16 @@ func TestHugeRefundsDoNotFillARecord(t *testing.T) {
 	for range maxBills + 1 {
 		n.take(start, monthly(100), -limit.MaxAmount)
 	}
-	if n.sweepAt(start); len(n.entriesOf(key)) > maxBills {
+	n.sweepAt(start)
+	if len(n.entriesOf(key)) > maxBills {
 		t.Errorf("the record has %d entries", len(n.entriesOf(key)))
 	}
 }
 
 func TestAGlobalSettlementWaitsForAnEarlierOne(t *testing.T) {
-	eu, us, rule := lone(0), lone(1), monthly(100)
+	eu := lone(0)
+	us := lone(1)
+	rule := monthly(100)
 	eu.SetStored(&Stored{Shared: true, GlobalLimits: map[uint64]bool{rule.Limit: true}})
 	ticket := eu.reserve(start, key, rule, 90, minute, false)
 	us.Settle(start.Add(ms), ticket, 40, nil)

@@ -44,7 +44,8 @@ func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, tokens limit.Amount) {
 	sh.activate(r)
 	sh.stamp++
-	changed.stamp, changed.from = sh.stamp, self
+	changed.stamp = sh.stamp
+	changed.from = self
 	r.endPause(now)
 	n.noteChange(sh, r, changed)
 	n.schedule(now, sh, r, changed.rule, tokens)
@@ -56,7 +57,8 @@ func (n *Node) noteChange(sh *shard, r *record, changed *entry) {
 		r.checkAt = 0
 	}
 	if n.saves && !r.unsaved {
-		r.unsaved, sh.unsaved = true, append(sh.unsaved, r)
+		r.unsaved = true
+		sh.unsaved = append(sh.unsaved, r)
 	}
 	n.listChange(sh, r)
 	sh.trackHolds(r, changed)
@@ -70,7 +72,8 @@ func (rs entries) onlyLastLonger(changed *entry) bool {
 
 func (sh *shard) trackHolds(r *record, changed *entry) {
 	if !r.holding && (len(changed.openHolds()) > 0 || changed.kind == receipt) {
-		r.holding, sh.holding = true, append(sh.holding, r)
+		r.holding = true
+		sh.holding = append(sh.holding, r)
 	}
 }
 
@@ -79,7 +82,9 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 	sum := limit.Amount(0)
 	for i := range in {
 		entry := &in[i]
-		entry.stamp, entry.from, entry.rule = sh.stamp+1, from, r.entries.shared(entry.rule)
+		entry.stamp = sh.stamp + 1
+		entry.from = from
+		entry.rule = r.entries.shared(entry.rule)
 		n.keepVoided(sh, r, entry, from != database)
 		tokens, isNew := r.entries.merge(entry)
 		if from != self && entry.kind == cell && entry.end > now && (isNew && entry.since < r.entries.coveredUntil() && !entry.rule.OnlyBills() || entry.since < r.entries.resetAt()) {
@@ -90,7 +95,9 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		}
 		sh.activate(r)
 		sh.stamp++
-		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
+		changed = true
+		sum = sum.Add(tokens)
+		r.cached.rule = nil
 		r.tellAll = r.tellAll || entry.kind == reset
 		n.noteChange(sh, r, entry)
 		if entry.kind == receipt && !n.awaitsOtherPools(now, r, entry) {
@@ -104,7 +111,8 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		if rule.OnlyBills() {
 			rule = in.latestRule()
 		}
-		if n.scheduleMerged(now, sh, r, rule, sum, from); !rule.OnlyBills() {
+		n.scheduleMerged(now, sh, r, rule, sum, from)
+		if !rule.OnlyBills() {
 			n.banAfterMerge(now, sh, r, in)
 		}
 	}

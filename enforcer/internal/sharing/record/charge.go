@@ -39,10 +39,12 @@ func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64
 	}
 	after, admitted := p.Take(before, now, c.Cost)
 	if admitted && withheld > 0 && c.Cost >= 0 && !c.Incurred() && p.Level(before, now)-withheld < float64(max(1, c.Cost)) {
-		c.Admitted, c.Reading = false, decide.Reading{RetryAfter: coldTime, ResetAfter: p.Describe(before, now).ResetAfter}
+		c.Admitted = false
+		c.Reading = decide.Reading{RetryAfter: coldTime, ResetAfter: p.Describe(before, now).ResetAfter}
 		return
 	}
-	if c.Admitted = admitted; admitted {
+	c.Admitted = admitted
+	if admitted {
 		c.Reading = p.DescribeNext(after, now)
 	} else {
 		c.Reading = p.Describe(after, now)
@@ -55,20 +57,24 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r, v := n.use(now, sh, c.Key, c.Rule), n.view.Load()
+	r := n.use(now, sh, c.Key, c.Rule)
+	v := n.view.Load()
 	withheld := 0.0
 	if c.Cautious && r.cold(now, v) {
 		withheld = float64(c.Rule.Params.Burst()) * (1 - 1/float64(v.nodes))
 	}
 	c.decide(now, r.cached.state, withheld)
-	if c.taken = 0; c.Admitted && c.Hold != nil && c.Cost > 0 {
+	c.taken = 0
+	if c.Admitted && c.Hold != nil && c.Cost > 0 {
 		n.addHold(now, sh, r, c.Rule, c.Cost, c.Hold)
 	} else if c.Admitted || c.Incurred() {
 		c.taken = n.add(now, sh, r, c.Rule, c.Cost)
 	}
-	if c.onlyBilled = 0; c.taken != c.Cost && c.Cost < 0 {
+	c.onlyBilled = 0
+	if c.taken != c.Cost && c.Cost < 0 {
 		c.onlyBilled = c.Cost - c.taken
-		if n.bill(now, sh, r, c.Rule, c.onlyBilled); v.nodes > 1 {
+		n.bill(now, sh, r, c.Rule, c.onlyBilled)
+		if v.nodes > 1 {
 			r.deferRefund(now, c.Rule, c.taken-c.Cost)
 		}
 	}
@@ -96,7 +102,8 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	if c.Cost < 0 {
 		n.CancelRefund(c.Key, c.taken-c.Cost)
 	}
-	c.taken, c.onlyBilled = 0, 0
+	c.taken = 0
+	c.onlyBilled = 0
 }
 
 // Look returns the state of a counter by this node's copy of its record.
@@ -150,7 +157,9 @@ func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit
 	n.with(key, func(sh *shard, r *record) {
 		for i := len(r.entries) - 1; i >= 0 && r.entries[i].end > now; i-- { // a reset may have removed the cell
 			if c := &r.entries[i]; c.own && c.rule.equal(rule) && c.charged >= tokens && c.refunded >= -tokens {
-				c.version, c.charged, c.refunded = c.version+1, c.charged-max(0, tokens), c.refunded-max(0, -tokens)
+				c.version++
+				c.charged -= max(0, tokens)
+				c.refunded -= max(0, -tokens)
 				n.changed(now, sh, r, c, -tokens)
 				r.cached.rule = nil
 				return
@@ -201,7 +210,8 @@ func (n *Node) Reset(now limit.Instant, key limit.Key, rule *Rule) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r, since := n.open(now, sh, key, rule), max(now, imported+1)
+	r := n.open(now, sh, key, rule)
+	since := max(now, imported+1)
 	for i := range r.entries {
 		since = max(since, r.entries[i].since+1) // the clock of its writer may be ahead
 	}

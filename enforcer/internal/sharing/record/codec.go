@@ -41,8 +41,10 @@ const (
 var ErrMalformed = errors.New("malformed usage record")
 
 func appendRule(b []byte, r *Rule) []byte {
-	p, start := &r.Params, len(b)
-	flags, per := byte(p.Algorithm()), uint64(p.Per())
+	p := &r.Params
+	start := len(b)
+	flags := byte(p.Algorithm())
+	per := uint64(p.Per())
 	if r.Exact {
 		flags |= exactFlag
 	}
@@ -93,7 +95,8 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 		b = appendUvarints(b, uint64(r.number))
 		appendTime(r.time)
 	case cell:
-		if b = appendUvarints(b, uint64(r.refunded)); r.details != nil {
+		b = appendUvarints(b, uint64(r.refunded))
+		if r.details != nil {
 			b[at] |= withHolds
 			b = append(b, byte(len(r.holds)))
 		}
@@ -123,7 +126,8 @@ func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) 
 		if len(longer)-start > maxGroup {
 			return longer[:len(b)], rs
 		}
-		b, previous = longer, rs[0].rule
+		b = longer
+		previous = rs[0].rule
 		b[start+wire.KeySize]++ // an entry has at least 10 bytes, so this cannot overflow
 	}
 	return b, nil
@@ -133,7 +137,8 @@ func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) 
 func appendGroups(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) []byte {
 	for len(rs) > 0 {
 		start := len(b)
-		if b, rs = appendGroup(b, key, rs, wanted); b[start+wire.KeySize] == 0 {
+		b, rs = appendGroup(b, key, rs, wanted)
+		if b[start+wire.KeySize] == 0 {
 			b = b[:start]
 		}
 	}
@@ -155,7 +160,8 @@ func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
 		if head&withRule != 0 {
 			rule = d.rule(r)
 		}
-		if r.Require(rule != nil); !r.Failed() {
+		r.Require(rule != nil)
+		if !r.Failed() {
 			rs = append(rs, entry{kind: kind(head &^ (withRule | withHolds)), rule: rule})
 			readEntry(r, &rs[len(rs)-1], head&withHolds != 0)
 		}
@@ -173,8 +179,12 @@ func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 		return t
 	}
 	readTokens := func() limit.Amount { return limit.Amount(r.Uvarint(uint64(out.rule.maxCount()))) }
-	if out.at = readTime(); out.kind >= cell {
-		out.writer, out.end, out.version, out.charged = r.Uint64(), readTime(), uint32(r.Uvarint(math.MaxUint32)), readTokens()
+	out.at = readTime()
+	if out.kind >= cell {
+		out.writer = r.Uint64()
+		out.end = readTime()
+		out.version = uint32(r.Uvarint(math.MaxUint32))
+		out.charged = readTokens()
 		r.Require(out.end > 0)
 	}
 	switch out.kind {
@@ -184,20 +194,24 @@ func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 		out.details = &details{state: state}
 		r.Require(valid && out.time <= out.since)
 	case receipt:
-		out.number, out.time = uint32(r.Uvarint(math.MaxUint32)), readTime()
+		out.number = uint32(r.Uvarint(math.MaxUint32))
+		out.time = readTime()
 		r.Require(out.number > 0 && (out.version == settled || out.version == renewed && out.charged == 0))
 	case cell:
-		if out.refunded = readTokens(); !hasHolds {
+		out.refunded = readTokens()
+		if !hasHolds {
 			return
 		}
-		count, previous := r.Byte(), uint32(0)
+		count := r.Byte()
+		previous := uint32(0)
 		r.Require(count <= maxHolds)
 		out.details = &details{holds: make([]hold, min(count, maxHolds))}
 		for i := range out.holds {
 			number := r.Uvarint(math.MaxUint32<<1 | 1)
 			h := hold{uint32(number >> 1), number&1 != 0, limit.Amount(r.Uvarint(uint64(out.rule.maxEstimate()))), readTime()}
 			r.Require(h.number > previous)
-			out.holds[i], previous = h, h.number
+			previous = h.number
+			out.holds[i] = h
 		}
 	}
 }
@@ -208,8 +222,10 @@ func (d *decoder) rule(r *wire.Reader) *Rule {
 	if d.last != nil && d.last.code[1:] == string(code) {
 		return d.last
 	}
-	if d.last = d.rules[string(code)]; d.last == nil {
-		if d.last = parseRule(code); d.last == nil {
+	d.last = d.rules[string(code)]
+	if d.last == nil {
+		d.last = parseRule(code)
+		if d.last == nil {
 			return nil
 		}
 		if d.rules == nil || len(d.rules) >= maxKnownRules {
@@ -222,9 +238,14 @@ func (d *decoder) rule(r *wire.Reader) *Rule {
 
 func parseRule(code []byte) *Rule {
 	r := wire.NewReader(code)
-	id, variant, flags := r.Uint64(), uint16(r.Uvarint(math.MaxUint16)), r.Byte()
-	requests, per, burst := limit.Amount(r.Uvarint(maxTokens)), limit.Span(r.Uvarint(maxTime)), limit.Amount(r.Uvarint(maxTokens))
-	p, err := decide.Params{}, ErrMalformed
+	id := r.Uint64()
+	variant := uint16(r.Uvarint(math.MaxUint16))
+	flags := r.Byte()
+	requests := limit.Amount(r.Uvarint(maxTokens))
+	per := limit.Span(r.Uvarint(maxTime))
+	burst := limit.Amount(r.Uvarint(maxTokens))
+	p := decide.Params{}
+	err := ErrMalformed
 	switch decide.Algorithm(flags &^ (exactFlag | alwaysFlag)) {
 	case decide.Bucket:
 		p, err = decide.TokenBucket(requests, per, burst)

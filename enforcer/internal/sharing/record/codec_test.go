@@ -60,7 +60,10 @@ func unhex(s string) []byte {
 
 // sampleEntries has each kind of entry, each algorithm, and each flag.
 func sampleEntries() entries {
-	b, s, f, m := ruleOf(decide.TokenBucket(7, hour, 20)), exact(sliding(100, hour)), budget(fixed(100, hour)), NewRule(0xa1, 300, monthly(1000).Params, false)
+	b := ruleOf(decide.TokenBucket(7, hour, 20))
+	s := exact(sliding(100, hour))
+	f := budget(fixed(100, hour))
+	m := NewRule(0xa1, 300, monthly(1000).Params, false)
 	checkpointOf := func(rule *Rule, since limit.Instant) entry {
 		state := rule.Params.Debit(decide.State{}, start, 5)
 		return entry{kind: checkpoint, rule: rule, since: since, at: start, time: start, details: &details{state: state}}
@@ -120,7 +123,8 @@ func pairView(isGuest bool) *pool.View {
 
 // conversation returns the frames of a guest and its enforcer. They have each kind of message.
 func conversation(t testing.TB) (frames recorder) {
-	nodes, now := [2]*Node{lone(0), lone(1)}, start
+	nodes := [2]*Node{lone(0), lone(1)}
+	now := start
 	for i, n := range nodes {
 		v := pairView(i == 0)
 		if i == 1 {
@@ -146,7 +150,9 @@ func conversation(t testing.TB) (frames recorder) {
 
 // If a node has reason to send other messages, keep the old frames for the second half of this test.
 func TestTheFormatOfFrames(t *testing.T) {
-	golden, got, kinds := strings.Split(goldenFrames, ","), conversation(t), map[messageKind]bool{}
+	golden := strings.Split(goldenFrames, ",")
+	got := conversation(t)
+	kinds := map[messageKind]bool{}
 	if !slices.EqualFunc(got, golden, func(b []byte, s string) bool { return bytes.Equal(b, unhex(s)) }) {
 		t.Errorf("the frames have changed: %x", got)
 	}
@@ -165,7 +171,8 @@ func TestTheFormatOfFrames(t *testing.T) {
 }
 
 func TestBadFramesHaveNoEffect(t *testing.T) {
-	good, n := conversation(t)[0], lone(0)
+	good := conversation(t)[0]
+	n := lone(0)
 	n.SetView(start, pairView(false))
 	with := func(position int, b byte) []byte { return slices.Replace(slices.Clone(good), position, position+1, b) }
 	for _, c := range []struct {

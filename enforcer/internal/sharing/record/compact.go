@@ -34,7 +34,8 @@ func (rs entries) horizon(now limit.Instant, complete bool) (before limit.Instan
 	if len(cells) > maxEntries {
 		return cells[len(cells)/2].since + 1
 	}
-	early, stays := complete && len(cells) > crowdedEntries, now
+	early := complete && len(cells) > crowdedEntries
+	stays := now
 	first := 0 // of the slice, which stays whole: one cell may refund the tokens of another
 	for i := range cells {
 		if cells[i].end != cells[first].end {

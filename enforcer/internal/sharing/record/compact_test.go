@@ -55,7 +55,9 @@ func TestOldEntriesAndOtherCheckpointsAddNothing(t *testing.T) {
 
 // One cell of a slice must wait for its hold, and another one refunds its tokens.
 func TestACheckpointSplitsNoSlice(t *testing.T) {
-	rule, a, b := monthly(1000), lone(0), lone(1)
+	rule := monthly(1000)
+	a := lone(0)
+	b := lone(1)
 	a.Add(start, key, rule, 1)
 	b.Add(start.Add(hour), key, rule, 100)
 	b.reserve(start.Add(hour), key, rule, 5, 3*day, false)
@@ -68,10 +70,13 @@ func TestACheckpointSplitsNoSlice(t *testing.T) {
 }
 
 func TestABucketThatIsNeverFullKeepsItsFractions(t *testing.T) {
-	rule, n, want := bucket(7, 5*day), lone(0), decide.State{}
+	rule := bucket(7, 5*day)
+	n := lone(0)
+	want := decide.State{}
 	for now := start; now < start.Add(200*day); now = now.Add(5 * hour) {
 		admitted := false
-		if want, admitted = rule.Params.Take(want, now, 1); n.take(now, rule, 1) != admitted {
+		want, admitted = rule.Params.Take(want, now, 1)
+		if n.take(now, rule, 1) != admitted {
 			t.Fatalf("after %v, one counter says admitted = %v", now.Sub(start).Duration(), admitted)
 		}
 		n.Tick(now.Add(hour), nil)
@@ -83,14 +88,17 @@ func TestABucketThatIsNeverFullKeepsItsFractions(t *testing.T) {
 
 // The writer is cut off from the keepers, so it absorbs none of the receipts of its cell.
 func TestTooManyEntriesGetACheckpoint(t *testing.T) {
-	rule, writer, n := monthly(1_000_000), lone(0), lone(1)
+	rule := monthly(1_000_000)
+	writer := lone(0)
+	n := lone(1)
 	for range maxEntries + 1 {
 		ticket := writer.reserve(start, key, rule, 10, minute, false)
 		writer.Settle(start, ticket, 2, nil)
 		n.Settle(start, ticket, 2, nil)
 	}
 	n.Tick(start.Add(sweepTime), nil)
-	if expectUsed(t, n, start.Add(sweepTime), rule, 2*(maxEntries+1)); len(n.entriesOf(key)) > maxEntries/2+1 {
+	expectUsed(t, n, start.Add(sweepTime), rule, 2*(maxEntries+1))
+	if len(n.entriesOf(key)) > maxEntries/2+1 {
 		t.Errorf("the record still has %d entries", len(n.entriesOf(key)))
 	}
 }
@@ -98,7 +106,8 @@ func TestTooManyEntriesGetACheckpoint(t *testing.T) {
 func TestDeletingARecordChangesNoLevel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHistory(t, allActions...)
-		rs, now := merged(h.versions), h.now
+		rs := merged(h.versions)
+		now := h.now
 		for rs.endsAt(now, nil) > now {
 			now = rs.endsAt(now, nil)
 		}

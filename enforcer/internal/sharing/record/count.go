@@ -50,7 +50,8 @@ func (n *Node) Counts() map[uint64]Count {
 	if n.Len() <= maxCounted {
 		return n.CountAll()
 	}
-	counts, last := map[uint64]Count{}, *n.census.last.Load()
+	counts := map[uint64]Count{}
+	last := *n.census.last.Load()
 	n.recordRoom.Each(func(l *memquota.Limit, records int) {
 		owned := 1 / float64(min(2, n.view.Load().nodes)) // an owner and a backup have each record
 		if seen := last[l]; seen != nil {
@@ -63,7 +64,8 @@ func (n *Node) Counts() map[uint64]Count {
 
 // CountAll is Counts without estimates.
 func (n *Node) CountAll() map[uint64]Count {
-	counts, v := map[uint64]Count{}, n.view.Load()
+	counts := map[uint64]Count{}
+	v := n.view.Load()
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
@@ -74,7 +76,8 @@ func (n *Node) CountAll() map[uint64]Count {
 				continue
 			}
 			c := counts[r.entries[last].rule.Limit]
-			if c.All++; v.owns(r.key) {
+			c.All++
+			if v.owns(r.key) {
 				c.Owned++
 			}
 			counts[r.entries[last].rule.Limit] = c

@@ -4,7 +4,9 @@ import "testing"
 
 func TestTheRecordsOfALargeTableAreEstimated(t *testing.T) {
 	const many = 2 * maxCounted
-	c, large, small := newCluster(t, 1, 2, goodLink), monthly(1000), NewRule(99, 0, monthly(5).Params, true)
+	c := newCluster(t, 1, 2, goodLink)
+	large := monthly(1000)
+	small := NewRule(99, 0, monthly(5).Params, true)
 	for i := range many {
 		c.members[0].Add(c.Now(), keyOf(i), large, 1)
 	}
@@ -13,7 +15,8 @@ func TestTheRecordsOfALargeTableAreEstimated(t *testing.T) {
 	}
 	c.Run(2*sweepTime + sec)
 	for _, m := range c.members {
-		got, want := m.Counts(), m.CountAll()
+		got := m.Counts()
+		want := m.CountAll()
 		if got[large.Limit] != want[large.Limit] || got[small.Limit] != want[small.Limit] || got[small.Limit].All != 100 {
 			t.Errorf("the estimates are %v, want %v", got, want)
 		}

@@ -57,7 +57,10 @@ func (w *Watch) check(r *record, own *OwnRules) {
 	if len(w.Thresholds) == 0 || len(r.entries) == 0 {
 		return
 	}
-	if w.key, w.percents, w.first = r.key, w.Thresholds[r.entries[0].rule.Limit], len(w.Found); len(w.percents) > 0 {
+	w.key = r.key
+	w.percents = w.Thresholds[r.entries[0].rule.Limit]
+	w.first = len(w.Found)
+	if len(w.percents) > 0 {
 		r.entries.replay(w.Now, limit.Never, own, w)
 	}
 }

@@ -25,7 +25,8 @@ func (w *Watch) describe() string {
 }
 
 func TestCrossings(t *testing.T) {
-	hundred, at := monthly(100), func(hours limit.Span) limit.Instant { return start.Add(hours * hour) }
+	hundred := monthly(100)
+	at := func(hours limit.Span) limit.Instant { return start.Add(hours * hour) }
 	for name, tc := range map[string]struct {
 		run  func(n *Node)
 		want string
@@ -64,9 +65,11 @@ func TestCrossings(t *testing.T) {
 			n.learn(at(4), other.entriesOf(key))
 		}, ""},
 	} {
-		n, w := lone(1), watchAt(at(40*24))
+		n := lone(1)
+		w := watchAt(at(40 * 24))
 		tc.run(n)
-		if n.FindCrossings(w, PartOf(key), func(limit.Key) bool { return true }); w.describe() != tc.want {
+		n.FindCrossings(w, PartOf(key), func(limit.Key) bool { return true })
+		if w.describe() != tc.want {
 			t.Errorf("%s: the crossings are %q, want %q", name, w.describe(), tc.want)
 		}
 	}
@@ -82,7 +85,8 @@ func TestAnEstimateThatStaysCrossesWithoutARequest(t *testing.T) {
 		}
 		w := watchAt(now)
 		n.countHolds(now, n.view.Load(), n.shardOf(key))
-		if n.TakeChanges(nil, PartOf(key), w); w.describe() != want {
+		n.TakeChanges(nil, PartOf(key), w)
+		if w.describe() != want {
 			t.Errorf("after %v, the crossings are %q, want %q", now.Sub(start).Duration(), w.describe(), want)
 		}
 	}

@@ -68,7 +68,8 @@ func (n *Node) RepeatVoided() {
 // listChange lists a record for TakeChanges.
 func (n *Node) listChange(sh *shard, r *record) {
 	if s := n.stored.Load(); s != nil && s.Lists && !r.unexported {
-		r.unexported, sh.unexported = true, append(sh.unexported, r)
+		r.unexported = true
+		sh.unexported = append(sh.unexported, r)
 	}
 }
 
@@ -76,7 +77,8 @@ func (n *Node) listChange(sh *shard, r *record) {
 // database, and those from their owner. So the writer of an entry and its owner each pass it on, in case the other fails.
 // It adds the crossings of the changed records that this node owns to w.
 func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
-	sh, v := &n.shards[part], n.view.Load()
+	sh := &n.shards[part]
+	v := n.view.Load()
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for _, r := range sh.unexported {
@@ -91,10 +93,12 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh.evictedEntries = nil
 	for i := range sh.voided {
 		if c := &sh.voided[i]; c.listed {
-			c.listed, out = false, append(out, c.entry.export(c.key))
+			out = append(out, c.entry.export(c.key))
+			c.listed = false
 		}
 	}
-	sh.unexported, sh.exported = nil, sh.stamp
+	sh.unexported = nil
+	sh.exported = sh.stamp
 	return out
 }
 

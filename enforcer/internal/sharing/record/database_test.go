@@ -64,7 +64,8 @@ func storedUntil(pool, global limit.Instant) *Stored {
 
 func TestADatabaseMergesEntriesLikeANode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h, db := drawHistory(t, allActions...), table{}
+		h := drawHistory(t, allActions...)
+		db := table{}
 		for _, r := range rapid.Permutation(h.versions).Draw(t, "order") {
 			db.put(r.export(key))
 		}
@@ -109,19 +110,26 @@ func TestBillingPeriods(t *testing.T) {
 }
 
 func TestTheWriterAndTheOwnerListAnEntry(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(100)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(100)
 	roles := c.roles(key)
 	for _, m := range roles {
 		m.SetStored(&Stored{Lists: true})
 	}
-	owner, backup, writer := roles[0], roles[1], roles[2]
+	owner := roles[0]
+	backup := roles[1]
+	writer := roles[2]
 	writer.take(c.Now(), rule, 7)
 	c.Run(sec)
-	if o, b, w := len(owner.changes()), len(backup.changes()), len(writer.changes()); o != 1 || b != 0 || w != 1 {
+	o := len(owner.changes())
+	b := len(backup.changes())
+	w := len(writer.changes())
+	if o != 1 || b != 0 || w != 1 {
 		t.Errorf("the owner lists %d entries, the backup %d and the writer %d, want 1, 0 and 1", o, b, w)
 	}
 
-	other, db := lone(9), table{}
+	other := lone(9)
+	db := table{}
 	other.SetStored(&Stored{Lists: true})
 	other.take(c.Now(), rule, 60)
 	db.put(other.changes()...)
@@ -130,7 +138,9 @@ func TestTheWriterAndTheOwnerListAnEntry(t *testing.T) {
 	}
 	c.Run(sec)
 	for _, m := range roles {
-		if used, listed := m.used(key, rule), len(m.changes()); used != 67 || listed != 0 {
+		used := m.used(key, rule)
+		listed := len(m.changes())
+		if used != 67 || listed != 0 {
 			t.Errorf("after an entry of another pool, %s counts %d tokens and lists %d entries, want 67 and none", m.name, used, listed)
 		}
 	}
@@ -146,7 +156,9 @@ func TestNothingIsListedDuringAnOutage(t *testing.T) {
 }
 
 func TestACheckpointWaitsForOtherPools(t *testing.T) {
-	rule, here, there := monthly(100), lone(0), lone(1)
+	rule := monthly(100)
+	here := lone(0)
+	there := lone(1)
 	here.take(start.Add(hour), rule, 30)
 	there.take(start.Add(minute), rule, 20)
 	later := start.Add(2*day + 5*hour) // without a database, the cell would be gone for four hours
@@ -174,18 +186,22 @@ func TestAnEndedRecordWaitsForTheDatabase(t *testing.T) {
 		"not after it is written":   {2 * hour, 2 * hour, false, 0},
 		"not after a day of outage": {sec, 27 * hour, false, 1},
 	} {
-		n, stored := lone(0), storedUntil(start.Add(c.written), limit.Never)
+		n := lone(0)
+		stored := storedUntil(start.Add(c.written), limit.Never)
 		stored.Behind = c.written < c.now
 		n.SetStored(stored)
 		n.take(start.Add(minute), fixed(9, hour), 1)
-		if n.sweepAt(start.Add(c.now)); (n.Len() == 1) != c.stays || n.Unwritten() != c.unwritten {
+		n.sweepAt(start.Add(c.now))
+		if (n.Len() == 1) != c.stays || n.Unwritten() != c.unwritten {
 			t.Errorf("%s: %d records stay, and %d are unwritten", name, n.Len(), n.Unwritten())
 		}
 	}
 }
 
 func TestAnOutageLeavesARecordBounded(t *testing.T) {
-	n, rule, most := lone(0), bucket(1000, 2*minute), 0
+	n := lone(0)
+	rule := bucket(1000, 2*minute)
+	most := 0
 	n.SetStored(&Stored{Behind: true, Pool: start})
 	for now := start; now < start.Add(2*hour); now = now.Add(4 * sec) {
 		n.take(now, rule, 40)
@@ -198,7 +214,9 @@ func TestAnOutageLeavesARecordBounded(t *testing.T) {
 }
 
 func TestAResetErasesNothingFromTheBill(t *testing.T) {
-	n, late, rule := lone(0), lone(1), monthly(100)
+	n := lone(0)
+	late := lone(1)
+	rule := monthly(100)
 	n.SetStored(storedUntil(start, start))
 	n.take(start, rule, 30)
 	late.take(start, rule, 5)
@@ -207,31 +225,37 @@ func TestAResetErasesNothingFromTheBill(t *testing.T) {
 	n.take(start.Add(3*sec), rule, 1)
 	expectUsed(t, n, start.Add(3*sec), rule, 1)
 
-	listed, compared := table{}, table{}
+	listed := table{}
+	compared := table{}
 	listed.put(n.changes()...)
 	compared.put(n.everything()...)
 	if listed.billed() != 36 || !maps.EqualFunc(listed, compared, func(a, b Row) bool { return a.Tokens == b.Tokens }) {
 		t.Errorf("the changes bill %d tokens, and a comparison %d, want 36", listed.billed(), compared.billed())
 	}
 	n.SetStored(storedUntil(start.Add(2*day), start))
-	if n.sweepAt(start.Add(2 * day)); len(n.shardOf(key).voided) != 0 {
+	n.sweepAt(start.Add(2 * day))
+	if len(n.shardOf(key).voided) != 0 {
 		t.Error("the void entries stay for ever")
 	}
 }
 
 func TestANewNodeCanRepairTheUsageBeforeAReset(t *testing.T) {
-	old, rule, db := lone(0), monthly(100), table{}
+	old := lone(0)
+	rule := monthly(100)
+	db := table{}
 	old.SetStored(storedUntil(start, start))
 	old.take(start, rule, 30)
 	old.Reset(start.Add(sec), key, rule)
 	db.put(old.changes()...)
 	for _, read := range []func(*Node, limit.Instant, []byte) error{(*Node).Load, (*Node).MergeStored} {
-		n, restored := lone(1), table{}
+		n := lone(1)
+		restored := table{}
 		n.SetStored(storedUntil(start, start))
 		if err := read(n, start.Add(2*sec), db.data()); err != nil {
 			t.Fatal(err)
 		}
-		if restored.put(n.everything()...); restored.billed() != 30 {
+		restored.put(n.everything()...)
+		if restored.billed() != 30 {
 			t.Errorf("a comparison bills %d tokens, want 30", restored.billed())
 		}
 	}

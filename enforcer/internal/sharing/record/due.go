@@ -12,7 +12,8 @@ import (
 // large part of those that are left.
 func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
 	v := n.view.Load()
-	if r.latest = sh.stamp; v.nodes == 1 { // a node that joins gets a hand-over
+	r.latest = sh.stamp
+	if v.nodes == 1 { // a node that joins gets a hand-over
 		r.sent, r.delivered = sh.stamp, sh.stamp
 		return
 	}
@@ -31,7 +32,8 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 	case from == owner:
 		r.tellAll = false
 	default:
-		r.latest, r.untold = sh.stamp, r.untold.Add(max(tokens, -tokens))
+		r.latest = sh.stamp
+		r.untold = r.untold.Add(max(tokens, -tokens))
 		urgent := v.leaving || n.mustTellAll(now, r, rule)
 		if urgent || owner != self || from != backup || n.concernsOthers(now, r, rule) {
 			n.markDirty(sh, r, r.dueAt(now, rule, urgent))
@@ -118,7 +120,8 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
 	sh.refunds = sh.refunds || r.refund != nil
 	if !r.dirty {
-		r.dirty, sh.dirty = true, append(sh.dirty, r)
+		r.dirty = true
+		sh.dirty = append(sh.dirty, r)
 	}
 	if int64(at) < sh.dueAt.Load() {
 		sh.dueAt.Store(int64(at))
@@ -158,7 +161,9 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 			next = min(next, nextMultiple(r.waitUntil, exactDelay))
 			return false
 		}
-		if r.dirty, r.waitUntil = false, 0; r.index >= 0 && (r.latest > r.sent || r.asks || r.resends) {
+		r.dirty = false
+		r.waitUntil = 0
+		if r.index >= 0 && (r.latest > r.sent || r.asks || r.resends) {
 			n.queue(now, v, sh, r)
 		}
 		return true
@@ -190,7 +195,8 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 				p.enqueue(sh, r, r.told, false)
 			}
 		}
-		r.told, r.untold = sh.stamp, 0
+		r.told = sh.stamp
+		r.untold = 0
 	}
 	if ownerNumber == self {
 		n.tellLeases(now, r)
@@ -199,7 +205,12 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		n.queueReceipts(sh, r)
 	}
 	n.refreshCopies(now, sh, r)
-	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll, r.resends = sh.stamp, now, 0, false, false, false
+	r.sent = sh.stamp
+	r.sentAt = now
+	r.unsent = 0
+	r.asks = false
+	r.tellAll = false
+	r.resends = false
 	if r.inFlight == 0 {
 		r.delivered = r.sent
 	}
@@ -208,7 +219,8 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 // tellLeases lists an Exact counter for TakeKnown if the level that its leases are based on has become too wrong.
 func (n *Node) tellLeases(now limit.Instant, r *record) {
 	if len(r.entries) > 0 && r.entries.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
-		r.untold, n.queries.known = 0, append(n.queries.known, r.key)
+		r.untold = 0
+		n.queries.known = append(n.queries.known, r.key)
 	}
 }
 

@@ -163,7 +163,8 @@ func (r *entry) add(now limit.Instant, tokens limit.Amount) {
 }
 
 func (r *entry) charge(tokens limit.Amount) {
-	if r.charged = min(r.charged.Add(tokens), r.rule.maxCount()); r.rule.OnlyBills() {
+	r.charged = min(r.charged.Add(tokens), r.rule.maxCount())
+	if r.rule.OnlyBills() {
 		r.refunded = r.charged
 	}
 }
@@ -172,7 +173,8 @@ func (r *entry) charge(tokens limit.Amount) {
 type entries []entry
 
 func (rs entries) find(r *entry) (int, bool) {
-	lo, hi := 0, len(rs)
+	lo := 0
+	hi := len(rs)
 	for lo < hi { // slices.BinarySearchFunc would copy each entry
 		if mid := (lo + hi) / 2; rs[mid].compare(r) < 0 {
 			lo = mid + 1

@@ -51,7 +51,9 @@ func drawHistory(t *rapid.T, actions ...action) *history {
 func (h *history) drawNode(t *rapid.T) *Node { return h.nodes[rapid.IntRange(0, 2).Draw(t, "node")] }
 
 func (h *history) do(t *rapid.T, n *Node, a action) {
-	now, rule, cost := h.now, h.rule, drawCost(t, h.rule)
+	now := h.now
+	rule := h.rule
+	cost := drawCost(t, h.rule)
 	switch a {
 	case charges:
 		n.Add(now, key, rule, cost)
@@ -106,7 +108,11 @@ func TestEntriesMergeInAnyOrderAndAnyNumberOfTimes(t *testing.T) {
 }
 
 func TestTheFirstSettlementWins(t *testing.T) {
-	rule, writer, a, b, c := monthly(1000), lone(0), lone(1), lone(2), lone(3)
+	rule := monthly(1000)
+	writer := lone(0)
+	a := lone(1)
+	b := lone(2)
+	c := lone(3)
 	ticket := writer.reserve(start, key, rule, 100, minute, false)
 	a.Settle(start.Add(sec), ticket, 30, nil)
 	b.Settle(start.Add(sec), ticket, 40, nil) // at the same time, the higher cost wins
@@ -123,12 +129,14 @@ func TestTheFirstSettlementWins(t *testing.T) {
 
 // A node that has missed a reset makes a checkpoint at the same place as one that knows it.
 func TestAVoidCheckpointDoesNotDisplaceAValidOne(t *testing.T) {
-	rule, writer := monthly(1000), lone(0)
+	rule := monthly(1000)
+	writer := lone(0)
 	writer.Add(start, key, rule, 500)
 	beforeReset := writer.entriesOf(key)
 	writer.Reset(start.Add(hour), key, rule)
 	writer.Add(start.Add(2*hour), key, rule, 30)
-	now, informed := start.Add(3*day), writer.entriesOf(key)
+	now := start.Add(3 * day)
+	informed := writer.entriesOf(key)
 	uninformed := merged(beforeReset, informed[1:])
 	informed.compact(now, informed.horizon(now, true), nil)
 	uninformed.compact(now, uninformed.horizon(now, true), nil)
@@ -140,7 +148,9 @@ func TestAVoidCheckpointDoesNotDisplaceAValidOne(t *testing.T) {
 }
 
 func TestAResetVoidsUsageAndHolds(t *testing.T) {
-	rule, ahead, n := monthly(1000), lone(0), lone(1)
+	rule := monthly(1000)
+	ahead := lone(0)
+	n := lone(1)
 	ticket := ahead.reserve(start.Add(300*ms), key, rule, 100, minute, true)
 	n.learn(start, ahead.entriesOf(key))
 	n.Add(start, key, rule, 50)
@@ -152,7 +162,9 @@ func TestAResetVoidsUsageAndHolds(t *testing.T) {
 }
 
 func TestAnImportReplacesEarlierOnesOfItsFile(t *testing.T) {
-	rule, n, now := monthly(1000), lone(0), start.Add(3*day)
+	rule := monthly(1000)
+	n := lone(0)
+	now := start.Add(3 * day)
 	for range 2 {
 		n.Import(now, key, rule, 1, start, 10)
 		n.Import(now, key, rule, 1, start.Add(2*day), 25)
@@ -163,7 +175,8 @@ func TestAnImportReplacesEarlierOnesOfItsFile(t *testing.T) {
 }
 
 func TestRaiseKeepsTheHighestCount(t *testing.T) {
-	rule, n := monthly(1000), lone(0)
+	rule := monthly(1000)
+	n := lone(0)
 	for i, tokens := range []limit.Amount{40, 60, 50} {
 		now := start.Add(hour + limit.Span(i)*600*ms)
 		n.Raise(now, key, rule, rule.Params.Debit(decide.State{}, now, tokens))
@@ -174,7 +187,8 @@ func TestRaiseKeepsTheHighestCount(t *testing.T) {
 
 // Another node began to record in the previous window.
 func TestRaiseLeavesOutTheCellsOfThePreviousWindow(t *testing.T) {
-	rule, n := monthly(1000), lone(0)
+	rule := monthly(1000)
+	n := lone(0)
 	end := rule.Params.WindowEnd(start)
 	n.Add(end.Add(-100*ms), key, rule, 3)
 	n.Add(end.Add(100*ms), key, rule, 2)

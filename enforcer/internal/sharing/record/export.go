@@ -85,7 +85,8 @@ func (r *entry) export(key limit.Key) Row {
 	if r.kind < cell {
 		h := fnv.New64a()
 		h.Write(data)
-		out.Writer, out.CoversFrom = h.Sum64(), r.time
+		out.Writer = h.Sum64()
+		out.CoversFrom = r.time
 		return out
 	}
 	if r.rule.IsLong() && r.since != imported { // an import does not say when its tokens were used

@@ -34,7 +34,8 @@ const goldenExtended = `
 	7518f67c251b9d00000000000000000000018080f89492a52701808084fea6dee11100010380809aa6eaafe3018080c58bc6d101`
 
 func TestTheFormatOfExtendedRules(t *testing.T) {
-	logins, spend := strictWindow(100, hour), inZone(large, decide.Month, 31, "Asia/Kathmandu")
+	logins := strictWindow(100, hour)
+	spend := inZone(large, decide.Month, 31, "Asia/Kathmandu")
 	state := logins.Params.Debit(logins.Params.Debit(decide.State{}, start.Add(-50*minute), 60), start, 31)
 	want := entries{
 		{kind: checkpoint, rule: logins, since: start, time: start, at: start, details: &details{state: state}},
@@ -53,7 +54,8 @@ func TestTheFormatOfExtendedRules(t *testing.T) {
 }
 
 func TestTheLargestCellFitsIntoAFrame(t *testing.T) {
-	rule, n := budget(inZone(large, decide.Month, 31, "America/Argentina/ComodRivadavia")), lone(0)
+	rule := budget(inZone(large, decide.Month, 31, "America/Argentina/ComodRivadavia"))
+	n := lone(0)
 	for range maxHolds {
 		n.reserve(start, key, rule, large, 1000*day, true)
 	}
@@ -63,7 +65,8 @@ func TestTheLargestCellFitsIntoAFrame(t *testing.T) {
 }
 
 func TestLargeChargesAndRefundsStayExact(t *testing.T) {
-	rule, n := monthly(large), lone(0)
+	rule := monthly(large)
+	n := lone(0)
 	for range 10_000 { // more than an int64 can add up
 		n.Add(start, key, rule, large)
 		n.Add(start, key, rule, -large)
@@ -73,7 +76,8 @@ func TestLargeChargesAndRefundsStayExact(t *testing.T) {
 }
 
 func TestLargeSettlementsBecomeAnExactDebt(t *testing.T) {
-	rule, n := budget(monthly(large)), lone(0)
+	rule := budget(monthly(large))
+	n := lone(0)
 	for range 20 {
 		n.Settle(start, n.reserve(start, key, rule, large/2, hour, false), large-1, nil)
 	}
@@ -82,7 +86,8 @@ func TestLargeSettlementsBecomeAnExactDebt(t *testing.T) {
 
 // Midnight in Kathmandu is at 18:15 UTC, so a day of UTC has parts of two periods.
 func TestNoCellSpansTheStartOfAPeriod(t *testing.T) {
-	rule, n := inZone(100, decide.Month, 15, "Asia/Kathmandu"), lone(0)
+	rule := inZone(100, decide.Month, 15, "Asia/Kathmandu")
+	n := lone(0)
 	begins := limit.InstantOf(time.Date(2030, time.March, 14, 18, 15, 0, 0, time.UTC))
 	n.Add(begins-1, key, rule, 70)
 	expectUsed(t, n, begins-1, rule, 70)
@@ -92,7 +97,8 @@ func TestNoCellSpansTheStartOfAPeriod(t *testing.T) {
 
 // While a change reaches the nodes, they write cells under both rules. Midnight of the old rule then frees nothing.
 func TestAnotherZoneKeepsTheUsedTokens(t *testing.T) {
-	old, next := ruleOf(decide.CalendarWindow(100, decide.Day)), inZone(100, decide.Day, 1, "America/Los_Angeles")
+	old := ruleOf(decide.CalendarWindow(100, decide.Day))
+	next := inZone(100, decide.Day, 1, "America/Los_Angeles")
 	at := func(hour int) limit.Instant {
 		return limit.InstantOf(time.Date(2030, time.January, 1, hour, 0, 0, 0, time.UTC))
 	}
@@ -116,17 +122,22 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		burst := rapid.SampledFrom([]limit.Amount{5, 100, 1_000_000}).Draw(t, "requests")
 		per := rapid.SampledFrom([]limit.Span{20 * ms, sec, 10 * minute, 90 * day}).Draw(t, "per")
-		rule, nodes, now, all := strictWindow(burst, per), []*Node{lone(0), lone(1), lone(2)}, start, entries{}
+		rule := strictWindow(burst, per)
+		nodes := []*Node{lone(0), lone(1), lone(2)}
+		now := start
+		all := entries{}
 		var log []use
 		var highest limit.Amount
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			now = now.Add(drawPause(t, rule))
-			n, u := nodes[rapid.IntRange(0, 2).Draw(t, "node")], use{at: now, tokens: drawCost(t, rule)}
+			n := nodes[rapid.IntRange(0, 2).Draw(t, "node")]
+			u := use{at: now, tokens: drawCost(t, rule)}
 			n.learn(now, all)
 			switch i := rapid.IntRange(-2, len(log)-1).Draw(t, "action"); {
 			case i >= 0 && log[i].ticket != nil && now.Sub(log[i].at) < min(per, SettleTime):
 				n.Settle(now, log[i].ticket, 0, nil)
-				log[i].tokens, log[i].ticket = 0, nil
+				log[i].tokens = 0
+				log[i].ticket = nil
 			case i == -1:
 				u.ticket = n.reserve(now, key, rule, u.tokens, per, true)
 				log = append(log, u)
@@ -143,7 +154,8 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 					most += u.tokens
 				}
 			}
-			if highest = max(highest, most); highest >= 64 {
+			highest = max(highest, most)
+			if highest >= 64 {
 				most += highest / 16
 			}
 			for _, used := range []limit.Amount{all.used(now, rule), all.compacted(now).used(now, rule)} {
@@ -161,7 +173,9 @@ func TestOnlyNewNodesGetExtendedRules(t *testing.T) {
 		c := newCluster(t, 1, 2, goodLink)
 		c.revision = revision
 		c.sendViews()
-		rule, from, to := inZone(10, decide.Month, 15, "UTC"), c.members[0], c.members[1]
+		rule := inZone(10, decide.Month, 15, "UTC")
+		from := c.members[0]
+		to := c.members[1]
 		from.Add(from.now(), key, rule, 7)
 		from.Add(from.now(), keyOf(1), monthly(10), 3)
 		c.Run(sec)

@@ -36,14 +36,17 @@ func (c *cluster) startWorkload(keys int) *workload {
 }
 
 func (w *workload) request(i int) {
-	m, k, rule := w.any(), keyOf(i), w.rules[i]
+	m := w.any()
+	k := keyOf(i)
+	rule := w.rules[i]
 	if got := m.used(k, rule); got > w.truth[i] {
 		w.t.Fatalf("%d tokens of key %d count at %s, but only %d were used", got, i, m.name, w.truth[i])
 	}
 	if m.leaving {
 		return
 	}
-	w.truth[i], w.recent[i] = w.truth[i]+3, append(w.recent[i], w.Now())
+	w.truth[i] += 3
+	w.recent[i] = append(w.recent[i], w.Now())
 	switch {
 	case w.Rand().IntN(4) == 0:
 		w.settle(m.reserve(m.now(), k, rule, 2, hour, false))
@@ -130,7 +133,8 @@ func TestAPoolCountsEachTokenOnce(t *testing.T) {
 		}},
 		{"all nodes crash, and one loses its disk", func(w *workload) {
 			w.Run(2 * sec)
-			all, lost := w.running(), w.any()
+			all := w.running()
+			lost := w.any()
 			w.crash(lost)
 			lost.disk = nil
 			for _, m := range all {
@@ -160,7 +164,8 @@ func TestAPoolCountsEachTokenOnce(t *testing.T) {
 }
 
 func TestAFullTableKeepsTheCountersThatMatter(t *testing.T) {
-	c, rule := newCluster(t, 1, 0, goodLink), monthly(1000)
+	c := newCluster(t, 1, 0, goodLink)
+	rule := monthly(1000)
 	c.maxRecords = 8 * Parts
 	for range 3 {
 		c.boot("", nil)
@@ -168,7 +173,8 @@ func TestAFullTableKeepsTheCountersThatMatter(t *testing.T) {
 	c.sendViews()
 	c.any().Add(c.Now(), key, rule, 900)
 	for i := range 5 * c.maxRecords {
-		if c.any().Add(c.Now(), keyOf(1+i), rule, 1); i%100 == 0 {
+		c.any().Add(c.Now(), keyOf(1+i), rule, 1)
+		if i%100 == 0 {
 			c.Run(20 * ms)
 		}
 	}

@@ -71,26 +71,38 @@ func appendSync(b []byte, k messageKind, epoch uint32, digest uint64) []byte {
 func (f *frame) decode(d *decoder, b []byte) error {
 	r := wire.NewReader(b)
 	r.Require(r.Byte() == Version)
-	f.incarnation, f.seedTag, f.number, f.messages, f.entries = r.Uint64(), r.Uint32(), r.Uint32(), f.messages[:0], f.entries[:0]
+	f.incarnation = r.Uint64()
+	f.seedTag = r.Uint32()
+	f.number = r.Uint32()
+	f.messages = f.messages[:0]
+	f.entries = f.entries[:0]
 	for r.Len() > 0 {
-		e, hasGroup := message{kind: messageKind(r.Byte())}, true
+		e := message{kind: messageKind(r.Byte())}
+		hasGroup := true
 		switch e.kind {
 		case kindEntries:
 			e.after, e.stamp = r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)
 		case kindAsk:
 			e.stamp = r.Uvarint(math.MaxUint64)
 		case kindQuery:
-			e.number, e.flag = r.Uvarint(math.MaxUint64), r.Uvarint(1) == 1
+			e.number = r.Uvarint(math.MaxUint64)
+			e.flag = r.Uvarint(1) == 1
 		case kindAnswer:
-			e.number, e.position, e.flag = r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint16), r.Uvarint(1) == 1
+			e.number = r.Uvarint(math.MaxUint64)
+			e.position = r.Uvarint(math.MaxUint16)
+			e.flag = r.Uvarint(1) == 1
 		case kindAck:
-			e.number, hasGroup = uint64(r.Uint32()), false
+			e.number = uint64(r.Uint32())
+			hasGroup = false
 		case kindSync, kindSynced:
-			e.epoch, e.digest, hasGroup = r.Uint32(), r.Uint64(), false
+			e.epoch = r.Uint32()
+			e.digest = r.Uint64()
+			hasGroup = false
 		default:
 			r.Require(false)
 		}
-		if e.from = len(f.entries); hasGroup {
+		e.from = len(f.entries)
+		if hasGroup {
 			e.key, f.entries = d.group(&r, f.entries)
 		}
 		e.to = len(f.entries)
@@ -104,7 +116,8 @@ func (f *frame) decode(d *decoder, b []byte) error {
 
 // Receive implements pool.Protocol.
 func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Outbox) error {
-	f, p := &n.received, n.byAddr[from]
+	f := &n.received
+	p := n.byAddr[from]
 	if err := f.decode(&n.decoder, data); err != nil {
 		return err
 	}
@@ -156,7 +169,8 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries
 		r.usedAt = now
 	case e.kind == kindEntries && r.activity != nil:
 		if r.haveFrom != p.Number {
-			r.have, r.haveFrom = 0, p.Number
+			r.have = 0
+			r.haveFrom = p.Number
 		}
 		if e.after <= r.have {
 			r.have = max(r.have, e.stamp)

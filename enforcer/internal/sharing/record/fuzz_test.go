@@ -84,8 +84,11 @@ func FuzzFrame(f *testing.F) {
 	f.Add(slices.Concat(newHeader(1, pairView(false).SeedTag), []byte{byte(kindAsk), 0}, unhex(goldenGroup)))
 	v := pairView(false)
 	f.Fuzz(func(_ *testing.T, b []byte) {
-		n, p := lone(0), &peer{Member: v.Peers[0], queued: map[*record]int{}}
-		n.pool, n.peers, n.byAddr = v, []*peer{p}, map[string]*peer{"peer": p} // SetView would take most of the time
+		n := lone(0)
+		p := &peer{Member: v.Peers[0], queued: map[*record]int{}}
+		n.pool = v
+		n.peers = []*peer{p}
+		n.byAddr = map[string]*peer{"peer": p} // SetView would take most of the time
 		if n.Receive(start, "peer", b, &recorder{}) == nil {
 			n.Flush(start, &recorder{})
 			exercise(n)

@@ -74,7 +74,8 @@ func (n *Node) entriesOf(k limit.Key) (out entries) {
 	var d decoder
 	n.inspect(k, func(_ *shard, r *record) {
 		for b := wire.NewReader(appendGroups(nil, k, r.entries, nil)); b.Len() > 0; {
-			if _, out = d.group(&b, out); b.Failed() {
+			_, out = d.group(&b, out)
+			if b.Failed() {
 				panic("a node cannot read its own entries")
 			}
 		}
@@ -119,7 +120,9 @@ func (rs entries) used(now limit.Instant, rule *Rule) limit.Amount {
 // expectUsed checks the tokens that count for the counter key, both at a node and in a copy of its entries.
 func expectUsed(t *testing.T, n *Node, now limit.Instant, rule *Rule, want limit.Amount) {
 	t.Helper()
-	if here, copied := rule.Params.Used(n.Look(now, key, rule), now), n.entriesOf(key).used(now, rule); here != want || copied != want {
+	here := rule.Params.Used(n.Look(now, key, rule), now)
+	copied := n.entriesOf(key).used(now, rule)
+	if here != want || copied != want {
 		t.Errorf("after %v, %d tokens count at the node and %d in a copy, want %d", now.Sub(start).Duration(), here, copied, want)
 	}
 }

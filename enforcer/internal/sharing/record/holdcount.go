@@ -47,7 +47,8 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 		n.holds.Add(int64(-holds))
 	}
 	clear(sh.holds.own)
-	n.stats.OpenHolds, sh.holds.owned = n.stats.OpenHolds-sh.holds.owned, 0
+	n.stats.OpenHolds -= sh.holds.owned
+	sh.holds.owned = 0
 	sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
 		if crowded && r.index >= 0 && r.memory.Deleted() {
 			n.remove(sh, r)
@@ -56,14 +57,16 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 		r.holding = n.countHoldsOf(now, sh, r, v.owns(r.key)) || waits
 		return !r.holding
 	})
-	n.stats.OpenHolds, sh.holds.countedAt = n.stats.OpenHolds+sh.holds.owned, now
+	n.stats.OpenHolds += sh.holds.owned
+	sh.holds.countedAt = now
 }
 
 // countHoldsOf is countHolds for one record. It reports whether the record has an open hold.
 func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool) (holding bool) {
 	for c, h := range r.entries.unsettled {
 		open := now < h.deadline
-		if holding = holding || open; c.own && open {
+		holding = holding || open
+		if c.own && open {
 			n.countHold(sh, c.rule, 1)
 		}
 		switch {
@@ -71,7 +74,8 @@ func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool)
 		case open:
 			sh.holds.owned++
 		case h.deadline > sh.holds.countedAt && sh.holds.countedAt != 0:
-			if n.stats.ExpiredHolds++; h.keeps {
+			n.stats.ExpiredHolds++
+			if h.keeps {
 				n.listChange(sh, r) // no entry has changed, but the estimate now counts for notifyAt
 			}
 		}

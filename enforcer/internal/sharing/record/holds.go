@@ -73,13 +73,16 @@ func (n *Node) Reserve(now limit.Instant, key limit.Key, rule *Rule, estimate li
 
 // addHold is Reserve for a record that use has returned.
 func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, estimate limit.Amount, h *Hold) {
-	c, estimate := n.ownCell(now, sh, r, rule), min(estimate, rule.maxEstimate())
+	c := n.ownCell(now, sh, r, rule)
+	estimate = min(estimate, rule.maxEstimate())
 	if c.details == nil {
 		c.details = &details{}
 	}
 	c.add(now, 0)
-	if c.holds = append(c.holds, hold{c.version, h.Keeps, estimate, h.Deadline}); !rule.OnlyBills() {
-		r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
+	c.holds = append(c.holds, hold{c.version, h.Keeps, estimate, h.Deadline})
+	if !rule.OnlyBills() {
+		r.cached.state = rule.Params.Move(r.cached.state, now, estimate)
+		r.cached.validUntil = min(r.cached.validUntil, h.Deadline)
 	}
 	h.Ticket = newTicket(r.key, c, &c.holds[len(c.holds)-1], min(now, c.end-1))
 	n.changed(now, sh, r, c, estimate)
@@ -102,7 +105,10 @@ func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
 		}
 		h := c.hold(t.receipt.number)
 		more := min(estimate, c.rule.maxEstimate()) - h.estimate
-		c.version, h.estimate, t.receipt.charged, r.cached.rule = c.version+1, h.estimate+more, h.estimate+more, nil
+		c.version++
+		t.receipt.charged = h.estimate + more
+		h.estimate += more
+		r.cached.rule = nil
 		n.changed(now, sh, r, c, more)
 	})
 }
@@ -156,14 +162,18 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 // done when a second node has it. IsNew is false if this node knew a settlement.
 func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter) (q *Query, isNew bool) {
 	in := t.receipt
-	in.version, in.charged, in.time = settled, min(max(0, cost), in.rule.maxCount()), now
+	in.version = settled
+	in.charged = min(max(0, cost), in.rule.maxCount())
+	in.time = now
 	return n.writeReceipt(now, t.Key, in, w)
 }
 
 // Renew moves the deadline of a hold, but never to an earlier time. The Query is as for Settle.
 func (n *Node) Renew(now limit.Instant, t *Ticket, deadline limit.Instant, w Waiter) *Query {
 	in := t.receipt
-	in.version, in.charged, in.time = renewed, 0, deadline
+	in.version = renewed
+	in.charged = 0
+	in.time = deadline
 	q, _ := n.writeReceipt(now, t.Key, in, w)
 	return q
 }
@@ -243,7 +253,8 @@ const (
 
 // StateOf returns the state of a hold by this node's copy of its record. Call Fetch first.
 func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
-	state, deadline := Open, t.receipt.time
+	state := Open
+	deadline := t.receipt.time
 	n.inspect(t.Key, func(_ *shard, r *record) {
 		c, known := r.entries.sibling(&t.receipt, 0), r.entries.sibling(&t.receipt, t.receipt.number)
 		switch {
@@ -299,7 +310,8 @@ func (rs entries) unsettled(yield func(*entry, hold) bool) {
 	for i := range rs {
 		for _, h := range rs[i].openHolds() {
 			var open bool
-			if h.deadline, open = rs.deadline(&rs[i], &h); open && !yield(&rs[i], h) {
+			h.deadline, open = rs.deadline(&rs[i], &h)
+			if open && !yield(&rs[i], h) {
 				return
 			}
 		}

@@ -7,7 +7,9 @@ import (
 )
 
 func TestASettlementCountsOnceAtAnyNode(t *testing.T) {
-	rule, writer, other := monthly(1000), lone(0), lone(1)
+	rule := monthly(1000)
+	writer := lone(0)
+	other := lone(1)
 	ticket := writer.reserve(start, key, rule, 400, minute, false)
 	open := writer.entriesOf(key)
 	expectUsed(t, writer, start, rule, 400)
@@ -23,7 +25,8 @@ func TestASettlementCountsOnceAtAnyNode(t *testing.T) {
 		if _, isNew := n.Settle(start.Add(sec), ticket, 70, nil); isNew {
 			t.Error("a retry is new")
 		}
-		if expectUsed(t, n, start.Add(sec), rule, 50); len(n.entriesOf(key)) != 1 || n.StateOf(start.Add(sec), ticket) != Settled {
+		expectUsed(t, n, start.Add(sec), rule, 50)
+		if len(n.entriesOf(key)) != 1 || n.StateOf(start.Add(sec), ticket) != Settled {
 			t.Errorf("%d entries and state %d, want only the cell, and a settled hold", len(n.entriesOf(key)), n.StateOf(start.Add(sec), ticket))
 		}
 	}
@@ -31,7 +34,8 @@ func TestASettlementCountsOnceAtAnyNode(t *testing.T) {
 
 func TestASettlementCountsInTheWindowOfItsReservation(t *testing.T) {
 	for cost, want := range map[limit.Amount]limit.Amount{0: 20, 90: 20, 130: 50} { // only a debt reaches the next window
-		rule, n := budget(fixed(100, hour)), lone(0)
+		rule := budget(fixed(100, hour))
+		n := lone(0)
 		ticket := n.reserve(start.Add(59*minute), key, rule, 80, 10*minute, false)
 		n.take(start.Add(61*minute), rule, 20)
 		n.Settle(start.Add(62*minute), ticket, cost, nil)
@@ -41,7 +45,9 @@ func TestASettlementCountsInTheWindowOfItsReservation(t *testing.T) {
 
 func TestAnExpiredHoldCanBeSettledFor24Hours(t *testing.T) {
 	for keeps, expired := range map[bool]limit.Amount{false: 0, true: 400} {
-		rule, n, reservedAt := monthly(1000), lone(0), start.Add(day-sec)
+		rule := monthly(1000)
+		n := lone(0)
+		reservedAt := start.Add(day - sec)
 		ticket := n.reserve(reservedAt, key, rule, 400, minute, keeps)
 		for i := range limit.Span(crowdedEntries) { // so that the record gets its checkpoints early
 			other := lone(1 + int(i))
@@ -63,24 +69,28 @@ func TestAnExpiredHoldCanBeSettledFor24Hours(t *testing.T) {
 }
 
 func TestARenewalMovesTheDeadlineOnlyForwards(t *testing.T) {
-	rule, n := monthly(1000), lone(0)
+	rule := monthly(1000)
+	n := lone(0)
 	ticket := n.reserve(start, key, rule, 400, minute, false)
 	n.Renew(start, ticket, start.Add(sec), nil)
 	expectUsed(t, n, start.Add(30*sec), rule, 400)
 	n.Renew(start.Add(30*sec), ticket, start.Add(hour), nil)
 	n.Renew(start.Add(40*sec), ticket, start.Add(2*minute), nil)
-	if expectUsed(t, n, start.Add(hour-1), rule, 400); n.StateOf(start.Add(hour-1), ticket) != Open {
+	expectUsed(t, n, start.Add(hour-1), rule, 400)
+	if n.StateOf(start.Add(hour-1), ticket) != Open {
 		t.Error("the renewed hold is not open")
 	}
 	expectUsed(t, n, start.Add(hour), rule, 0)
 }
 
 func TestASettledHoldStaysSettledInACheckpoint(t *testing.T) {
-	rule, n := budget(fixed(100, minute)), lone(0)
+	rule := budget(fixed(100, minute))
+	n := lone(0)
 	ticket := n.reserve(start, key, rule, 50, hour, false)
 	n.Settle(start, ticket, 2000, nil)
 	now := start.Add(5 * minute)
-	if n.Tick(now, nil); n.entriesOf(key)[0].kind != checkpoint {
+	n.Tick(now, nil)
+	if n.entriesOf(key)[0].kind != checkpoint {
 		t.Fatal("the record has no checkpoint")
 	}
 	if state := n.StateOf(now, ticket); state != Settled {
@@ -91,7 +101,8 @@ func TestASettledHoldStaysSettledInACheckpoint(t *testing.T) {
 }
 
 func TestManyHoldsSpreadOverCells(t *testing.T) {
-	rule, n := monthly(10_000), lone(0)
+	rule := monthly(10_000)
+	n := lone(0)
 	var tickets []*Ticket
 	for range 3 * maxHolds {
 		tickets = append(tickets, n.reserve(start, key, rule, 10, minute, false))
@@ -101,13 +112,15 @@ func TestManyHoldsSpreadOverCells(t *testing.T) {
 		n.Settle(start, ticket, 1, nil)
 		n.Settle(start, n.reserve(start, key, rule, 10, minute, false), 1, nil)
 	}
-	if expectUsed(t, n, start, rule, 6*maxHolds); len(n.entriesOf(key)) != 3 {
+	expectUsed(t, n, start, rule, 6*maxHolds)
+	if len(n.entriesOf(key)) != 3 {
 		t.Errorf("the record has %d entries, want 3 cells", len(n.entriesOf(key)))
 	}
 }
 
 func TestBalance(t *testing.T) {
-	rule, n := budget(monthly(1000)), lone(0)
+	rule := budget(monthly(1000))
+	n := lone(0)
 	expect := func(now limit.Instant, used, held, remaining limit.Amount) {
 		t.Helper()
 		if b := n.Balance(now, key, rule); b.Used != used || b.Held != held || b.Remaining != remaining {
@@ -126,13 +139,15 @@ func TestBalance(t *testing.T) {
 }
 
 func TestStatsCountOpenAndExpiredHolds(t *testing.T) {
-	rule, n := monthly(1000), New(Options{Name: "a", MaxRecords: 3, Wake: func() {}})
+	rule := monthly(1000)
+	n := New(Options{Name: "a", MaxRecords: 3, Wake: func() {}})
 	n.Tick(start, nil)
 	n.reserve(start, key, rule, 1, 10*sec, false)
 	n.reserve(start, key, rule, 1, minute, false)
 	ticket := n.reserve(start, key, rule, 1, 10*sec, false)
 	fourth := Hold{Deadline: start.Add(minute)}
-	if n.Reserve(start, key, rule, 1, &fourth); n.AdmitsHold(start, rule) {
+	n.Reserve(start, key, rule, 1, &fourth)
+	if n.AdmitsHold(start, rule) {
 		t.Error("there is room for a fourth hold")
 	}
 	n.Release(start, &fourth, 0)

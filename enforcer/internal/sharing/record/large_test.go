@@ -17,7 +17,8 @@ func (m *member) reserveMany(rule *Rule) (held int) {
 }
 
 func TestALostLargeRecordIsSentAgainOnlyOnce(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(100_000)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(100_000)
 	m := c.roles(key)[2]
 	c.link = sim.Link{Loss: 1}
 	held := m.reserveMany(rule)
@@ -34,7 +35,8 @@ func TestALostLargeRecordIsSentAgainOnlyOnce(t *testing.T) {
 }
 
 func TestThePartsOfAnAnswerMayArriveInAnyOrder(t *testing.T) {
-	c, rule := newCluster(t, 1, 4, goodLink), monthly(100_000)
+	c := newCluster(t, 1, 4, goodLink)
+	rule := monthly(100_000)
 	all := c.roles(key)
 	held := all[0].reserveMany(rule)
 	c.Run(sec)

@@ -29,7 +29,8 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, stamp uint64, fits bool) {
 	start := len(b)
 	n.ifActive(key, func(sh *shard, r *record) {
-		stamp, b = sh.stamp, appendGroups(b, key, r.entries, func(c *entry) bool { return c.from == self && c.stamp > r.delivered })
+		stamp = sh.stamp
+		b = appendGroups(b, key, r.entries, func(c *entry) bool { return c.from == self && c.stamp > r.delivered })
 		if len(b)-start > room {
 			r.waitUntil = 0
 		}
@@ -46,7 +47,9 @@ func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 		if stamp == 0 || r.resends {
 			return
 		}
-		r.sent, r.delivered, r.waitUntil = max(r.sent, stamp), max(r.delivered, stamp), 0
+		r.sent = max(r.sent, stamp)
+		r.delivered = max(r.delivered, stamp)
+		r.waitUntil = 0
 		if r.latest > stamp {
 			r.waitUntil = now.Add(leaseWait)
 		}
@@ -57,7 +60,8 @@ func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key
-		if key, n.received.entries = n.decoder.group(&r, n.received.entries[:0]); r.Failed() {
+		key, n.received.entries = n.decoder.group(&r, n.received.entries[:0])
+		if r.Failed() {
 			return ErrMalformed
 		}
 		if len(n.received.entries) == 0 {

@@ -67,11 +67,13 @@ func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) rea
 		v = &versions{OwnRules: own}
 	}
 	r := reading{now: now, validUntil: limit.Never}
-	first, from := rs.firstCell(), limit.Instant(0)
+	first := rs.firstCell()
+	from := limit.Instant(0)
 	for i := range first {
 		if c := &rs[i]; c.kind == checkpoint && c.since <= before {
 			r.addCells(rs[first:], from, c.since, v, w)
-			if v.addCheckpoint(&r.level, c); w != nil {
+			v.addCheckpoint(&r.level, c)
+			if w != nil {
 				w.observe(r.level, 0, nil)
 			}
 			from = c.since
@@ -87,7 +89,8 @@ func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) rea
 // the last slice of the old one.
 func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, w *Watch) {
 	var room [8]use
-	uses, oneRate := room[:0], rs.haveOneRate()
+	uses := room[:0]
+	oneRate := rs.haveOneRate()
 	for len(rs) > 0 {
 		n := 1
 		for n < len(rs) && rs[n].sameCell(&rs[0]) {
@@ -97,7 +100,8 @@ func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, 
 		if c.since >= from && c.since < before && !c.rule.OnlyBills() {
 			uses = append(uses, use{c, r.tokens(rs[:n], w == nil)})
 		}
-		if rs = rs[n:]; len(rs) == 0 || oneRate && rs[0].end != c.end {
+		rs = rs[n:]
+		if len(rs) == 0 || oneRate && rs[0].end != c.end {
 			r.addUses(uses, v, w)
 			uses = uses[:0]
 		}
@@ -128,7 +132,9 @@ func (r *reading) tokens(rs entries, withOpenHolds bool) (sum limit.Amount) {
 		switch {
 		case open && r.now < deadline && !withOpenHolds:
 		case open && r.now < deadline:
-			r.held, r.open, r.validUntil = r.held.Add(h.estimate), r.open+1, min(r.validUntil, deadline)
+			r.held = r.held.Add(h.estimate)
+			r.open++
+			r.validUntil = min(r.validUntil, deadline)
 			sum = sum.Add(h.estimate)
 		case open && h.keeps:
 			sum = sum.Add(h.estimate)
@@ -169,9 +175,11 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 			r.state = wide.Params.Debit(r.state, u.at, tokens)
 			r.convert(u.rule, u.at)
 		} else {
-			r.state, r.at = p.Debit(r.state, u.at, tokens), max(r.at, u.at)
+			r.state = p.Debit(r.state, u.at, tokens)
+			r.at = max(r.at, u.at)
 		}
-		if refunded = refunded.Add(min(0, tokens)); w != nil {
+		refunded = refunded.Add(min(0, tokens))
+		if w != nil {
 			w.observe(r.level, refunded, uses[i+1:])
 		}
 		if i+1 == len(uses) || uses[i+1].end != u.end {

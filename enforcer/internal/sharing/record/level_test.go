@@ -20,12 +20,17 @@ func (rs entries) level(now limit.Instant, rule *Rule) float64 {
 
 func TestOneWriterDecidesLikeOneCounter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		rule, n, now, want := drawRule(t), lone(0), start, decide.State{}
+		rule := drawRule(t)
+		n := lone(0)
+		now := start
+		want := decide.State{}
 		p := &rule.Params
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			now = now.Add(drawPause(t, rule))
-			cost, admitted := drawCost(t, rule)*limit.Amount(rapid.IntRange(0, 4).Draw(t, "factor")), false
-			if want, admitted = p.Take(want, now, cost); n.take(now, rule, cost) != admitted {
+			cost := drawCost(t, rule) * limit.Amount(rapid.IntRange(0, 4).Draw(t, "factor"))
+			admitted := false
+			want, admitted = p.Take(want, now, cost)
+			if n.take(now, rule, cost) != admitted {
 				t.Fatalf("one counter says admitted = %v for a cost of %d", admitted, cost)
 			}
 			if d := p.Level(want, now) - n.entriesOf(key).level(now, rule); d < -rounding || d > rounding {
@@ -39,22 +44,32 @@ func TestOneWriterDecidesLikeOneCounter(t *testing.T) {
 // lenient by that much, because a cell does not say when within its slice the bucket was full.
 func TestSeveralWritersCountLikeOneCounter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		rule, nodes, now, want, all := drawRule(t), []*Node{lone(0), lone(1), lone(2)}, start, decide.State{}, entries{}
-		p, refunds := &rule.Params, rule.Params.Algorithm() != decide.Sliding && rapid.Bool().Draw(t, "refunds")
-		strict, lenient := rounding, rounding
+		rule := drawRule(t)
+		nodes := []*Node{lone(0), lone(1), lone(2)}
+		now := start
+		want := decide.State{}
+		all := entries{}
+		p := &rule.Params
+		refunds := rule.Params.Algorithm() != decide.Sliding && rapid.Bool().Draw(t, "refunds")
+		strict := rounding
+		lenient := rounding
 		if p.Algorithm() == decide.Bucket {
-			if strict += float64(p.Burst()) / slicesPerBucket; refunds {
+			strict += float64(p.Burst()) / slicesPerBucket
+			if refunds {
 				lenient = strict + 1 // a refund may round the used tokens up
 			}
 		}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			now = now.Add(drawPause(t, rule))
-			n, cost, admitted := nodes[rapid.IntRange(0, 2).Draw(t, "node")], drawCost(t, rule), false
+			n := nodes[rapid.IntRange(0, 2).Draw(t, "node")]
+			cost := drawCost(t, rule)
+			admitted := false
 			if refunds && rapid.Bool().Draw(t, "refund") {
 				cost = -cost
 			}
 			n.learn(now, all)
-			if want, admitted = p.Take(want, now, cost); admitted || p.ChargesAlways() {
+			want, admitted = p.Take(want, now, cost)
+			if admitted || p.ChargesAlways() {
 				n.Add(now, key, rule, cost)
 			}
 			all = n.entriesOf(key)
@@ -89,18 +104,24 @@ func TestDebtsCarryOverWindows(t *testing.T) {
 
 func TestAChangeOfTheRateConvertsLikeOneCounter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		rule, n, now, want := drawRule(t), lone(0), start, decide.State{}
+		rule := drawRule(t)
+		n := lone(0)
+		now := start
+		want := decide.State{}
 		for phase := range 2 {
 			if phase > 0 {
 				next := drawRule(t)
 				now = now.Add(drawPause(t, rule))
-				want, rule = decide.Rescale(want, now, &rule.Params, &next.Params), next
+				want = decide.Rescale(want, now, &rule.Params, &next.Params)
+				rule = next
 				n.take(now, rule, 0)
 			}
 			for range rapid.IntRange(1, 20).Draw(t, "steps") {
 				now = now.Add(drawPause(t, rule))
-				cost, admitted := drawCost(t, rule), false
-				if want, admitted = rule.Params.Take(want, now, cost); admitted || rule.Params.ChargesAlways() {
+				cost := drawCost(t, rule)
+				admitted := false
+				want, admitted = rule.Params.Take(want, now, cost)
+				if admitted || rule.Params.ChargesAlways() {
 					n.Add(now, key, rule, cost)
 				}
 				// A conversion rounds up to whole tokens.
@@ -113,7 +134,9 @@ func TestAChangeOfTheRateConvertsLikeOneCounter(t *testing.T) {
 }
 
 func TestALoweredLimitRefillsAgain(t *testing.T) {
-	old, lowered, n := monthly(10_000), bucket(60, hour), lone(0)
+	old := monthly(10_000)
+	lowered := bucket(60, hour)
+	n := lone(0)
 	n.Add(start, key, old, 5000)
 	if n.take(start.Add(minute), lowered, 1) {
 		t.Error("the change has granted a new quota")
@@ -124,7 +147,9 @@ func TestALoweredLimitRefillsAgain(t *testing.T) {
 }
 
 func TestARateThatReturnsRefillsAsBefore(t *testing.T) {
-	slow, fast, n := bucket(2400, day), bucket(2400, 2*minute), lone(0)
+	slow := bucket(2400, day)
+	fast := bucket(2400, 2*minute)
+	n := lone(0)
 	n.Add(start, key, slow, 2400)
 	n.take(start.Add(sec), fast, 0)
 	n.take(start.Add(2*sec), slow, 0)
@@ -136,11 +161,13 @@ func TestARateThatReturnsRefillsAsBefore(t *testing.T) {
 
 // Overrides may select another rate for each request of one client.
 func TestAlternatingRatesNeedOneCellEach(t *testing.T) {
-	rules, n := []*Rule{monthly(1000), monthly(2000)}, lone(0)
+	rules := []*Rule{monthly(1000), monthly(2000)}
+	n := lone(0)
 	for i := range 100 {
 		n.take(start.Add(limit.Span(i)*sec), rules[i%2], 3)
 	}
-	if expectUsed(t, n, start.Add(hour), rules[0], 300); len(n.entriesOf(key)) != 2 {
+	expectUsed(t, n, start.Add(hour), rules[0], 300)
+	if len(n.entriesOf(key)) != 2 {
 		t.Errorf("the record has %d entries, want 2", len(n.entriesOf(key)))
 	}
 }
@@ -167,13 +194,15 @@ func TestRefundsBankNoTokens(t *testing.T) {
 }
 
 func TestUndoLeavesNoTrace(t *testing.T) {
-	rule, n := monthly(1000), lone(0)
+	rule := monthly(1000)
+	n := lone(0)
 	n.take(start, rule, 100)
 	for _, cost := range []limit.Amount{30, -30, -500, 0, 2000} {
 		c := Charge{Key: key, Rule: rule, Cost: cost}
 		n.Peek(start, &c)
 		peeked := c
-		if n.Take(start, &c); c.Admitted != peeked.Admitted || c.Reading != peeked.Reading {
+		n.Take(start, &c)
+		if c.Admitted != peeked.Admitted || c.Reading != peeked.Reading {
 			t.Errorf("a cost of %d: Take says %+v, and Peek %+v", cost, c, peeked)
 		}
 		n.Undo(start, &c)
@@ -182,9 +211,11 @@ func TestUndoLeavesNoTrace(t *testing.T) {
 }
 
 func TestABudgetChargesAReservationOnlyIfItFits(t *testing.T) {
-	rule, n := budget(monthly(1000)), lone(0)
+	rule := budget(monthly(1000))
+	n := lone(0)
 	c := Charge{Key: key, Rule: rule, Cost: 1001, Reserve: true}
-	if n.Take(start, &c); c.Admitted {
+	n.Take(start, &c)
+	if c.Admitted {
 		t.Error("a reservation above the budget was admitted")
 	}
 	expectUsed(t, n, start, rule, 0)
@@ -195,7 +226,9 @@ func TestLeastLeftIsNeverAboveTheTokensLeft(t *testing.T) {
 		h := drawHistory(t, allActions...)
 		for _, n := range h.nodes {
 			n.inspect(key, func(_ *shard, r *record) {
-				if least, left := r.entries.leastLeft(), n.left(h.now, r); least > left {
+				least := r.entries.leastLeft()
+				left := n.left(h.now, r)
+				if least > left {
 					t.Fatalf("at least %d tokens are left, but the level has %d", least, left)
 				}
 			})

@@ -185,7 +185,8 @@ func (n *Node) Status() pool.Status {
 // Stats returns the current statistics.
 func (n *Node) Stats() Stats {
 	s := n.stats
-	s.Records, s.Over = n.Len(), maps.Clone(s.Over)
+	s.Records = n.Len()
+	s.Over = maps.Clone(s.Over)
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()

@@ -32,7 +32,8 @@ func (n *Node) MarkOrigin(id limit.Key) limit.Key {
 
 // IsForeign reports whether a reservation is from another pool, and has a limit that the pools do not share.
 func (n *Node) IsForeign(id limit.Key, tickets []Ticket) bool {
-	origin, own := n.origin(), n.own.Load()
+	origin := n.origin()
+	own := n.own.Load()
 	return origin != 0 && id.Hi>>32 == originMark && id.Hi>>16 != origin &&
 		slices.ContainsFunc(tickets, func(t Ticket) bool { return own == nil || !own.limits[t.Rule().Limit] })
 }

@@ -61,7 +61,8 @@ func widest(uses []use) (wide *Rule) {
 	most := u.rule.Params.Burst()
 	for i := len(uses) - 2; i >= 0 && uses[i].at.Add(slack) >= u.since; i-- {
 		if rule := uses[i].rule; rule.Params.Burst() > most && rule.sameWindows(u.rule) {
-			wide, most = rule, rule.Params.Burst()
+			wide = rule
+			most = rule.Params.Burst()
 		}
 	}
 	return wide

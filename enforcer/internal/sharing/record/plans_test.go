@@ -50,7 +50,8 @@ func TestTheLargestPlanCountsAllUsage(t *testing.T) {
 			}
 			plans = append(plans, NewRule(1, 0, p, isExact))
 		}
-		n, now := lone(1), start
+		n := lone(1)
+		now := start
 		var open []*Ticket
 		used := limit.Amount(0)
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {

@@ -60,11 +60,13 @@ func newCluster(t *testing.T, seed uint64, nodes int, link sim.Link) *cluster {
 
 // boot starts a node with the content of a disk. An empty name means a new one. Call sendViews afterwards.
 func (c *cluster) boot(name string, disk []byte) *member {
-	if c.starts++; name == "" {
+	c.starts++
+	if name == "" {
 		name = fmt.Sprint("node-", c.starts)
 	}
 	m := &member{cluster: c, host: c.Node(name), name: name, number: c.starts, disk: slices.Clone(disk)}
-	out, latest := c.Outbox(name), 0
+	out := c.Outbox(name)
+	latest := 0
 	var tickAfter func(limit.Span)
 	tickAfter = func(d limit.Span) {
 		latest++
@@ -108,19 +110,22 @@ func (c *cluster) sendViews() {
 }
 
 func (m *member) updateView() {
-	v, reached := &pool.View{SeedTag: 7}, 0
+	v := &pool.View{SeedTag: 7}
+	reached := 0
 	for _, o := range m.cluster.members {
 		e := pool.Member{
 			Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number), Revision: m.cluster.revision,
 			Guest: o.guest, Owns: !o.guest && !o.leaving, Reachable: !o.down && o.side == m.side,
 		}
 		if !o.guest {
-			if v.Expected++; e.Reachable {
+			v.Expected++
+			if e.Reachable {
 				reached++
 			}
 		}
 		if o == m {
-			v.Self, v.Self.Number = e, pool.Self
+			v.Self = e
+			v.Self.Number = pool.Self
 		} else {
 			v.Peers = append(v.Peers, e)
 		}
@@ -151,7 +156,8 @@ func (m *member) leave() {
 	c.sendViews()
 	c.Run(c.lag)
 	c.await(m.name+" is drained", 5*sec, func() bool { return m.Status().Drained })
-	m.down, c.members = true, slices.DeleteFunc(c.members, func(o *member) bool { return o == m })
+	m.down = true
+	c.members = slices.DeleteFunc(c.members, func(o *member) bool { return o == m })
 	c.Attach(m.name, nil)
 	c.sendViews()
 }
@@ -212,7 +218,8 @@ func (c *cluster) expectKept(k limit.Key, rule *Rule, least, most limit.Amount) 
 func (c *cluster) expectIdle() {
 	c.t.Helper()
 	frames := c.Frames
-	if c.Run(2 * sec); c.Frames != frames {
+	c.Run(2 * sec)
+	if c.Frames != frames {
 		c.t.Errorf("an idle pool has sent %d frames", c.Frames-frames)
 	}
 	for _, m := range c.running() {

@@ -73,7 +73,8 @@ func (a *answerParts) add(position uint64, last bool) (complete bool) {
 func (q *Query) Result() Result { return Result(q.result.Load()) }
 
 func (q *Query) finish(r Result) {
-	if q.result.Store(uint32(r)); q.waiter != nil {
+	q.result.Store(uint32(r))
+	if q.waiter != nil {
 		q.waiter.Wake()
 	}
 }
@@ -112,7 +113,8 @@ func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	defer sh.mu.Unlock()
 	r := n.open(now, sh, key, rule)
 	sh.activate(r)
-	if r.usedAt = now; r.fetching != v.epoch {
+	r.usedAt = now
+	if r.fetching != v.epoch {
 		if n.ask(now, &Query{key: key, purpose: toGrant, epoch: v.epoch}).Result() != NoAnswer {
 			r.fetching = v.epoch
 		}
@@ -123,7 +125,8 @@ func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 // Confirmed reports whether all reachable nodes have sent their entries of a counter since an instant, and in this
 // view. If not, it asks them.
 func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since limit.Instant) bool {
-	sh, v := n.shardOf(key), n.view.Load()
+	sh := n.shardOf(key)
+	v := n.view.Load()
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := n.open(now, sh, key, rule)
@@ -148,7 +151,8 @@ func (n *Node) ask(now limit.Instant, q *Query) *Query {
 		q.result.Store(uint32(Done))
 		return q
 	}
-	if q.began = now; q.group == nil {
+	q.began = now
+	if q.group == nil {
 		q.group, _ = appendGroup(nil, q.key, nil, nil)
 	}
 	n.inbox.mu.Lock()
@@ -157,7 +161,8 @@ func (n *Node) ask(now limit.Instant, q *Query) *Query {
 		q.result.Store(uint32(NoAnswer))
 		return q
 	}
-	n.inbox.list, n.inbox.open = append(n.inbox.list, q), n.inbox.open+1
+	n.inbox.list = append(n.inbox.list, q)
+	n.inbox.open++
 	n.hurry()
 	return q
 }
@@ -169,7 +174,8 @@ func (n *Node) sendQueries(now limit.Instant, v *view, out pool.Outbox) {
 		qs.list = slices.DeleteFunc(qs.list, func(q *Query) bool { return q.Result() != Waiting })
 	}
 	n.inbox.mu.Lock()
-	qs.list, n.inbox.list = append(qs.list, n.inbox.list...), nil
+	qs.list = append(qs.list, n.inbox.list...)
+	n.inbox.list = nil
 	n.inbox.open = len(qs.list)
 	n.inbox.mu.Unlock()
 	for ; qs.examined < len(qs.list); qs.examined++ {
@@ -193,9 +199,11 @@ func (n *Node) sendQuery(now limit.Instant, v *view, q *Query, out pool.Outbox) 
 	}
 	if q.number == 0 {
 		qs.numbers++
-		q.number, qs.byNumber[qs.numbers] = qs.numbers, q
+		q.number = qs.numbers
+		qs.byNumber[qs.numbers] = q
 	}
-	q.sentAt, q.parts = now, nil
+	q.sentAt = now
+	q.parts = nil
 	whole := uint64(1)
 	if q.purpose == toKeep {
 		whole = 0
@@ -220,7 +228,8 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	owner, backup := v.table.Owner(q.key)
 	all := owner >= 0 && !slices.ContainsFunc(n.peers, func(p *peer) bool { return q.waitsFor(v, p) })
 	keeper := slices.Contains(q.answered, owner) || slices.Contains(q.answered, backup)
-	age, result := now.Sub(q.began), Done
+	age := now.Sub(q.began)
+	result := Done
 	switch {
 	case all, q.purpose == toKeep && keeper:
 	case q.purpose == toRead && age > silentAfter && (keeper || v.keeps(q.key)):
@@ -255,7 +264,8 @@ func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
 		last := len(b) - 1
-		if n.buffer, rest = appendGroup(b, e.key, rest, func(r *entry) bool { return r.rule.readableBy(p) }); len(rest) == 0 {
+		n.buffer, rest = appendGroup(b, e.key, rest, func(r *entry) bool { return r.rule.readableBy(p) })
+		if len(rest) == 0 {
 			n.buffer[last] = 1
 		}
 		n.send(now, p, n.buffer, out)

@@ -63,7 +63,11 @@ type scan struct {
 	shard, left int // left is -1 before the shard's first record
 }
 
-func (s *scan) restart() { s.running, s.shard, s.left = true, 0, -1 }
+func (s *scan) restart() {
+	s.running = true
+	s.shard = 0
+	s.left = -1
+}
 
 func (p *peer) busy() bool { return len(p.queue)+len(p.unacked) > 0 || p.scan.running }
 
@@ -95,13 +99,15 @@ func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery 
 		sh.activate(r)
 		r.inFlight++
 		p.enqueued++
-		if at = p.taken + len(p.queue); len(p.queue) >= longQueue {
+		at = p.taken + len(p.queue)
+		if len(p.queue) >= longQueue {
 			p.queued[r] = at
 		}
 		p.queue = append(p.queue, delivery{record: r, key: r.key, after: after, number: p.enqueued, tracked: true})
 	}
 	d := &p.queue[at-p.taken]
-	d.after, d.asks = min(d.after, after), d.asks || asks
+	d.after = min(d.after, after)
+	d.asks = d.asks || asks
 	return d
 }
 
@@ -111,7 +117,8 @@ func (d *delivery) release(acknowledged bool) {
 		return
 	}
 	d.answered = d.answered || acknowledged && d.asks
-	if d.inFlight--; d.inFlight == 0 && acknowledged {
+	d.inFlight--
+	if d.inFlight == 0 && acknowledged {
 		d.delivered = d.sent
 	}
 }
@@ -208,7 +215,8 @@ func (n *Node) sendEntries(now limit.Instant, v *view, p *peer, out pool.Outbox)
 		sh.mu.Unlock()
 	}
 	clear(p.queue[:sent])
-	if p.taken += sent; sent == len(p.queue) && cap(p.queue) <= 2*longQueue {
+	p.taken += sent
+	if sent == len(p.queue) && cap(p.queue) <= 2*longQueue {
 		p.queue = p.queue[:0]
 	} else {
 		p.queue = p.queue[sent:]
@@ -232,10 +240,13 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 		}
 		sh.mu.Unlock()
 		if s.left == 0 {
-			s.shard, s.left = s.shard+1, -1
+			s.shard++
+			s.left = -1
 		}
 		if s.shard == Parts {
-			*s.wanted, *s.told, s.running = pool.Partitions{}, pool.Partitions{}, false
+			*s.wanted = pool.Partitions{}
+			*s.told = pool.Partitions{}
+			s.running = false
 		}
 	}
 }
@@ -267,7 +278,8 @@ func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out po
 			b = appendUvarints(append(b[:0], byte(kindAsk)), have)
 		}
 		start := len(b)
-		if n.buffer, rest = appendGroup(b, d.key, rest, isNews); n.buffer[start+wire.KeySize] == 0 && !d.asks {
+		n.buffer, rest = appendGroup(b, d.key, rest, isNews)
+		if n.buffer[start+wire.KeySize] == 0 && !d.asks {
 			break
 		}
 		n.send(now, p, n.buffer, out)
@@ -310,7 +322,8 @@ func (n *Node) finishFrame(now limit.Instant, p *peer, out pool.Outbox) {
 	if len(p.pending) > 0 {
 		p.number = max(1, p.number+1)
 		binary.BigEndian.PutUint32(p.frame[numberOffset:], p.number)
-		p.unacked, p.pending = append(p.unacked, sentFrame{p.number, now, p.pending}), nil
+		p.unacked = append(p.unacked, sentFrame{p.number, now, p.pending})
+		p.pending = nil
 		if last := len(p.spare) - 1; last >= 0 {
 			p.pending, p.spare = p.spare[last], p.spare[:last]
 		}

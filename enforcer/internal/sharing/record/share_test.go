@@ -12,7 +12,8 @@ import (
 
 func TestKnownIsTrueOnlyWithAllEntries(t *testing.T) {
 	const keys = 3000
-	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
+	c := newCluster(t, 1, 3, goodLink)
+	rule := exact(monthly(1000))
 	for i := range keys {
 		for _, m := range c.members {
 			m.Add(c.Now(), keyOf(i), rule, 1)
@@ -42,7 +43,8 @@ func TestKnownIsTrueOnlyWithAllEntries(t *testing.T) {
 }
 
 func TestAnOwnerAsksAgainAfterAPause(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
+	c := newCluster(t, 1, 3, goodLink)
+	rule := exact(monthly(1000))
 	owner := c.roles(key)[0]
 	owner.host.Pause(sec)
 	c.Run(sec + ms/4)
@@ -57,7 +59,8 @@ type wakeCounter int
 func (w *wakeCounter) Wake() { *w++ }
 
 func TestFetchGetsALargeRecordFromAllNodes(t *testing.T) {
-	c, rule := newCluster(t, 1, 4, sim.Link{Loss: .05, Min: ms, Max: ms}), exact(monthly(100_000))
+	c := newCluster(t, 1, 4, sim.Link{Loss: .05, Min: ms, Max: ms})
+	rule := exact(monthly(100_000))
 	all := c.roles(key)
 	for _, m := range all[:3] {
 		for range 10 * maxHolds {
@@ -73,7 +76,8 @@ func TestFetchGetsALargeRecordFromAllNodes(t *testing.T) {
 }
 
 func TestAFetchedRecordStaysUntilItsCallerHasReadIt(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(10))
+	c := newCluster(t, 1, 3, goodLink)
+	rule := exact(monthly(10))
 	owner, asker := c.roles(key)[0], c.roles(key)[2]
 	owner.Add(c.Now(), key, rule, 10)
 	c.Run(stableTime + sec)
@@ -87,7 +91,8 @@ func TestAFetchedRecordStaysUntilItsCallerHasReadIt(t *testing.T) {
 }
 
 func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(1000)
 	m := c.roles(key)[2]
 	m.hurry = func() {}
 	c.Split([]string{m.name})
@@ -98,11 +103,13 @@ func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
 	if got := m.Fetch(c.Now(), key, nil).Result(); got != NoAnswer {
 		t.Errorf("a Query above the limit has result %d", got)
 	}
-	if c.Run(idleInterval); len(m.queries.byNumber) != queryWindow {
+	c.Run(idleInterval)
+	if len(m.queries.byNumber) != queryWindow {
 		t.Errorf("%d Queries are on their way, want %d", len(m.queries.byNumber), queryWindow)
 	}
 	m.host.Pause(maxQueryTime)
-	if c.Run(maxQueryTime + sec); receipt.Result() != NoAnswer {
+	c.Run(maxQueryTime + sec)
+	if receipt.Result() != NoAnswer {
 		t.Errorf("a settlement that no keeper has seen has result %d", receipt.Result())
 	}
 	c.Heal()
@@ -112,9 +119,12 @@ func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
 }
 
 func TestGossipAdmitsAboutTheLimit(t *testing.T) {
-	c, rule, admitted := newCluster(t, 1, 5, goodLink), monthly(1100), 0
+	c := newCluster(t, 1, 5, goodLink)
+	rule := monthly(1100)
+	admitted := 0
 	for range 3000 {
-		if c.Run(ms); c.any().take(c.Now(), rule, 1) {
+		c.Run(ms)
+		if c.any().take(c.Now(), rule, 1) {
 			admitted++
 		}
 	}
@@ -131,27 +141,33 @@ func TestGossipAdmitsAboutTheLimit(t *testing.T) {
 }
 
 func TestACautiousNodeAdmitsItsShareUntilTheOwnerAnswers(t *testing.T) {
-	c, rule, admitted := newCluster(t, 1, 4, sim.Link{Min: 50 * ms, Max: 50 * ms}), monthly(100), 0
+	c := newCluster(t, 1, 4, sim.Link{Min: 50 * ms, Max: 50 * ms})
+	rule := monthly(100)
+	admitted := 0
 	m := c.roles(key)[2]
 	offer := func(d limit.Span) {
 		for range d / ms {
 			charge := Charge{Key: key, Rule: rule, Cost: 1, Cautious: true}
-			if m.Take(c.Now(), &charge); charge.Admitted {
+			m.Take(c.Now(), &charge)
+			if charge.Admitted {
 				admitted++
 			}
 			c.Run(ms)
 		}
 	}
-	if offer(90 * ms); admitted != 25 {
+	offer(90 * ms)
+	if admitted != 25 {
 		t.Errorf("%d requests were admitted before the answer, want a quarter of 100", admitted)
 	}
-	if offer(500 * ms); admitted != 100 {
+	offer(500 * ms)
+	if admitted != 100 {
 		t.Errorf("%d requests were admitted, want 100", admitted)
 	}
 }
 
 func TestARefundWaitsForTheUsageOfAnotherNode(t *testing.T) {
-	c, rule := newCluster(t, 1, 4, goodLink), monthly(1000)
+	c := newCluster(t, 1, 4, goodLink)
+	rule := monthly(1000)
 	all := c.roles(key)
 	all[2].take(c.Now(), rule, 30)
 	all[3].take(c.Now(), rule, -20)
@@ -160,7 +176,8 @@ func TestARefundWaitsForTheUsageOfAnotherNode(t *testing.T) {
 }
 
 func TestTheBackupGetsTheChangesWhileTheOwnerIsSilent(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(1000)
 	all := c.roles(key)
 	c.Split([]string{all[0].name})
 	all[2].take(c.Now(), rule, 30)
@@ -170,18 +187,23 @@ func TestTheBackupGetsTheChangesWhileTheOwnerIsSilent(t *testing.T) {
 // The node never has a quiet moment: it charges just before each Tick.
 func TestTheCopyOfABusyCounterStaysSmall(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
-	c, rule := newCluster(t, 1, 3, goodLink), budget(fixed(1000, sec))
+	c := newCluster(t, 1, 3, goodLink)
+	rule := budget(fixed(1000, sec))
 	m := c.roles(key)[2]
 	c.Every(c.Now(), 2*ms, func() bool { m.take(c.Now(), rule, 3); return true })
 	c.Run(90 * sec)
-	if got, most := len(m.entriesOf(key)), 30; got > most {
+	got := len(m.entriesOf(key))
+	most := 30
+	if got > most {
 		t.Errorf("the copy has %d entries, want at most %d, for two sweeps and the kept periods", got, most)
 	}
 }
 
 func TestANodeKeepsItsCopyUntilTheHandOverIsAcknowledged(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
-	all, writer := c.roles(key), lone(9)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := exact(monthly(1000))
+	all := c.roles(key)
+	writer := lone(9)
 	m := all[2]
 	c.Run(stableTime)
 	writer.Add(start, key, rule, 5)
@@ -201,7 +223,8 @@ func TestANodeKeepsItsCopyUntilTheHandOverIsAcknowledged(t *testing.T) {
 }
 
 func TestAnAskCarriesTheCellsThatANewOwnerMayLack(t *testing.T) {
-	c, rule := newCluster(t, 1, 4, goodLink), exact(monthly(1000))
+	c := newCluster(t, 1, 4, goodLink)
+	rule := exact(monthly(1000))
 	all := c.roles(key)
 	m := all[2]
 	expect := func(when string, want limit.Amount) {
@@ -228,18 +251,23 @@ func TestAnAskCarriesTheCellsThatANewOwnerMayLack(t *testing.T) {
 // Run it with the race detector.
 func TestRequestsRunBesideTheDriver(t *testing.T) {
 	const workers, each, keys = 4, 1500, 5
-	c, rule := newCluster(t, 1, 3, poorLink), monthly(1_000_000)
+	c := newCluster(t, 1, 3, poorLink)
+	rule := monthly(1_000_000)
 	for _, m := range c.members {
-		m.wake, m.hurry = func() {}, func() {} // the simulation is not safe for concurrent use
+		m.wake = func() {}
+		m.hurry = func() {} // the simulation is not safe for concurrent use
 	}
 	var clock, finished atomic.Int64
 	var wg sync.WaitGroup
 	clock.Store(int64(c.Now()))
-	members, steps := c.running(), make(chan struct{}, 1)
+	members := c.running()
+	steps := make(chan struct{}, 1)
 	for w := range workers {
 		wg.Go(func() {
 			for i := range each {
-				now, k, m := limit.Instant(clock.Load()), keyOf(i%keys), members[(w+i)%len(members)]
+				now := limit.Instant(clock.Load())
+				k := keyOf(i % keys)
+				m := members[(w+i)%len(members)]
 				charge := Charge{Key: k, Rule: rule, Cost: 2}
 				m.Take(now, &charge)
 				m.Undo(now, &charge)
@@ -256,7 +284,8 @@ func TestRequestsRunBesideTheDriver(t *testing.T) {
 		})
 	}
 	for range steps {
-		if c.Run(5 * ms); c.Rand().IntN(100) == 0 {
+		c.Run(5 * ms)
+		if c.Rand().IntN(100) == 0 {
 			c.sendViews()
 		}
 		clock.Store(int64(c.Now()))
@@ -271,7 +300,8 @@ func TestRequestsRunBesideTheDriver(t *testing.T) {
 
 // The round trip grows to four times ackTimeout. The node must learn that from the first late answers.
 func TestASlowPeerGetsEachChangeOnce(t *testing.T) {
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(1_000_000)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(1_000_000)
 	m := c.roles(key)[2]
 	c.link = sim.Link{Min: 2 * ackTimeout, Max: 2 * ackTimeout}
 	for i := range 5 {

@@ -51,7 +51,8 @@ func (l *lockstep) incarnation(i int) uint64 { return uint64(l.starts[i])*3 + ui
 
 // view returns the view of one node. Each peer alternates between two numbers.
 func (l *lockstep) view(of int) *pool.View {
-	v, id := &pool.View{Expected: 3}, [4]int32{3: int32(of)}
+	v := &pool.View{Expected: 3}
+	id := [4]int32{3: int32(of)}
 	for i := range l.nodes {
 		m := pool.Member{Name: limit.NodeID(fmt.Sprint(i)), Address: fmt.Sprint(i), Incarnation: l.incarnation(i), Owns: true, Reachable: true}
 		if i == of {
@@ -59,14 +60,16 @@ func (l *lockstep) view(of int) *pool.View {
 			continue
 		}
 		m.Number = 1 + 2*int32(i) + l.starts[i]%2
-		v.Peers, id[i] = append(v.Peers, m), m.Number
+		v.Peers = append(v.Peers, m)
+		id[i] = m.Number
 	}
 	if l.views[id] == nil {
 		v.Table()
 		l.views[id] = v
 	}
 	withTable := *l.views[id]
-	withTable.Self, withTable.Peers = v.Self, v.Peers
+	withTable.Self = v.Self
+	withTable.Peers = v.Peers
 	return &withTable
 }
 
@@ -143,7 +146,8 @@ func TestAMonthWith100RolloutsKeepsRecordsSmall(t *testing.T) {
 		l.run(d - 2*routineDelay)
 	}
 	for i := range rollouts * stepsPerRollout {
-		if step(i, pause); i%stepsPerRollout < 3 {
+		step(i, pause)
+		if i%stepsPerRollout < 3 {
 			l.restart(i % stepsPerRollout)
 		}
 	}
@@ -176,7 +180,8 @@ func (w *watched) slack() limit.Amount {
 // The default memory of a pool depends on this size.
 func TestTheMemoryOfACounterThatWasUsedOnce(t *testing.T) {
 	const counters = 100_000
-	n, rule := lone(0), monthly(1000)
+	n := lone(0)
+	rule := monthly(1000)
 	empty := memory.Live()
 	for i := range counters {
 		n.Take(start, &Charge{Key: keyOf(i), Rule: rule, Cost: 1})

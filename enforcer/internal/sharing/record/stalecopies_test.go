@@ -22,7 +22,9 @@ func TestASettlementOutlivesBothKeepers(t *testing.T) {
 			pool := newCluster(t, 1, 3, goodLink)
 			rule := monthly(1000)
 			nodes := pool.roles(key)
-			owner, backup, third := nodes[0], nodes[1], nodes[2]
+			owner := nodes[0]
+			backup := nodes[1]
+			third := nodes[2]
 			ticket := backup.reserve(backup.now(), key, rule, c.estimate, hour, false)
 			pool.Run(sec)
 			own := limit.Amount(0)

@@ -36,7 +36,8 @@ func TestUsageEndsOnTheNewStartDay(t *testing.T) {
 }
 
 func TestARecentUseKeepsTheUsageUnderANewStartDay(t *testing.T) {
-	n, now := lone(1), january(20)
+	n := lone(1)
+	now := january(20)
 	n.take(january(12), fromDay(10), 900)
 	n.take(now, fromDay(10), 1)
 	for i, startDay := range []int{15, 10, 15, 10} { // the cell of each day becomes the latest one again

@@ -26,7 +26,8 @@ func drawEntry(t *rapid.T) entry {
 	}
 	if rapid.Bool().Draw(t, "ordinary") {
 		r.end = start.Add(day * limit.Span(rapid.IntRange(0, 2).Draw(t, "day")))
-		r.number, r.time = 0, 0
+		r.number = 0
+		r.time = 0
 	}
 	if rapid.Bool().Draw(t, "details") {
 		r.details = &details{}
@@ -132,7 +133,8 @@ func (n *Node) countUnpacked() (count int) {
 
 func TestPackedRecordsAreHandedOverOnAPoorLink(t *testing.T) {
 	const keys = 2000
-	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	c := newCluster(t, 1, 3, goodLink)
+	rule := monthly(1000)
 	for i := range keys {
 		for _, m := range c.members {
 			m.Add(c.Now(), keyOf(i), rule, 1)
@@ -156,7 +158,9 @@ func TestPackedRecordsAreHandedOverOnAPoorLink(t *testing.T) {
 
 // Otherwise a start, or a pass over all clients, would need several times the memory.
 func TestLoadingAndReadingLeaveRecordsPacked(t *testing.T) {
-	writer, n, rule := lone(1), lone(2), monthly(1000)
+	writer := lone(1)
+	n := lone(2)
+	rule := monthly(1000)
 	writer.take(start, rule, 5)
 	if err := n.Load(start, writer.AppendPart(nil, PartOf(key))); err != nil {
 		t.Fatal(err)

@@ -20,7 +20,8 @@ func (n *Node) AppendChanges(b []byte) []byte {
 			r.unsaved = false
 			b = appendGroups(b, r.key, r.entries, func(c *entry) bool { return c.stamp > sh.saved })
 		}
-		sh.unsaved, sh.saved = nil, sh.stamp
+		sh.unsaved = nil
+		sh.saved = sh.stamp
 		sh.mu.Unlock()
 	}
 	return b
@@ -50,7 +51,8 @@ func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool
 				sh.trackHolds(r, &in[i])
 			}
 		}
-		if r.checkAt = 0; r.activity != nil {
+		r.checkAt = 0
+		if r.activity != nil {
 			r.cached.rule = nil
 		}
 	})

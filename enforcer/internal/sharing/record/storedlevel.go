@@ -49,16 +49,19 @@ type LevelChange struct {
 // Apply changes an entry, which may be empty.
 func (l *Level) Apply(c *LevelChange) {
 	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
-	switch l.Local = c.Local; c.Source {
+	l.Local = c.Local
+	switch c.Source {
 	case Estimated:
 		l.Lower(&c.Level)
-		l.Unshared, l.Own = c.Unshared, false
+		l.Unshared = c.Unshared
+		l.Own = false
 	case Known:
 		*l = c.Level
 	case AtOwner:
 		l.State = c.State
 	case Charged:
-		l.Unshared, l.Own = l.Unshared+c.Unshared, true
+		l.Unshared += c.Unshared
+		l.Own = true
 	}
 }
 
@@ -75,13 +78,15 @@ func (l *Level) Lower(o *Level) {
 
 // advance gives an entry a later time and another rule. Used is as in unsharedAt.
 func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
-	if now = max(now, l.At); l.Rule != nil {
+	now = max(now, l.At)
+	if l.Rule != nil {
 		l.Unshared = l.unsharedAt(now, used)
 		if l.Rule.Params != rule.Params {
 			l.State = decide.Rescale(l.State, now, &l.Rule.Params, &rule.Params)
 		}
 	}
-	l.Rule, l.At = rule, now
+	l.Rule = rule
+	l.At = now
 }
 
 // UnsharedAt returns how many of the unshared tokens count at a later time.
@@ -143,7 +148,9 @@ func flagIf(set bool, flag byte) byte {
 func DecodeLevels(b []byte, f func(limit.Key, Level)) error {
 	var d decoder
 	for r := wire.NewReader(b); r.Len() > 0; {
-		key, rule, flags := r.Key(), d.rule(&r), r.Byte()
+		key := r.Key()
+		rule := d.rule(&r)
+		flags := r.Byte()
 		l := Level{Rule: rule, At: limit.Instant(r.Uint64()), Own: flags&ownFlag != 0, Local: flags&localFlag != 0}
 		words := [3]uint64{r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)}
 		if flags&withUnshared != 0 {

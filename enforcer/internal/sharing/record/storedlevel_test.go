@@ -30,7 +30,8 @@ func storedLevels(t testing.TB, at limit.Instant, used limit.Amount) (all []Leve
 func TestTheLowerLevelWinsInAnyOrder(t *testing.T) {
 	later := storedAt.Add(limit.Second)
 	for i, low := range storedLevels(t, storedAt, 60) {
-		high, p := storedLevels(t, later, 20)[i], &low.Rule.Params
+		high := storedLevels(t, later, 20)[i]
+		p := &low.Rule.Params
 		for _, order := range [][]*Level{{&low, &high}, {&high, &low}, {&low, &high, &low, &low}} {
 			var merged Level
 			for _, l := range order {
@@ -62,7 +63,9 @@ func TestTheStoredFormOfALevel(t *testing.T) {
 		key + "12000000000000000701856480b09dc2df01640118fae27693b4000080d0d2ae05ffffffffffffffff0f3c4008000000000000"
 	var stored []byte
 	for i, l := range storedLevels(t, storedAt, 60) {
-		l.Unshared, l.Own, l.Local = float64(i), i == 1, i == 2
+		l.Unshared = float64(i)
+		l.Own = i == 1
+		l.Local = i == 2
 		stored = AppendLevel(stored, limit.Key{Hi: 1, Lo: 2}, &l)
 	}
 	if got := hex.EncodeToString(stored); got != want {
@@ -73,7 +76,9 @@ func TestTheStoredFormOfALevel(t *testing.T) {
 // FuzzDecodeLevels checks that an entry is written again as it was read, and can be merged.
 func FuzzDecodeLevels(f *testing.F) {
 	for i, l := range storedLevels(f, storedAt, 60) {
-		l.Unshared, l.Own, l.Local = float64(i), i == 1, i == 2
+		l.Unshared = float64(i)
+		l.Own = i == 1
+		l.Local = i == 2
 		f.Add(AppendLevel(nil, limit.Key{Hi: 1, Lo: 2}, &l))
 	}
 	other := storedLevels(f, storedAt, 20)[0]

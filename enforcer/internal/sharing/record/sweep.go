@@ -33,8 +33,10 @@ func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
 	if !sh.refunds && now < sh.releaseAt {
 		return
 	}
-	sh.refunds, sh.releaseAt = false, now.Add(releaseInterval)
-	sh.spare, sh.spareActivities = nil, nil
+	sh.refunds = false
+	sh.releaseAt = now.Add(releaseInterval)
+	sh.spare = nil
+	sh.spareActivities = nil
 	for i := len(sh.unpacked) - 1; i >= 0; i-- { // putAway moves the last record to this place
 		r := sh.unpacked[i]
 		if r.activity != nil {
@@ -128,10 +130,12 @@ func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 
 // compact replaces the old entries of a record that this node keeps by a checkpoint.
 func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
-	if n.dropBills(now, r); len(r.entries) == 0 {
+	n.dropBills(now, r)
+	if len(r.entries) == 0 {
 		return
 	}
-	rule, stableFor := r.entries.latestRule(), now.Sub(n.changedAt)
+	rule := r.entries.latestRule()
+	stableFor := now.Sub(n.changedAt)
 	complete := n.synced && v.nodes >= n.pool.Expected && !slices.ContainsFunc(n.peers, func(p *peer) bool { return p.backoff.Silence(now) > silentAfter })
 	wait := incompleteTime
 	if complete {
@@ -145,7 +149,8 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	if mayLackEntries && len(r.entries) <= maxEntries {
 		return
 	}
-	until, billed := now, r.entries.withoutBills().billed()
+	until := now
+	billed := r.entries.withoutBills().billed()
 	if billed {
 		until = n.storedUntil(now, r)
 	}

@@ -279,7 +279,8 @@ func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State
 func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := n.open(now, sh, key, rule)
 	sh.activate(r)
-	if r.usedAt = now; r.firstAt == 0 {
+	r.usedAt = now
+	if r.firstAt == 0 {
 		r.firstAt = now
 	}
 	if rule.equal(r.cached.rule) && now < r.cached.validUntil || rule.OnlyBills() {

@@ -46,7 +46,9 @@ func NewOwnRules(rules []*Rule) *OwnRules {
 	}
 	o := &OwnRules{limits: map[uint64]bool{}, codes: map[string]bool{}, refills: map[refill]bool{}, perClient: map[refill]bool{}}
 	for _, r := range rules {
-		o.limits[r.Limit], o.codes[r.code], o.refills[r.refill()] = true, true, true
+		o.limits[r.Limit] = true
+		o.codes[r.code] = true
+		o.refills[r.refill()] = true
 		if r.PerClient {
 			o.perClient[r.refill().anyDay()] = true
 		}

@@ -62,7 +62,8 @@ func TestAnotherVersionResetsNoQuota(t *testing.T) {
 }
 
 func TestEachPoolCountsAllUsageByItsOwnVersion(t *testing.T) {
-	month, hourly := monthly(1000), fixed(5000, hour)
+	month := monthly(1000)
+	hourly := fixed(5000, hour)
 	eu, us := poolWith(0, month), poolWith(1, hourly)
 	step := func(after limit.Span, n *Node, rule *Rule, cost, inEU, inUS limit.Amount) {
 		t.Helper()
@@ -90,7 +91,9 @@ func TestEachPoolCountsAllUsageByItsOwnVersion(t *testing.T) {
 
 func TestAChangeOfAGlobalLimitConvertsLikeAnyOther(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		global, plain, now := lone(0), lone(0), start
+		global := lone(0)
+		plain := lone(0)
+		now := start
 		for range 2 {
 			rule := drawRule(t)
 			global.SetOwnRules(NewOwnRules([]*Rule{rule}))
@@ -109,7 +112,8 @@ func TestAChangeOfAGlobalLimitConvertsLikeAnyOther(t *testing.T) {
 }
 
 func TestAnOverrideOfTheOwnVersionApplies(t *testing.T) {
-	month, hourly := monthly(1000), NewRule(1, 1, fixed(1000, hour).Params, false)
+	month := monthly(1000)
+	hourly := NewRule(1, 1, fixed(1000, hour).Params, false)
 	n := poolWith(0, month, hourly)
 	n.take(start, month, 1000)
 	n.take(start.Add(sec), hourly, 1)

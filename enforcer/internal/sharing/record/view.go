@@ -41,13 +41,17 @@ func (v *view) keeps(k limit.Key) bool {
 // SetView implements pool.Protocol. While the pool has nodes without records, pass pool.Alone.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
-	old, oldPeers := n.view.Load(), n.peers
+	old := n.view.Load()
+	oldPeers := n.peers
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
 	}
 	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(pool.Partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
-	n.pool, n.peers, n.byAddr = v, nil, map[string]*peer{}
-	n.header, n.digest = newHeader(n.incarnation, v.SeedTag), v.Digest()
+	n.pool = v
+	n.peers = nil
+	n.byAddr = map[string]*peer{}
+	n.header = newHeader(n.incarnation, v.SeedTag)
+	n.digest = v.Digest()
 	newcomer := false
 	for _, m := range v.Peers {
 		if !m.Reachable {
@@ -59,7 +63,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		}
 		newcomer = newcomer || p.scan.fresh && !m.Guest
 		p.writer = writerOf(m.Name, m.Incarnation)
-		p.Member, n.byAddr[m.Address], n.peers = m, p, append(n.peers, p)
+		n.peers = append(n.peers, p)
+		n.byAddr[m.Address] = p
+		p.Member = m
 	}
 	next.nodes = len(n.peers) + 1
 	if stayComplete := !newcomer && !v.Minority; stayComplete && next.table == old.table {
@@ -91,7 +97,8 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 		to, backup := next.table.At(partition)
 		oldOwner, oldBackup := old.table.At(partition)
 		if to == self {
-			if to = backup; stayComplete && oldOwner == self && old.complete.Has(partition) {
+			to = backup
+			if stayComplete && oldOwner == self && old.complete.Has(partition) {
 				next.complete.Add(partition)
 			}
 		}
@@ -150,7 +157,9 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 			}
 			before, _ := old.table.Owner(r.key)
 			if after, _ := next.table.Owner(r.key); after != before && (r.usedAt != 0 || r.dirty) {
-				r.sent, r.delivered, r.resends = 0, 0, true
+				r.sent = 0
+				r.delivered = 0
+				r.resends = true
 				n.markDirty(sh, r, now)
 			}
 		}
@@ -165,7 +174,8 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
 		next := *n.view.Load()
-		next.epoch, next.complete = next.epoch+1, new(pool.Partitions)
+		next.epoch++
+		next.complete = new(pool.Partitions)
 		n.view.Store(&next)
 		n.startSync(now)
 	}
@@ -174,9 +184,11 @@ func (n *Node) watchPauses(now limit.Instant) {
 
 // startSync begins to ask all enforcers whether they have sent what this node needs.
 func (n *Node) startSync(now limit.Instant) {
-	n.synced, n.changedAt = false, now
+	n.synced = false
+	n.changedAt = now
 	for _, p := range n.peers {
-		p.synced, p.syncAt = false, now
+		p.synced = false
+		p.syncAt = now
 	}
 	n.finishSync()
 	n.needTick(now)

@@ -38,7 +38,8 @@ func (r *Reader) Failed() bool { return r.failed }
 // Require fails the Reader unless valid is true. Decoders use it for rules between values.
 func (r *Reader) Require(valid bool) {
 	if !valid {
-		r.rest, r.failed = nil, true
+		r.rest = nil
+		r.failed = true
 	}
 }
 

@@ -24,7 +24,8 @@ func extras() []row {
 func slowRow() row {
 	cases := []scenario.Scenario{with(pool(50, constant(100), uniform), "1/s burst 5", func(s *scenario.Scenario) {
 		s.Limit = scenario.Limit{Requests: 1, Per: second, Burst: 5}
-		s.Duration, s.Warm = 5*limit.Minute, limit.Minute
+		s.Duration = 5 * limit.Minute
+		s.Warm = limit.Minute
 	})}
 	return row{"slow", "1/s, burst 5, on 50 nodes at 100x", []measure{
 		{what: "tokens over at any time", of: overTokens, goal: atMost(2), ceiling: atMost(15), cases: cases},
@@ -65,7 +66,9 @@ func flashRow() row {
 
 func zonesRow() row {
 	zones := func(s *scenario.Scenario) {
-		s.Network.Zones, s.Network.ZoneMin, s.Network.ZoneMax = 2, 50*limit.Millisecond, 60*limit.Millisecond
+		s.Network.Zones = 2
+		s.Network.ZoneMin = 50 * limit.Millisecond
+		s.Network.ZoneMax = 60 * limit.Millisecond
 	}
 	steady := []scenario.Scenario{with(pool(10, constant(2), uniform), "zones", zones), with(pool(10, constant(10), scenario.Hop(second)), "zones", zones)}
 	return row{"zones", "two zones 50 ms apart, N=10", []measure{
@@ -78,7 +81,8 @@ func zonesRow() row {
 func busyRow() row {
 	s := with(pool(10, constant(.4), uniform), "10k keys", func(s *scenario.Scenario) {
 		s.Limit = scenario.PerSecond(10)
-		s.Keys, s.Hot = 10_000, .01
+		s.Keys = 10_000
+		s.Hot = .01
 		s.Duration = 10 * second
 	})
 	return row{"busy", "10k busy keys, one in 100 over its limit, N=10", []measure{{
@@ -90,7 +94,10 @@ func busyRow() row {
 }
 
 func clocksRow() row {
-	wrong := func(s *scenario.Scenario) { s.Skew, s.Drift = 10*limit.Millisecond, 100e-6 }
+	wrong := func(s *scenario.Scenario) {
+		s.Skew = 10 * limit.Millisecond
+		s.Drift = 100e-6
+	}
 	return row{"clocks", "clocks wrong by 10 ms and 100 ppm, 10x, N=10", []measure{
 		{what: "token bucket: worst 1 s", unit: "%", of: over1, cases: []scenario.Scenario{with(pool(10, constant(10), uniform), "clocks", wrong)}},
 		{what: "token bucket: admitted too much", unit: "%", of: net, cases: []scenario.Scenario{with(pool(10, constant(10), uniform), "clocks", wrong)}},
@@ -101,7 +108,10 @@ func clocksRow() row {
 func shapesRow() row {
 	trains := with(pool(10, constant(10), zipf), "trains of 20", func(s *scenario.Scenario) { s.Train = 20 })
 	costly := with(pool(10, constant(10), zipf), "cost 7", func(s *scenario.Scenario) { s.Cost = 7 })
-	stalls := with(pool(10, constant(10), zipf), "stalls", func(s *scenario.Scenario) { s.Network.Stall, s.Network.Repeat = .01, .01 })
+	stalls := with(pool(10, constant(10), zipf), "stalls", func(s *scenario.Scenario) {
+		s.Network.Stall = .01
+		s.Network.Repeat = .01
+	})
 	paused := with(pool(10, constant(10), uniform), "a node pauses 300 ms", func(s *scenario.Scenario) {
 		for at := breaks; at < 20*second; at += 2 * second {
 			s.Faults = append(s.Faults, scenario.Fault{At: at, Do: func(p *scenario.Pool) { p.Pause(p.Owner(0), 300*limit.Millisecond) }})

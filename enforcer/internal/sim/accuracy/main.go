@@ -80,7 +80,9 @@ func run(args []string, out, progress io.Writer) error {
 	began := time.Now()
 	r := newRunner(rows, o, progress)
 	if o.trace {
-		r.traces, r.baseline, p.out = out, false, io.Discard
+		r.traces = out
+		r.baseline = false
+		p.out = io.Discard
 	}
 	p.head()
 	var broken []string
@@ -146,7 +148,8 @@ func choose(all []row, o *options) ([]row, error) {
 			if err != nil {
 				return nil, fmt.Errorf("--rows %q: %w", pattern, err)
 			}
-			selected, used[i] = selected || match, used[i] || match
+			selected = selected || match
+			used[i] = used[i] || match
 		}
 		if selected {
 			rows = append(rows, w)

@@ -148,7 +148,8 @@ func lowRow() row {
 	for _, x := range []float64{10, 100} {
 		cases = append(cases, with(pool(50, constant(x), uniform), "5/min", func(s *scenario.Scenario) {
 			s.Limit = scenario.Limit{Requests: 5, Per: limit.Minute}
-			s.Duration, s.Warm = 20*limit.Minute, limit.Minute
+			s.Duration = 20 * limit.Minute
+			s.Warm = limit.Minute
 		}))
 	}
 	return row{"low", "5/min on 50 nodes at 10x and 100x", []measure{

@@ -147,7 +147,8 @@ func (r *runner) runJob(s scenario.Scenario, j *job) {
 		j.err = err
 		return
 	}
-	j.trace, j.figures = result.Trace, map[string]float64{}
+	j.trace = result.Trace
+	j.figures = map[string]float64{}
 	for i := range r.rows {
 		for k := range r.rows[i].measures {
 			m := &r.rows[i].measures[k]

@@ -108,7 +108,8 @@ func TestAMissFailsUnlessItIsWithinACeiling(t *testing.T) {
 func all() []row { return append(goals(), extras()...) }
 
 func TestRowNamesAreUnique(t *testing.T) {
-	ids, what := map[string]bool{}, map[string]bool{}
+	ids := map[string]bool{}
+	what := map[string]bool{}
 	for _, w := range all() {
 		if ids[w.id] {
 			t.Errorf("two rows have the name %s", w.id)
@@ -203,7 +204,10 @@ func TestInvalidFlags(t *testing.T) {
 func TestRowsForExactSharing(t *testing.T) {
 	healthy := pool(3, constant(2), uniform)
 	crash := with(healthy, "crash", func(*scenario.Scenario) {})
-	clocks := with(healthy, "clocks", func(s *scenario.Scenario) { s.Skew, s.Limit.Algorithm = 1, policy.FixedWindow })
+	clocks := with(healthy, "clocks", func(s *scenario.Scenario) {
+		s.Skew = 1
+		s.Limit.Algorithm = policy.FixedWindow
+	})
 	onOff := pool(3, scenario.OnOff(2, second, .5), uniform)
 	rows := forExact([]row{
 		{"steady", "a row", []measure{{what: "gossip's", cases: []scenario.Scenario{healthy}}}},

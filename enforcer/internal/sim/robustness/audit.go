@@ -32,19 +32,25 @@ type crowdMember struct {
 // sendCrowd lets each client of the crowd use every quota once, or keep one slot.
 func (r *runner) sendCrowd() {
 	for i, l := range r.Script.Limits {
-		template, size := Call{Limits: []int{i}, Cost: crowdCost}, r.Script.Crowd
+		template := Call{Limits: []int{i}, Cost: crowdCost}
+		size := r.Script.Crowd
 		if l.Kind == Slots {
-			template.Op, template.Cost, template.Timeout, size = Reserve, 1, holdTimeout, r.Script.CrowdSlots
+			template.Op = Reserve
+			template.Cost = 1
+			template.Timeout = holdTimeout
+			size = r.Script.CrowdSlots
 		} else if l.Kind != Quota {
 			continue
 		}
 		for n := range size {
 			r.await("the crowd", func() bool { return r.open < crowdParallel })
-			call, ready := template, r.ready()
+			call := template
+			ready := r.ready()
 			if len(ready) == 0 {
 				return
 			}
-			call.Client, call.Node = fmt.Sprint("crowd-", n), pick(r.rand, ready...)
+			call.Client = fmt.Sprint("crowd-", n)
+			call.Node = pick(r.rand, ready...)
 			r.send(&call, func() {
 				if call.Outcome == Admitted || call.Outcome == NoAnswer {
 					r.crowd = append(r.crowd, crowdMember{limit: i, name: call.Client, used: call.Cost, call: &call})
@@ -84,11 +90,16 @@ func (r *runner) audit() {
 			}
 			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: d.cost, client: d.client, audit: true}
 			if l := r.Script.Limits[d.limit]; l.hasSlots() || l.Kind == Priced || l.Kind == Always { // a check would count in any case
-				call.Op, call.Timeout, call.Priced = Reserve, holdTimeout, l.Kind == Priced
+				call.Op = Reserve
+				call.Timeout = holdTimeout
+				call.Priced = l.Kind == Priced
 			}
-			d.calls, d.open = d.calls+1, true
+			d.calls++
+			d.open = true
 			r.send(call, func() {
-				if d.open, d.denials = false, d.denials+1; call.Outcome == Admitted {
+				d.open = false
+				d.denials++
+				if call.Outcome == Admitted {
 					d.denials = 0
 				} else {
 					d.cost = 1

@@ -38,7 +38,8 @@ func payers(l Limit) map[string]behaviour {
 	all := map[string]behaviour{"brief": brief}
 	for _, name := range []string{"unlimited", "fast", "upgraded", "downgraded"} {
 		b := behaviours(l)["used-up"]
-		b.honest, b.adjusts = name == "unlimited", overridden
+		b.honest = name == "unlimited"
+		b.adjusts = overridden
 		all[name] = b
 	}
 	if l.Kind == Quota {
@@ -70,7 +71,9 @@ func (r *runner) adjust(c *client, call *Call) {
 	case c.adjusts == overRefunds:
 		call.Cost = -overRefundCost
 	case c.adjusts == resets && slices.Contains(r.enforcers, call.Node):
-		call.Op, call.Cost, call.Deadline = Reset, 0, 0
+		call.Op = Reset
+		call.Cost = 0
+		call.Deadline = 0
 	}
 }
 
@@ -87,9 +90,14 @@ func (h *History) checkBills() (all []Violation) {
 	}
 	rest := maps.Clone(h.Usage)
 	check := func(a *account, client string) (detail string) {
-		payer, want, unit := Payer{LimitName(a.position), client}, a.bill(), int64(a.unit())
-		got, low, high := rest[payer], int64(want.low)*unit, int64(want.high)*unit
-		if delete(rest, payer); got < low || got > high {
+		payer := Payer{LimitName(a.position), client}
+		want := a.bill()
+		unit := int64(a.unit())
+		got := rest[payer]
+		low := int64(want.low) * unit
+		high := int64(want.high) * unit
+		delete(rest, payer)
+		if got < low || got > high {
 			return fmt.Sprintf("client %s has %d tokens in the view, want %d to %d", client, got, low, high)
 		}
 		if slices.Contains(h.Keyless, payer) && !a.mayLackKey() {
@@ -116,7 +124,8 @@ func (h *History) checkBills() (all []Violation) {
 	for position, details := range wrong {
 		all = append(all, Violation{Law: Billed, Limit: h.Script.Limits[position], Detail: fmt.Sprintf("%s; %d clients of the crowd are wrong", details[0], len(details))})
 	}
-	if maps.DeleteFunc(rest, func(_ Payer, tokens int64) bool { return tokens == 0 }); len(rest) > 0 {
+	maps.DeleteFunc(rest, func(_ Payer, tokens int64) bool { return tokens == 0 })
+	if len(rest) > 0 {
 		all = append(all, Violation{Law: Billed, Detail: fmt.Sprintf("the view has usage that no call explains: %.300s", fmt.Sprint(rest))})
 	}
 	return all

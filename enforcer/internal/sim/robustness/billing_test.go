@@ -17,7 +17,8 @@ func hold(second float64, cost int, outcomes ...Outcome) []*Call {
 	all := []*Call{call(second, Reserve, estimated, Admitted)}
 	for _, o := range outcomes {
 		settle := call(second, Settle, cost, o)
-		settle.releases, all = all[0], append(all, settle)
+		settle.releases = all[0]
+		all = append(all, settle)
 	}
 	return all
 }
@@ -33,7 +34,9 @@ func restart(outage FaultKind) Event {
 // rollout returns a rollout with the times of restart.
 func rollout(outage FaultKind) Event {
 	e := restart(outage)
-	e.Kind, e.Nodes, e.Fewest = Rollout, nil, 2
+	e.Kind = Rollout
+	e.Nodes = nil
+	e.Fewest = 2
 	return e
 }
 
@@ -45,7 +48,9 @@ func aroundRestart() []*Call {
 // withView returns a history with a database, whose view has some tokens for the client.
 func withView(l Limit, calls []*Call, tokens int64, events ...Event) *History {
 	return with(historyOf(l, calls), func(h *History) {
-		h.Script.Database, h.Events, h.Usage = true, events, map[Payer]int64{{"l0", "client"}: tokens}
+		h.Script.Database = true
+		h.Events = events
+		h.Usage = map[Payer]int64{{"l0", "client"}: tokens}
 		h.Outages = []Outage{{Kind: RestoreDatabase, Interval: always}}
 	})
 }
@@ -55,7 +60,9 @@ func breaks(h *History, law Law) bool {
 }
 
 func TestTheViewShowsTheAdmittedCosts(t *testing.T) {
-	long, budget, priced := Limit{Kind: Quota}, Limit{Kind: Budget}, Limit{Kind: Priced}
+	long := Limit{Kind: Quota}
+	budget := Limit{Kind: Budget}
+	priced := Limit{Kind: Priced}
 	one := func(op Op, cost int, o Outcome) []*Call {
 		return []*Call{call(1, Check, 10, Admitted), call(2, op, cost, o)}
 	}
@@ -111,7 +118,9 @@ func TestTheViewHasEachClientAndNoOther(t *testing.T) {
 		{"a part of the crowd", Payer{"l0", "other"}, []crowdMember{{name: "other", call: checks(1)[0]}, {name: "missing", call: checks(1)[0]}}, true},
 	} {
 		h := withView(Limit{Kind: Quota}, checks(1), 1)
-		if h.crowd, h.Usage[c.payer] = c.crowd, 1; breaks(h, Billed) != c.broken {
+		h.crowd = c.crowd
+		h.Usage[c.payer] = 1
+		if breaks(h, Billed) != c.broken {
 			t.Errorf("%s: the law is broken: %t, want %t", c.name, !c.broken, c.broken)
 		}
 	}
@@ -132,7 +141,8 @@ func TestTheViewLacksAKeyOnlyIfItsNodesHaveEnded(t *testing.T) {
 		{"a rollout in an outage", 8, 2, []Event{rollout(KillDatabase)}, false},
 	} {
 		h := withView(Limit{Kind: Quota}, []*Call{call(c.call, Check, 1, Admitted)}, 1, c.events...)
-		h.Keyless, h.Outages[0].From = []Payer{{"l0", "client"}}, time.Duration(c.restore)*time.Second
+		h.Keyless = []Payer{{"l0", "client"}}
+		h.Outages[0].From = time.Duration(c.restore) * time.Second
 		if breaks(h, Billed) != c.broken {
 			t.Errorf("%s: the law is broken: %t, want %t", c.name, !c.broken, c.broken)
 		}

@@ -161,7 +161,8 @@ func (a *account) tolerance() float64 {
 // forgotten returns how many of the tokens that were admitted before or during an event the pool may no
 // longer count afterwards.
 func (a *account) forgotten(e *Event) float64 {
-	size, before := a.sizeAt(e.To), Interval{0, e.effect().To}
+	size := a.sizeAt(e.To)
+	before := Interval{0, e.effect().To}
 	switch {
 	case a.isLong():
 		return a.unrecorded(e)
@@ -201,7 +202,8 @@ func (a *account) unreplicated(e *Event) float64 {
 
 // excess returns how many tokens a limit may admit beyond its size because of an event.
 func (a *account) excess(e *Event) float64 {
-	size, lasts := a.sizeAt(e.To), e.effect().seconds()
+	size := a.sizeAt(e.To)
+	lasts := e.effect().seconds()
 	refill := size / a.period().Seconds()
 	switch {
 	case a.Sharing == "Local":

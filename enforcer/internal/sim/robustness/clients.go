@@ -116,7 +116,9 @@ func behaviours(l Limit) map[string]behaviour {
 	maps.Copy(all, subscribers(l, newcomer))
 	for name, b := range all {
 		if l.settlesCosts() {
-			b.parallel, b.keeps, b.estimate = 4, 100*ms, estimated
+			b.parallel = 4
+			b.keeps = 100 * ms
+			b.estimate = estimated
 		}
 		all[name] = b
 	}
@@ -162,7 +164,8 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	}
 	all = slices.DeleteFunc(all, func(c *client) bool { return s.OnlyPaced && (!c.paced || c.mixesCosts) })
 	for _, c := range all {
-		c.routing, c.node = pick(r, random, random, roundRobin, sticky), -1
+		c.routing = pick(r, random, random, roundRobin, sticky)
+		c.node = -1
 		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && (!l.isSharedQueue() || !c.honest) { // it has to wait for its share
 			c.deadline = envoyDeadline
 		}
@@ -209,7 +212,8 @@ func (c *client) due(now time.Duration, r *rand.Rand) (cost int) {
 		c.next = forever
 		return 0
 	}
-	if cost = 1; c.mixesCosts {
+	cost = 1
+	if c.mixesCosts {
 		cost += r.IntN(maxMixedCost)
 	}
 	if c.paced { // a late call does not delay the next one, but the client makes up for no missed calls

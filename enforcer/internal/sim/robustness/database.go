@@ -92,7 +92,8 @@ func WithMixedFaults(s Script) Script {
 	s, r := withDatabase(s)
 	for i := range s.Faults {
 		f := &s.Faults[i]
-		if f.Volume = ""; f.Kind == Restart || r.IntN(3) == 0 {
+		f.Volume = ""
+		if f.Kind == Restart || r.IntN(3) == 0 {
 			f.Outage = pick(r, KillDatabase, CutDatabase, FreezeDatabase)
 		}
 	}
@@ -115,7 +116,10 @@ func WithMixedFaults(s Script) Script {
 func withDatabase(s Script) (Script, *rand.Rand) {
 	const stream = 0x6461746162617365
 	r := rand.New(rand.NewPCG(s.Seed, stream))
-	s.Database, s.Storage, s.Limits, s.Faults = true, false, slices.Clone(s.Limits), slices.Clone(s.Faults)
+	s.Database = true
+	s.Storage = false
+	s.Limits = slices.Clone(s.Limits)
+	s.Faults = slices.Clone(s.Faults)
 	if !slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Kind == Quota }) {
 		s.Limits = append(s.Limits, Limit{Kind: Quota, Sharing: pick(r, "", "Exact")})
 		addPlans(s.Seed, s.Limits[len(s.Limits)-1:])
@@ -168,7 +172,8 @@ func (r *runner) playInOutage(e *Event) {
 		r.wait(outageMargin)
 	})
 	if e.missesDatabase() {
-		if r.awaitSync(); e.stopsAll() {
+		r.awaitSync()
+		if e.stopsAll() {
 			r.wait(seedReturn)
 		}
 		e.To = r.cluster.Now()

@@ -27,7 +27,8 @@ func (r *runner) inject(f Fault) {
 
 // play plays the fault of an event, and notes what has happened.
 func (r *runner) play(e *Event) {
-	f, size := e.Fault, e.Before
+	f := e.Fault
+	size := e.Before
 	e.From = r.cluster.Now()
 	lasts := time.Duration(f.Millis) * time.Millisecond
 	switch f.Kind {

@@ -135,7 +135,8 @@ var always = Interval{0, forever}
 func (a *account) checkRate() string {
 	const grid = 250 * time.Millisecond
 	cells := int((a.Load.To-a.Load.From)/grid) + 1
-	began, ended := make([]float64, cells+1), make([]float64, cells+1) // tokens of calls before each point
+	began := make([]float64, cells+1) // tokens of calls before each point
+	ended := make([]float64, cells+1)
 	for _, c := range a.calls {
 		for at, sums := range map[time.Duration][]float64{c.From: began, c.To + 1: ended} {
 			if cell := max(0, int((at-a.Load.From+grid)/grid)); cell <= cells {
@@ -144,7 +145,8 @@ func (a *account) checkRate() string {
 		}
 	}
 	for i := 1; i <= cells; i++ {
-		began[i], ended[i] = began[i]+began[i-1], ended[i]+ended[i-1]
+		began[i] = began[i] + began[i-1]
+		ended[i] = ended[i] + ended[i-1]
 	}
 	excesses := map[*Event]float64{}
 	for i := range a.Events {
@@ -171,7 +173,8 @@ func (a *account) checkRate() string {
 
 // rateBound returns what a rate admits in an interval without faults.
 func (a *account) rateBound(in Interval) float64 {
-	size, periods := a.sizeAt(in.To), in.seconds()/a.period().Seconds()
+	size := a.sizeAt(in.To)
+	periods := in.seconds() / a.period().Seconds()
 	if a.Algorithm == policy.FixedWindow && a.PerMinute > 0 {
 		periods = a.windowsBegun(in)
 	} else if a.Algorithm == policy.FixedWindow || a.Algorithm == policy.SlidingWindow {
@@ -233,7 +236,8 @@ func (a *account) checkDoubled() string {
 // checkCrowd compares what the crowd has used with what the pool has counted.
 func (h *History) checkCrowd() (all []Violation) {
 	for i, l := range h.Script.Limits {
-		a, wrong := &account{History: h, Limit: l}, map[Law]int{}
+		a := &account{History: h, Limit: l}
+		wrong := map[Law]int{}
 		if slices.ContainsFunc(h.Events, func(e Event) bool { return h.losesRecords(&e) || e.losesBoth() && l.hasSlots() }) {
 			continue
 		}

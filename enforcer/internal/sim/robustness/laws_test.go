@@ -14,7 +14,9 @@ import (
 func historyOf(l Limit, calls ...[]*Call) *History {
 	c := &client{name: "client", limits: []int{0}, calls: slices.Concat(calls...)}
 	for _, call := range c.calls {
-		call.Client, call.Limits, call.client = c.name, c.limits, c
+		call.Client = c.name
+		call.Limits = c.limits
+		call.client = c
 	}
 	return &History{
 		Script: Script{Enforcers: 3, Limits: []Limit{l}}, Epoch: time.Unix(1_700_000_000, 0), Load: Interval{0, 10 * time.Second},
@@ -24,7 +26,8 @@ func historyOf(l Limit, calls ...[]*Call) *History {
 
 // repeat returns n copies of a call with a cost of 1, all at the same time.
 func repeat(n int, c Call) (all []*Call) {
-	c.Cost, c.Interval = 1, Interval{time.Second, time.Second + time.Millisecond}
+	c.Cost = 1
+	c.Interval = Interval{time.Second, time.Second + time.Millisecond}
 	for range n {
 		all = append(all, new(c))
 	}
@@ -60,11 +63,15 @@ func with(h *History, change func(*History)) *History {
 // Each broken history differs from a lawful one by a single token, slot or answer.
 func TestEachLawFindsItsViolation(t *testing.T) {
 	rate := Limit{Kind: Rate, Sharing: "Exact", Algorithm: policy.TokenBucket}
-	long, inFlight := Limit{Kind: Quota, Sharing: "Exact"}, Limit{Kind: Slots}
+	long := Limit{Kind: Quota, Sharing: "Exact"}
+	inFlight := Limit{Kind: Slots}
 	const burst = perSecond + perSecond/4 // with the refill of the shortest interval that is checked
 
 	honest := func(o Outcome, events ...Event) *History {
-		return with(historyOf(rate, repeat(1, Call{Outcome: o})), func(h *History) { h.clients[0].honest, h.Events = true, events })
+		return with(historyOf(rate, repeat(1, Call{Outcome: o})), func(h *History) {
+			h.clients[0].honest = true
+			h.Events = events
+		})
 	}
 	during := func(kind FaultKind) Event {
 		return Event{Fault: Fault{Kind: kind}, Interval: Interval{0, 2 * time.Second}, Nodes: []int{1}, Before: 3, Fewest: 2}
@@ -74,7 +81,9 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	}
 	paced := func(before int) *History {
 		return with(historyOf(rate, checks(before), repeat(1, Call{Outcome: Denied})), func(h *History) {
-			h.clients[0].honest, h.clients[0].paced, h.Load.To = true, true, 2*calmTime
+			h.clients[0].honest = true
+			h.clients[0].paced = true
+			h.Load.To = 2 * calmTime
 		})
 	}
 	greedy := func(admitted int) *History {
@@ -87,7 +96,8 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	upgraded := func(before int) *History {
 		return with(historyOf(long, checks(before), late(checks(80-before))), func(h *History) {
 			for _, c := range h.clients[0].calls {
-				if c.number = 80; c.From < h.Load.To {
+				c.number = 80
+				if c.From < h.Load.To {
 					c.number = 50
 				}
 			}

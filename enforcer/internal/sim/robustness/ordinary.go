@@ -39,7 +39,8 @@ func makeOrdinary(s *Script) {
 		if l.Kind != Rate {
 			continue
 		}
-		l.Pace, l.Override = pick(r, 70, 80, 90), r.IntN(5) == 0
+		l.Pace = pick(r, 70, 80, 90)
+		l.Override = r.IntN(5) == 0
 		if !l.Large {
 			l.PerMinute = pick(r, 0, 0, 0, lowPerMinute, highPerMinute, highPerMinute)
 		}
@@ -98,7 +99,9 @@ type counter struct {
 }
 
 func (a *account) newCounter(size float64) *counter {
-	c, requests, per := &counter{epoch: a.Epoch}, limit.Amount(size), limit.Span(a.period())
+	c := &counter{epoch: a.Epoch}
+	requests := limit.Amount(size)
+	per := limit.Span(a.period())
 	var err error
 	switch {
 	case a.Strict:
@@ -167,12 +170,15 @@ func (a *account) checkYield() string {
 	if len(a.clients[0].limits) > 1 { // another limit may deny it
 		return ""
 	}
-	c, calm := a.newCounter(a.sizeAt(0)), Interval{a.Load.To - calmTime, a.Load.To}
-	got, want := 0, 0
+	c := a.newCounter(a.sizeAt(0))
+	calm := Interval{a.Load.To - calmTime, a.Load.To}
+	got := 0
+	want := 0
 	for _, call := range a.byEnd() {
 		if size := a.sizeAt(call.To); size != float64(c.Burst()) {
 			next := a.newCounter(size)
-			next.state, c = decide.Rescale(c.state, c.instant(call.To), &c.Params, &next.Params), next
+			next.state = decide.Rescale(c.state, c.instant(call.To), &c.Params, &next.Params)
+			c = next
 		}
 		switch {
 		case call.Op == Reserve && a.isSharedQueue() && call.To <= calm.To:
@@ -188,7 +194,8 @@ func (a *account) checkYield() string {
 			c.charge(call.To, a.tokens(call))
 		case call.Outcome != Unavailable:
 			var admits bool
-			if c.state, admits = c.Take(c.state, c.instant(call.To), limit.Amount(call.Cost)); admits {
+			c.state, admits = c.Take(c.state, c.instant(call.To), limit.Amount(call.Cost))
+			if admits {
 				want += call.Cost
 			}
 			got += a.tokens(call)

@@ -39,7 +39,9 @@ func addPlans(seed uint64, limits []Limit) {
 		switch l := &limits[i]; {
 		case !l.isLong() || r.IntN(3) == 0:
 		case l.Algorithm == policy.FixedWindow, l.Algorithm == "" && r.IntN(2) == 0:
-			l.Plans, l.Algorithm, l.Zoned = From, policy.FixedWindow, true
+			l.Plans = From
+			l.Algorithm = policy.FixedWindow
+			l.Zoned = true
 		default:
 			l.Plans = When
 		}
@@ -76,7 +78,8 @@ func subscribers(l Limit, newcomer time.Duration) map[string]behaviour {
 		return nil
 	}
 	const ms = time.Millisecond
-	burst, cost := quota*(lowestLevel+1)/10/5, 5*l.size()/quota
+	burst := quota * (lowestLevel + 1) / 10 / 5
+	cost := 5 * l.size() / quota
 	all := map[string]behaviour{
 		"rising":   {burst: burst, cost: cost, every: 100 * ms, changes: changing{every: 3000 * ms, first: lowestLevel, last: highestLevel - 1}},
 		"falling":  {burst: burst, cost: cost, every: 200 * ms, changes: changing{every: 700 * ms, first: highestLevel, last: lowestLevel}},
@@ -111,7 +114,8 @@ func (c *Call) Entries() (all []Entry) {
 // subscribe gives a call the plan, or the number and billing day, that its node sees now. The audit has the client's highest
 // number, so usage that a lower one has hidden must count again.
 func (r *runner) subscribe(call *Call) {
-	c, l := call.client, r.Script.Limits[call.Limits[0]]
+	c := call.client
+	l := r.Script.Limits[call.Limits[0]]
 	step := topUp * (c.sent - 1)
 	if every := c.changes.every; every > 0 {
 		lag := time.Duration(call.Node) * maxLag * 3 / 8 % maxLag
@@ -122,7 +126,8 @@ func (r *runner) subscribe(call *Call) {
 	if call.audit {
 		level = c.highest
 	}
-	call.number, c.highest = l.numberAt(level), max(c.highest, level)
+	call.number = l.numberAt(level)
+	c.highest = max(c.highest, level)
 	if l.Plans == When || random.IntN(4) == 0 {
 		call.terms = []Entry{{"plan", fmt.Sprint(level)}}
 		return
@@ -160,7 +165,8 @@ func (a *account) raises() (times []time.Duration) {
 	highest := 0
 	for _, c := range a.calls {
 		if c.number > highest {
-			highest, times = c.number, append(times, c.From-1)
+			highest = c.number
+			times = append(times, c.From-1)
 		}
 	}
 	return times

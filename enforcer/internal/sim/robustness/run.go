@@ -97,7 +97,8 @@ func Run(s Script, c Cluster) *History {
 	c.SetPolicy(policyOf(&s, 1, false))
 	r.startPool()
 	r.sendCrowd()
-	r.Load.From, r.loading = c.Now()+s.leadIn(), true
+	r.Load.From = c.Now() + s.leadIn()
+	r.loading = true
 	r.wait(s.leadIn())
 	if s.Database {
 		r.saveDatabase()
@@ -113,7 +114,8 @@ func Run(s Script, c Cluster) *History {
 	if slices.ContainsFunc(s.Limits, Limit.isRate) {
 		r.wait(calmTime)
 	}
-	r.Load.To, r.loading = c.Now(), false
+	r.Load.To = c.Now()
+	r.loading = false
 	r.await("the last calls", func() bool {
 		return r.open == 0 && !slices.ContainsFunc(r.releases, func(x release) bool { return x.at < forever })
 	})
@@ -161,7 +163,8 @@ func (r *runner) measureIdleTraffic() {
 }
 
 func (r *runner) framesPerSecond() float64 {
-	began, before := r.cluster.Now(), r.cluster.Frames()
+	began := r.cluster.Now()
+	before := r.cluster.Frames()
 	r.wait(listen)
 	return float64(r.cluster.Frames()-before) / (r.cluster.Now() - began).Seconds()
 }
@@ -185,7 +188,9 @@ func (r *runner) await(what string, done func() bool) {
 
 // step sends the calls that are due, and lets some milliseconds pass.
 func (r *runner) step() {
-	if ready, now := r.ready(), r.cluster.Now(); len(ready) > 0 {
+	ready := r.ready()
+	now := r.cluster.Now()
+	if len(ready) > 0 {
 		r.releases = slices.DeleteFunc(r.releases, func(x release) bool {
 			if x.at <= now {
 				r.settle(x, pick(r.rand, ready...))
@@ -236,7 +241,9 @@ func (r *runner) request(c *client, node, cost int) {
 		r.adjust(c, call)
 		r.send(call, func() {})
 	default:
-		call.Op, call.Timeout, call.Cost = Reserve, cmp.Or(c.timeout, holdTimeout), cmp.Or(c.estimate, cost)
+		call.Op = Reserve
+		call.Timeout = cmp.Or(c.timeout, holdTimeout)
+		call.Cost = cmp.Or(c.estimate, cost)
 		c.open++
 		r.send(call, func() {
 			if call.Outcome == Admitted && c.quits != vanishes {
@@ -253,17 +260,20 @@ func (r *runner) request(c *client, node, cost int) {
 func (r *runner) settle(x release, node int) {
 	c := x.reserve.client
 	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve, repeats: x.repeats}
-	call.Priced, call.Aborted = r.Script.Limits[c.limits[0]].Kind == Priced, c.quits == aborts
+	call.Priced = r.Script.Limits[c.limits[0]].Kind == Priced
+	call.Aborted = c.quits == aborts
 	r.send(call, func() {
 		const repeatedPart = 4
 		switch {
 		case x.repeats:
 			return
 		case call.Outcome == Admitted || call.Outcome == Unknown:
-			if c.open--; !r.Script.Limits[c.limits[0]].settlesCosts() || r.rand.IntN(repeatedPart) != 0 {
+			c.open--
+			if !r.Script.Limits[c.limits[0]].settlesCosts() || r.rand.IntN(repeatedPart) != 0 {
 				return
 			}
-			x.repeats, x.at = true, call.To+pick(r.rand, 0, 300*time.Millisecond, 4*time.Second)
+			x.repeats = true
+			x.at = call.To + pick(r.rand, 0, 300*time.Millisecond, 4*time.Second)
 		default:
 			x.at = call.To + 200*time.Millisecond
 		}

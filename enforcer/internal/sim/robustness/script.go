@@ -102,7 +102,9 @@ func Generate(seed uint64) Script {
 		s.Guests = pick(r, 1, 2, 4)
 	}
 	if r.IntN(10) == 0 {
-		s.Crowd, s.CrowdSlots, s.Slowdown = 4000, 2000, 10
+		s.Crowd = 4000
+		s.CrowdSlots = 2000
+		s.Slowdown = 10
 	}
 	for range pick(r, 1, 2, 3, 4) {
 		s.Limits = append(s.Limits, generateLimit(r))
@@ -170,10 +172,12 @@ func Shrink(s Script, maxRuns int, fails func(Script) bool) Script {
 	for shrunk := true; shrunk; {
 		shrunk = false
 		for _, smaller := range simplifications(s) {
-			if maxRuns--; maxRuns < 0 {
+			maxRuns--
+			if maxRuns < 0 {
 				return s
 			}
-			if shrunk = fails(smaller); shrunk {
+			shrunk = fails(smaller)
+			if shrunk {
 				s = smaller
 				break
 			}
@@ -191,7 +195,11 @@ func simplifications(s Script) (all []Script) {
 			all = append(all, smaller)
 		}
 	}
-	with(s.Crowd+s.CrowdSlots > 0, func(s *Script) { s.Crowd, s.CrowdSlots, s.Slowdown = 0, 0, 0 })
+	with(s.Crowd+s.CrowdSlots > 0, func(s *Script) {
+		s.Crowd = 0
+		s.CrowdSlots = 0
+		s.Slowdown = 0
+	})
 	for i := range s.Limits {
 		with(len(s.Limits) > 1, func(s *Script) { s.Limits = slices.Delete(slices.Clone(s.Limits), i, i+1) })
 	}

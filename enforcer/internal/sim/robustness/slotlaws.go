@@ -96,7 +96,8 @@ func (a *account) checkSettlements() []Violation {
 
 // checkFreeSlots checks that the audit got all slots that were not in use.
 func (a *account) checkFreeSlots() string {
-	free, got := a.sizeAt(forever)-a.leaked(), 0.0
+	free := a.sizeAt(forever) - a.leaked()
+	got := 0.0
 	for _, u := range a.slotUses() {
 		if u.reserve.audit {
 			got++
@@ -134,7 +135,8 @@ func (a *account) leaked() (n float64) {
 // checkStarvation checks that a client who obeys Retry-After gets a slot of a busy capacity.
 func (a *account) checkStarvation() string {
 	const maxDenials = 10
-	denials, leakedAll := 0, a.Script.stores() && a.mayHaveLeakedAll(a.position)
+	denials := 0
+	leakedAll := a.Script.stores() && a.mayHaveLeakedAll(a.position)
 	for _, c := range a.calls {
 		disturbs := func(e Event) bool { // slots whose return a volume lacks stay in use until their timeout
 			return !e.planned() && e.effect().overlaps(c.Interval) || (e.Volume != "" || e.stopsAll() && leakedAll) && e.From < c.To

@@ -22,7 +22,9 @@ func vary(seed uint64, limits []Limit) {
 		case l.Algorithm == policy.SlidingWindow && (l.Kind == Rate || l.Kind == Quota):
 			l.Strict = r.IntN(2) == 0
 		case l.Kind == Quota && l.Algorithm == policy.FixedWindow, (l.Kind == Always || l.Kind == Budget) && r.IntN(2) == 0:
-			l.Algorithm, l.Zoned, l.Huge = policy.FixedWindow, r.IntN(2) == 0, r.IntN(2) == 0 && !l.Large
+			l.Algorithm = policy.FixedWindow
+			l.Zoned = r.IntN(2) == 0
+			l.Huge = r.IntN(2) == 0 && !l.Large
 		}
 	}
 }
@@ -40,9 +42,12 @@ func (l Limit) setTerms(out *policy.Limit, factor int) {
 	out.Strict = l.Strict
 	out.Rate.Requests *= int64(l.unit())
 	if l.Zoned {
-		out.Rate.Per, out.Rate.TimeZone, out.Rate.StartDay = "Month", "Asia/Kathmandu", 31
+		out.Rate.Per = "Month"
+		out.Rate.TimeZone = "Asia/Kathmandu"
+		out.Rate.StartDay = 31
 		if factor > 1 {
-			out.Rate.TimeZone, out.Rate.StartDay = "America/Los_Angeles", 20
+			out.Rate.TimeZone = "America/Los_Angeles"
+			out.Rate.StartDay = 20
 		}
 	}
 }

@@ -48,12 +48,15 @@ func addSharedQueues(s *Script) {
 	r := rand.New(rand.NewPCG(s.Seed, stream))
 	for i := range s.Limits {
 		if l := &s.Limits[i]; l.Kind == FairRate && r.IntN(2) == 0 {
-			l.Wait, l.OnUnreachable, l.Pace = true, pick(r, "", "Deny", "Admit"), 0
+			l.Wait = true
+			l.OnUnreachable = pick(r, "", "Deny", "Admit")
+			l.Pace = 0
 		}
 	}
 	if slices.ContainsFunc(s.Limits, Limit.isSharedQueue) && r.IntN(2) == 0 {
 		own := pick(r, Limit{Kind: Slots}, Limit{Kind: Rate, Sharing: "Exact", Algorithm: policy.TokenBucket})
-		own.Wait, own.Paired = true, true
+		own.Wait = true
+		own.Paired = true
 		s.Limits = append(s.Limits, own)
 	}
 }
@@ -80,7 +83,8 @@ func waitingClients(l Limit) map[string]behaviour {
 			"visitors": {every: 10 * ms, parallel: 8, keeps: 10 * ms, visits: true},
 		}
 	}
-	honest.parallel, honest.keeps = 1, 100*ms
+	honest.parallel = 1
+	honest.keeps = 100 * ms
 	return map[string]behaviour{
 		"greedy": {every: 10 * ms, parallel: sharedQueueLength + 20, keeps: 150 * ms}, "slow": {every: 10 * ms, parallel: 4, keeps: 600 * ms},
 		"impatient": {every: 10 * ms, parallel: 4, keeps: 150 * ms, impatient: true}, "honest": honest,
@@ -197,7 +201,9 @@ func (a *account) shortages() (all []Interval) {
 		}
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.at, b.at) })
-	inUse, leaked, since := 0.0, a.leaked(), time.Duration(0)
+	inUse := 0.0
+	leaked := a.leaked()
+	since := time.Duration(0)
 	for _, c := range changes {
 		if inUse < a.sizeAt(since)-leaked && inUse+c.by >= a.sizeAt(c.at)-leaked {
 			all = append(all, Interval{since, c.at})

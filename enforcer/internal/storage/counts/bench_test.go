@@ -15,7 +15,10 @@ import (
 // An enforcer has 10,000 clients, and decides 2,000 requests between two writes.
 func BenchmarkStore(b *testing.B) {
 	const clients, requests = 10_000, 2000
-	p, s, now, i := must(decide.CalendarWindow(1000, decide.Year)), open(b, b.TempDir()), start, 0
+	p := must(decide.CalendarWindow(1000, decide.Year))
+	s := open(b, b.TempDir())
+	now := start
+	i := 0
 	for b.Loop() {
 		i++
 		use(s, now, p, i*7919%clients)
@@ -30,7 +33,8 @@ func BenchmarkStore(b *testing.B) {
 // in memory and on disk.
 func BenchmarkLoadRecords(b *testing.B) {
 	const records = 1_000_000
-	dir, rule := b.TempDir(), record.NewRule(7, 0, *must(decide.CalendarWindow(1000, decide.Year)), false)
+	dir := b.TempDir()
+	rule := record.NewRule(7, 0, *must(decide.CalendarWindow(1000, decide.Year)), false)
 	load := func() *Store {
 		s := Open(dir, records, slog.New(slog.DiscardHandler))
 		attach(s, engine.Options{Node: "a", MaxKeys: 2 * records, Seed: seed.Value, Born: start}, 1)
@@ -38,7 +42,8 @@ func BenchmarkLoadRecords(b *testing.B) {
 	}
 	s := load()
 	for i := range records {
-		if s.engine.Records().Import(start, key(i), rule, 1, start, 1); i%10_000 == 0 {
+		s.engine.Records().Import(start, key(i), rule, 1, start, 1)
+		if i%10_000 == 0 {
 			s.Write(start)
 		}
 	}

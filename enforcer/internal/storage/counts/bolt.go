@@ -94,11 +94,13 @@ func (f *boltFile) try(call func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			f.damaged, err = true, fmt.Errorf("%w: %v", errDamaged, r)
+			f.damaged = true
+			err = fmt.Errorf("%w: %v", errDamaged, r)
 		}
 	}()
 	if err = call(); isDamage(err) {
-		f.damaged, err = true, fmt.Errorf("%w: %w", errDamaged, err)
+		f.damaged = true
+		err = fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return err
 }
@@ -150,7 +152,8 @@ func (b *batch) writeTo(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte(bucket)).Put(key, value)
 	})
 	var old [][]byte // a cursor may skip keys after a deletion
-	cursor, first := log.Cursor(), logKey(b.deleteLog)
+	cursor := log.Cursor()
+	first := logKey(b.deleteLog)
 	for k, _ := cursor.First(); k != nil && bytes.Compare(k, first) < 0; k, _ = cursor.Next() {
 		old = append(old, k)
 	}

@@ -55,10 +55,12 @@ func readLog(f file, in logBuckets, load func(value []byte, wanted func(part int
 	var damage error
 	read := func(value []byte, wanted func(write uint64, part int) bool) uint64 {
 		write, rest, err := unseal(value)
-		if at.used = at.used || len(rest) > 0; err == nil {
+		at.used = at.used || len(rest) > 0
+		if err == nil {
 			err = load(rest, func(part int) bool { return wanted(write, part) })
 		}
-		at.last, damage = max(at.last, write), cmp.Or(damage, err)
+		at.last = max(at.last, write)
+		damage = cmp.Or(damage, err)
 		return write
 	}
 	partsErr := f.each(in.parts, func(key, value []byte) {

@@ -51,7 +51,8 @@ type database struct {
 
 func (d *database) newStore(ctx context.Context, maxCounts int, log *slog.Logger) *Store {
 	s := emptyStore(d, maxCounts, log)
-	s.database, s.counts.retryDelay = d, databaseRetryDelay
+	s.database = d
+	s.counts.retryDelay = databaseRetryDelay
 	if err := d.connect(ctx, d.timeouts.start); err != nil {
 		s.counts.fail(err)
 	} else if volumes, err := d.list(nil); err != nil {
@@ -143,7 +144,8 @@ func (d *database) shared(keys [16]byte, read func(file, *meta) error) (damaged 
 	for _, v := range slices.Backward(volumes) { // the Store keeps the seed of the last one
 		if err == nil {
 			v.meta.levelsAt = levelsAt
-			err, d.read = read(v, &v.meta), append(d.read, v.id)
+			err = read(v, &v.meta)
+			d.read = append(d.read, v.id)
 		}
 		if errors.Is(err, errDamaged) {
 			damaged = append(damaged, v.place())
@@ -263,7 +265,8 @@ func (v *volume) write(b *batch) error {
 	if err := d.send(size, statements); err != nil {
 		return err
 	}
-	if v.writes++; rows == 1 {
+	v.writes++
+	if rows == 1 {
 		return nil
 	}
 	if b.all { // an earlier release has claimed it
@@ -282,7 +285,10 @@ func (v *volume) statements(b *batch) (statements *pgx.Batch, size int) {
 		case value == nil:
 			endedHolds = append(endedHolds, key)
 		default:
-			buckets, keys, values, size = append(buckets, bucket), append(keys, key), append(values, value), size+len(value)
+			buckets = append(buckets, bucket)
+			keys = append(keys, key)
+			values = append(values, value)
+			size += len(value)
 		}
 		return nil
 	})

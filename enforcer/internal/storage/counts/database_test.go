@@ -45,7 +45,8 @@ func (n *testNode) wantNoProblem() {
 
 func TestAProposedSeedAppliesWithoutAStoredOne(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	source, other := postgres.Source{URL: pgtest.Database(t)}, gossip.Seed{Value: [16]byte{2}, Born: start}
+	source := postgres.Source{URL: pgtest.Database(t)}
+	other := gossip.Seed{Value: [16]byte{2}, Born: start}
 	for _, proposal := range []gossip.Seed{seed, other} {
 		d := &database{session: session{source: source, timeouts: patient}}
 		s := openDisk(d, 100)
@@ -77,7 +78,8 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.limit = local
-	a, b := p.launch("a", d, 0), p.boot("b", d)
+	a := p.launch("a", d, 0)
+	b := p.boot("b", d)
 	a.spend(1)
 	b.spend(1)
 	p.crash(b)
@@ -85,7 +87,8 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 	p.run(silentTime)
 	const versions = "SELECT sum(xmin::text::bigint) FROM (SELECT xmin FROM sluice.volumes UNION ALL SELECT xmin FROM sluice.volume_values) AS rows"
 	before := p.db.number(versions)
-	if p.run(20 * limit.Second); p.db.number(versions) != before {
+	p.run(20 * limit.Second)
+	if p.db.number(versions) != before {
 		t.Error("rows have changed")
 	}
 }
@@ -98,7 +101,8 @@ func TestAnEnforcerKeepsItsVolumeAfterAReconnect(t *testing.T) {
 	n.loseConnection()
 	n.spend(20)
 	p.run(limit.Second)
-	if n.wantNoProblem(); p.volumes() != 1 {
+	n.wantNoProblem()
+	if p.volumes() != 1 {
 		t.Errorf("%d volumes, want 1", p.volumes())
 	}
 	p.crash(n)
@@ -116,7 +120,8 @@ func TestAnEnforcerLeavesAVolumeThatAnEarlierReleaseHasClaimed(t *testing.T) {
 	before := p.db.number(content, id)
 	n.settle(20)
 	p.run(3 * limit.Second)
-	if n.wantNoProblem(); p.db.number(content, id) != before || p.volumes() != 2 {
+	n.wantNoProblem()
+	if p.db.number(content, id) != before || p.volumes() != 2 {
 		t.Errorf("the claimed volume has changed, or there are %d volumes", p.volumes())
 	}
 }
@@ -148,7 +153,8 @@ func TestAnOlderBackupIsRepaired(t *testing.T) {
 		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), nil) })
 		p.run(limit.Second)
 		p.crash(a)
-		b, c := p.launch("b", d, 0), p.boot("c", d) // the backup lacks their volumes
+		b := p.launch("b", d, 0)
+		c := p.boot("c", d) // the backup lacks their volumes
 		b.spend(20)
 		c.spend(40)
 		restore()
@@ -200,7 +206,8 @@ func TestAStaleVolumeDoesNotResetARunningPool(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.limit = local
-	a, b := p.launch("old-a", d, 0), p.boot("old-b", d)
+	a := p.launch("old-a", d, 0)
+	b := p.boot("old-b", d)
 	a.spend(600)
 	b.spend(600)
 	p.crash(a, b)
@@ -235,7 +242,8 @@ func TestOldCountsInADatabaseReachTheirRecordOnce(t *testing.T) {
 func TestAFrozenDatabaseBlocksNothing(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
-	d, p := newTestDatabase(t, server.URL()).newDisk(), must(decide.CalendarWindow(1000, decide.Year))
+	d := newTestDatabase(t, server.URL()).newDisk()
+	p := must(decide.CalendarWindow(1000, decide.Year))
 	short := timeouts{start: time.Millisecond, reconnect: time.Millisecond, answer: 10 * time.Millisecond}
 	writer, idle := openOn(t, d), openOn(t, d)
 	for _, s := range []*Store{writer, idle} {
@@ -265,7 +273,8 @@ func TestAFrozenDatabaseBlocksNothing(t *testing.T) {
 		writer.Write(now)
 	}
 	_ = writer.Close()
-	if d.timeouts = patient; !maps.Equal(all(openOn(t, d)), all(writer)) {
+	d.timeouts = patient
+	if !maps.Equal(all(openOn(t, d)), all(writer)) {
 		t.Error("the counts from the freeze are not stored")
 	}
 }

@@ -74,7 +74,8 @@ func renameAside(d disk, name, suffix string) (place string, err error) {
 
 // renamedEarlier is earlier for such a disk.
 func renamedEarlier(d disk, name string, keys [16]byte) (place string) {
-	if place = name + seedSuffix(keys); d.exists(place) {
+	place = name + seedSuffix(keys)
+	if d.exists(place) {
 		return place
 	}
 	return ""

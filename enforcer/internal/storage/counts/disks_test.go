@@ -113,7 +113,8 @@ func (p *testPool) newDisk() disk {
 // poolDisks returns the disks of some enforcers. In a database they are all the same, as for the pods of a Deployment.
 func (p *testPool) poolDisks(n int) (disks []disk) {
 	for i := range n {
-		if disks = append(disks, p.newDisk()); p.db != nil {
+		disks = append(disks, p.newDisk())
+		if p.db != nil {
 			disks[i] = disks[0]
 		}
 	}

@@ -31,7 +31,8 @@ func (s *Store) establish(now limit.Instant) {
 		return
 	}
 	if t.since == 0 {
-		t.since, t.aloneAt = now, now
+		t.since = now
+		t.aloneAt = now
 	}
 	if !slices.ContainsFunc(s.engine.Members().Peers, func(m pool.Member) bool { return m.Owns }) {
 		t.aloneAt = now

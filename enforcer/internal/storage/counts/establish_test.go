@@ -64,7 +64,8 @@ func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
 }
 
 func TestAPoolStaysEstablishedInARollout(t *testing.T) {
-	p, disks := newPool(t, yearly), []disk{&MemoryDisk{}, &MemoryDisk{}}
+	p := newPool(t, yearly)
+	disks := []disk{&MemoryDisk{}, &MemoryDisk{}}
 	older := olderVolume(p)
 	p.launch("0", disks[0], 0)
 	p.boot("1", disks[1]).spend(70)
@@ -77,7 +78,8 @@ func TestAPoolStaysEstablishedInARollout(t *testing.T) {
 }
 
 func TestAnEstablishedPoolTakesTheSeedOfABackup(t *testing.T) {
-	p, seed := newPool(t, yearly), [16]byte{0xff}
+	p := newPool(t, yearly)
+	seed := [16]byte{0xff}
 	p.launch("a", &MemoryDisk{}, 0)
 	p.boot("b", &MemoryDisk{}).spend(70)
 	p.skip(11 * limit.Minute)

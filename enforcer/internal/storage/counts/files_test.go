@@ -70,7 +70,8 @@ func TestAnEmptyVolumeThatStartsFirstErasesNothing(t *testing.T) {
 }
 
 func TestAVolumeWithoutUsageTakesTheSeedOfThePool(t *testing.T) {
-	p, disk := newPool(t, yearly), &MemoryDisk{}
+	p := newPool(t, yearly)
+	disk := &MemoryDisk{}
 	p.crash(p.boot("a", disk))
 	b := p.boot("b", &MemoryDisk{})
 	b.spend(300)
@@ -84,7 +85,8 @@ func TestCountsReturnWithTheirSeed(t *testing.T) {
 	eachKindAndDisk(t, func(t *testing.T, p *testPool) {
 		older := p.launch("older", &MemoryDisk{}, 1)
 		d := p.newRealDisk()
-		a, witness := p.boot("a", d), &MemoryDisk{}
+		a := p.boot("a", d)
+		witness := &MemoryDisk{}
 		a.spend(70)
 		p.crash(p.boot("witness", witness)) // it has the seed, and no counts
 		witness.files[recordsFile] = nil
@@ -138,16 +140,19 @@ func (c interrupted) appendPart(now limit.Instant, b []byte, part int) []byte {
 }
 
 func TestANewSeedDuringAWriteKeepsTheOldFileWhole(t *testing.T) {
-	p, disk := newPool(t, yearly), &MemoryDisk{}
+	p := newPool(t, yearly)
+	disk := &MemoryDisk{}
 	older := p.launch("older", &MemoryDisk{}, 1)
 	a := p.boot("a", disk)
 	a.spend(70)
 	first := a.Engine.Seed()
-	older.side, a.records.missing = 0, partCount
+	older.side = 0
+	a.records.missing = partCount
 	p.updateViews()
 	a.records.content = interrupted{a.records.content, func() {
 		for ; a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
-			for older.Engine.Tick(p.now, older); len(p.frames) > 0; p.frames = p.frames[1:] {
+			older.Engine.Tick(p.now, older)
+			for ; len(p.frames) > 0; p.frames = p.frames[1:] {
 				p.frames[0]()
 			}
 		}
@@ -179,7 +184,8 @@ func TestAFullDiskCatchesUp(t *testing.T) {
 			t.Errorf("with a full disk the report is %+v", r)
 		}
 		refusal = nil
-		if p.run(retryDelay); n.Report().Problem != "" {
+		p.run(retryDelay)
+		if n.Report().Problem != "" {
 			t.Errorf("the problem stays: %s", n.Report().Problem)
 		}
 		p.crash(n)
@@ -228,7 +234,8 @@ func zeroPages(t *testing.T, path string) {
 }
 
 func TestLostCountsAreReportedUntilTheirFileIsRemoved(t *testing.T) {
-	p, dir := newPool(t, yearly), t.TempDir()
+	p := newPool(t, yearly)
+	dir := t.TempDir()
 	n := p.boot("a", folder(dir))
 	n.spend(10)
 	p.crash(n)
@@ -240,13 +247,16 @@ func TestLostCountsAreReportedUntilTheirFileIsRemoved(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, recordsFile+".damaged")); err != nil {
 		t.Fatal(err)
 	}
-	if p.run(limit.Second); n.Report().Problem != "" {
+	p.run(limit.Second)
+	if n.Report().Problem != "" {
 		t.Errorf("the problem stays: %s", n.Report().Problem)
 	}
 }
 
 func TestEndedRecordsLeaveAQuietFile(t *testing.T) {
-	p, disk, writes := newPool(t, yearly), &MemoryDisk{}, 0
+	p := newPool(t, yearly)
+	disk := &MemoryDisk{}
+	writes := 0
 	p.limit.Rate.Per = "2m"
 	n := p.boot("a", &hookedDisk{disk, func(string) error { writes++; return nil }})
 	n.spend(10)
@@ -261,18 +271,22 @@ func TestEndedRecordsLeaveAQuietFile(t *testing.T) {
 		t.Errorf("the log has %d entries", len(file[plainLog.log]))
 	}
 	writes = 0
-	if p.run(limit.Minute); writes > 0 {
+	p.run(limit.Minute)
+	if writes > 0 {
 		t.Errorf("%d writes without a change", writes)
 	}
 }
 
 func TestAReadOnlyVolumeCountsOnce(t *testing.T) {
-	p, disk := newPool(t, minutely), &MemoryDisk{}
+	p := newPool(t, minutely)
+	disk := &MemoryDisk{}
 	other := &MemoryDisk{}
-	a, b := p.launch("a", disk, 0), p.boot("b", other)
+	a := p.launch("a", disk, 0)
+	b := p.boot("b", other)
 	a.spend(300)
 	p.crash(a, b)
-	a, b = p.launch("a", readOnlyDisk{disk}, 0), p.boot("b", other)
+	a = p.launch("a", readOnlyDisk{disk}, 0)
+	b = p.boot("b", other)
 	b.wantUsed("after a restart of the pool", 300)
 	for range 2 {
 		p.crash(a)
@@ -285,14 +299,16 @@ func TestAReadOnlyVolumeCountsOnce(t *testing.T) {
 func TestHoldsThatThePoolHasKeptLeaveTheFile(t *testing.T) {
 	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
 		disk := p.newDisk()
-		a, _ := p.launch("a", disk, 0), p.boot("b", &MemoryDisk{})
+		a := p.launch("a", disk, 0)
+		_ = p.boot("b", &MemoryDisk{})
 		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
 		p.run(limit.Second)
 		p.crash(a)
 		if p.storedHolds(disk) != 1 {
 			t.Fatal("the hold is not stored")
 		}
-		if p.boot("a", disk); p.storedHolds(disk) != 0 {
+		p.boot("a", disk)
+		if p.storedHolds(disk) != 0 {
 			t.Error("the hold is still stored")
 		}
 	})

@@ -16,7 +16,8 @@ import (
 func TestFilesOfRealEnforcers(t *testing.T) {
 	for _, path := range []string{"testdata/2d85226/counts-1.db", "testdata/records/counts-2.db"} {
 		t.Run(path, func(t *testing.T) {
-			p, dir := newPool(t, yearly), t.TempDir()
+			p := newPool(t, yearly)
+			dir := t.TempDir()
 			p.now = limit.InstantOf(time.Date(2026, time.December, 27, 0, 0, 0, 0, time.UTC))
 			if err := os.CopyFS(dir, os.DirFS(filepath.Dir(path))); err != nil {
 				t.Fatal(err)
@@ -39,7 +40,8 @@ func TestFilesOfEarlierReleases(t *testing.T) {
 	}
 	for _, path := range files {
 		t.Run(path, func(t *testing.T) {
-			dir, born := t.TempDir(), start
+			dir := t.TempDir()
+			born := start
 			content, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)

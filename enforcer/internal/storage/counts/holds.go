@@ -76,7 +76,9 @@ func (h *holds) set(k limit.Key, value []byte) {
 	if !changed {
 		inFile = h.values[k] != nil
 	}
-	if h.values[k], h.changed[k] = value, inFile; value == nil {
+	h.values[k] = value
+	h.changed[k] = inFile
+	if value == nil {
 		delete(h.values, k)
 		if !inFile { // so that changed does not grow while the disk fails
 			delete(h.changed, k)
@@ -116,7 +118,8 @@ func (h *holds) pending(all bool) map[limit.Key][]byte {
 		maps.Copy(pending, h.values)
 	}
 	for k := range h.changed {
-		pending[k], h.changed[k] = h.values[k], true
+		pending[k] = h.values[k]
+		h.changed[k] = true
 	}
 	return pending
 }

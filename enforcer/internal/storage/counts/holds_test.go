@@ -19,7 +19,8 @@ func holdID(i int) hold.ID { return hold.ID(key(i + 1)) }
 func (n *testNode) reserve(timeout limit.Span) {
 	for i := range holdCount {
 		r := &engine.Reservation{Hold: holdID(i), Timeout: timeout}
-		req, ans := &request.Request{Domain: "web", Cost: 50, HTTP: &request.HTTP{}}, &request.Answer{}
+		req := &request.Request{Domain: "web", Cost: 50, HTTP: &request.HTTP{}}
+		ans := &request.Answer{}
 		for waits, err := true, error(nil); waits; n.pool.run(10 * limit.Millisecond) {
 			if waits, err = n.Engine.Reserve(n.pool.now, req, ans, r, polling{}); err != nil {
 				n.pool.t.Fatal(err)
@@ -42,7 +43,9 @@ func (n *testNode) settle(cost limit.Amount) {
 func poolWithOldVolume(p *testPool, timeout limit.Span) []disk {
 	disks := p.poolDisks(3)
 	p.limit.Sharing = "Exact"
-	down, _, n := p.launch("0", disks[0], 0), p.launch("1", disks[1], 0), p.boot("2", disks[2])
+	down := p.launch("0", disks[0], 0)
+	_ = p.launch("1", disks[1], 0)
+	n := p.boot("2", disks[2])
 	n.reserve(timeout)
 	p.crash(down)
 	p.run(limit.Second)
@@ -91,7 +94,8 @@ func TestAStoredHoldIsSettledAndLeavesTheFile(t *testing.T) {
 		n := p.boot("a", disk)
 		n.settle(20)
 		n.wantUsed("after the settlement", 200)
-		if p.run(2 * limit.Minute); p.storedHolds(disk) != 0 {
+		p.run(2 * limit.Minute)
+		if p.storedHolds(disk) != 0 {
 			t.Error("holds are still stored")
 		}
 	})
@@ -100,7 +104,9 @@ func TestAStoredHoldIsSettledAndLeavesTheFile(t *testing.T) {
 // An enforcer owns holds as soon as it has joined, and merges its stored rows only when the pool is stable.
 func TestASettlementAtAStartingOwnerCountsOnce(t *testing.T) {
 	for delay := limit.Span(0); delay < limit.Second; delay += 100 * limit.Millisecond {
-		p, early, late := newPool(t, minutely), &MemoryDisk{}, &MemoryDisk{}
+		p := newPool(t, minutely)
+		early := &MemoryDisk{}
+		late := &MemoryDisk{}
 		p.limit.Sharing = "Exact"
 		p.launch("late", late, 0)
 		p.boot("early", early).reserve(limit.Hour)

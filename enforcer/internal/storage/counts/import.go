@@ -105,7 +105,8 @@ func (s *Store) importCounts(now limit.Instant, poolHasThem bool) {
 			c := old.byKey[k]
 			if m := ms.of(c.limit, c.variant); m.recorded && c.ends > now && c.at > before[c.limit] {
 				s.importTokens(now, k, m.rule, c.at, c.left(&m.rule.Params, c.at), poolHasThem)
-				s.origin.imported[c.limit], s.originChanged = max(s.origin.imported[c.limit], c.at), true
+				s.origin.imported[c.limit] = max(s.origin.imported[c.limit], c.at)
+				s.originChanged = true
 			}
 		}
 	}

@@ -31,7 +31,8 @@ func (n *testNode) onlyCounter() (limit.Key, *record.Rule) {
 }
 
 func oldVolumes(p *testPool) (a, b *MemoryDisk) {
-	a, b = &MemoryDisk{}, &MemoryDisk{}
+	a = &MemoryDisk{}
+	b = &MemoryDisk{}
 	p.oldDisks(a, b)
 	return a, b
 }
@@ -113,7 +114,8 @@ func TestARestartAfterACheckpointKeepsRefunds(t *testing.T) {
 
 func TestALimitThatGetsRecordsIsImported(t *testing.T) {
 	eachDisk(t, local, func(t *testing.T, p *testPool) {
-		a, b := p.launch("a", p.newDisk(), 0), p.boot("b", p.newDisk())
+		a := p.launch("a", p.newDisk(), 0)
+		b := p.boot("b", p.newDisk())
 		a.spend(100)
 		b.spend(200)
 		a.setLimit(yearly)

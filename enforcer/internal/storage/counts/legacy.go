@@ -42,7 +42,8 @@ func decodeCounts(b []byte, f func(limit.Key, count)) error {
 
 // left returns the tokens that count at a time before ends, under the present parameters of the limit.
 func (c *count) left(p *decide.Params, now limit.Instant) limit.Amount {
-	tokens, now := c.tokens, max(now, c.at)
+	tokens := c.tokens
+	now = max(now, c.at)
 	switch {
 	case c.algorithm != p.Algorithm():
 	case c.algorithm == decide.Bucket && c.other > 0: // each enforcer subtracts its part of the refill

@@ -43,23 +43,30 @@ func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err e
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o, seen := decodeOrigin(m.origin), map[limit.Key]bool{}
+	o := decodeOrigin(m.origin)
+	seen := map[limit.Key]bool{}
 	for _, row := range slices.Backward(rows) { // the last version of each
 		if !seen[row.key] {
 			seen[row.key] = true
 			s.addRow(row.key, &row.Level, m)
 		}
 	}
-	if old.convertedAt = o.writtenAt; s.database != nil {
-		old.convertedAt, old.imported = 0, o.imported
+	old.convertedAt = o.writtenAt
+	if s.database != nil {
+		old.convertedAt = 0
+		old.imported = o.imported
 	}
-	if old.onlyLocal, old.levelsAt = m.superseded, m.levelsAt; len(old.byKey) > 0 {
+	old.onlyLocal = m.superseded
+	old.levelsAt = m.levelsAt
+	if len(old.byKey) > 0 {
 		s.old = append(s.old, old)
 	}
 	if !m.superseded && !m.silent {
 		s.holds.add(found, s.database == nil)
 	}
-	s.loads, s.seed, s.origin.writtenAt = s.loads+1, cmp.Or(m.seed, s.seed), max(s.origin.writtenAt, o.writtenAt)
+	s.loads++
+	s.seed = cmp.Or(m.seed, s.seed)
+	s.origin.writtenAt = max(s.origin.writtenAt, o.writtenAt)
 	return at, err
 }
 
@@ -80,7 +87,9 @@ func (s levelContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	defer s.mu.Unlock()
 	s.table.swept = (s.table.swept + 1) % partCount
 	s.table.removeEnded(s.table.swept, now)
-	b.seed, b.enforcers, b.log = s.seed, s.enforcers, s.table.takeChanged(b.number)
+	b.seed = s.seed
+	b.enforcers = s.enforcers
+	b.log = s.table.takeChanged(b.number)
 	if b.number > 0 {
 		b.holds = s.holds.pending(b.all)
 	}
@@ -88,12 +97,16 @@ func (s levelContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	if s.table.own {
 		o.id = ownOrigin
 	}
-	b.origin, b.dropsCounts = o.encode(), len(s.old) == 1 && len(s.old[0].byKey) == 0
-	if b.ends = s.table.ends; len(s.holds.values) > 0 {
-		b.ends, s.holds.seenAt = max(b.ends, now.Add(holdTime)), now
+	b.origin = o.encode()
+	b.dropsCounts = len(s.old) == 1 && len(s.old[0].byKey) == 0
+	b.ends = s.table.ends
+	if len(s.holds.values) > 0 {
+		b.ends = max(b.ends, now.Add(holdTime))
+		s.holds.seenAt = now
 	}
 	changed = s.database != nil && now.Sub(s.holds.seenAt) < 2*silentTime && now.Sub(s.origin.writtenAt) >= heartbeat
-	if changed = changed || b.log != nil || len(b.holds) > 0; changed {
+	changed = changed || b.log != nil || len(b.holds) > 0
+	if changed {
 		s.origin.writtenAt = max(s.origin.writtenAt, now)
 	}
 	return changed
@@ -102,7 +115,8 @@ func (s levelContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 func (s levelContent) stored(b *batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.holds.stored(b.holds); b.dropsCounts {
+	s.holds.stored(b.holds)
+	if b.dropsCounts {
 		s.old = nil
 	}
 }

@@ -115,7 +115,8 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	if f.problem != "" {
 		f.log.Info("the counts are stored again", "file", f.name)
 	}
-	f.problem, f.retryAt = "", 0
+	f.problem = ""
+	f.retryAt = 0
 }
 
 func (f *logFile) failWrite(now limit.Instant, err error) {
@@ -134,13 +135,15 @@ func (f *logFile) fail(err error) {
 	if err.Error() != f.problem {
 		f.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "file", f.name, "error", err)
 	}
-	f.problem, f.retryAt = err.Error(), 0
+	f.problem = err.Error()
+	f.retryAt = 0
 }
 
 // writeBatch writes the changes, and the parts that are due. It writes nothing if there are neither.
 func (f *logFile) writeBatch(now limit.Instant) error {
 	b := &batch{meta: meta{seed: f.seed}, in: f.in, number: f.last + 1, all: f.missing == partCount, parts: map[int][]byte{}}
-	changed, counters := f.content.takeChanges(now, b), f.content.len()
+	changed := f.content.takeChanges(now, b)
+	counters := f.content.len()
 	if b.log != nil || counters != f.counters {
 		f.untidy = partCount
 	}
@@ -149,14 +152,19 @@ func (f *logFile) writeBatch(now limit.Instant) error {
 		return nil
 	}
 	writes := f.addParts(now, b, tidies)
-	if b.deleteLog = slices.Min(writes[:]) + 1; !f.content.current() {
+	b.deleteLog = slices.Min(writes[:]) + 1
+	if !f.content.current() {
 		return nil
 	}
 	if err := f.file.write(b); err != nil {
 		return err
 	}
 	f.content.stored(b)
-	f.seed, f.enforcers, f.counters, f.last, f.parts = b.seed, b.enforcers, counters, b.number, writes
+	f.seed = b.seed
+	f.enforcers = b.enforcers
+	f.counters = counters
+	f.last = b.number
+	f.parts = writes
 	f.used = f.used || counters > 0 || b.log != nil
 	return nil
 }
@@ -167,10 +175,13 @@ func (f *logFile) addParts(now limit.Instant, b *batch, atLeastOne bool) (writes
 	f.debt += partsPerLog * len(b.log)
 	for size := 0; (f.debt > 0 || f.missing > 0 || atLeastOne) && len(b.parts) < partCount && size < maxBatch; atLeastOne = false {
 		value := seal(f.content.appendPart(now, newValue(b.number), f.next))
-		b.parts[f.next], writes[f.next] = value, b.number
+		b.parts[f.next] = value
+		writes[f.next] = b.number
 		size += len(value)
 		f.debt = max(f.debt-len(value)-partCost, -len(value)-partCost)
-		f.next, f.missing, f.untidy = (f.next+1)%partCount, max(0, f.missing-1), max(0, f.untidy-1)
+		f.next = (f.next + 1) % partCount
+		f.missing = max(0, f.missing-1)
+		f.untidy = max(0, f.untidy-1)
 		f.tidyAt = now.Add(tidyInterval)
 	}
 	if len(b.parts) == partCount {
@@ -188,7 +199,8 @@ func (f *logFile) size() int64 {
 
 func (f *logFile) close() error {
 	open := f.file
-	if f.file = nil; open == nil {
+	f.file = nil
+	if open == nil {
 		return nil
 	}
 	return open.close()

@@ -87,7 +87,8 @@ func (f *memoryFile) write(b *batch) error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	err := b.each(func(bucket string, key, value []byte) error {
-		if f.buckets[bucket][string(key)] = value; value == nil {
+		f.buckets[bucket][string(key)] = value
+		if value == nil {
 			delete(f.buckets[bucket], string(key))
 		}
 		return nil

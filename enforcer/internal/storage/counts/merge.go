@@ -87,7 +87,8 @@ func (s *Store) Step(now limit.Instant) (write bool) {
 			s.establish(now)
 		}
 	}
-	if write = now.Sub(p.writtenAt) >= writeInterval; write {
+	write = now.Sub(p.writtenAt) >= writeInterval
+	if write {
 		p.writtenAt = now
 	}
 	return write
@@ -111,7 +112,9 @@ func (s *Store) merge(now limit.Instant) (done bool) {
 	p := &s.progress
 	seed, clears := s.engine.Keys()
 	s.mu.Lock()
-	loads, lost, follows := s.loads, seed != s.seed, clears == s.clears
+	loads := s.loads
+	lost := seed != s.seed
+	follows := clears == s.clears
 	s.mu.Unlock()
 	if p.started && p.seed == seed && p.loads == loads || !follows {
 		return follows
@@ -120,7 +123,10 @@ func (s *Store) merge(now limit.Instant) (done bool) {
 		if p.loads != loads {
 			s.convertCounts(now, lost)
 		}
-		p.seed, p.loads, p.imports, p.waitingSince = gossip.Seed{}, loads, 0, now
+		p.seed = gossip.Seed{}
+		p.loads = loads
+		p.imports = 0
+		p.waitingSince = now
 		s.importRows(now, !lost)
 	}
 	stable := !s.hasPeers || now.Sub(s.engine.PoolSince()) >= stableTime || now.Sub(p.waitingSince) >= maxWait
@@ -131,7 +137,10 @@ func (s *Store) merge(now limit.Instant) (done bool) {
 	// whether a running pool has them.
 	adds := s.database != nil || s.write(now) == seed || p.started || !s.engine.FoundRunningPool()
 	s.mergeRows(now, lost, adds)
-	p.seed, p.waitingSince, p.inMinority, p.tenure.since = seed, 0, lost && s.engine.Minority(), 0
+	p.seed = seed
+	p.waitingSince = 0
+	p.inMinority = lost && s.engine.Minority()
+	p.tenure.since = 0
 	s.drain(now)
 	s.engine.VolumeLoaded(now)
 	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", !lost)
@@ -184,7 +193,8 @@ func (s *Store) importRows(now limit.Instant, poolHasThem bool) {
 // drain copies the engine's changes to the Store. Beside an earlier release, these are the charges at this enforcer. When
 // the pool has settled without one, levels replace them all.
 func (s *Store) drain(now limit.Instant) {
-	p, e := &s.progress, s.engine
+	p := &s.progress
+	e := s.engine
 	if e.Seed() != p.seed {
 		return
 	}
@@ -220,7 +230,8 @@ func (s *Store) hasOwnCounts() bool {
 func (s *Store) apply(now limit.Instant, changes []record.LevelChange, own, dropsOwn bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.table.own = s.table.own || own; dropsOwn {
+	s.table.own = s.table.own || own
+	if dropsOwn {
 		s.table.dropOwn()
 	}
 	for i := range changes {
@@ -239,7 +250,8 @@ func (s *Store) countEnforcers(now limit.Instant) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p := &s.progress; n >= s.enforcers || members.Minority || p.fullAt == 0 {
-		p.fullAt, s.enforcers = now, max(n, s.enforcers)
+		p.fullAt = now
+		s.enforcers = max(n, s.enforcers)
 	} else if now.Sub(p.fullAt) >= shrinkTime {
 		s.enforcers = n
 	}

@@ -38,7 +38,8 @@ func (p *testPool) wantStored(when string, want limit.Amount) {
 	got := limit.Amount(0)
 	for _, n := range p.nodes {
 		for k, l := range n.All() {
-			if got += l.UnsharedAt(p.now); n.Engine.OwnsLevel(k, l.Rule) {
+			got += l.UnsharedAt(p.now)
+			if n.Engine.OwnsLevel(k, l.Rule) {
 				got += l.Rule.Params.Used(l.State, p.now)
 			}
 		}
@@ -56,7 +57,8 @@ func TestRestartsLoseNoTokenAndCountNoneTwice(t *testing.T) {
 			for _, revision := range []uint8{gossip.Revision, gossip.NewestRevision()} {
 				t.Run(fmt.Sprint(sharing, " cost ", cost, " revision ", revision), func(t *testing.T) {
 					eachDisk(t, minutely, func(t *testing.T, p *testPool) {
-						p.limit.Sharing, p.revision = sharing, revision
+						p.limit.Sharing = sharing
+						p.revision = revision
 						disks := p.crashedPool(cost)
 						for i := range limit.Amount(3) {
 							n := p.bootAll(disks)
@@ -101,9 +103,12 @@ func TestTheBackupHasTheLevelOfALostVolume(t *testing.T) {
 
 func TestASlidingWindowKeepsTheTimesOfItsTokens(t *testing.T) {
 	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
-		p.limit.Sharing, p.limit.Algorithm = "Exact", policy.SlidingWindow
-		disks, window := p.poolDisks(2), must(decide.SlidingWindow(quota, limit.Minute))
-		n, want := p.bootAll(disks), decide.State{}
+		p.limit.Sharing = "Exact"
+		p.limit.Algorithm = policy.SlidingWindow
+		disks := p.poolDisks(2)
+		window := must(decide.SlidingWindow(quota, limit.Minute))
+		n := p.bootAll(disks)
+		want := decide.State{}
 		for range 2 {
 			want = window.Debit(want, p.now, 300)
 			n.spend(300)
@@ -111,7 +116,8 @@ func TestASlidingWindowKeepsTheTimesOfItsTokens(t *testing.T) {
 		}
 		p.crash(p.nodes[0], p.nodes[1])
 		n = p.bootAll(disks)
-		for n.spend(0); p.now < window.IdleAt(want); p.run(5 * limit.Second) {
+		n.spend(0)
+		for ; p.now < window.IdleAt(want); p.run(5 * limit.Second) {
 			left := quota - window.Used(want, p.now)
 			if got := n.spend(0); got < left-1 || got > left+1 { // the owner answers a moment later
 				t.Errorf("%d tokens are left at %v, want %d", got, p.now.Time(), left)
@@ -122,7 +128,8 @@ func TestASlidingWindowKeepsTheTimesOfItsTokens(t *testing.T) {
 
 func TestRowsWithOwnUsageBecomeLevelsAfterAnUpgrade(t *testing.T) {
 	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
-		p.limit.Sharing, p.revision = "Exact", gossip.Revision
+		p.limit.Sharing = "Exact"
+		p.revision = gossip.Revision
 		disks := p.poolDisks(2)
 		p.bootAll(disks).spend(300)
 		p.nodes[0].spend(-100)
@@ -131,7 +138,8 @@ func TestRowsWithOwnUsageBecomeLevelsAfterAnUpgrade(t *testing.T) {
 		p.revision = gossip.NewestRevision()
 		p.updateViews()
 		p.run(settleTime + limit.Second)
-		if p.wantStored("after the upgrade", 200); n.hasOwnCounts() {
+		p.wantStored("after the upgrade", 200)
+		if n.hasOwnCounts() {
 			t.Error("the rows still have the usage at this enforcer")
 		}
 		p.crash(p.nodes[0], p.nodes[1])
@@ -157,7 +165,8 @@ func TestEnforcersThatReturnOneByOneWaitForEachOther(t *testing.T) {
 	p.crash(p.nodes[2])
 	p.launch("2", disks[2], 0)
 	for range 200 {
-		if p.run(10 * limit.Millisecond); p.nodes[0].Engine.Minority() {
+		p.run(10 * limit.Millisecond)
+		if p.nodes[0].Engine.Minority() {
 			t.Fatal("a running pool waits for an enforcer that starts")
 		}
 	}
@@ -219,8 +228,10 @@ func TestAStartWithoutTheDatabase(t *testing.T) {
 	d := p.crashedPool(100)[0].(*database)
 	away := *d
 	away.source = nowhere(t)
-	a, b := p.launch("a", d, 0), p.boot("b", &away)
-	if b.spend(5); b.Report().Problem == "" {
+	a := p.launch("a", d, 0)
+	b := p.boot("b", &away)
+	b.spend(5)
+	if b.Report().Problem == "" {
 		t.Error("no problem is reported")
 	}
 	b.database.source = d.source

@@ -55,8 +55,11 @@ func (f *logFile) open() {
 }
 
 func (f *logFile) openOnce() error {
-	f.meta, f.position, f.counters = meta{}, position{}, 0
-	if f.file, f.readOnly = f.disk.open(f.name); f.file == nil {
+	f.meta = meta{}
+	f.position = position{}
+	f.counters = 0
+	f.file, f.readOnly = f.disk.open(f.name)
+	if f.file == nil {
 		return f.readOnly
 	}
 	return f.file.each(metaBucket, func(key, value []byte) {
@@ -78,7 +81,8 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 		f.open()
 	}
 	if f.file != nil && f.seed != (gossip.Seed{}) && f.seed.Value != keys {
-		f.used, f.counters = true, 1 // it is not read, so it may have counts
+		f.used = true
+		f.counters = 1 // it is not read, so it may have counts
 		f.leave(f.seed.Value, false)
 	}
 	if f.file != nil && f.seed == (gossip.Seed{}) {
@@ -97,7 +101,8 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 		f.open()
 		f.missing = partCount
 	}
-	switch f.loaded = true; {
+	f.loaded = true
+	switch {
 	case f.file == nil:
 	case f.readOnly != nil:
 		_ = f.close()
@@ -136,8 +141,10 @@ func (f *logFile) read(now limit.Instant) (err error) {
 	} else {
 		f.position, err = f.content.read(now, f.file, &f.meta)
 	}
-	f.counters, f.next = f.content.len(), slices.Index(f.parts[:], slices.Min(f.parts[:]))
-	if f.used = f.used || f.counters > 0; f.used {
+	f.counters = f.content.len()
+	f.next = slices.Index(f.parts[:], slices.Min(f.parts[:]))
+	f.used = f.used || f.counters > 0
+	if f.used {
 		f.untidy = partCount
 	}
 	return err
@@ -163,7 +170,8 @@ func (f *logFile) leave(keys [16]byte, requested bool) {
 	if f.file == nil {
 		return // attach sees the seed in the file
 	}
-	if f.seed = (gossip.Seed{}); !f.used {
+	f.seed = (gossip.Seed{})
+	if !f.used {
 		return
 	}
 	name, ok := f.setAside(seedSuffix(keys))

@@ -51,7 +51,8 @@ func newPool(t *testing.T, l policy.Limit) *testPool {
 }
 
 func (n *testNode) Send(to string, frame []byte) {
-	p, frame := n.pool, slices.Clone(frame)
+	p := n.pool
+	frame = slices.Clone(frame)
 	for _, o := range p.nodes {
 		if o.name == to && o.side == n.side {
 			p.frames = append(p.frames, func() { _ = o.Engine.Receive(p.now, n.name, frame, o) })
@@ -78,7 +79,8 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 func (p *testPool) boot(name string, d disk) *testNode {
 	p.t.Helper()
 	n := p.launch(name, d, 0)
-	if p.run(5 * limit.Second); !n.progress.started {
+	p.run(5 * limit.Second)
+	if !n.progress.started {
 		p.t.Fatalf("%s is not ready", name)
 	}
 	return n

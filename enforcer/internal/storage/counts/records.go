@@ -39,7 +39,8 @@ func decodeOrigin(value []byte) origin {
 	if err != nil || len(b)%16 != 8 {
 		return o
 	}
-	o.writtenAt, o.id = limit.Instant(at), binary.BigEndian.Uint64(b)
+	o.writtenAt = limit.Instant(at)
+	o.id = binary.BigEndian.Uint64(b)
 	for b = b[8:]; len(b) > 0; b = b[16:] {
 		o.imported[binary.BigEndian.Uint64(b)] = limit.Instant(binary.BigEndian.Uint64(b[8:]))
 	}
@@ -49,7 +50,8 @@ func decodeOrigin(value []byte) origin {
 // takeOrigin returns the origin for a write, and whether it is a reason for one. The caller holds mu.
 func (s *Store) takeOrigin(now limit.Instant) (value []byte, changed bool) {
 	s.origin.writtenAt = max(s.origin.writtenAt, now)
-	changed, s.originChanged = s.originChanged, false
+	changed = s.originChanged
+	s.originChanged = false
 	return s.origin.encode(), changed
 }
 
@@ -61,7 +63,8 @@ func (s *Store) rereadRecords(now limit.Instant) {
 	}
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	if s.overflowed.Store(false); !s.closed {
+	s.overflowed.Store(false)
+	if !s.closed {
 		s.records.loaded = false
 		s.records.attach(now, s.keys)
 	}

@@ -33,7 +33,8 @@ func newRollback(t *testing.T) *rollback {
 
 func (r *rollback) countOf(tokens float64) count {
 	c := r.count
-	c.at, c.tokens = r.now, tokens
+	c.at = r.now
+	c.tokens = tokens
 	return c
 }
 

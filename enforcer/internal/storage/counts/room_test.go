@@ -15,13 +15,15 @@ func TestARestartAfterAFloodResetsNoCustomer(t *testing.T) {
 	once := func(per string) policy.Limit {
 		return policy.Limit{Name: per, Key: []string{"descriptor['" + per + "']"}, Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 1, Per: per}}
 	}
-	p, d := newPool(t, once("Year")), folder(t.TempDir())
+	p := newPool(t, once("Year"))
+	d := folder(t.TempDir())
 	p.others = []policy.Limit{once("1h")}
 	visit := func(n *testNode, per string, clients int) (admitted int) {
 		for i := range clients {
 			var ans request.Answer
 			entries := []request.Entry{{Key: per, Value: fmt.Sprint(i)}}
-			if n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{{Entries: entries}}}, &ans); ans.Outcome == request.Admitted {
+			n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{{Entries: entries}}}, &ans)
+			if ans.Outcome == request.Admitted {
 				admitted++
 			}
 			if i%500 == 0 {

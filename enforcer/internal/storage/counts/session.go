@@ -63,7 +63,9 @@ func (s *session) connect(ctx context.Context, patience time.Duration) error {
 	}
 	select {
 	case <-d.done:
-		s.conn, s.dialing, s.failure = d.conn, nil, d.err
+		s.conn = d.conn
+		s.dialing = nil
+		s.failure = d.err
 		return d.err
 	default:
 		return cmp.Or(s.failure, errNoAnswer)
@@ -76,7 +78,8 @@ func (s *session) startDial(ctx context.Context, patience time.Duration) *dial {
 	go panics.Func(func() {
 		defer close(d.done)
 		defer cancel()
-		if d.conn, d.err = s.source.Connect(ctx); d.err != nil {
+		d.conn, d.err = s.source.Connect(ctx)
+		if d.err != nil {
 			d.err = describe(ctx, d.err)
 		}
 	})()
@@ -130,7 +133,8 @@ func (s *session) disconnect() {
 	if d := s.dialing; d != nil {
 		d.cancel()
 		<-d.done
-		s.conn, s.dialing = d.conn, nil
+		s.conn = d.conn
+		s.dialing = nil
 	}
 	if s.conn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), s.timeouts.reconnect)

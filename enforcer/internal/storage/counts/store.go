@@ -87,7 +87,9 @@ func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
 func (s *Store) load() {
 	s.counts.open()
 	s.seed = cmp.Or(s.seed, s.counts.seed, s.records.seed) // an earlier release changes only countsFile
-	s.keys, s.origin, s.enforcers = s.seed.Value, decodeOrigin(s.records.origin), s.counts.enforcers
+	s.keys = s.seed.Value
+	s.origin = decodeOrigin(s.records.origin)
+	s.enforcers = s.counts.enforcers
 	if s.counts.problem != "" {
 		_ = s.counts.close() // it is tried again
 	}
@@ -107,8 +109,12 @@ func (s *Store) ProposeSeed(seed gossip.Seed) {
 // Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
 // keep their keys. Random must differ for each start.
 func (s *Store) Configure(o *engine.Options, random uint64) {
-	o.KeepOwn, o.KeepLevels, o.KeepRecords, o.Incarnation = true, true, true, random
-	if o.NoRecordFile = s.database != nil; o.NoRecordFile {
+	o.KeepOwn = true
+	o.KeepLevels = true
+	o.KeepRecords = true
+	o.Incarnation = random
+	o.NoRecordFile = s.database != nil
+	if o.NoRecordFile {
 		s.database.node = string(o.Node)
 	}
 	s.mu.Lock()
@@ -116,7 +122,8 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 	s.origin.id = cmp.Or(s.origin.id, ring.Hash(o.Node))
 	if seed := cmp.Or(s.seed, s.proposal); seed != (gossip.Seed{}) {
 		next := seed.AfterRestart(uint16(random >> 48))
-		o.Seed, o.Born = next.Value, next.Born
+		o.Seed = next.Value
+		o.Born = next.Born
 	}
 }
 
@@ -124,7 +131,8 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.engine, s.followed = e, e.Seed()
+	s.engine = e
+	s.followed = e.Seed()
 	s.keys = s.followed.Value
 	s.mu.Lock()
 	s.table.useRoom(e.Room().NewTieredTable())
@@ -187,10 +195,17 @@ func (s *Store) follow(now limit.Instant) {
 		requested := seed.AdoptedAfter(s.followed)
 		s.counts.leave(s.keys, requested)
 		s.records.leave(s.keys, requested)
-		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
+		s.keys = seed.Value
+		s.followed = seed
+		s.counts.loaded = false
+		s.records.loaded = false
 		s.mu.Lock()
 		parts := s.table.memory
-		s.table, s.holds, s.old, s.seed, s.loads = newTable(s.table.max), newHolds(), nil, gossip.Seed{}, s.loads+1
+		s.table = newTable(s.table.max)
+		s.holds = newHolds()
+		s.old = nil
+		s.seed = gossip.Seed{}
+		s.loads++
 		s.table.useRoom(parts)
 		s.mu.Unlock()
 		s.counts.attach(now, s.keys)
@@ -219,7 +234,8 @@ func (s *Store) setSeed(seed gossip.Seed, clears, loads uint64) bool {
 		if seed != s.seed {
 			s.charged = seed
 		}
-		s.seed, s.merged = seed, loads
+		s.seed = seed
+		s.merged = loads
 	}
 	return current
 }
@@ -283,7 +299,8 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 		return s.counts.seed
 	}
 	if s.running {
-		if s.follow(now); s.database == nil {
+		s.follow(now)
+		if s.database == nil {
 			s.records.write(now, s.keys)
 		}
 	}
@@ -295,7 +312,8 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 func (s *Store) updateReport() {
 	r := report.Storage{Bytes: s.counts.size() + s.records.size(), Problem: cmp.Or(s.records.problem, s.counts.problem)}
 	if losses := slices.Concat(s.records.losses, s.counts.losses); r.Problem == "" && len(losses) > 0 {
-		r.Problem, r.Lost = losses[0].text, true
+		r.Problem = losses[0].text
+		r.Lost = true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -337,7 +355,8 @@ func (s *Store) LongCounts() (n int) {
 func (s *Store) Close() error {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	if s.closed = true; s.database != nil {
+	s.closed = true
+	if s.database != nil {
 		defer s.database.disconnect()
 	}
 	return errors.Join(s.counts.close(), s.records.close())

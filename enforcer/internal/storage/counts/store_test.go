@@ -92,12 +92,14 @@ func TestCountsSurviveACrash(t *testing.T) {
 }
 
 func survive(t *testing.T, fatalf func(string, ...any), d disk, steps []crashStep) {
-	p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, d)
+	p := must(decide.CalendarWindow(1000, decide.Year))
+	s := openOn(t, d)
 	agree(s)
 	for i, step := range steps {
 		now := start.Add(limit.Span(i) * limit.Second)
 		use(s, now, p, step.keys...)
-		if s.Write(now); !step.crash {
+		s.Write(now)
+		if !step.crash {
 			continue
 		}
 		want := all(s)
@@ -119,7 +121,8 @@ func survive(t *testing.T, fatalf func(string, ...any), d disk, steps []crashSte
 func TestTheFileStaysSmall(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	eachStore(t, func(t *testing.T, newDisk func() disk) {
-		p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, newDisk())
+		p := must(decide.CalendarWindow(1000, decide.Year))
+		s := openOn(t, newDisk())
 		keys := make([]int, 1000)
 		for i := range keys {
 			keys[i] = i
@@ -137,7 +140,8 @@ func TestTheFileStaysSmall(t *testing.T) {
 
 func TestEndedCountsAreRemoved(t *testing.T) {
 	eachStore(t, func(t *testing.T, newDisk func() disk) {
-		p, s := must(decide.FixedWindow(10, limit.Minute)), openOn(t, newDisk())
+		p := must(decide.FixedWindow(10, limit.Minute))
+		s := openOn(t, newDisk())
 		for i := range 300 {
 			now := start.Add(limit.Span(i) * limit.Minute)
 			use(s, now, p, i)
@@ -172,7 +176,8 @@ func TestADamagedFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	rapid.Check(t, func(rt *rapid.T) {
-		dir, content := t.TempDir(), append([]byte(nil), whole...)
+		dir := t.TempDir()
+		content := append([]byte(nil), whole...)
 		for range rapid.IntRange(0, 5).Draw(rt, "damages") {
 			from := rapid.IntRange(0, len(content)-1).Draw(rt, "from")
 			for i := from; i < min(len(content), from+rapid.IntRange(1, 5000).Draw(rt, "length")); i++ {
@@ -240,7 +245,8 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 // A handler lists the counts, and may write them to a slow client.
 func TestTheStoreIsUsableWhileItsCountsAreListed(t *testing.T) {
 	eachStore(t, func(t *testing.T, newDisk func() disk) {
-		p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, newDisk())
+		p := must(decide.CalendarWindow(1000, decide.Year))
+		s := openOn(t, newDisk())
 		use(s, start, p, 1, 2, 3)
 		listed := 0
 		for range s.All() {
@@ -269,7 +275,8 @@ func (d readOnlyDisk) setAside(name, suffix string) (string, error) {
 func (readOnlyDisk) rename(_, _ string) error { return os.ErrPermission }
 
 func TestADiskThatCanOnlyBeRead(t *testing.T) {
-	p, dir := must(decide.CalendarWindow(1000, decide.Year)), t.TempDir()
+	p := must(decide.CalendarWindow(1000, decide.Year))
+	dir := t.TempDir()
 	s := open(t, dir)
 	agree(s)
 	use(s, start, p, 1, 2)

@@ -62,7 +62,8 @@ func (t *table) makeRoom(now limit.Instant, key limit.Key, rule *record.Rule) bo
 			t.remove(k, &l)
 			return true
 		}
-		if seen++; seen == sample {
+		seen++
+		if seen == sample {
 			break
 		}
 	}
@@ -77,7 +78,8 @@ func (t *table) makeRoom(now limit.Instant, key limit.Key, rule *record.Rule) bo
 // apply applies a change, unless it makes a new row without tokens or without room.
 func (t *table) apply(now limit.Instant, c *record.LevelChange) {
 	l, known := t.parts[partOf(c.Key)][c.Key]
-	if l.Apply(c); known || l.Ends() > now && t.makeRoom(now, c.Key, c.Rule) {
+	l.Apply(c)
+	if known || l.Ends() > now && t.makeRoom(now, c.Key, c.Rule) {
 		t.change(c.Key, l)
 	}
 }
@@ -85,10 +87,13 @@ func (t *table) apply(now limit.Instant, c *record.LevelChange) {
 // absorb merges a row from elsewhere. Its unshared tokens replace those of the table, or with adds come on top.
 func (t *table) absorb(k limit.Key, in *record.Level, adds bool) {
 	l := t.parts[partOf(k)][k]
-	if l.Lower(in); !adds {
+	l.Lower(in)
+	if !adds {
 		l.Unshared = 0
 	}
-	l.Unshared, l.Own, l.Local = l.Unshared+float64(in.UnsharedAt(l.At)), l.Own || in.Own, in.Local
+	l.Unshared += float64(in.UnsharedAt(l.At))
+	l.Own = l.Own || in.Own
+	l.Local = in.Local
 	t.change(k, l)
 }
 
@@ -97,7 +102,9 @@ func (t *table) foldUnshared(counts bool) {
 	t.own = false
 	t.rewrite(func(l *record.Level) bool {
 		tokens := limit.Amount(math.Round(l.Unshared))
-		if l.Unshared, l.Own = 0, false; counts {
+		l.Unshared = 0
+		l.Own = false
+		if counts {
 			l.State = l.Rule.Params.Move(l.State, l.At, tokens)
 		}
 		return tokens != 0
@@ -109,7 +116,8 @@ func (t *table) dropOwn() {
 	t.own = false
 	t.rewrite(func(l *record.Level) bool {
 		own := l.Own
-		l.Unshared, l.Own = 0, false
+		l.Unshared = 0
+		l.Own = false
 		return own
 	})
 }
@@ -149,12 +157,15 @@ func (t *table) change(k limit.Key, l record.Level) {
 func (t *table) set(k limit.Key, l record.Level) {
 	part := t.parts[partOf(k)]
 	before := len(part)
-	if part[k] = l; len(part) > before {
+	part[k] = l
+	if len(part) > before {
 		t.len++
 		t.perLimit[l.Rule.Limit]++
 		t.memoryOf(l.Rule).Add(1)
 	}
-	t.latest, t.ends, t.own = max(t.latest, l.At), max(t.ends, l.Ends()), t.own || l.Own
+	t.latest = max(t.latest, l.At)
+	t.ends = max(t.ends, l.Ends())
+	t.own = t.own || l.Own
 }
 
 // removeEnded removes the rows of a part that have no tokens left. A row that has just changed stays until the log has it.
@@ -170,7 +181,8 @@ func (t *table) remove(k limit.Key, l *record.Level) {
 	delete(t.parts[partOf(k)], k)
 	t.len--
 	t.memoryOf(l.Rule).Add(-1)
-	if t.perLimit[l.Rule.Limit]--; t.perLimit[l.Rule.Limit] == 0 {
+	t.perLimit[l.Rule.Limit]--
+	if t.perLimit[l.Rule.Limit] == 0 {
 		delete(t.perLimit, l.Rule.Limit)
 	}
 }

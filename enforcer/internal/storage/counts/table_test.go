@@ -11,7 +11,9 @@ import (
 func TestAFullTableStoresTheCountsOfOtherNamespaces(t *testing.T) {
 	const size, flood, other = 3000, 1, 2
 	p, _ := decide.CalendarWindow(10, decide.Month)
-	plan, counts, next := &memquota.Plan{}, newTable(size), 0
+	plan := &memquota.Plan{}
+	counts := newTable(size)
+	next := 0
 	counts.useRoom(plan.NewTable())
 	add := func(id uint64, n int) {
 		for range n {

@@ -50,7 +50,8 @@ func TestRefundsAreBilledInFull(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for _, sharing := range []string{"Gossip", "Exact"} {
-		url, l := pgtest.Database(t), perPool
+		url := pgtest.Database(t)
+		l := perPool
 		l.Sharing = sharing
 		eu := start(t, url, "eu")
 		eu.setLimits(l)
@@ -75,7 +76,8 @@ func TestOverridesAreBilled(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for _, sharing := range []string{"Gossip", "Exact"} {
-		url, l := pgtest.Database(t), perPool
+		url := pgtest.Database(t)
+		l := perPool
 		l.Sharing = sharing
 		eu := start(t, url, "eu")
 		eu.setLimits(l)
@@ -103,7 +105,8 @@ func TestOverridesAreBilled(t *testing.T) {
 func TestResponseCostsUnderOverridesAreBilled(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, l := pgtest.Database(t), withOverrides(perPool)
+	url := pgtest.Database(t)
+	l := withOverrides(perPool)
 	l.Cost = "usage.output"
 	eu := start(t, url, "eu")
 	eu.setLimits(l)
@@ -117,7 +120,8 @@ func TestResponseCostsUnderOverridesAreBilled(t *testing.T) {
 func TestALimitThatRefusesRefundsBillsNone(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, l := pgtest.Database(t), withOverrides(perPool)
+	url := pgtest.Database(t)
+	l := withOverrides(perPool)
 	l.Refunds = policy.RefundsDeny
 	eu := start(t, url, "eu")
 	eu.setLimits(l)

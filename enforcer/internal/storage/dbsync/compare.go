@@ -28,16 +28,20 @@ func (s *session) followOwners() bool {
 	if table == s.table {
 		return false
 	}
-	old, owned, next := s.owned, record.Owned(table), &comparison{}
+	old := s.owned
+	owned := record.Owned(table)
+	next := &comparison{}
 	for i := range owned {
-		if next.partitions[i] = owned[i] &^ old[i]; s.comparison != nil {
+		next.partitions[i] = owned[i] &^ old[i]
+		if s.comparison != nil {
 			next.partitions[i] |= owned[i] & s.comparison.partitions[i]
 		}
 	}
 	if gained := *owned != *old && next.partitions != (record.Partitions{}); gained || s.table == nil {
 		s.comparison = next
 	}
-	s.table, s.owned = table, owned
+	s.table = table
+	s.owned = owned
 	return *owned != *old
 }
 
@@ -65,7 +69,8 @@ func (s *session) compare(ctx context.Context) error {
 		return err
 	}
 	s.noteAdvance()
-	if c.after = last; last == lastKey {
+	c.after = last
+	if last == lastKey {
 		s.comparison = nil
 		s.compared.Store(true)
 		s.setStored(func(st *record.Stored) { st.Behind = false })
@@ -88,7 +93,8 @@ func (s *session) missingRows(c *comparison, p *page, w *record.Watch) (missing 
 			stored, ok := p.versions[r.RowID]
 			return ok && bytes.Compare(stored.rank, r.Rank) >= 0 && slices.Contains(stored.spaces, s.spaceOf(r.Limit))
 		})
-		if missing = append(missing, rows...); part == record.PartOf(p.last) {
+		missing = append(missing, rows...)
+		if part == record.PartOf(p.last) {
 			return missing, p.last
 		}
 		if len(missing) >= pageRows {
@@ -139,12 +145,14 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 		var data []byte
 		_, err := pgx.ForEachRow(rows, []any{&last, &counter, &end, &since, &writer, &hold, &v.rank, &v.spaces, &data}, func() error {
 			s.tender.Extend()
-			if p.last = keyOf(last); counter == nil {
+			p.last = keyOf(last)
+			if counter == nil {
 				return nil
 			}
 			id := record.RowID{Key: keyOf(*counter), End: limit.Instant(*end), Since: limit.Instant(*since), Writer: uint64(*writer), Hold: uint32(*hold)}
 			p.data = record.AppendData(p.data, id.Key, data)
-			if p.ends = append(p.ends, len(p.data)); partitions != nil {
+			p.ends = append(p.ends, len(p.data))
+			if partitions != nil {
 				p.versions[id] = v // pgx allocates new slices for each row
 			}
 			return nil

@@ -43,12 +43,14 @@ func (s *session) watchNewThresholds(ctx context.Context) error {
 			w.Thresholds[id] = percents
 		}
 	}
-	if s.watched = snapshot; len(w.Thresholds) == 0 {
+	s.watched = snapshot
+	if len(w.Thresholds) == 0 {
 		return nil
 	}
 	owned := record.Owned(s.engine.Members().Table)
 	for part := range record.Parts {
-		if s.engine.Records().FindCrossings(w, part, owned.Has); len(w.Found) >= batchRows || part == record.Parts-1 {
+		s.engine.Records().FindCrossings(w, part, owned.Has)
+		if len(w.Found) >= batchRows || part == record.Parts-1 {
 			if err := s.writeNewCrossings(ctx, w); err != nil {
 				return err
 			}
@@ -60,7 +62,8 @@ func (s *session) watchNewThresholds(ctx context.Context) error {
 // writeNewCrossings empties a Watch of the write loop, and writes the crossings that it has not written before.
 func (s *session) writeNewCrossings(ctx context.Context, w *record.Watch) error {
 	found := slices.DeleteFunc(w.Found, func(c record.Crossing) bool { return s.notified[c.CrossingID] })
-	if w.Found = w.Found[:0]; len(found) == 0 {
+	w.Found = w.Found[:0]
+	if len(found) == 0 {
 		return nil
 	}
 	if s.notified == nil || len(s.notified) >= maxNotified {
@@ -75,13 +78,15 @@ func (s *session) writeNewCrossings(ctx context.Context, w *record.Watch) error 
 // writeCrossings inserts the crossings that the database lacks. It changes the slice.
 func (s *session) writeCrossings(ctx context.Context, c *postgres.Connection, found []record.Crossing) error {
 	expired := s.Now().Add(-limit.Span(s.Retention)) // the cleanup may have deleted their first rows
-	if found = slices.DeleteFunc(found, func(x record.Crossing) bool { return x.PeriodEnd < expired }); len(found) == 0 {
+	found = slices.DeleteFunc(found, func(x record.Crossing) bool { return x.PeriodEnd < expired })
+	if len(found) == 0 {
 		return nil
 	}
 	if s.engine.Seed().Value != s.seed {
 		return errChanged
 	}
-	plain, snapshot := map[uint64]bool{}, s.engine.Snapshot()
+	plain := map[uint64]bool{}
+	snapshot := s.engine.Snapshot()
 	for i := range snapshot.Meters {
 		if m := &snapshot.Meters[i]; m.PlainKey && snapshot.Thresholds[m.Limit] != nil {
 			plain[m.Limit] = true

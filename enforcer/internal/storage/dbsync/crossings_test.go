@@ -16,7 +16,8 @@ import (
 // plan returns a monthly limit whose number and start day come from headers.
 func plan(scope string, notifyAt ...int32) policy.Limit {
 	l := yearly("plan", scope)
-	l.Rate.Per, l.NotifyAt = "Month", notifyAt
+	l.Rate.Per = "Month"
+	l.NotifyAt = notifyAt
 	l.Rate.From = policy.RateFrom{Requests: "int(request.headers['quota'])", StartDay: "int(request.headers['day'])"}
 	return l
 }
@@ -62,12 +63,14 @@ func awaitCrossings(t *testing.T, url, want string) {
 func TestEachThresholdHasOneRow(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, l := pgtest.Database(t), plan("", 80, 100)
+	url := pgtest.Database(t)
+	l := plan("", 80, 100)
 	l.Overrides = []policy.Override{
 		{Key: []string{"trial"}, Rate: &policy.Rate{Requests: 10, Per: "Day"}},
 		{Key: []string{"staff"}, Unlimited: true},
 	}
-	eu, alice := startWith(t, url, "eu", l), customer{"alice", 100, 10}
+	eu := startWith(t, url, "eu", l)
+	alice := customer{"alice", 100, 10}
 	eu.ask(alice, 79)
 	eu.ask(customer{"staff", 100, 1}, 5000)
 	eu.awaitSync()
@@ -78,7 +81,8 @@ func TestEachThresholdHasOneRow(t *testing.T) {
 	eu.awaitSync()
 
 	eu.stop()
-	eu, alice.quota = startWith(t, url, "eu", l), 150
+	eu = startWith(t, url, "eu", l)
+	alice.quota = 150
 	eu.ask(alice, 20)
 	eu.ask(customer{name: "trial"}, 8)
 	startWith(t, url, "us", l).ask(alice, 121)
@@ -88,7 +92,8 @@ func TestEachThresholdHasOneRow(t *testing.T) {
 func TestNewThresholdsApplyToIdleClients(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, shadow := pgtest.Database(t), plan("")
+	url := pgtest.Database(t)
+	shadow := plan("")
 	shadow.Mode = "Shadow"
 	eu := startWith(t, url, "eu", shadow)
 	eu.ask(customer{"alice", 100, 1}, 90)
@@ -131,7 +136,8 @@ func TestAnOutageOnlyDelaysCrossings(t *testing.T) {
 func TestPoolsShareTheNumberOfAClient(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, l := pgtest.Database(t), plan("Global", 80)
+	url := pgtest.Database(t)
+	l := plan("Global", 80)
 	eu, us := startWith(t, url, "eu", l), startWith(t, url, "us", l)
 	awaitLeft := func(c customer, want limit.Amount) {
 		t.Helper()

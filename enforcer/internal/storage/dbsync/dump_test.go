@@ -28,7 +28,8 @@ func runDocumented(t *testing.T, start, url, dir string) {
 	command := strings.Replace(string(line[0]), program, pgtest.Program(t, program), 1)
 	wait.For(t, "the restore", func() error {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "URL="+url)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "URL="+url)
 		out, err := cmd.CombinedOutput()
 		if err != nil && !strings.Contains(string(out), "deadlock detected") { // after which the page says to run it again
 			t.Fatalf("%s: %v\n%s", line[0], err, out)
@@ -42,7 +43,8 @@ func TestTheDocumentedRestoreWhileEnforcersRun(t *testing.T) {
 	t.Parallel()
 	for name, replaced := range map[string]bool{"the same database": false, "a new database": true} {
 		t.Run(name, func(t *testing.T) {
-			server, dir := pgtest.Start(t), t.TempDir()
+			server := pgtest.Start(t)
+			dir := t.TempDir()
 			server.Exec("CREATE DATABASE counts")
 			url := strings.Replace(server.URL(), "/postgres?", "/counts?", 1)
 			retired, eu := start(t, url, "retired"), start(t, url, "eu")
@@ -68,7 +70,9 @@ func TestTheDocumentedRestoreWhileEnforcersRun(t *testing.T) {
 func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	earlier, url, dir := pgtest.Database(t), pgtest.Database(t), t.TempDir()
+	earlier := pgtest.Database(t)
+	url := pgtest.Database(t)
+	dir := t.TempDir()
 	sql, err := os.ReadFile("testdata/schema-2.sql")
 	if err == nil {
 		_, err = connect(t, earlier).Exec(t.Context(), string(sql))

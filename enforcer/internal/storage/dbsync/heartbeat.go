@@ -69,11 +69,14 @@ FROM sluice.enforcers WHERE seen_at > now() - interval '25 hours'`
 
 // sendHeartbeat tells the other enforcers about this one, and acts on what they have said.
 func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
-	seed, b, r := s.engine.Seed(), &pgx.Batch{}, &roster{}
+	seed := s.engine.Seed()
+	b := &pgx.Batch{}
+	r := &roster{}
 	if seed.Value != s.seed {
 		return errChanged
 	}
-	if s.heartbeatAt = s.Now().Add(heartbeatInterval); s.comparison == nil {
+	s.heartbeatAt = s.Now().Add(heartbeatInterval)
+	if s.comparison == nil {
 		s.writtenUntil = limit.Instant(s.wroteAt.Load())
 	}
 	if s.heartbeat == 0 {
@@ -87,7 +90,8 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 	}
 	var owned []byte
 	if s.owned != s.sentOwned {
-		owned, s.sentOwned = s.owned[:], s.owned
+		owned = s.owned[:]
+		s.sentOwned = s.owned
 	}
 	last := s.heartbeat
 	s.heartbeat = 1 + rand.Int64N(1<<62) //nolint:gosec // no secret
@@ -163,18 +167,22 @@ func (s *session) advance(r *roster, m *engine.Members) {
 		}
 		s.poolWrittenUntil = max(s.poolWrittenUntil, until)
 	}
-	pools, written := r.sharing(s.seed), s.Now()
+	pools := r.sharing(s.seed)
+	written := s.Now()
 	for _, until := range pools {
 		written = min(written, until)
 	}
 	global := s.others.advance(s.Now(), limit.Instant(s.polledAt.Load()), written)
 	s.setStored(func(st *record.Stored) {
-		s.status.OtherVersions, st.Shared = s.otherVersions(r, pools), len(pools) > 1
-		if s.status.Pools = nil; len(s.globals) > 0 {
+		s.status.OtherVersions = s.otherVersions(r, pools)
+		st.Shared = len(pools) > 1
+		s.status.Pools = nil
+		if len(s.globals) > 0 {
 			s.status.Pools = slices.Sorted(maps.Keys(pools))
 		}
 		if s.poolWrittenUntil != 0 {
-			st.Pool, st.Global = s.poolWrittenUntil, global
+			st.Pool = s.poolWrittenUntil
+			st.Global = global
 		}
 	})
 }
@@ -189,7 +197,9 @@ type progress struct {
 // and after the owners have passed the rows on: a pool that was cut off writes hours of them at once.
 func (p *progress) advance(now, polledAt, written limit.Instant) limit.Instant {
 	if polledAt.Sub(p.nextAt) > limit.Span(freshTime) {
-		p.until, p.next, p.nextAt = p.next, written, now
+		p.until = p.next
+		p.next = written
+		p.nextAt = now
 	}
 	p.until, p.next = min(p.until, written), min(p.next, written)
 	return p.until
@@ -203,10 +213,12 @@ func (r *roster) sharing(seed [16]byte) map[string]limit.Instant {
 		if sp.seed.Value != seed || len(sp.globals) == 0 || r.latestOf(sp.pool).seed.Value != seed {
 			continue
 		}
-		until, runs := limit.Instant(0), false
+		until := limit.Instant(0)
+		runs := false
 		for _, e := range r.enforcers {
 			if e.space == sp.id {
-				until, runs = max(until, e.poolWrittenUntil), runs || !e.stopped && e.age < sp.age+freshTime
+				until = max(until, e.poolWrittenUntil)
+				runs = runs || !e.stopped && e.age < sp.age+freshTime
 			}
 		}
 		if runs {
@@ -228,7 +240,8 @@ func (s *session) noteStrangers(r *roster, m *engine.Members) {
 			strangers = append(strangers, e.node)
 		}
 	}
-	now, conflict := s.Now(), ""
+	now := s.Now()
+	conflict := ""
 	if len(strangers) == 0 || s.strangersSince == 0 {
 		s.strangersSince = now
 	}

@@ -28,8 +28,10 @@ func (s *session) queueLimits(b *pgx.Batch, snapshot *policy.Snapshot) {
 	var namespaces, policies, names []string
 	for i := range snapshot.Meters {
 		if m := &snapshot.Meters[i]; m.Variant == 0 && s.engine.RecordRule(m.Limit, 0) != nil {
-			ids, names = append(ids, int64(m.Limit)), append(names, s.tender.Text(m.Quota.Limit))
-			namespaces, policies = append(namespaces, s.tender.Text(m.Quota.Namespace)), append(policies, s.tender.Text(m.Quota.Policy))
+			ids = append(ids, int64(m.Limit))
+			names = append(names, s.tender.Text(m.Quota.Limit))
+			namespaces = append(namespaces, s.tender.Text(m.Quota.Namespace))
+			policies = append(policies, s.tender.Text(m.Quota.Policy))
 		}
 	}
 	b.Queue(limitsSQL, ids, namespaces, policies, names)
@@ -52,13 +54,15 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 	}
 	slices.SortFunc(batch, func(a, b engine.Name) int { return record.CompareKeys(a.Key, b.Key) })
 	batch = slices.CompactFunc(batch, func(a, b engine.Name) bool { return a.Key == b.Key })
-	counters, keys := make([][16]byte, len(batch)), make([]string, len(batch))
+	counters := make([][16]byte, len(batch))
+	keys := make([]string, len(batch))
 	for i, name := range batch {
 		parts := make([]string, len(name.Parts))
 		for j, part := range name.Parts {
 			parts[j] = `"` + arrayEscapes.Replace(s.tender.Text(part)) + `"`
 		}
-		counters[i], keys[i] = uuidOf(name.Key), "{"+strings.Join(parts, ",")+"}"
+		counters[i] = uuidOf(name.Key)
+		keys[i] = "{" + strings.Join(parts, ",") + "}"
 	}
 	return len(batch) > batchRows/4, s.tender.Exec(ctx, clientsSQL, counters, keys)
 }

@@ -40,7 +40,9 @@ func checkBillsInOwnPeriods(t *testing.T, clients int) {
 		client string
 		start  int64
 	}
-	url, admitted, denied := pgtest.Database(t), map[period]int64{}, 0
+	url := pgtest.Database(t)
+	admitted := map[period]int64{}
+	denied := 0
 	eu := startWith(t, url, "eu", plan("", 100))
 	for round := range 3 { // twice on 15 March, and then on the 31st
 		if round == 2 {
@@ -48,7 +50,8 @@ func checkBillsInOwnPeriods(t *testing.T, clients int) {
 		}
 		for i := range clients {
 			c := customer{fmt.Sprint("c", i), 1000 + i + round*(i%3-1)*300, 1 + i%31} // a third is lowered, and a third is raised
-			p, cost := period{c.name, periodOf(eu.now().Time(), c.day).Unix()}, int64(c.quota*2/5)
+			p := period{c.name, periodOf(eu.now().Time(), c.day).Unix()}
+			cost := int64(c.quota * 2 / 5)
 			fits := admitted[p]+cost <= int64(c.quota)
 			if got := !eu.ask(c, limit.Amount(cost)).Verdict.Denied; got != fits {
 				t.Fatalf("%+v has used %d, and a cost of %d is admitted: %v", c, admitted[p], cost, got)

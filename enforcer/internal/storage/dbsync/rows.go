@@ -39,7 +39,8 @@ type filter struct {
 func newFilter(pool string, seed [16]byte, globals []uint64) filter {
 	f := filter{own: spaceID(pool, seed), shared: spaceID("", seed), globals: map[uint64]bool{}, globalIDs: []int64{}}
 	for _, id := range globals {
-		f.globals[id], f.globalIDs = true, append(f.globalIDs, int64(id))
+		f.globals[id] = true
+		f.globalIDs = append(f.globalIDs, int64(id))
 	}
 	return f
 }
@@ -243,11 +244,15 @@ func (s *session) readChanges(rows pgx.Rows) error {
 	var counter *[16]byte
 	var data, pending []byte
 	tag, err := pgx.ForEachRow(rows, []any{&snapshot, &counter, &data}, func() error {
-		if s.poller.Extend(); snapshot != nil {
+		s.poller.Extend()
+		if snapshot != nil {
 			s.cursor = *snapshot // an error ends the session, so no row is skipped
-		} else if pending = record.AppendData(pending, keyOf(*counter), data); len(pending) >= mergeBytes {
-			defer func() { pending = pending[:0] }()
-			return s.merge(pending)
+		} else {
+			pending = record.AppendData(pending, keyOf(*counter), data)
+			if len(pending) >= mergeBytes {
+				defer func() { pending = pending[:0] }()
+				return s.merge(pending)
+			}
 		}
 		return nil
 	})

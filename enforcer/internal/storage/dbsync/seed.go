@@ -91,12 +91,14 @@ func (s *Syncer) findSeed(ctx context.Context) error {
 	defer cancel()
 	var proposal [16]byte
 	_, _ = rand.Read(proposal[:]) // never fails
-	b, r := &pgx.Batch{}, &roster{}
+	b := &pgx.Batch{}
+	r := &roster{}
 	r.queueSeeds(b, proposal)
 	if err := s.tender.Send(ctx, b); err != nil {
 		return err
 	}
-	if s.found = r.latestOf(s.Pool); s.found.seed.Value != r.sharedSeed && !s.found.hasCounts(s.started) {
+	s.found = r.latestOf(s.Pool)
+	if s.found.seed.Value != r.sharedSeed && !s.found.hasCounts(s.started) {
 		s.found = space{seed: gossip.Seed{Value: r.sharedSeed, Born: s.started}}
 	}
 	return nil
@@ -126,7 +128,8 @@ func (s *Syncer) noteLoss(seed [16]byte, text string) {
 
 // chooseSeed changes the seed of the pool or the shared one, if the rules above allow it.
 func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) error {
-	now, apart := s.Now(), ""
+	now := s.Now()
+	apart := ""
 	_, complete := s.heartbeatsOf(r, m)
 	own := r.find(func(sp space) bool { return sp.id == s.own })
 	hasCounts := r.hasCounts(now, &own)
@@ -189,7 +192,8 @@ func (s *session) adopt(seed [16]byte, losesCounts bool, why string) error {
 	if err := s.engine.AdoptSeed(s.Now(), seed); err != nil {
 		return err
 	}
-	if s.startedWithout = false; losesCounts {
+	s.startedWithout = false
+	if losesCounts {
 		s.noteLoss(s.seed, why)
 	} else {
 		s.Log.Warn("the pool has no counts of long limits, and takes the hash seed in the database; its short limits reset once")

@@ -85,7 +85,8 @@ func TestTheOnlyPoolWithCountsKeepsThem(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	eu, us := start(t, url, "eu"), running(t, url, "us")
+	eu := start(t, url, "eu")
+	us := running(t, url, "us")
 	us.spend(global, "alice", 12)
 	us.run()
 	wait.For(t, "one seed", func() error {
@@ -114,7 +115,8 @@ func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
 	n.spend(perPool, "alice", 2)
 	server.Restart()
 	n.awaitUsed(perPool, "alice", 30)
-	if n.awaitSync(); !n.report().Lost {
+	n.awaitSync()
+	if !n.report().Lost {
 		t.Errorf("the pool reports %+v", n.report())
 	}
 	awaitBill(t, server.URL(), "eu pool alice 2, eu pool alice 30")
@@ -129,7 +131,8 @@ func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
 	n.stop()
 	n = running(t, url, "eu")
 	n.spend(perPool, "alice", 2)
-	if n.run().awaitSync(); !n.report().Lost {
+	n.run().awaitSync()
+	if !n.report().Lost {
 		t.Errorf("the pool reports %+v", n.report())
 	}
 	n.stop()
@@ -139,7 +142,8 @@ func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
 func TestTheSharedSeedStaysWithAPoolWithoutRecords(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, hasCounts := pgtest.Database(t), func(o *Options) { o.Counters = func() int { return 1 } }
+	url := pgtest.Database(t)
+	hasCounts := func(o *Options) { o.Counters = func() int { return 1 } }
 	start(t, url, "eu", hasCounts)
 	us := running(t, url, "us", hasCounts).run()
 	wait.For(t, "us to stay apart", func() error { return unless(us.report().Database.Apart != "", "us has replaced the seed of eu") })

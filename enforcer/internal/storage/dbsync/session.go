@@ -67,7 +67,10 @@ func (s *session) begin(ctx context.Context) error {
 	if err := s.tender.Connect(ctx); err != nil { // names depend on the encoding of the database
 		return err
 	}
-	s.setStored(func(st *record.Stored) { st.Lists, st.GlobalLimits = true, s.globals })
+	s.setStored(func(st *record.Stored) {
+		st.Lists = true
+		st.GlobalLimits = s.globals
+	})
 	s.followOwners()
 	s.engine.Names().Repeat()
 	s.engine.Records().RepeatVoided()
@@ -76,7 +79,10 @@ func (s *session) begin(ctx context.Context) error {
 
 // run syncs until an error, or until ctx ends. It returns nil if it has written the last changes.
 func (s *session) run(ctx context.Context) error {
-	defer s.setStored(func(st *record.Stored) { st.Lists, st.Behind = false, true })
+	defer s.setStored(func(st *record.Stored) {
+		st.Lists = false
+		st.Behind = true
+	})
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
@@ -145,7 +151,8 @@ func (s *session) writeRest(ctx context.Context) error {
 	}
 	for more := true; more && ctx.Err() == nil; {
 		var err error
-		if more = s.comparison != nil; more {
+		more = s.comparison != nil
+		if more {
 			err = s.compare(ctx)
 		} else {
 			more, err = s.writeNames(ctx)
@@ -172,7 +179,8 @@ func (s *session) write(ctx context.Context) (more bool, _ error) {
 	var rows []record.Row
 	w := &record.Watch{Now: began, Thresholds: s.watched.Thresholds}
 	for part := range record.Parts {
-		if rows = s.engine.Records().TakeChanges(rows, part, w); len(rows)+len(w.Found) < batchRows && part < record.Parts-1 {
+		rows = s.engine.Records().TakeChanges(rows, part, w)
+		if len(rows)+len(w.Found) < batchRows && part < record.Parts-1 {
 			continue
 		}
 		if err := s.writeRows(ctx, &s.writer, rows); err != nil {
@@ -181,7 +189,8 @@ func (s *session) write(ctx context.Context) (more bool, _ error) {
 		if err := s.writeNewCrossings(ctx, w); err != nil {
 			return false, err
 		}
-		if rows = rows[:0]; ctx.Err() != nil {
+		rows = rows[:0]
+		if ctx.Err() != nil {
 			return false, nil
 		}
 	}

@@ -59,7 +59,9 @@ func TestALimitThatBecomesGlobalAddsUpTheCounts(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	eu, us, asia := start(t, url, "eu"), start(t, url, "us"), start(t, url, "asia")
+	eu := start(t, url, "eu")
+	us := start(t, url, "us")
+	asia := start(t, url, "asia")
 	for n, cost := range map[*node]limit.Amount{eu: 30, us: 12, asia: 1} {
 		n.spend(perPool, "alice", cost)
 		n.awaitSync()
@@ -77,7 +79,8 @@ func TestALimitThatBecomesGlobalAddsUpTheCounts(t *testing.T) {
 func TestABanOfAGlobalLimitAppliesInAllPools(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, banning := pgtest.Database(t), global
+	url := pgtest.Database(t)
+	banning := global
 	banning.Ban = "1h"
 	eu := start(t, url, "eu")
 	eu.setLimits(banning)
@@ -110,7 +113,8 @@ func TestAPollReadsALateCommit(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	reader, slow := start(t, url, "eu"), prepare(t, url, "us")
+	reader := start(t, url, "eu")
+	slow := prepare(t, url, "us")
 	slow.spend(global, "alice", 7)
 	var rows []record.Row
 	for part := range record.Parts {
@@ -144,7 +148,8 @@ func TestManyRecordsTakeSeveralPages(t *testing.T) {
 	if got := n.engine.Records().Len(); got != clients {
 		t.Errorf("the next enforcer has %d records, want %d", got, clients)
 	}
-	if n.run().awaitSync(); n.report().Database.RowsWritten != 0 {
+	n.run().awaitSync()
+	if n.report().Database.RowsWritten != 0 {
 		t.Errorf("it has written %d rows that the database had", n.report().Database.RowsWritten)
 	}
 }
@@ -264,7 +269,8 @@ func TestAPollSkipsTheRowsOfADump(t *testing.T) {
 	}
 	n.awaitSync()
 	before := n.report().Database.RowsRead
-	if n.awaitSync(); n.report().Database.RowsRead != before {
+	n.awaitSync()
+	if n.report().Database.RowsRead != before {
 		t.Error("each poll reads the rows again")
 	}
 }

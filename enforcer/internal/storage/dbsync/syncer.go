@@ -89,8 +89,11 @@ type loss struct {
 // Open looks up the hash seed of the pool. It waits for the database for a few seconds.
 func Open(ctx context.Context, o Options) *Syncer {
 	s := &Syncer{Options: o, started: o.Now()}
-	s.syncedAt, s.stored = s.started, record.Stored{Name: o.Pool, Behind: true}
-	s.writer, s.tender, s.poller = postgres.Connection{Source: o.Source}, postgres.Connection{Source: o.Source}, postgres.Connection{Source: o.Source}
+	s.syncedAt = s.started
+	s.stored = record.Stored{Name: o.Pool, Behind: true}
+	s.writer = postgres.Connection{Source: o.Source}
+	s.tender = postgres.Connection{Source: o.Source}
+	s.poller = postgres.Connection{Source: o.Source}
 	if err := s.findSeed(ctx); err != nil {
 		s.startedWithout = true
 		s.fail(err)
@@ -117,7 +120,8 @@ func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 // load reads the records of the whole pool, because the enforcer may own any key once it has joined. If it has to stop early, the
 // engine lacks records until the first comparisons.
 func (s *Syncer) load(ctx context.Context) error {
-	records, began := s.engine.Records(), s.Now()
+	records := s.engine.Records()
+	began := s.Now()
 	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
 	loggedAt := began
 	var after limit.Key
@@ -129,7 +133,8 @@ func (s *Syncer) load(ctx context.Context) error {
 		if err := records.Load(s.Now(), p.data); err != nil {
 			return err
 		}
-		if after = p.last; s.Now().Sub(loggedAt) > 5*limit.Second {
+		after = p.last
+		if s.Now().Sub(loggedAt) > 5*limit.Second {
 			loggedAt = s.Now()
 			s.Log.Info("reading the usage records from the database", "records", records.Len())
 		}
@@ -232,7 +237,8 @@ func (s *Syncer) noteSync(at limit.Instant) {
 	if s.status.Problem != "" {
 		s.Log.Info("the enforcer syncs with the database again")
 	}
-	s.syncedAt, s.status.Problem = at, ""
+	s.syncedAt = at
+	s.status.Problem = ""
 }
 
 func (s *Syncer) noteAdvance() {
@@ -258,8 +264,10 @@ func (s *Syncer) Describe(r *report.Storage) {
 	unwritten := s.engine.Records().Unwritten()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, status := s.Now(), s.status
-	status.SyncAge, status.Unwritten = time.Duration(now.Sub(s.syncedAt)).Seconds(), unwritten
+	now := s.Now()
+	status := s.status
+	status.SyncAge = time.Duration(now.Sub(s.syncedAt)).Seconds()
+	status.Unwritten = unwritten
 	if s.syncedAt == s.started && status.Problem == "" {
 		status.Problem = "the first sync has not finished"
 	}
@@ -267,11 +275,13 @@ func (s *Syncer) Describe(r *report.Storage) {
 	if status.LacksCounts && status.Problem != "" {
 		status.Problem += "; " + WithoutCounts
 	}
-	switch r.Database = &status; {
+	r.Database = &status
+	switch {
 	case r.Problem != "":
 	case s.conflict != "":
 		r.Problem = s.conflict
 	case now < s.loss.until:
-		r.Problem, r.Lost = s.loss.text, true
+		r.Problem = s.loss.text
+		r.Lost = true
 	}
 }

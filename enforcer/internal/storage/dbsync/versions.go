@@ -24,7 +24,9 @@ func versionsOf(s *policy.Snapshot) map[uint64]limitVersion {
 	all := map[uint64]limitVersion{}
 	for i := range s.Meters {
 		if m := &s.Meters[i]; m.Global {
-			p, q, h := &m.Params, m.Quota, fnv.New64a()
+			p := &m.Params
+			q := m.Quota
+			h := fnv.New64a()
 			h.Write(fmt.Appendf(nil, "%d %d %d %d %d %d %d %s", all[m.Limit].digest, p.Algorithm(), p.Requests(), p.Burst(), p.Per(), p.Calendar(), p.StartDay(), p.Zone().Name()))
 			all[m.Limit] = limitVersion{q.Namespace + "/" + q.Policy + "/" + q.Limit, h.Sum64()}
 		}

@@ -14,7 +14,9 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	eu, us, shorter := start(t, url, "eu"), prepare(t, url, "us"), global
+	eu := start(t, url, "eu")
+	us := prepare(t, url, "us")
+	shorter := global
 	shorter.Rate.Per = "1h"
 	us.setLimits(shorter)
 	us.run().awaitSync()
@@ -33,7 +35,10 @@ func TestPoolsReportOtherVersions(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	eu, us, shorter, larger := start(t, url, "eu"), start(t, url, "us"), global, perPool
+	eu := start(t, url, "eu")
+	us := start(t, url, "us")
+	shorter := global
+	larger := perPool
 	await := func(n *node, want ...string) {
 		t.Helper()
 		wait.For(t, "the report of other versions", func() error {
@@ -41,7 +46,8 @@ func TestPoolsReportOtherVersions(t *testing.T) {
 			return unless(len(d.Pools) == 2 && slices.Equal(d.OtherVersions, want), "%s reports %+v, want %q", n.Pool, d, want)
 		})
 	}
-	shorter.Rate.Per, larger.Rate.Requests = "1h", 2*quota
+	shorter.Rate.Per = "1h"
+	larger.Rate.Requests = 2 * quota
 	us.setLimits(perPool, shorter)
 	await(eu, "shop/global/global in us")
 	await(us, "shop/global/global in eu")
@@ -52,7 +58,8 @@ func TestPoolsReportOtherVersions(t *testing.T) {
 
 func TestAPoolOfAnEarlierReleaseHasNoVersions(t *testing.T) {
 	var sp space
-	if sp.readGlobals([]int64{7, -8}); !slices.Equal(sp.globals, []uint64{7, 1<<64 - 8}) || len(sp.versions) > 0 {
+	sp.readGlobals([]int64{7, -8})
+	if !slices.Equal(sp.globals, []uint64{7, 1<<64 - 8}) || len(sp.versions) > 0 {
 		t.Errorf("the space is %+v", sp)
 	}
 }

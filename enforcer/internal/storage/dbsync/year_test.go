@@ -217,7 +217,8 @@ func (s *shop) changeTerms() {
 			t.unlimited = !t.unlimited && s.rand.IntN(2) == 0
 		}
 	}
-	slot, next := s.snapshot.Tables.Of(customerTable), s.rows()
+	slot := s.snapshot.Tables.Of(customerTable)
+	next := s.rows()
 	s.must(s.engine.FollowTable(s.now(), customerTable, slot.Load(), next))
 	slot.Store(next)
 }
@@ -228,7 +229,8 @@ func (s *shop) serve(customer int) {
 	if s.rand.IntN(stepsPerDay*[]int{1, 5, 25}[customer%3]) > 0 {
 		return
 	}
-	cost, kind := 1+s.rand.Int64N(400), s.rand.IntN(8)
+	cost := 1 + s.rand.Int64N(400)
+	kind := s.rand.IntN(8)
 	act := func(client string) bool { return s.send(client, customer, cost) }
 	switch kind {
 	case 0:
@@ -250,7 +252,8 @@ func (s *shop) request(client string, customer int, cost int64) *request.Request
 		for _, f := range s.terms[customer].fields() {
 			headers["x-"+f.Column] = f.Value
 		}
-		req.Domain, req.HTTP.Headers = "headers", headers
+		req.Domain = "headers"
+		req.HTTP.Headers = headers
 	}
 	return req
 }
@@ -323,7 +326,8 @@ func (s *shop) bill() {
 func (s *shop) checkInvoices() {
 	s.bill()
 	all := slices.SortedFunc(maps.Values(s.invoices), func(a, b invoice) int { return a.Start.Compare(b.Start) })
-	billedUntil, billed := map[string]time.Time{}, map[string]int64{}
+	billedUntil := map[string]time.Time{}
+	billed := map[string]int64{}
 	moved := 0
 	for _, in := range all {
 		if in.Start.Before(billedUntil[in.Customer]) {

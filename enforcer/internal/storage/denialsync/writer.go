@@ -72,7 +72,8 @@ func (w *Writer) Add(sums []denial.Sum) {
 			w.rows = append(w.rows, newRow(s))
 			continue
 		}
-		w.omitted.Reason, w.omitted.Node = denial.Omitted, s.Node
+		w.omitted.Reason = denial.Omitted
+		w.omitted.Node = s.Node
 		w.omitted.Add(&s)
 	}
 	select {
@@ -98,7 +99,8 @@ func (w *Writer) Run(ctx context.Context) {
 		case <-retry:
 		}
 		err := w.writeAll(ctx)
-		if retry = nil; err != nil {
+		retry = nil
+		if err != nil {
 			retry = time.After(retryDelay)
 		}
 		if ctx.Err() == nil {
@@ -136,8 +138,10 @@ func (w *Writer) writeAll(ctx context.Context) error {
 func (w *Writer) next(written int) []row {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.rows = slices.Delete(w.rows, 0, written); w.omitted.Count > 0 && len(w.rows) < maxRows {
-		w.rows, w.omitted = append(w.rows, newRow(w.omitted)), denial.Sum{}
+	w.rows = slices.Delete(w.rows, 0, written)
+	if w.omitted.Count > 0 && len(w.rows) < maxRows {
+		w.rows = append(w.rows, newRow(w.omitted))
+		w.omitted = denial.Sum{}
 	}
 	return slices.Clone(w.rows[:min(len(w.rows), batchRows)])
 }

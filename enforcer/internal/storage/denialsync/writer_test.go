@@ -49,9 +49,15 @@ func wantRows(t *testing.T, w *Writer, sql string, want ...string) {
 
 func TestTheViewHasTheSumsOfTheLog(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	w, noon := newWriter(t, pgtest.Database(t)), time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
+	w := newWriter(t, pgtest.Database(t))
+	noon := time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 	plain := sumAt(noon, "bö")
-	plain.Key, plain.Shadow, plain.Rate, plain.Until, plain.RequestID, plain.TraceID = "b\x00ö'", true, "5/1m", noon.Add(time.Minute), "r", "t"
+	plain.Key = "b\x00ö'"
+	plain.Shadow = true
+	plain.Rate = "5/1m"
+	plain.Until = noon.Add(time.Minute)
+	plain.RequestID = "r"
+	plain.TraceID = "t"
 	w.Add([]denial.Sum{sumAt(noon, "alice"), plain})
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
@@ -79,7 +85,8 @@ func TestAnOutageCountsNothingTwiceAndHidesNothing(t *testing.T) {
 
 func TestTheCleanupDeletesOldDenials(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	w, day := newWriter(t, pgtest.Database(t)), 24*time.Hour
+	w := newWriter(t, pgtest.Database(t))
+	day := 24 * time.Hour
 	w.Add([]denial.Sum{sumAt(time.Now().Add(-31*day), "old"), sumAt(time.Now().Add(-29*day), "new")})
 	must(t, w.writeAll(t.Context()))
 	must(t, postgres.Maintain(t.Context(), w.connection.Conn, time.Now()))

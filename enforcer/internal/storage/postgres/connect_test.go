@@ -88,7 +88,8 @@ func TestTLS(t *testing.T) {
 	pairs := fmt.Sprintf("host=127.0.0.1 port=%s dbname=postgres user=%s password=%s", u.Port(), pgtest.User, pgtest.Password)
 	named := filepath.Join(t.TempDir(), "named.crt")
 	writeFile(t, named, string(ca.PEM))
-	right, wrong := map[string][]byte{"ca.crt": ca.PEM}, map[string][]byte{"ca.crt": other.PEM}
+	right := map[string][]byte{"ca.crt": ca.PEM}
+	wrong := map[string][]byte{"ca.crt": other.PEM}
 	for name, tc := range map[string]struct {
 		url   string
 		files map[string][]byte
@@ -162,7 +163,8 @@ func TestUnsuitableServers(t *testing.T) {
 	replica := pgtest.StartWith(t, pgtest.Options{Settings: []string{"default_transaction_read_only=on"}})
 	wantProblem(t, tryConnect(t, Source{URL: replica.URL()}), "connect to the primary")
 	both := urlOf(t, pgtest.Database(t))
-	both.Host, both.Path = urlOf(t, replica.URL()).Host+","+both.Host, "/postgres"
+	both.Host = urlOf(t, replica.URL()).Host + "," + both.Host
+	both.Path = "/postgres"
 	wantProblem(t, tryConnect(t, Source{URL: both.String()}), "")
 }
 

@@ -34,7 +34,10 @@ func takeClientParameters(parameters map[string]string) (*net.Dialer, error) {
 	parameters["application_name"] = cmp.Or(parameters["application_name"], parameters["fallback_application_name"], "sluice")
 	delete(parameters, "fallback_application_name")
 
-	on, idle, interval, count := 1, 0, 0, 0
+	on := 1
+	idle := 0
+	interval := 0
+	count := 0
 	for name, to := range map[string]*int{"keepalives": &on, "keepalives_idle": &idle, "keepalives_interval": &interval, "keepalives_count": &count} {
 		var err error
 		if *to, err = strconv.Atoi(cmp.Or(parameters[name], strconv.Itoa(*to))); err != nil {

@@ -13,8 +13,11 @@ func TestCleanupDeletesRecords(t *testing.T) {
 	type rows = []recordRow
 	hour := func(n time.Duration) time.Time { return march.Add(n * time.Hour) }
 	now, later := hour(51), hour(1000) // the first day ended 27 hours ago
-	cell, second, recent := cellAt(1, hour(5), 10), cellAt(1, hour(6), 20), cellAt(1, hour(50), 30)
-	lasting, point := cell.until(later), checkpointOf(1, hour(1), hour(6))
+	cell := cellAt(1, hour(5), 10)
+	second := cellAt(1, hour(6), 20)
+	recent := cellAt(1, hour(50), 30)
+	lasting := cell.until(later)
+	point := checkpointOf(1, hour(1), hour(6))
 	tests := map[string]struct {
 		goes, stays rows
 		totals      int64
@@ -61,7 +64,9 @@ func TestCleanupDeletesRecords(t *testing.T) {
 					t.Errorf("row %d exists: %t, want %t", i, !want, want)
 				}
 			}
-			if tokens, totals := db.tokens(), db.count("totals"); tokens != before || totals != tc.totals {
+			tokens := db.tokens()
+			totals := db.count("totals")
+			if tokens != before || totals != tc.totals {
 				t.Errorf("%d tokens and %d totals, want %d and %d", tokens, totals, before, tc.totals)
 			}
 		})
@@ -99,14 +104,17 @@ func TestCleanupWaitsForUnwrittenRows(t *testing.T) {
 
 func (db usageDB) expect(when string, records, tokens int64) {
 	db.t.Helper()
-	if r, n := db.count("records"), db.tokens(); r != records || n != tokens {
+	r := db.count("records")
+	n := db.tokens()
+	if r != records || n != tokens {
 		db.t.Fatalf("%s: %d records and %d tokens, want %d and %d", when, r, n, records, tokens)
 	}
 }
 
 func TestTotalIsFinal(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), march.Add(3*day)
+	db := newUsageDB(t)
+	now := march.Add(3 * day)
 	cell := cellAt(1, march, 10).until(march.Add(31 * day))
 	db.put(cell, resetOf(1, march.Add(time.Hour)).until(now))
 	db.cleanUp(now)
@@ -120,7 +128,8 @@ func TestTotalIsFinal(t *testing.T) {
 
 func TestRetention(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, april := newUsageDB(t), march.AddDate(0, 1, 0)
+	db := newUsageDB(t)
+	april := march.AddDate(0, 1, 0)
 	last := cellAt(1, april.Add(-time.Hour), 20).until(april.Add(12 * day))
 	db.put(cellAt(1, march, 10), cellAt(2, march, 1), last)
 	db.exec("INSERT INTO sluice.clients (counter, key, written_at) VALUES ($1, '{a}', $3), ($2, '{b}', $3)", hashOf(1), hashOf(2), march)
@@ -147,7 +156,8 @@ func TestRetention(t *testing.T) {
 
 func TestCleanupDeletesPoolsAndKeys(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), march.Add(10*day)
+	db := newUsageDB(t)
+	now := march.Add(10 * day)
 	for node, age := range map[string]time.Duration{"live": 0, "silent": time.Hour, "crashed": 2 * time.Hour} {
 		db.beat(beat{pool: "eu", node: node, seen: now.Add(-age), written: now, retention: 400 * day})
 	}
@@ -183,7 +193,8 @@ func TestCleanupHasOneRate(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	shared := newUsageDB(t)
 	for _, callers := range []time.Duration{1, 4} {
-		db, start := shared.cleared(t), march.Add(day)
+		db := shared.cleared(t)
+		start := march.Add(day)
 		for client := range 32 {
 			db.put(cellAt(client, march, 1).unbilled())
 		}
@@ -211,7 +222,8 @@ func TestStepIsBounded(t *testing.T) {
 
 func TestCleanupDoesNotRunAheadOfTheDatabase(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), time.Now()
+	db := newUsageDB(t)
+	now := time.Now()
 	db.put(cellAt(0, now.UTC(), 1))
 	db.maintain(now.Add(1000 * day))
 	db.expect("after a step with a wrong clock", 1, 1)
@@ -220,8 +232,11 @@ func TestCleanupDoesNotRunAheadOfTheDatabase(t *testing.T) {
 // If the cleanup waited for a lock, this test would never end.
 func TestCleanupSkipsLockedRows(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), march.Add(3*day)
-	writer, cell, short := db.another(), cellAt(1, march, 10), cellAt(3, march, 1).unbilled()
+	db := newUsageDB(t)
+	now := march.Add(3 * day)
+	writer := db.another()
+	cell := cellAt(1, march, 10)
+	short := cellAt(3, march, 1).unbilled()
 	db.put(cell, cellAt(1, march.Add(time.Hour), 20), cellAt(2, march, 100), short)
 	writer.exec("BEGIN")
 	writer.put(cell.changed(11, 2), short.changed(2, 2))
@@ -234,7 +249,8 @@ func TestCleanupSkipsLockedRows(t *testing.T) {
 
 func TestOnlyOneStepRuns(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), march.Add(3*day)
+	db := newUsageDB(t)
+	now := march.Add(3 * day)
 	other := db.another()
 	other.exec("BEGIN")
 	other.maintain(now)
@@ -245,8 +261,10 @@ func TestOnlyOneStepRuns(t *testing.T) {
 
 func TestCleanupKeepsAnUpdateThatCommitsMeanwhile(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, now := newUsageDB(t), march.Add(3*day)
-	cleaner, cell := db.another(), cellAt(1, march, 10).until(now.Add(day))
+	db := newUsageDB(t)
+	now := march.Add(3 * day)
+	cleaner := db.another()
+	cell := cellAt(1, march, 10).until(now.Add(day))
 	db.put(cell, cellAt(1, march.Add(time.Hour), 20), resetOf(1, now))
 
 	// The step stops after it has read the rows, and before it locks them.

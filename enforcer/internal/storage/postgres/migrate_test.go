@@ -103,7 +103,8 @@ func TestReleasesShareASchema(t *testing.T) {
 func TestRolesThatWereBoundEarlierSeeTheDenials(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
-	conn, role := connectBare(t, database, nil), "team_"+urlOf(t, database).Path[1:]
+	conn := connectBare(t, database, nil)
+	role := "team_" + urlOf(t, database).Path[1:]
 	wantProblem(t, migrate(t.Context(), conn, migrations()[:3]), "")
 	_, err := conn.Exec(t.Context(), fmt.Sprintf("CREATE ROLE %s; SELECT sluice.bind_role('%[1]s', 'shop'); INSERT INTO sluice.role_bindings VALUES ('gone', 'shop')", role))
 	wantProblem(t, err, "")

@@ -22,7 +22,8 @@ func (db usageDB) login(t *testing.T, prefix string) (role string, _ usageDB) {
 // twoNamespaces returns a database with one row in each view, for shop and for bank.
 func twoNamespaces(t *testing.T) usageDB {
 	t.Helper()
-	db, other := newUsageDB(t), cellAt(2, march, 20)
+	db := newUsageDB(t)
+	other := cellAt(2, march, 20)
 	other.Limit = 2
 	db.put(cellAt(1, march, 10), other)
 	db.exec(`INSERT INTO sluice.limits VALUES (2, 'bank', 'api', 'monthly');

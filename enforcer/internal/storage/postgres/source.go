@@ -52,13 +52,15 @@ var (
 )
 
 func (s Source) config() (*pgx.ConnConfig, error) {
-	text, defaults := s.URL, url.Values(nil)
+	text := s.URL
+	defaults := url.Values(nil)
 	if s.URLFile != "" {
 		content, err := os.ReadFile(s.URLFile)
 		if path, ok := errors.AsType[*fs.PathError](err); ok {
 			return nil, fmt.Errorf("cannot read the file with the URL: %w", path.Err) // the path may be a URL by mistake
 		}
-		text, defaults = string(textfile.UTF8(content)), certificatesIn(filepath.Dir(s.URLFile))
+		text = string(textfile.UTF8(content))
+		defaults = certificatesIn(filepath.Dir(s.URLFile))
 	}
 	return parse(strings.TrimSpace(text), defaults)
 }

@@ -76,7 +76,8 @@ func TestRowsHaveTheBoundsOfEnforcers(t *testing.T) {
 	db := newUsageDB(t)
 	check := func(key string, fields ...table.Field) {
 		t.Helper()
-		data, want := map[string]string{}, ""
+		data := map[string]string{}
+		want := ""
 		for _, f := range fields {
 			data[f.Column] = f.Value
 		}

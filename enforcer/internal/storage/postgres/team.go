@@ -19,7 +19,8 @@ func (s Source) ConnectAsTeam(ctx context.Context, notice func(string)) (*pgx.Co
 	if err != nil {
 		return nil, err
 	}
-	config.ConnectTimeout, config.DialFunc = cmp.Or(config.ConnectTimeout, connectTimeout), dialer.DialContext
+	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
+	config.DialFunc = dialer.DialContext
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // as in Connect
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {

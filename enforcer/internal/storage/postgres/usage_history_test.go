@@ -26,7 +26,8 @@ type bill map[usageKey]int64
 
 func (b bill) add(r recordRow, tokens int64) {
 	key := usageKey{map[int64]string{spaceEU: "eu", spaceUS: "us"}[r.Spaces[0]], r.Counter, r.PeriodStart.Unix()}
-	if b[key] += tokens; b[key] == 0 || r.PeriodStart.IsZero() {
+	b[key] += tokens
+	if b[key] == 0 || r.PeriodStart.IsZero() {
 		delete(b, key)
 	}
 }
@@ -118,7 +119,8 @@ func (h *history) beginCell() {
 		c = c.during(hour, hour.Add(time.Hour))
 	case 3: // a day in another time zone, or a short limit
 		start := hour.Add(-5 * time.Hour).Truncate(day).Add(5 * time.Hour)
-		if c = c.during(start, start.Add(day)); h.IntN(3) == 0 {
+		c = c.during(start, start.Add(day))
+		if h.IntN(3) == 0 {
 			c = c.unbilled()
 		}
 	}
@@ -142,7 +144,8 @@ func (h *history) request() {
 		h.admitted.add(h.cell, cost-20)
 		return
 	}
-	hold, kept := h.cell.Version+1, h.Int64N(2)*50
+	hold := h.cell.Version + 1
+	kept := h.Int64N(2) * 50
 	name := strconv.FormatInt(hold, 10)
 	h.update(0, func(holds map[string]int64) { holds[name] = kept })
 	if h.IntN(3) == 0 {
@@ -194,7 +197,10 @@ func (h *history) writeLate() {
 	if r.PeriodStart.IsZero() {
 		return
 	}
-	r.Writer, r.Hold, r.Holds, r.Tokens = h.Int64(), 0, nil, 1000
+	r.Writer = h.Int64()
+	r.Hold = 0
+	r.Holds = nil
+	r.Tokens = 1000
 	h.db.put(r)
 	if h.db.number("SELECT count(*) FROM sluice.totals WHERE counter = $1 AND period_start = $2 AND day = $3",
 		r.Counter, r.PeriodStart, (r.SliceEnd-1)/int64(day)) == 0 {
@@ -241,7 +247,8 @@ func (h *history) run() {
 		if h.IntN(2) == 0 {
 			h.cover()
 		}
-		if h.write(0.6); h.IntN(4) == 0 && len(h.written) > 0 {
+		h.write(0.6)
+		if h.IntN(4) == 0 && len(h.written) > 0 {
 			h.writeLate()
 		}
 		if h.IntN(3) == 0 {

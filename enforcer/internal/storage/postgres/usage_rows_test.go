@@ -75,28 +75,37 @@ func resetOf(client int, since time.Time) recordRow {
 
 // receipt returns the settlement of one of a cell's holds.
 func (r recordRow) receipt(hold, cost int64) recordRow {
-	r.Hold, r.Tokens, r.Version, r.Holds = hold, cost, 1, nil
+	r.Hold = hold
+	r.Tokens = cost
+	r.Version = 1
+	r.Holds = nil
 	return r
 }
 
 func (r recordRow) renewal(hold int64) recordRow {
-	r.Hold, r.Tokens, r.Version, r.Holds = hold, 0, 0, nil
+	r.Hold = hold
+	r.Tokens = 0
+	r.Version = 0
+	r.Holds = nil
 	return r
 }
 
 // holding returns a cell whose latest change was to add its only open hold.
 func (r recordRow) holding(hold, kept int64) recordRow {
-	r.Version, r.Holds = hold, map[string]int64{strconv.FormatInt(hold, 10): kept}
+	r.Version = hold
+	r.Holds = map[string]int64{strconv.FormatInt(hold, 10): kept}
 	return r
 }
 
 func (r recordRow) changed(tokens, version int64) recordRow {
-	r.Tokens, r.Version = tokens, version
+	r.Tokens = tokens
+	r.Version = version
 	return r
 }
 
 func (r recordRow) in(spaces ...int64) recordRow {
-	r.Spaces, r.Global = spaces, spaces[0] == spaceGlobal
+	r.Spaces = spaces
+	r.Global = spaces[0] == spaceGlobal
 	return r
 }
 
@@ -106,7 +115,8 @@ func (r recordRow) until(expires time.Time) recordRow {
 }
 
 func (r recordRow) during(start, end time.Time) recordRow {
-	r.PeriodStart, r.PeriodEnd = start, end
+	r.PeriodStart = start
+	r.PeriodEnd = end
 	return r
 }
 

@@ -60,9 +60,11 @@ func (db usageDB) lines(sql string, args ...any) []string {
 
 func TestUsageColumns(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	db, key := newUsageDB(t), limit.Key{Hi: 0x0123456789abcdef, Lo: 0xa}
+	db := newUsageDB(t)
+	key := limit.Key{Hi: 0x0123456789abcdef, Lo: 0xa}
 	named, unknown := cellAt(0, march, 1), cellAt(3, march, 8)
-	named.Counter, unknown.Limit = key.String(), 77
+	named.Counter = key.String()
+	unknown.Limit = 77
 	db.put(named, cellAt(2, march, 2).in(spaceGlobal, spaceEU), cellAt(2, march.Add(day), 4).in(spaceGlobal, spaceUS), unknown.in(spaceUS), cellAt(4, march, 0))
 	db.exec("INSERT INTO sluice.clients (counter, key) VALUES ($1, '{alice,GET}')", named.Counter)
 	const period = " 2021-03-01 00:00:00+00 2021-04-01 00:00:00+00 "

@@ -49,7 +49,8 @@ func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 	b = &pgx.Batch{}
 	namespaces, tables := split(names)
 	b.Queue(wantedSQL, namespaces, tables)
-	s.announced, s.announcedAt = all, s.now()
+	s.announced = all
+	s.announcedAt = s.now()
 	if !current { // try again soon, because the migration may be under way
 		s.announcedAt = s.announcedAt.Add(2*minPause - announceInterval)
 		return s.poller.Read(ctx, b)

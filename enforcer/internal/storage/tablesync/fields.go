@@ -27,14 +27,16 @@ func appendFields(fields []table.Field, array []byte) ([]table.Field, error) {
 	for at := headerBytes + dimensionBytes; at < len(array); {
 		var pair [2]string
 		for i := range pair {
-			if at += lengthBytes; at > len(array) {
+			at += lengthBytes
+			if at > len(array) {
 				return nil, errFields
 			}
 			length := int(int32(binary.BigEndian.Uint32(array[at-lengthBytes:]))) // -1 for NULL
 			if length < 0 || length > len(array)-at {
 				return nil, errFields
 			}
-			pair[i], at = text[at:at+length], at+length
+			pair[i] = text[at : at+length]
+			at += length
 		}
 		fields = append(fields, table.Field{Column: pair[0], Value: pair[1]})
 	}

@@ -61,11 +61,14 @@ func (s *Syncer) nextQueued() (next *entry) {
 
 // update reads a whole table or its changes, and puts the result in force. It returns false if the read has failed.
 func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
-	began, budget := s.now(), s.MaxBytes(e.Name.Namespace)
+	began := s.now()
+	budget := s.MaxBytes(e.Name.Namespace)
 	s.mu.Lock()
 	r := reader{conn: &s.loader, name: e.Name, editor: table.New(), room: s.roomLocked(e, budget)}
 	if !whole {
-		r.conn, r.editor, r.from = &s.poller, e.rows.Edit(), new(e.at)
+		r.conn = &s.poller
+		r.editor = e.rows.Edit()
+		r.from = new(e.at)
 	}
 	old := e.rows
 	s.mu.Unlock()
@@ -77,7 +80,8 @@ func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	took := s.now().Sub(began)
-	switch e.queuedAt = (time.Time{}); {
+	e.queuedAt = (time.Time{})
+	switch {
 	case s.entries[e.Name] != e || ctx.Err() != nil: // nobody wants the result
 	case errors.Is(err, errReload):
 		s.queueLocked(e)
@@ -89,8 +93,10 @@ func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
 		return false
 	default:
 		s.storeLocked(e, rows, r.at)
-		e.WrittenAt, e.PolledAt = time.UnixMicro(r.at.writtenAt), began
-		if s.noteLocked(e, ""); whole {
+		e.WrittenAt = time.UnixMicro(r.at.writtenAt)
+		e.PolledAt = began
+		s.noteLocked(e, "")
+		if whole {
 			s.Log.Info("loaded a table", "table", e.Name.String(), "rows", e.Rows, "bytes", e.Bytes, "took", took.Round(time.Millisecond))
 		}
 	}

@@ -50,7 +50,8 @@ FROM sluice.table_heads h JOIN unnest($1::text[], $2::text[]) AS wanted (namespa
 
 // poll brings each table up to date, or leaves it to the load loop.
 func (s *Syncer) poll(ctx context.Context, names []table.Name) error {
-	began, entries := s.now(), s.notQueued(names) // the heads may be older than a load that ends meanwhile
+	began := s.now()
+	entries := s.notQueued(names) // the heads may be older than a load that ends meanwhile
 	if err := s.announce(ctx, names); err != nil {
 		return err
 	}
@@ -81,7 +82,8 @@ func (s *Syncer) notQueued(names []table.Name) (entries []*entry) {
 // readHeads returns the current positions of the tables that exist.
 func (s *Syncer) readHeads(ctx context.Context, names []table.Name) (map[table.Name]position, error) {
 	namespaces, tables := split(names)
-	b, heads := &pgx.Batch{}, map[table.Name]position{}
+	b := &pgx.Batch{}
+	heads := map[table.Name]position{}
 	b.Queue(headsSQL, namespaces, tables).Query(func(rows pgx.Rows) error {
 		var name table.Name
 		var head position
@@ -104,7 +106,8 @@ func (s *Syncer) triage(e *entry, head position, began time.Time) bool {
 		s.noteLocked(e, errMissing.Error())
 		return false
 	}
-	switch e.WrittenAt = time.UnixMicro(head.writtenAt); {
+	e.WrittenAt = time.UnixMicro(head.writtenAt)
+	switch {
 	case e.Loaded && head.version == e.at.version:
 		e.PolledAt = began
 		s.noteLocked(e, "")

@@ -74,10 +74,12 @@ func TestOnlyWantedTablesCostAnything(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	w, e := connect(t, url), start(t, url)
+	w := connect(t, url)
+	e := start(t, url)
 	w.put(customers, "a", "pro")
 	const others = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()"
-	if e.awaitPolls(1); w.number(others) != 0 {
+	e.awaitPolls(1)
+	if w.number(others) != 0 {
 		t.Error("the enforcer connects without a table")
 	}
 	for range 2 {
@@ -101,11 +103,13 @@ func TestACopyAppearsAtOnce(t *testing.T) {
 	e := start(t, url, customers)
 	e.await(customers, "a=first")
 	for i, size := range []int{1000, maxChanges + 100} {
-		before, plan := e.Tables.Of(customers).Load(), strings.Repeat("x", i+1)
+		before := e.Tables.Of(customers).Load()
+		plan := strings.Repeat("x", i+1)
 		w.replace(many(size, plan))
 		var rows *table.Table
 		wait.For(t, "a change", func() error { rows = e.Tables.Of(customers).Load(); return unless(rows != before, "no change") })
-		if e.expect("a=" + plan); rows.Len() != size+1 {
+		e.expect("a=" + plan)
+		if rows.Len() != size+1 {
 			t.Errorf("requests have seen %d of %d rows", rows.Len(), size+1)
 		}
 	}
@@ -115,7 +119,8 @@ func TestATableAboveItsBudget(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	w, e := connect(t, url), start(t, url)
+	w := connect(t, url)
+	e := start(t, url)
 	w.put(customers, "a", "small")
 	w.put(partners, "a", strings.Repeat("x", 3000))
 	e.budget.Store(4000)
@@ -129,7 +134,8 @@ func TestATableAboveItsBudget(t *testing.T) {
 	retryAt := func() time.Time { e.mu.Lock(); defer e.mu.Unlock(); return e.entries[customers].retryAt }
 	first := retryAt()
 	e.ahead.Add(int64(maxPause))
-	if e.awaitPolls(2); !retryAt().Equal(first) {
+	e.awaitPolls(2)
+	if !retryAt().Equal(first) {
 		t.Error("the enforcer reads the table again, although nothing has changed")
 	}
 	e.want(customers)
@@ -181,7 +187,8 @@ func TestOutagesAndRestores(t *testing.T) {
 func TestTheRestoreOfADump(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	url, dump := pgtest.Database(t), filepath.Join(t.TempDir(), "dump")
+	url := pgtest.Database(t)
+	dump := filepath.Join(t.TempDir(), "dump")
 	run := func(program string, args ...string) {
 		wait.For(t, "the command to succeed", func() error { // the restore may lose a deadlock
 			out, err := exec.CommandContext(t.Context(), pgtest.Program(t, program), append(args, "--dbname", url)...).CombinedOutput()

@@ -137,7 +137,8 @@ func (s *Syncer) Status() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, name := range names {
-		if all[i].Name = name; s.entries[name] != nil {
+		all[i].Name = name
+		if s.entries[name] != nil {
 			all[i] = s.entries[name].Status
 		}
 	}
@@ -161,16 +162,19 @@ func (s *Syncer) Adopt(name table.Name, rows *table.Table, writtenAt, polledAt t
 		return false
 	}
 	s.storeLocked(e, rows, position{})
-	e.WrittenAt, e.PolledAt = writtenAt, polledAt
+	e.WrittenAt = writtenAt
+	e.PolledAt = polledAt
 	return true
 }
 
 // storeLocked puts rows in force.
 func (s *Syncer) storeLocked(e *entry, rows *table.Table, at position) {
 	s.Tables.Of(e.Name).Store(rows)
-	e.rows, e.at = rows, at
+	e.rows = rows
+	e.at = at
 	e.Loaded = true
-	e.Rows, e.Bytes = rows.Len(), rows.Bytes()
+	e.Rows = rows.Len()
+	e.Bytes = rows.Bytes()
 }
 
 // followWanted gives each wanted table an entry, and drops the rows of all others. It returns the sorted names.
@@ -226,14 +230,18 @@ func (s *Syncer) noteLocked(e *entry, problem string) {
 	default:
 		s.Log.Warn("cannot load a table", "table", e.Name.String(), "error", problem)
 	}
-	e.Tried, e.Problem, e.OverBudget = true, problem, false
+	e.Tried = true
+	e.Problem = problem
+	e.OverBudget = false
 }
 
 // refuseLocked notes that a version of a table does not fit.
 func (s *Syncer) refuseLocked(e *entry, v version, budget int64, took time.Duration) {
 	s.noteLocked(e, fmt.Sprintf("the tables of the namespace %s need more than their %d bytes: delete rows or columns, or raise maxSize in the pool's spec.tables",
 		e.Name.Namespace, budget))
-	e.OverBudget, e.refused, e.refusedRoom = true, v, s.roomLocked(e, budget)
+	e.OverBudget = true
+	e.refused = v
+	e.refusedRoom = s.roomLocked(e, budget)
 	s.pauseLocked(e, budgetPause*took)
 }
 

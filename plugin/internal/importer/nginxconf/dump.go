@@ -31,7 +31,8 @@ func split(dump []byte) (files []textfile.File) {
 		if i+1 < len(headings) {
 			end = headings[i+1][0]
 		}
-		path, text := string(dump[h[2]:h[3]]), bytes.TrimPrefix(dump[h[1]:end], []byte("\n"))
+		path := string(dump[h[2]:h[3]])
+		text := bytes.TrimPrefix(dump[h[1]:end], []byte("\n"))
 		if _, known := place[path]; !known { // a file that was cut from such output still has its heading
 			place[path] = len(files)
 			files = append(files, textfile.File{Path: path})

@@ -93,7 +93,8 @@ func (l *Loader) load(files []textfile.File, t *tree) (roots []Root, err error) 
 		if err != nil {
 			return nil, err
 		}
-		roots, sources = append(roots, Root{f.Path, directives}), append(sources, f)
+		roots = append(roots, Root{f.Path, directives})
+		sources = append(sources, f)
 	}
 	var unnamed []Root
 	for i, r := range roots {
@@ -125,7 +126,8 @@ func (e *expansion) file(f textfile.File, depth int) ([]*Directive, error) {
 func (e *expansion) block(directives []*Directive, depth int) ([]*Directive, error) {
 	all := make([]*Directive, 0, len(directives))
 	for _, d := range directives {
-		if e.directives++; e.directives > MaxDirectives {
+		e.directives++
+		if e.directives > MaxDirectives {
 			return nil, at(d, errTooMany)
 		}
 		if depth > MaxDepth {
@@ -157,12 +159,14 @@ func (e *expansion) directive(d *Directive, depth int) (all []*Directive, err er
 		if slices.Contains(e.open, absolute(f.Path)) {
 			return nil, at(d, fmt.Errorf("%s includes itself", f.Path))
 		}
-		if e.bytes += len(f.Text) + len(f.Path); e.bytes > maxBytes {
+		e.bytes += len(f.Text) + len(f.Path)
+		if e.bytes > maxBytes {
 			return nil, at(d, fmt.Errorf("the includes add up to more than %d MiB: import the configuration in parts", maxBytes>>20))
 		}
 		if !e.tree.used[string(f.Text)] {
 			text := string(f.Text)
-			e.used[text], e.tree.used[text] = true, true
+			e.used[text] = true
+			e.tree.used[text] = true
 		}
 		included, err := e.file(f, depth+1)
 		if err != nil {

@@ -70,7 +70,8 @@ const space = " \t\r\n"
 // take consumes n bytes.
 func (p *parser) take(n int) string {
 	text := p.rest[:n]
-	p.rest, p.line = p.rest[n:], p.line+strings.Count(text, "\n")
+	p.rest = p.rest[n:]
+	p.line += strings.Count(text, "\n")
 	return text
 }
 
@@ -97,7 +98,8 @@ func (p *parser) block(outer *Directive, depth int) ([]*Directive, error) {
 	}
 	all := []*Directive{}
 	for {
-		switch p.skip(); {
+		p.skip()
+		switch {
 		case p.rest == "" && outer == nil:
 			return all, nil
 		case p.rest == "":
@@ -119,7 +121,8 @@ func (p *parser) block(outer *Directive, depth int) ([]*Directive, error) {
 }
 
 func (p *parser) directive(depth int) (d *Directive, err error) {
-	if p.directives++; p.directives > MaxDirectives {
+	p.directives++
+	if p.directives > MaxDirectives {
 		return nil, errTooMany
 	}
 	d = &Directive{File: p.file, Line: p.line}
@@ -127,7 +130,8 @@ func (p *parser) directive(depth int) (d *Directive, err error) {
 		return nil, err
 	}
 	for {
-		switch p.skip(); {
+		p.skip()
+		switch {
 		case p.rest == "" || p.rest[0] == '}':
 			p.line = d.Line
 			return nil, errors.New(`this directive has no end: add ";"`)
@@ -206,7 +210,8 @@ func (p *parser) lua() (string, error) {
 		case '{':
 			depth++
 		case '}':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return p.take(n + 1)[1:n], nil
 			}
 		}

@@ -99,7 +99,8 @@ func within(folder, path string) bool {
 func (t *tree) single(path string, disk bool) match {
 	f, found := t.read(path, disk)
 	if same := t.names[filepath.Base(path)]; !found && !t.dump && len(same) == 1 {
-		f, found = t.files[same[0]], true
+		f = t.files[same[0]]
+		found = true
 	}
 	return match{[]textfile.File{f}, found}
 }
@@ -126,7 +127,8 @@ func (t *tree) glob(pattern string, disk bool) match {
 			continue
 		}
 		f, found := t.read(path, disk)
-		m.files, m.found = append(m.files, f), m.found && found
+		m.files = append(m.files, f)
+		m.found = m.found && found
 	}
 	return m
 }

@@ -37,13 +37,15 @@ func (b *body) readAmazon(p []byte) {
 		case m.at < size:
 			n = min(n, size-m.at)
 		default:
-			n, m.at = 0, 0
+			n = 0
+			m.at = 0
 			b.scanner.Reset()
 			if b.wrapper != nil {
 				*b.wrapper = wrapper{}
 			}
 		}
-		m.at, p = m.at+n, p[n:]
+		m.at += n
+		p = p[n:]
 	}
 }
 

@@ -56,7 +56,9 @@ func (b *body) begin(headers request.Lookup, mayBeTranscript bool) {
 	case encoding != "":
 		b.syntax = opaque
 	case media == amazonStreamType:
-		b.syntax, b.framed, b.stream = amazonStream, true, true
+		b.syntax = amazonStream
+		b.framed = true
+		b.stream = true
 	}
 }
 
@@ -77,7 +79,9 @@ func (b *body) decide(p []byte) (n int) {
 		case c == '{' || c == '[':
 			b.syntax = plainJSON
 		case b.stream || strings.IndexByte("deir:", c) >= 0: // data, event, id, retry, or a comment
-			b.syntax, b.framed, b.stream = eventStream, true, true
+			b.syntax = eventStream
+			b.framed = true
+			b.stream = true
 		default:
 			b.syntax = opaque
 		}
@@ -88,7 +92,8 @@ func (b *body) decide(p []byte) (n int) {
 
 // write keeps no reference to p.
 func (b *body) write(p []byte) {
-	switch p = p[b.decide(p):]; b.syntax {
+	p = p[b.decide(p):]
+	switch b.syntax {
 	case plainJSON:
 		b.read(p)
 	case eventStream:

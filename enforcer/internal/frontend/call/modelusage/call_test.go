@@ -179,7 +179,8 @@ var calls = []struct {
 func TestWhatACallPays(t *testing.T) {
 	for _, tc := range calls {
 		method, path, _ := strings.Cut(cmp.Or(tc.request, "POST /v1/responses"), " ")
-		c, headers := begin(method, path, nil, tc.body), request.Values{}
+		c := begin(method, path, nil, tc.body)
+		headers := request.Values{}
 		if tc.upstream {
 			headers["x-envoy-upstream-service-time"] = "12"
 		}
@@ -197,7 +198,8 @@ func TestWhatACallPays(t *testing.T) {
 
 func TestARequestThatWasNeverSentPaysNothing(t *testing.T) {
 	r := request.Response{Status: 504, NeverSent: true}
-	if post(chatPath, plainBody).Describe(&r); r.Aborted || r.Usage != (request.Usage{}) {
+	post(chatPath, plainBody).Describe(&r)
+	if r.Aborted || r.Usage != (request.Usage{}) {
 		t.Errorf("%+v", r)
 	}
 }

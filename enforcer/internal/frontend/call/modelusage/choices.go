@@ -39,7 +39,8 @@ func (l *choiceList) endReport() {
 	l.sum.Seen = l.sum.Seen || u.Seen
 	l.reports++
 	l.cumulative = l.cumulative || !l.awaited
-	l.current, l.awaited = counts{}, false
+	l.current = counts{}
+	l.awaited = false
 }
 
 // reportSeparately reports whether the usage is the sum of the reports. It takes the number of choices that the request

@@ -32,7 +32,8 @@ func (c *counts) usage(extra request.Usage) request.Usage {
 		Output:      c.of(output) + c.of(thoughts),
 	}
 	// Gateways mix the names of OpenAI and Anthropic. An input below the tokens of the cache cannot include them.
-	cache, hasParts := u.CachedInput+u.CacheWrite, c.of(cachedPart)+c.of(writtenPart) > 0
+	cache := u.CachedInput + u.CacheWrite
+	hasParts := c.of(cachedPart)+c.of(writtenPart) > 0
 	if hasParts && u.Input >= u.CachedInput || c.of(wholeInput) >= cache {
 		u.Input = max(0, u.Input-cache)
 	}
@@ -76,7 +77,8 @@ func (e *extraIterations) endIteration() {
 		u := e.current.usage(request.Usage{})
 		addCounts(&e.partial, &u)
 	}
-	e.current, e.isExtra = counts{}, false
+	e.current = counts{}
+	e.isExtra = false
 }
 
 func (e *extraIterations) endList() { e.sum = e.partial }

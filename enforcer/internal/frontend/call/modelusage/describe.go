@@ -15,7 +15,8 @@ func noWork() request.Usage { return request.Usage{Final: true} }
 // For a Socket, the usage is only what Budget.Charge has not seen. A final usage with a Background
 // belongs to the earlier request that has the same Background.
 func (c *Call) Describe(r *request.Response) {
-	r.Usage, r.Background = request.Usage{}, ""
+	r.Usage = request.Usage{}
+	r.Background = ""
 	if c.upgraded() {
 		r.Usage = c.socket.rest()
 		return
@@ -28,7 +29,8 @@ func (c *Call) Describe(r *request.Response) {
 	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
 	switch {
 	case c.revisits && u.Final && c.readsOne && c.verified(b, u).Final:
-		r.Usage, r.Background = u, b.id
+		r.Usage = u
+		r.Background = b.id
 	case c.revisits, c.onlyStores() && b.id == c.target:
 		r.Usage = noWork()
 	case u.Final:
@@ -42,7 +44,8 @@ func (c *Call) Describe(r *request.Response) {
 
 // reported returns the usage according to the server.
 func (c *Call) reported(b *body, aborted bool) request.Usage {
-	u, stream := b.reported(), b.stream || c.prompt.stream
+	u := b.reported()
+	stream := b.stream || c.prompt.stream
 	if b.choices.reportSeparately(c.prompt.stated.choices) {
 		u = b.choices.sum
 	}
@@ -52,7 +55,8 @@ func (c *Call) reported(b *body, aborted bool) request.Usage {
 		u = c.inHeaders
 		u.Final = true
 	case c.noOutput && b.counts.onlyTotal():
-		u.Input, u.Output = u.Output, 0
+		u.Input = u.Output
+		u.Output = 0
 	}
 	u.Model = cmp.Or(b.model, c.model())
 	return u

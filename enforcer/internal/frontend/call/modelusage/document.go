@@ -110,7 +110,8 @@ func (d *document) read(p []byte) {
 
 // beginValue enters the value that begins with a byte, if it has fields that matter. It returns the number of bytes to skip.
 func (d *document) beginValue(first byte) int {
-	s, depth := &d.scanner, d.scanner.Depth()
+	s := &d.scanner
+	depth := d.scanner.Depth()
 	inArray := s.InArray()
 	if depth == 0 {
 		d.field = root
@@ -159,7 +160,8 @@ func (d *document) beginLeaf(first byte) {
 		}
 	case failure:
 		if first != 'n' { // null
-			d.shape.hasError, d.failed = true, true
+			d.shape.hasError = true
+			d.failed = true
 		}
 	case greeting:
 		d.event.isGreeting = true
@@ -251,7 +253,8 @@ func (d *document) count(text []byte) {
 	switch n := parseCount(text); {
 	case n == 0 && (string(text) != "0" || d.field != cacheRead && d.field != cacheWrite):
 	case d.fields[d.scanner.Depth()-1] == iterations:
-		d.extra.current[d.field-firstCount], d.event.hasCounts = n, true
+		d.extra.current[d.field-firstCount] = n
+		d.event.hasCounts = true
 	default:
 		switch d.fields[d.scanner.Depth()-1] {
 		case predictions:
@@ -259,7 +262,8 @@ func (d *document) count(text []byte) {
 		case metrics: // they can be below the model's own count if it calls a tool
 			n = max(n, d.counts.of(d.field))
 		}
-		d.counts[d.field-firstCount], d.event.hasCounts = n, true
+		d.counts[d.field-firstCount] = n
+		d.event.hasCounts = true
 		d.choices.current[d.field-firstCount] = n
 		d.hasTotals = d.hasTotals || d.scanner.Depth() == 1 || d.fields[1] != message
 	}
@@ -295,7 +299,8 @@ func (d *document) endEvent() {
 		d.passed += d.text.units - e.start
 	}
 	d.text.units, d.deltas = d.uncovered()
-	e.open, e.complete = false, true
+	e.open = false
+	e.complete = true
 	d.stale = !e.hasCounts && (d.stale || e.textSize > 0)
 	d.ended = d.ended || e.phase == closing
 	if !e.hasCounts {
@@ -304,8 +309,10 @@ func (d *document) endEvent() {
 	d.choices.endReport()
 	// Gemini's first events have text, but report only the input.
 	before := d.report.Output
-	if d.report = d.counts.usage(d.extra.sum); d.report.Output > before && !d.keepsText {
-		d.text.units, d.deltas = 0, 0
+	d.report = d.counts.usage(d.extra.sum)
+	if d.report.Output > before && !d.keepsText {
+		d.text.units = 0
+		d.deltas = 0
 	}
 }
 

@@ -154,7 +154,8 @@ var byteClasses, byteCosts = func() (classes [256]class, costs [1 << 12]uint8) {
 func (e *estimator) write(p []byte) {
 	for len(p) > 0 {
 		if e.escape == 0 {
-			if p = p[e.plain(p, true):]; len(p) == 0 {
+			p = p[e.plain(p, true):]
+			if len(p) == 0 {
 				return
 			}
 		}
@@ -167,7 +168,9 @@ func (e *estimator) write(p []byte) {
 
 // plain reads decoded text, and returns the number of bytes read. With quoted, it stops at a quote or a backslash.
 func (e *estimator) plain(p []byte, quoted bool) (n int) {
-	classes, last, units := e.classes, e.last, e.units
+	classes := e.classes
+	last := e.last
+	units := e.units
 	for ; n < len(p); n++ {
 		c := p[n]
 		if (c == '"' || c == '\\') && quoted {
@@ -177,10 +180,13 @@ func (e *estimator) plain(p []byte, quoted bool) (n int) {
 		if c == last && k >= vowel && k <= punctuation && k != digit {
 			k = repeat
 		}
-		classes, last = classes<<4|uint16(k), c
+		classes = classes<<4 | uint16(k)
+		last = c
 		units += int64(byteCosts[classes&0xfff])
 	}
-	e.classes, e.last, e.units = classes, last, units
+	e.classes = classes
+	e.last = last
+	e.units = units
 	return n
 }
 
@@ -196,7 +202,8 @@ func (e *estimator) unescape(c byte) {
 	case e.escape == 2:
 		e.character(rune(c))
 	default:
-		if e.code = e.code<<4 | rune(c&15+c>>6*9)&15; int(e.escape) == len(`\u0000`) {
+		e.code = e.code<<4 | rune(c&15+c>>6*9)&15
+		if int(e.escape) == len(`\u0000`) {
 			e.character(e.code)
 		}
 	}

@@ -18,15 +18,19 @@ type line struct {
 // an event is left for the next call.
 func (b *body) readEvent(chunk []byte) (read int, ended bool) {
 	for l := &b.line; read < len(chunk) && !ended; {
-		n, p := 1, chunk[read:]
+		n := 1
+		p := chunk[read:]
 		switch c := p[0]; {
 		case c == '\n' && l.afterCR:
 			l.afterCR = false
 		case c == '\n' || c == '\r':
 			if l.matched == len(dataField) {
 				b.read(p[:1]) // white space between the lines of an event
-			} else if ended = l.matched == 0 && !l.other; ended {
-				b.scanner.Reset() // a damaged event does not affect the next one
+			} else {
+				ended = l.matched == 0 && !l.other
+				if ended {
+					b.scanner.Reset() // a damaged event does not affect the next one
+				}
 			}
 			*l = line{afterCR: c == '\r'}
 		case l.other:

@@ -21,7 +21,8 @@ func (f *filter) pass(out *sink, b *body, p []byte) {
 			if !f.dropped {
 				out.write(p[:1])
 			}
-			f.afterCR, p = false, p[1:]
+			f.afterCR = false
+			p = p[1:]
 			continue
 		}
 		n, ended := b.readEvent(p)
@@ -37,9 +38,11 @@ func (f *filter) pass(out *sink, b *body, p []byte) {
 			f.held = append(f.held, p[:n]...)
 		}
 		if ended {
-			f.keeping, b.shape = false, shape{}
+			f.keeping = false
+			b.shape = shape{}
 		}
-		f.afterCR, p = ended && p[n-1] == '\r', p[n:]
+		f.afterCR = ended && p[n-1] == '\r'
+		p = p[n:]
 	}
 }
 

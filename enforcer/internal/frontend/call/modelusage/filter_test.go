@@ -54,7 +54,8 @@ func TestOnlyTheAddedUsageEventIsDropped(t *testing.T) {
 }
 
 func TestOnlyAShortIncompleteEventIsHeld(t *testing.T) {
-	c, long := post(chatPath, streamRequest), `"`+strings.Repeat("x", 9000)
+	c := post(chatPath, streamRequest)
+	long := `"` + strings.Repeat("x", 9000)
 	if !c.BeginResponse(200, nil) || post(chatPath, askingRequest).BeginResponse(200, nil) || post(chatPath, streamRequest).BeginResponse(400, nil) {
 		t.Error("BeginResponse is wrong about a change of the body")
 	}

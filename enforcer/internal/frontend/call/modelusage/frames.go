@@ -49,7 +49,8 @@ func (f *frames) read(p []byte, to receiver) (n int) {
 			return n
 		}
 		f.header[f.have] = p[n]
-		if f.have++; f.have >= 2 && f.have == f.headerSize() {
+		f.have++
+		if f.have >= 2 && f.have == f.headerSize() {
 			f.beginFrame(to)
 		}
 	}
@@ -60,7 +61,8 @@ func (f *frames) read(p []byte, to receiver) (n int) {
 		f.deliver(p, to)
 	}
 	if f.left == 0 {
-		f.have, f.inPayload = 0, false
+		f.have = 0
+		f.inPayload = false
 		if isData && f.header[0]&finalBit != 0 {
 			f.inMessage = false
 			to.endMessage()
@@ -84,7 +86,9 @@ func (f *frames) headerSize() int {
 }
 
 func (f *frames) beginFrame(to receiver) {
-	f.inPayload, f.maskAt, f.left = true, 0, uint64(f.header[1]&lengthBits)
+	f.inPayload = true
+	f.maskAt = 0
+	f.left = uint64(f.header[1] & lengthBits)
 	switch f.left {
 	case length16:
 		f.left = uint64(binary.BigEndian.Uint16(f.header[2:]))
@@ -92,8 +96,10 @@ func (f *frames) beginFrame(to receiver) {
 		f.left = binary.BigEndian.Uint64(f.header[2:])
 	}
 	if first := f.header[0]; first&controlBit == 0 && !f.inMessage {
-		f.inMessage, f.size = true, 0
-		f.binary, f.compressed = first&opcodeBits == binaryOpcode, first&reservedBits != 0
+		f.inMessage = true
+		f.size = 0
+		f.binary = first&opcodeBits == binaryOpcode
+		f.compressed = first&reservedBits != 0
 		to.beginMessage()
 	}
 }
@@ -111,7 +117,8 @@ func (f *frames) deliver(p []byte, to receiver) {
 				f.unmasked[i] ^= mask[(f.maskAt+i)&3]
 			}
 			to.payload(f.unmasked[:n])
-			f.maskAt, p = (f.maskAt+n)&3, p[n:]
+			f.maskAt = (f.maskAt + n) & 3
+			p = p[n:]
 		}
 	}
 }

@@ -67,7 +67,8 @@ func kindOfPost(path string) Kind {
 
 // isCanonical allows one escape: that of a colon, which Amazon's SDKs send in the name of a model.
 func isCanonical(h *request.HTTP) bool {
-	raw, path := cmp.Or(h.RawPath, h.Path), h.Path
+	raw := cmp.Or(h.RawPath, h.Path)
+	path := h.Path
 	for {
 		before, after, found := strings.Cut(raw, "%3A")
 		if !found || raw == path {
@@ -76,7 +77,8 @@ func isCanonical(h *request.HTTP) bool {
 		if !strings.HasPrefix(path, before) || !strings.HasPrefix(path[len(before):], ":") {
 			return false
 		}
-		raw, path = after, path[len(before)+1:]
+		raw = after
+		path = path[len(before)+1:]
 	}
 }
 

@@ -133,7 +133,8 @@ func match(path, pattern string) (rest string, found bool) {
 		return path, found && (below == "" || below[0] == '/')
 	}
 	for pattern != "" && path != "" {
-		i, last := len(pattern)-1, len(path)-1
+		i := len(pattern) - 1
+		last := len(path) - 1
 		switch pattern[i] {
 		case '*':
 			before, segment := cutLastSegment(path)
@@ -142,9 +143,11 @@ func match(path, pattern string) (rest string, found bool) {
 			if !hasPrefix || id == "" || prefix != "" && strings.Contains(id, ":") {
 				return "", false
 			}
-			path, pattern = before, outer
+			path = before
+			pattern = outer
 		case path[last]:
-			path, pattern = path[:last], pattern[:i]
+			path = path[:last]
+			pattern = pattern[:i]
 		default:
 			return "", false
 		}

@@ -150,7 +150,8 @@ func (r *prompt) write(p []byte) {
 		case jsonscan.ObjectEnd, jsonscan.ArrayEnd:
 			r.leave()
 		case jsonscan.Invalid:
-			n, r.notJSON = 0, true
+			n = 0
+			r.notJSON = true
 		}
 		p = p[n:]
 	}
@@ -160,7 +161,8 @@ func (r *prompt) write(p []byte) {
 func (r *prompt) endKey(last []byte) {
 	s := &r.scanner
 	key := s.Unquoted()
-	r.role, r.isModel = roleOf(r.roles[s.Depth()-1], key), s.Depth() == 1 && string(key) == "model"
+	r.role = roleOf(r.roles[s.Depth()-1], key)
+	r.isModel = s.Depth() == 1 && string(key) == "model"
 	r.hasTools = r.hasTools || string(key) == "tools"
 	if s.Depth() == 1 && string(key) != "metadata" && string(key) != "items" && string(key) != "safety_identifier" {
 		r.beyondMetadata = true
@@ -175,7 +177,8 @@ func (r *prompt) endKey(last []byte) {
 
 func (r *prompt) next() {
 	r.text.endWord()
-	r.start, r.base64 = r.text.units, 0
+	r.start = r.text.units
+	r.base64 = 0
 }
 
 // beginValue enters an object or an array, and returns the number of bytes to skip.
@@ -183,10 +186,12 @@ func (r *prompt) beginValue(first byte) int {
 	s := &r.scanner
 	switch depth := s.Depth(); {
 	case depth == 0:
-		r.role, r.notJSON = settings, first != '{' && first != '['
+		r.role = settings
+		r.notJSON = first != '{' && first != '['
 		r.beyondMetadata = r.beyondMetadata || first != '{'
 	case s.InArray() && r.roles[depth-1] == batch && r.inItem == 0 && first == '{':
-		r.role, r.inItem = batchItem, depth+1
+		r.role = batchItem
+		r.inItem = depth + 1
 	case s.InArray() && r.roles[depth-1] == media && first == '"':
 		r.role = media
 	case s.InArray():
@@ -211,7 +216,8 @@ func (r *prompt) leave() {
 	depth := r.scanner.Depth()
 	if depth < r.inItem {
 		r.batchOutput = min(r.batchOutput+r.item.output(defaultOutput), maxCount)
-		r.item, r.inItem = bounds{}, 0
+		r.item = bounds{}
+		r.inItem = 0
 	}
 	r.complete = r.complete || depth == 0
 }
@@ -231,11 +237,14 @@ func (r *prompt) valuePart(p []byte) {
 		for n < len(p) && isBase64[p[n]] {
 			n++
 		}
-		if r.base64 += int64(n); n == len(p) {
+		r.base64 += int64(n)
+		if n == len(p) {
 			return
 		}
 		r.text.units += r.base64 * perToken / bytesPerUnreadable
-		r.role, r.base64, p = promptText, 0, p[n:]
+		r.role = promptText
+		r.base64 = 0
+		p = p[n:]
 	}
 	r.text.write(p)
 }
@@ -260,7 +269,8 @@ func (r *prompt) endValue() {
 
 // setting reads the short value that has ended. The highest bound wins, because servers differ in which one they obey.
 func (r *prompt) setting() {
-	s, b := &r.scanner, &r.stated
+	s := &r.scanner
+	b := &r.stated
 	if r.inItem > 0 {
 		b = &r.item
 	}

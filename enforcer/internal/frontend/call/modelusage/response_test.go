@@ -217,7 +217,8 @@ func TestUsageIsExactForEachSplit(t *testing.T) {
 func split(t *rapid.T, body []byte) (chunks [][]byte) {
 	for len(body) > 0 {
 		n := rapid.IntRange(1, len(body)).Draw(t, "chunk")
-		chunks, body = append(chunks, body[:n]), body[n:]
+		chunks = append(chunks, body[:n])
+		body = body[n:]
 	}
 	return chunks
 }
@@ -225,7 +226,9 @@ func split(t *rapid.T, body []byte) (chunks [][]byte) {
 // allows reports whether a usage is the wanted one, or an estimate for more text than that can cover.
 func (r response) allows(got request.Usage, text string) bool {
 	raised := r.want
-	raised.Output, raised.Final, raised.Estimated = got.Output, false, true
+	raised.Output = got.Output
+	raised.Final = false
+	raised.Estimated = true
 	return got == r.want || got == raised && got.Output > r.want.Output && len(text) > 20
 }
 
@@ -327,7 +330,8 @@ func TestAStreamKeepsAtMost64KiB(t *testing.T) {
 	large := randomText(256 << 10)
 	for _, r := range responses {
 		for _, encoding := range []string{"", "gzip"} {
-			body, calls := r.with(large), make([]*modelusage.Call, 2)
+			body := r.with(large)
+			calls := make([]*modelusage.Call, 2)
 			before := memory.Live()
 			for i := range calls {
 				calls[i] = r.begin(encoding)

@@ -59,7 +59,8 @@ func (r *rewriter) rewrite(out *sink, chunk []byte) {
 				r.holdSeparator(part[0])
 			}
 		case jsonscan.KeyPart, jsonscan.KeyEnd:
-			r.held, r.member = append(r.held, part...), r.memberOf(token)
+			r.held = append(r.held, part...)
+			r.member = r.memberOf(token)
 			if s.Text() == nil { // too long for a key that matters
 				r.release(out)
 			}
@@ -76,7 +77,8 @@ func (r *rewriter) rewrite(out *sink, chunk []byte) {
 			r.endObject(out)
 		case jsonscan.Invalid:
 			out.write(r.held)
-			n, r.done = 0, true
+			n = 0
+			r.done = true
 		}
 		chunk = chunk[n:]
 	}
@@ -103,7 +105,8 @@ func (r *rewriter) memberOf(t jsonscan.Token) member {
 	if t != jsonscan.KeyEnd {
 		return plainMember
 	}
-	key, inOptions := r.scanner.Unquoted(), r.scanner.Objects() == 2
+	key := r.scanner.Unquoted()
+	inOptions := r.scanner.Objects() == 2
 	switch {
 	case inOptions && bytes.EqualFold(key, []byte("include_usage")):
 		return includeMember
@@ -146,18 +149,22 @@ func (r *rewriter) beginValue(out *sink, first byte) int {
 
 // release writes what is held of a member that stays. It has no comma if all members before it were dropped.
 func (r *rewriter) release(out *sink) {
-	held, wrote := r.held, &r.wrote[r.scanner.Objects()-1]
+	held := r.held
+	wrote := &r.wrote[r.scanner.Objects()-1]
 	if rest := bytes.TrimLeft(held, " \t\r\n"); !*wrote && len(rest) > 0 && rest[0] == ',' {
 		held = rest[1:]
 	}
-	r.held, *wrote = r.held[:0], true
+	r.held = r.held[:0]
+	*wrote = true
 	out.write(held)
 }
 
 // endObject closes stream_options or the request.
 func (r *rewriter) endObject(out *sink) {
-	closed, added := r.scanner.Objects(), includeUsage
-	if r.done = closed == 0; r.done {
+	closed := r.scanner.Objects()
+	added := includeUsage
+	r.done = closed == 0
+	if r.done {
 		added = `"stream_options":{` + includeUsage + `}`
 	}
 	if !r.done || r.streams && !r.hasOptions {

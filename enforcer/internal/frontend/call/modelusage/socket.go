@@ -102,13 +102,17 @@ func (s fromServer) beginMessage() {
 	d := &s.document
 	d.scanner.Reset()
 	d.text.units, d.deltas = d.uncovered() // the last message may be damaged
-	d.event, d.counts, d.extra, d.report = event{}, counts{}, extraIterations{}, request.Usage{}
+	d.event = event{}
+	d.counts = counts{}
+	d.extra = extraIterations{}
+	d.report = request.Usage{}
 }
 
 func (s fromServer) payload(p []byte) { s.document.read(p) }
 
 func (s fromServer) endMessage() {
-	e, u := &s.document.event, s.document.reported()
+	e := &s.document.event
+	u := s.document.reported()
 	u.Final = u.Seen
 	if s.document.counts.onlyTotal() {
 		u = withUnknownParts(u, s.unpaid().Input)
@@ -127,17 +131,22 @@ func (s fromServer) endMessage() {
 		s.charge(u)
 	case e.phase == closing:
 		u = s.unpaid()
-		if s.finish(); u.Output > 0 {
+		s.finish()
+		if u.Output > 0 {
 			s.charge(u)
 		}
 	case e.phase == opening:
-		s.open, s.input, s.waiting, s.asked = true, s.input+s.waiting, 0, false
+		s.open = true
+		s.input += s.waiting
+		s.waiting = 0
+		s.asked = false
 	case e.phase == refusal && !s.open:
 		s.asked = false
 	case !s.known || s.output() > 0:
 		s.payInAdvance()
 	}
-	if s.messages++; s.messages%askEvery == 0 {
+	s.messages++
+	if s.messages%askEvery == 0 {
 		s.ask()
 	}
 }
@@ -156,15 +165,19 @@ func (s *socket) unpaid() request.Usage {
 // clear forgets what unpaid has returned.
 func (s *socket) clear() {
 	if !s.open {
-		s.waiting, s.asked = 0, false
+		s.waiting = 0
+		s.asked = false
 	}
-	s.input, s.unknown, s.document.progress = 0, 0, progress{}
+	s.input = 0
+	s.unknown = 0
+	s.document.progress = progress{}
 }
 
 // finish ends the current response.
 func (s *socket) finish() {
 	s.clear()
-	s.open, s.advance = false, request.Usage{}
+	s.open = false
+	s.advance = request.Usage{}
 }
 
 func (s *socket) payInAdvance() {

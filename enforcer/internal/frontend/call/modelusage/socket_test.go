@@ -28,7 +28,8 @@ const (
 )
 
 func frame(first byte, masked bool, payload string) []byte {
-	out, data := []byte{first, byte(len(payload))}, []byte(payload)
+	out := []byte{first, byte(len(payload))}
+	data := []byte(payload)
 	if len(data) >= 1<<16 {
 		out = binary.BigEndian.AppendUint64([]byte{first, 127}, uint64(len(data)))
 	} else if len(data) >= 126 {
@@ -54,7 +55,8 @@ type socket struct {
 }
 
 func (s *socket) Charge(u *request.Usage) {
-	s.left, s.charges = s.left-u.Total(), append(s.charges, *u)
+	s.left -= u.Total()
+	s.charges = append(s.charges, *u)
 }
 func (s *socket) UsedUp() bool { return s.left <= 0 }
 
@@ -95,7 +97,8 @@ func TestWhatASocketPays(t *testing.T) {
 		transcribed = `{"type":"conversation.item.input_audio_transcription.completed","usage":{"input_tokens":7,"output_tokens":2}}`
 		geminiText  = `{"serverContent":{"modelTurn":{"parts":[{"text":"a"}]}}}`
 	)
-	audio, done := strings.Repeat("QUJD", 5000), final(800, 100, 0, 100, "m")
+	audio := strings.Repeat("QUJD", 5000)
+	done := final(800, 100, 0, 100, "m")
 	for _, tc := range []struct {
 		name     string
 		messages []string
@@ -124,7 +127,8 @@ func TestWhatASocketPays(t *testing.T) {
 		},
 	} {
 		s := dial(1e6, 101)
-		if s.talk(tc.messages...); !slices.Equal(s.charges, tc.charges) || s.rest() != tc.rest || s.Closed() {
+		s.talk(tc.messages...)
+		if !slices.Equal(s.charges, tc.charges) || s.rest() != tc.rest || s.Closed() {
 			t.Errorf("%s: %+v and %+v, want %+v and %+v", tc.name, s.charges, s.rest(), tc.charges, tc.rest)
 		}
 	}
@@ -147,11 +151,13 @@ func TestASocketClosesAfterTheMessageThatUsesUpItsBudget(t *testing.T) {
 
 func TestASocketNoticesThatOthersHaveUsedUpItsBudget(t *testing.T) {
 	s := dial(0, 101)
-	if s.talk(">" + createMessage); !s.Closed() || s.rest() != free {
+	s.talk(">" + createMessage)
+	if !s.Closed() || s.rest() != free {
 		t.Errorf("closed %t with %+v after a request", s.Closed(), s.rest())
 	}
 	s = dial(0, 101)
-	if s.talk(slices.Repeat([]string{deltaMessage}, 64)...); !s.Closed() {
+	s.talk(slices.Repeat([]string{deltaMessage}, 64)...)
+	if !s.Closed() {
 		t.Error("still open during a long response")
 	}
 }
@@ -167,7 +173,8 @@ func TestASocketWithoutUsageIsBounded(t *testing.T) {
 		"never done":   slices.Concat(frame(textFrame, false, createdEvent), frame(textFrame, false, `{"delta":"`+filler+`"}`)),
 	} {
 		s := dial(5000, 101)
-		if s.receive(message); !s.rest().Estimated {
+		s.receive(message)
+		if !s.rest().Estimated {
 			t.Errorf("%s is free", name)
 		}
 		for i := 0; i < 6000 && !s.Closed(); i++ {
@@ -182,7 +189,8 @@ func TestASocketWithoutUsageIsBounded(t *testing.T) {
 func TestAnAdvanceIsDeducted(t *testing.T) {
 	s := dial(1e6, 101)
 	s.talk(slices.Repeat([]string{deltaMessage}, 1500)...)
-	if s.talk(`{"usage":{"output_tokens":1500}}`); len(s.charges) != 2 || s.left != 1e6-1500 {
+	s.talk(`{"usage":{"output_tokens":1500}}`)
+	if len(s.charges) != 2 || s.left != 1e6-1500 {
 		t.Errorf("%+v", s.charges)
 	}
 }

@@ -28,12 +28,14 @@ func (c *Call) verified(b *body, u request.Usage) request.Usage {
 // could pad its request to turn output into cheaper input.
 func withUnknownParts(u request.Usage, estimatedInput int64) request.Usage {
 	u.Input = min(estimatedInput, u.Output)
-	u.Final, u.Estimated = false, true
+	u.Final = false
+	u.Estimated = true
 	return u
 }
 
 func (c *Call) textContradicts(b *body, u request.Usage) bool {
-	tokens, factor := u.Output, int64(textFactor)
+	tokens := u.Output
+	factor := int64(textFactor)
 	if c.prompt.echo {
 		tokens = u.Total()
 	}
@@ -47,6 +49,7 @@ func (c *Call) textContradicts(b *body, u request.Usage) bool {
 func (c *Call) atLeastTheText(b *body, u request.Usage) request.Usage {
 	u.Input = max(u.Input, c.prompt.input(c.model())-u.CachedInput-u.CacheWrite)
 	u.Output = max(u.Output, roundUp(b.passed))
-	u.Final, u.Estimated = false, true
+	u.Final = false
+	u.Estimated = true
 	return u
 }

@@ -127,7 +127,8 @@ mappings:
 `
 
 func TestAMappingToPrometheus(t *testing.T) {
-	path, registry := filepath.Join(t.TempDir(), "mapping.yaml"), prometheus.NewRegistry()
+	path := filepath.Join(t.TempDir(), "mapping.yaml")
+	registry := prometheus.NewRegistry()
 	if err := os.WriteFile(path, []byte(mapping), 0o600); err != nil {
 		t.Fatal(err)
 	}

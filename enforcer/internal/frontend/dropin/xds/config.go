@@ -50,7 +50,8 @@ func (c *Client) WatchConfig(ctx context.Context, update func([]ratelimit.Config
 			}
 			first.Do(func() {})
 			update(configsOf(answer))
-			version, nonce = answer.GetVersionInfo(), answer.GetNonce()
+			version = answer.GetVersionInfo()
+			nonce = answer.GetNonce()
 		}
 	})
 }

@@ -77,7 +77,8 @@ func (p *Peers) next(stop func()) string {
 		return ""
 	}
 	p.turn++
-	p.asked, p.stop = p.gateways[p.turn%len(p.gateways)], stop
+	p.asked = p.gateways[p.turn%len(p.gateways)]
+	p.stop = stop
 	return p.asked
 }
 

@@ -68,28 +68,47 @@ func TestExactSharingDuringSplit(t *testing.T) {
 // second.
 func exactScenarios() map[string]func(*Scenario) {
 	return map[string]func(*Scenario){
-		"10x":                func(*Scenario) {},
-		"2x":                 func(s *Scenario) { s.Load = Constant(2) },
-		"0.9x":               func(s *Scenario) { s.Load = Constant(.9) },
-		"skewed":             func(s *Scenario) { s.Spread = Zipf() },
-		"one node":           func(s *Scenario) { s.Spread = One(3) },
-		"hopping":            func(s *Scenario) { s.Spread = Hop(s1) },
-		"hopping each 20 ms": func(s *Scenario) { s.Spread, s.Duration = Hop(20*ms), 15*s1 }, // a fifth of the burst is always on its way between nodes
-		"rotating":           func(s *Scenario) { s.Spread = Rotating(2 * s1) },
-		"step to 10x":        func(s *Scenario) { s.Load = Step(10, 2*s1) },
-		"step to 100x":       func(s *Scenario) { s.Load, s.Duration = Step(100, 2*s1), 4*s1 },
-		"flash":              func(s *Scenario) { s.Load, s.Duration = Flash(10, s1, 10*ms), 3*s1 },
-		"20/s":               func(s *Scenario) { s.Limit, s.Duration = PerSecond(20), 20*s1 },
-		"5/min on fifty":     func(s *Scenario) { s.Limit, s.Nodes, s.Duration = Limit{Requests: 5, Per: 60 * s1}, 50, 300*s1 },
-		"fixed window":       func(s *Scenario) { s.Limit.Algorithm = policy.FixedWindow },
-		"sliding window":     func(s *Scenario) { s.Limit.Algorithm, s.Load = policy.SlidingWindow, Constant(2) },
-		"lost and repeated":  func(s *Scenario) { s.Network = Network{Min: ms, Max: 5 * ms, Loss: .1, Repeat: .1} },
-		"stalls":             func(s *Scenario) { s.Network = Network{Min: ms, Max: 5 * ms, Stall: .01} },
-		"clocks are off":     func(s *Scenario) { s.Skew = 200 * ms },
-		"costs of 3":         func(s *Scenario) { s.Cost = 3 },
-		"trains of 20":       func(s *Scenario) { s.Train = 20 },
-		"fifty nodes":        func(s *Scenario) { s.Nodes = 50 },
-		"a node pauses":      func(s *Scenario) { s.Faults = []Fault{{3 * s1, func(p *Pool) { p.Pause(0, 300*ms) }}} },
+		"10x":      func(*Scenario) {},
+		"2x":       func(s *Scenario) { s.Load = Constant(2) },
+		"0.9x":     func(s *Scenario) { s.Load = Constant(.9) },
+		"skewed":   func(s *Scenario) { s.Spread = Zipf() },
+		"one node": func(s *Scenario) { s.Spread = One(3) },
+		"hopping":  func(s *Scenario) { s.Spread = Hop(s1) },
+		"hopping each 20 ms": func(s *Scenario) {
+			s.Spread = Hop(20 * ms)
+			s.Duration = 15 * s1
+		}, // a fifth of the burst is always on its way between nodes
+		"rotating":    func(s *Scenario) { s.Spread = Rotating(2 * s1) },
+		"step to 10x": func(s *Scenario) { s.Load = Step(10, 2*s1) },
+		"step to 100x": func(s *Scenario) {
+			s.Load = Step(100, 2*s1)
+			s.Duration = 4 * s1
+		},
+		"flash": func(s *Scenario) {
+			s.Load = Flash(10, s1, 10*ms)
+			s.Duration = 3 * s1
+		},
+		"20/s": func(s *Scenario) {
+			s.Limit = PerSecond(20)
+			s.Duration = 20 * s1
+		},
+		"5/min on fifty": func(s *Scenario) {
+			s.Limit = Limit{Requests: 5, Per: 60 * s1}
+			s.Nodes = 50
+			s.Duration = 300 * s1
+		},
+		"fixed window": func(s *Scenario) { s.Limit.Algorithm = policy.FixedWindow },
+		"sliding window": func(s *Scenario) {
+			s.Limit.Algorithm = policy.SlidingWindow
+			s.Load = Constant(2)
+		},
+		"lost and repeated": func(s *Scenario) { s.Network = Network{Min: ms, Max: 5 * ms, Loss: .1, Repeat: .1} },
+		"stalls":            func(s *Scenario) { s.Network = Network{Min: ms, Max: 5 * ms, Stall: .01} },
+		"clocks are off":    func(s *Scenario) { s.Skew = 200 * ms },
+		"costs of 3":        func(s *Scenario) { s.Cost = 3 },
+		"trains of 20":      func(s *Scenario) { s.Train = 20 },
+		"fifty nodes":       func(s *Scenario) { s.Nodes = 50 },
+		"a node pauses":     func(s *Scenario) { s.Faults = []Fault{{3 * s1, func(p *Pool) { p.Pause(0, 300*ms) }}} },
 		"five join five": func(s *Scenario) {
 			s.Later = 5
 			for i := 5; i < 10; i++ {

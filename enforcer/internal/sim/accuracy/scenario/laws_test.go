@@ -48,7 +48,8 @@ func chaos(seed uint64) Scenario {
 		s.Limit.Algorithm = policy.SlidingWindow
 	}
 	for range 12 {
-		at, node := limit.Span(random.Int64N(int64(6*s1))), random.IntN(s.Nodes)
+		at := limit.Span(random.Int64N(int64(6 * s1)))
+		node := random.IntN(s.Nodes)
 		f := []func(*Pool){
 			func(p *Pool) { p.Crash(node) },
 			func(p *Pool) { p.Boot(node) },

@@ -231,7 +231,8 @@ func (s *source) updateWeights(period int) {
 	if period != s.period {
 		s.weight = s.pool.scenario.Spread.weights(len(members), period)
 	}
-	s.period, s.stale = period, false
+	s.period = period
+	s.stale = false
 	s.sums = slices.Grow(s.sums[:0], len(members))[:len(members)]
 	sum := func(weight func(i int) float64) float64 {
 		total := 0.0

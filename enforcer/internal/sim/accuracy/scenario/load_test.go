@@ -112,10 +112,14 @@ func TestArrivalsArePoisson(t *testing.T) {
 			Train: int(c.train), Cost: limit.Amount(c.cost),
 		})
 		const width, want = 20, 400. // ms, tokens
-		sum, squares, n := 0.0, 0.0, 0.0
+		sum := 0.0
+		squares := 0.0
+		n := 0.0
 		for i := width; i < len(r.arrived); i += width {
 			x := r.arrived[i] - r.arrived[i-width]
-			sum, squares, n = sum+x, squares+x*x, n+1
+			sum += x
+			squares += x * x
+			n++
 		}
 		mean := sum / n
 		variance := squares/n - mean*mean
@@ -172,7 +176,8 @@ func TestHop(t *testing.T) {
 			if at[period] == nil {
 				at[period] = map[string]bool{}
 			}
-			at[period][node], nodes[node] = true, true
+			at[period][node] = true
+			nodes[node] = true
 		}
 	}
 	for period, nodes := range at {
@@ -225,18 +230,22 @@ func TestAllAlgorithmsGetTheSameRequests(t *testing.T) {
 func TestInvalidScenariosAreRejected(t *testing.T) {
 	good := Scenario{Name: "x", Nodes: 2, Limit: PerSecond(10), Load: Constant(1), Spread: Uniform(), Duration: s1}
 	for want, change := range map[string]func(*Scenario){
-		`scenario "x": 0 nodes: use at least 1`:                               func(s *Scenario) { s.Nodes = 0 },
-		`scenario "x": 2 of 2 nodes start later: use fewer`:                   func(s *Scenario) { s.Later = 2 },
-		`scenario "x": limit of 0 per 1s: use at least 1 per 1ms`:             func(s *Scenario) { s.Limit.Requests = 0 },
-		`scenario "x": only a token bucket can have a burst`:                  func(s *Scenario) { s.Limit = Limit{"FixedWindow", 1, s1, 1} },
-		`scenario "x": no load: use Constant, Step, OnOff or Flash`:           func(s *Scenario) { s.Load = Load{} },
-		`scenario "x": no spread: use Uniform, Zipf, One or Hop`:              func(s *Scenario) { s.Spread = Spread{} },
-		`scenario "x": duration of 1ms: use at least 1s`:                      func(s *Scenario) { s.Duration = limit.Millisecond },
-		`scenario "x": delay from 2s to 1s: use a valid range`:                func(s *Scenario) { s.Network.Min, s.Network.Max = 2*s1, s1 },
+		`scenario "x": 0 nodes: use at least 1`:                     func(s *Scenario) { s.Nodes = 0 },
+		`scenario "x": 2 of 2 nodes start later: use fewer`:         func(s *Scenario) { s.Later = 2 },
+		`scenario "x": limit of 0 per 1s: use at least 1 per 1ms`:   func(s *Scenario) { s.Limit.Requests = 0 },
+		`scenario "x": only a token bucket can have a burst`:        func(s *Scenario) { s.Limit = Limit{"FixedWindow", 1, s1, 1} },
+		`scenario "x": no load: use Constant, Step, OnOff or Flash`: func(s *Scenario) { s.Load = Load{} },
+		`scenario "x": no spread: use Uniform, Zipf, One or Hop`:    func(s *Scenario) { s.Spread = Spread{} },
+		`scenario "x": duration of 1ms: use at least 1s`:            func(s *Scenario) { s.Duration = limit.Millisecond },
+		`scenario "x": delay from 2s to 1s: use a valid range`: func(s *Scenario) {
+			s.Network.Min = 2 * s1
+			s.Network.Max = s1
+		},
 		`scenario "x": announcements after 1ms: use at least 50ms`:            func(s *Scenario) { s.Liveness.Announce = limit.Millisecond },
 		`scenario "x": too many nodes for this algorithm: 2 nodes, at most 1`: nil,
 	} {
-		s, system := good, stub{max: 1}
+		s := good
+		system := stub{max: 1}
 		if change != nil {
 			change(&s)
 			system.max = 0

@@ -90,9 +90,11 @@ func (r *Result) Settled(change limit.Span) float64 {
 // Repaid returns the time from a change of the load until refill has repaid the pool's overdraft,
 // in seconds. It ignores overdrafts of up to the refill of 10 ms, and observes 10 s.
 func (r *Result) Repaid(change limit.Span) float64 {
-	rate, depth := r.Scenario.Limit.Rate(), r.Scenario.Limit.Depth()
+	rate := r.Scenario.Limit.Rate()
+	depth := r.Scenario.Limit.Depth()
 	from, to := r.index(change), r.index(change+horizon)
-	level, repaid := depth, from
+	level := depth
+	repaid := from
 	for i := range to {
 		level = math.Min(depth, level+rate*seconds(bin)) - (r.admitted[i+1] - r.admitted[i])
 		if i >= from && level < -math.Max(1, rate/100) {
@@ -122,7 +124,8 @@ func (r *Result) AdmittedRate(from, to limit.Span) (average, least, most float64
 	w := min(width, b-a)
 	for i := a + w; i <= b; i += 10 {
 		x := (r.admitted[i] - r.admitted[i-w]) / (seconds(limit.Span(w)*bin) * rate)
-		least, most = math.Min(least, x), math.Max(most, x)
+		least = math.Min(least, x)
+		most = math.Max(most, x)
 	}
 	return average, least, most
 }
@@ -149,7 +152,9 @@ func (r *Result) Fairness() float64 {
 	for i, arrived := range r.arrivedAt {
 		if arrived >= 20 {
 			x := float64(r.admittedAt[i]) / float64(arrived)
-			n, sum, squares = n+1, sum+x, squares+x*x
+			n++
+			sum += x
+			squares += x * x
 		}
 	}
 	if squares == 0 {

@@ -68,7 +68,10 @@ type count struct {
 // roll begins a new window if the last one has ended.
 func (n *naiveNode) roll(now limit.Instant, k *naiveKey) {
 	if w := uint64(now) / uint64(n.scenario.Limit.Per); n.windows && w != k.generation {
-		k.generation, k.own, k.sent, k.others = w, 0, 0, 0
+		k.generation = w
+		k.own = 0
+		k.sent = 0
+		k.others = 0
 		clear(k.reports)
 	}
 }

@@ -106,7 +106,8 @@ func (p *Pool) Boot(i int) {
 // start starts the process of a node.
 func (p *Pool) start(m *member) {
 	m.incarnation++
-	m.state, m.retired = Alive, false
+	m.state = Alive
+	m.retired = false
 	var secret [16]byte
 	for at := range secret {
 		secret[at] = byte(p.rand.Uint32())
@@ -136,7 +137,8 @@ const firstTick = 50 * limit.Millisecond
 // tickIn schedules the node's next Tick after d. It replaces the one scheduled before.
 func (m *member) tickIn(d limit.Span) {
 	m.ticks++
-	tick, incarnation := m.ticks, m.incarnation
+	tick := m.ticks
+	incarnation := m.incarnation
 	m.node.After(d, func() {
 		if m.ticks == tick && m.incarnation == incarnation && m.limiter != nil {
 			m.tickIn(m.limiter.Tick(m.node.Now()))
@@ -219,7 +221,8 @@ func (p *Pool) Retire(i int, notice limit.Span) {
 // end ends the process of a node.
 func (p *Pool) end(m *member) {
 	m.entries += m.limiter.Entries()
-	m.limiter, m.state = nil, Absent
+	m.limiter = nil
+	m.state = Absent
 	p.Attach(m.address, nil)
 	p.serve(m, false)
 }
@@ -286,7 +289,8 @@ func (p *Pool) decided(m *member, key int, arrival limit.Instant, admitted bool)
 func (n *Network) link(p *Pool) func(from, to string) sim.Link {
 	near := sim.Link{Loss: n.Loss, Repeat: n.Repeat, Min: n.Min, Max: n.Max}
 	far := near
-	far.Min, far.Max = n.ZoneMin, n.ZoneMax
+	far.Min = n.ZoneMin
+	far.Max = n.ZoneMax
 	zone := map[string]int{}
 	for i := range p.scenario.Nodes {
 		zone[address(i)] = i * max(1, n.Zones) / p.scenario.Nodes
@@ -298,7 +302,8 @@ func (n *Network) link(p *Pool) func(from, to string) sim.Link {
 		}
 		if n.Stall > 0 && p.Rand().Float64() < n.Stall {
 			late := 50*limit.Millisecond + limit.Span(p.Rand().Int64N(int64(200*limit.Millisecond)))
-			l.Min, l.Max = l.Min+late, l.Max+late
+			l.Min += late
+			l.Max += late
 		}
 		return l
 	}

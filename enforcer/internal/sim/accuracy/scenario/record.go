@@ -35,7 +35,8 @@ func newRecorder(s *Scenario) recorder {
 // request records one request that has been decided now.
 func (r *recorder) request(node int, arrival, now limit.Instant, cost int64, admitted bool) {
 	r.requests++
-	at, decided := int(arrival.Sub(origin)/bin), int(now.Sub(origin)/bin)
+	at := int(arrival.Sub(origin) / bin)
+	decided := int(now.Sub(origin) / bin)
 	if at < 0 || decided >= len(r.arrived) {
 		return
 	}

@@ -72,7 +72,8 @@ type fixedWindow struct {
 
 func (w *fixedWindow) admit(now limit.Instant, n int64) int64 {
 	if i := int64(now) / int64(w.per); i > w.window {
-		w.window, w.used = i, 0
+		w.window = i
+		w.used = 0
 	}
 	n = min(n, w.requests-w.used)
 	w.used += n

@@ -34,7 +34,9 @@ func Run(s Scenario, maker Maker, seed uint64) (*Result, error) {
 		return nil, fmt.Errorf("scenario %q, seed %d: %w", s.Name, seed, err)
 	}
 	r := newResult(&s, &p.record)
-	r.Seed, r.Trace, r.marks = seed, p.Trace(), marks
+	r.Seed = seed
+	r.Trace = p.Trace()
+	r.marks = marks
 	return r, nil
 }
 

@@ -142,7 +142,8 @@ func (s *Scenario) setDefaults() {
 	orInt(&s.Train, 1)
 	or(&s.Cost, 1)
 	if s.Network.Max == 0 {
-		s.Network.Min, s.Network.Max = limit.Millisecond, 5*limit.Millisecond
+		s.Network.Min = limit.Millisecond
+		s.Network.Max = 5 * limit.Millisecond
 	}
 	or(&s.Liveness.Detect, 700*limit.Millisecond)
 	or(&s.Liveness.Gone, 2*limit.Second)

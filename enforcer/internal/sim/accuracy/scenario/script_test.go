@@ -44,7 +44,9 @@ func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			s.t, s.data, s.out = t, d, strings.Builder{}
+			s.t = t
+			s.data = d
+			s.out = strings.Builder{}
 			s.run()
 			if s.pool != nil {
 				if err := errors.Join(s.pool.errs...); err != nil {
@@ -171,7 +173,9 @@ func (s *script) open() {
 	if err != nil {
 		s.fail("%v", err)
 	}
-	s.pool, s.sent, s.trafficAt = pool, nil, pool.Now()
+	s.pool = pool
+	s.sent = nil
+	s.trafficAt = pool.Now()
 }
 
 // offer implements the command offer.
@@ -180,7 +184,8 @@ func (s *script) offer() {
 	if m.limiter == nil {
 		s.fail("node %s is down", m.name)
 	}
-	n, before := int(s.number(s.value("n", "1"))), m.admitted
+	n := int(s.number(s.value("n", "1")))
+	before := m.admitted
 	for range n {
 		s.pool.arrive(m, 0)
 	}
@@ -190,7 +195,8 @@ func (s *script) offer() {
 // load implements the command load.
 func (s *script) load() {
 	p := s.pool
-	rate, d := s.number(s.value("rate", "")), s.span(s.value("for", ""))
+	rate := s.number(s.value("rate", ""))
+	d := s.span(s.value("for", ""))
 	weights := make([]float64, len(p.members))
 	for i := range weights {
 		weights[i] = 1
@@ -201,11 +207,14 @@ func (s *script) load() {
 			weights[s.node(name)] = 1
 		}
 	}
-	p.scenario.Load, p.scenario.Spread = Constant(rate/p.scenario.Limit.Rate()), Weights(weights...)
-	p.source.until, p.source.period = d, -1
+	p.scenario.Load = Constant(rate / p.scenario.Limit.Rate())
+	p.scenario.Spread = Weights(weights...)
+	p.source.until = d
+	p.source.period = -1
 	var requests, admitted []int64
 	for _, m := range p.members {
-		requests, admitted = append(requests, m.requests), append(admitted, m.admitted)
+		requests = append(requests, m.requests)
+		admitted = append(admitted, m.admitted)
 	}
 	p.source.start()
 	p.Run(d)
@@ -247,6 +256,7 @@ func (s *script) traffic() {
 		if span > 0 {
 			s.printf("%s %.0f frames/s %.0f bytes/s", m.name, math.Round(float64(t.FramesOut-s.sent[2*i])/span), math.Round(float64(t.BytesOut-s.sent[2*i+1])/span))
 		}
-		s.sent[2*i], s.sent[2*i+1] = t.FramesOut, t.BytesOut
+		s.sent[2*i] = t.FramesOut
+		s.sent[2*i+1] = t.BytesOut
 	}
 }

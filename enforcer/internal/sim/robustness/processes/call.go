@@ -30,7 +30,8 @@ type answer struct {
 // answer that the API does not allow fails the test.
 func (c *Cluster) Send(call *robustness.Call, done func()) {
 	p := c.node(call.Node).process
-	send, timeout := p.sendHTTP, robustness.CallTimeout
+	send := p.sendHTTP
+	timeout := robustness.CallTimeout
 	if call.Op == robustness.Reset {
 		send = p.reset
 	}
@@ -52,7 +53,9 @@ func (c *Cluster) Send(call *robustness.Call, done func()) {
 			if err != nil {
 				c.t.Errorf("%s at %v: %v", p.Name, ended, err)
 			}
-			call.Outcome, call.Hold, call.To = a.outcome, cmp.Or(a.hold, call.Hold), ended
+			call.Outcome = a.outcome
+			call.Hold = cmp.Or(a.hold, call.Hold)
+			call.To = ended
 			done()
 		}
 	}()
@@ -77,7 +80,8 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	}
 	path := "/v1/settle/" + call.Hold
 	if call.Op != robustness.Settle {
-		path, body.Descriptors = "/v1/check/"+robustness.Domain, make([]requestjson.Descriptor, 1)
+		path = "/v1/check/" + robustness.Domain
+		body.Descriptors = make([]requestjson.Descriptor, 1)
 		for _, entry := range call.Entries() {
 			body.Descriptors[0].Entries = append(body.Descriptors[0].Entries, requestjson.Entry{Key: entry.Key, Value: entry.Value})
 		}
@@ -89,7 +93,8 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 		body.Wait = call.Wait.String()
 	}
 	if call.Op == robustness.Reserve {
-		path, body.Timeout = "/v1/reserve/"+robustness.Domain, call.Timeout.String()
+		path = "/v1/reserve/" + robustness.Domain
+		body.Timeout = call.Timeout.String()
 	}
 	switch code, text, err := p.send(ctx, http.MethodPost, p.HTTP+path, body); {
 	case err != nil:
@@ -149,7 +154,8 @@ func (p *process) sendGRPC(ctx context.Context, call *robustness.Call) (answer, 
 
 // decide makes a Check or a Reserve over gRPC. Settlements have no deadline.
 func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv1.Decision, hold string, err error) {
-	client, descriptor := limitsv1.NewLimitsClient(p.grpc), &limitsv1.Descriptor{}
+	client := limitsv1.NewLimitsClient(p.grpc)
+	descriptor := &limitsv1.Descriptor{}
 	for _, entry := range call.Entries() {
 		descriptor.Entries = append(descriptor.Entries, &limitsv1.Entry{Key: entry.Key, Value: entry.Value})
 	}
@@ -170,14 +176,16 @@ func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv
 
 // Used implements robustness.Cluster. It is the owner's count, or the highest estimate.
 func (c *Cluster) Used(position int, client string) (used int) {
-	question, owner := clientOf(position, client), ""
+	question := clientOf(position, client)
+	owner := ""
 	for _, p := range c.ready() {
 		if owner != "" && owner != p.Name {
 			continue
 		}
 		counter, err := p.look(c.stage.Context, question)
 		c.must(err)
-		if owner = counter.KeptBy; owner == "" || owner == p.Name {
+		owner = counter.KeptBy
+		if owner == "" || owner == p.Name {
 			used = max(used, int(counter.Rate.Burst-counter.Remaining-counter.Lent))
 		}
 	}

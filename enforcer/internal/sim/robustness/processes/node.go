@@ -64,22 +64,28 @@ func (n *node) start(role robustness.Role) error {
 		return errors.Join(err, conn.Close())
 	}
 	p := &process{Enforcer: e, grpc: conn, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	n.process, n.role, n.state = p, role, robustness.Starting
+	n.process = p
+	n.role = role
+	n.state = robustness.Starting
 	go p.awaitReady(n.cluster.stage.Context)
 	return nil
 }
 
 func (n *node) newEnforcer(role robustness.Role) (*program.Enforcer, error) {
 	c := n.cluster
-	name, binary, flags := fmt.Sprint("enforcer-", n.number), c.binaries.Current, []string{"--policies", c.policyFile()}
+	name := fmt.Sprint("enforcer-", n.number)
+	binary := c.binaries.Current
+	flags := []string{"--policies", c.policyFile()}
 	if role == robustness.PreviousRelease {
 		binary = c.binaries.Previous
 	}
 	switch {
 	case role == robustness.Guest: // each Envoy has a new name
-		name, flags = fmt.Sprintf("guest-%d-%d", n.number, n.starts), []string{"--policies-from-peers"}
+		name = fmt.Sprintf("guest-%d-%d", n.number, n.starts)
+		flags = []string{"--policies-from-peers"}
 	case c.script.Database: // and so has each pod of a Deployment
-		name, flags = fmt.Sprint(name, "-", n.starts), append(flags, "--postgres-url", c.databaseURL(n.number))
+		name = fmt.Sprint(name, "-", n.starts)
+		flags = append(flags, "--postgres-url", c.databaseURL(n.number))
 	case c.script.Storage:
 		flags = append(flags, "--storage", string(n.volume))
 	}
@@ -88,7 +94,10 @@ func (n *node) newEnforcer(role robustness.Role) (*program.Enforcer, error) {
 		return nil, err
 	}
 	address := func(port int) string { return c.subnet.address(n.number, port) }
-	e.HTTP, e.RLS, e.Admin, e.Gossip = address(httpPort), address(grpcPort), address(adminPort), address(gossipPort)
+	e.HTTP = address(httpPort)
+	e.RLS = address(grpcPort)
+	e.Admin = address(adminPort)
+	e.Gossip = address(gossipPort)
 	for peer := range c.script.Enforcers {
 		e.Peers = append(e.Peers, c.subnet.address(peer, gossipPort))
 	}

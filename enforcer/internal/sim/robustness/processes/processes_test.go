@@ -51,7 +51,8 @@ func prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if binaries.Current = *enforcer; *enforcer == "" {
+	binaries.Current = *enforcer
+	if *enforcer == "" {
 		if binaries.Current, err = program.BuildEnforcer(ctx, root, workDir); err != nil {
 			return err
 		}
@@ -137,7 +138,8 @@ func adapt(s robustness.Script) robustness.Script {
 	s.Limits = slices.Clone(s.Limits)
 	for i := range s.Limits {
 		if l := &s.Limits[i]; l.Kind == robustness.FairRate { // up to release 0.4, it has no queue
-			l.Wait, l.OnUnreachable = false, ""
+			l.Wait = false
+			l.OnUnreachable = ""
 		}
 		if !strings.HasPrefix(*previous, release03) {
 			continue
@@ -150,7 +152,8 @@ func adapt(s robustness.Script) robustness.Script {
 }
 
 func play(t *testing.T, s robustness.Script, excused *total) robustness.Result {
-	if s = adapt(s); s.Previous && *previous == "" {
+	s = adapt(s)
+	if s.Previous && *previous == "" {
 		t.Fatal("the script starts with the previous release: name its commit with -previous")
 	}
 	if s.Database && (s.Previous || s.Storage) {

@@ -30,8 +30,11 @@ func (c *Cluster) Usage(clients []string) (usage map[robustness.Payer]int64, key
 	c.must(err)
 	c.leave("records.csv", records.String())
 
-	usage, names := map[robustness.Payer]int64{}, c.namesByHash(conn, clients)
-	payer, hash, tokens := robustness.Payer{}, "", int64(0)
+	usage = map[robustness.Payer]int64{}
+	names := c.namesByHash(conn, clients)
+	payer := robustness.Payer{}
+	hash := ""
+	tokens := int64(0)
 	rows, _ := conn.Query(ctx, usageSQL) // rows has the error
 	_, err = pgx.ForEachRow(rows, []any{&payer.Limit, &hash, &payer.Client, &tokens}, func() error {
 		if payer.Client == "" {
@@ -47,7 +50,9 @@ func (c *Cluster) Usage(clients []string) (usage map[robustness.Payer]int64, key
 
 // namesByHash hashes the clients for each limit and seed in the database.
 func (c *Cluster) namesByHash(conn *pgx.Conn, clients []string) map[string]string {
-	names, seed, id := map[string]string{}, []byte(nil), int64(0)
+	names := map[string]string{}
+	seed := []byte(nil)
+	id := int64(0)
 	rows, _ := conn.Query(c.stage.Context, "SELECT s.seed, l.id FROM sluice.spaces s, sluice.limits l") // rows has the error
 	_, err := pgx.ForEachRow(rows, []any{&seed, &id}, func() error {
 		for _, name := range clients {

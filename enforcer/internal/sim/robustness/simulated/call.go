@@ -30,9 +30,11 @@ type openCall struct {
 
 // Send implements robustness.Cluster. The call arrives at some time in the next step.
 func (c *Cluster) Send(in *robustness.Call, done func()) {
-	p, delay := c.node(in.Node).process, c.upTo(limit.Span(step))
+	p := c.node(in.Node).process
+	delay := c.upTo(limit.Span(step))
 	out := &openCall{Call: in, process: p, done: done}
-	in.From, p.calls = c.Now()+delay.Duration(), append(p.calls, out)
+	in.From = c.Now() + delay.Duration()
+	p.calls = append(p.calls, out)
 	out.prepare(c.random)
 	p.machine.After(delay, out.step)
 }
@@ -43,7 +45,8 @@ func (c *openCall) prepare(random *rand.Rand) {
 	for _, entry := range c.Entries() {
 		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: entry.Key, Value: entry.Value})
 	}
-	req.Descriptors[0].Cost, req.Descriptors[0].HasCost = req.Cost, c.Priced
+	req.Descriptors[0].Cost = req.Cost
+	req.Descriptors[0].HasCost = c.Priced
 	check := call.Check{Engine: e, Request: req, Answer: &c.answer}
 	switch c.Op {
 	case robustness.Check:
@@ -63,11 +66,13 @@ func (c *openCall) prepare(random *rand.Rand) {
 
 // itemize replaces the operation by a settlement with a response. If that is refused, the operation does nothing.
 func (c *openCall) itemize(random *rand.Rand) {
-	e, s := c.process.engine, &request.Settlement{Response: &request.Response{Aborted: true}}
+	e := c.process.engine
+	s := &request.Settlement{Response: &request.Response{Aborted: true}}
 	if !c.Aborted {
 		s.Response = &request.Response{Usage: request.Usage{Output: c.Tokens(), Seen: true, Final: true}}
 	}
-	if c.operation, c.refused = call.NewItemized(c.process.now(), e, c.Hold, s, random.Uint64()); c.refused != nil {
+	c.operation, c.refused = call.NewItemized(c.process.now(), e, c.Hold, s, random.Uint64())
+	if c.refused != nil {
 		c.operation = call.NewSettle(e, call.Holds{}, 0, 0)
 	}
 }
@@ -81,14 +86,18 @@ func (c *openCall) Wake() {
 }
 
 func (c *openCall) step() {
-	if c.woken = false; c.done == nil {
+	c.woken = false
+	if c.done == nil {
 		return
 	}
 	if pending, err := c.operation.Step(c.process.now(), c); !pending {
 		c.end(cmp.Or(c.refused, err))
-	} else if c.drain(); !c.timed || c.Wait > 0 { // the timeout of a call that has had its turn is shorter
-		c.timed = true
-		c.wait()
+	} else {
+		c.drain()
+		if !c.timed || c.Wait > 0 { // the timeout of a call that has had its turn is shorter
+			c.timed = true
+			c.wait()
+		}
 	}
 }
 
@@ -129,8 +138,11 @@ func (c *openCall) end(err error) {
 }
 
 func (c *openCall) finish(outcome robustness.Outcome) {
-	p, done := c.process, c.done
-	c.Outcome, c.To, c.done = outcome, max(c.From, p.cluster.Now()), nil
+	p := c.process
+	done := c.done
+	c.Outcome = outcome
+	c.To = max(c.From, p.cluster.Now())
+	c.done = nil
 	p.calls = slices.DeleteFunc(p.calls, func(open *openCall) bool { return open == c })
 	p.cluster.world.Note(uint64(outcome))
 	done()

@@ -133,7 +133,8 @@ func (c *Cluster) SetVolume(number int, v robustness.Volume) {
 
 // Used implements robustness.Cluster. It is the owner's count, or the highest estimate.
 func (c *Cluster) Used(position int, client string) (used int) {
-	name, key := policy.Name{Namespace: "test", Policy: robustness.Domain, Limit: robustness.LimitName(position)}, []string{client}
+	name := policy.Name{Namespace: "test", Policy: robustness.Domain, Limit: robustness.LimitName(position)}
+	key := []string{client}
 	for _, n := range c.nodes {
 		if p := n.process; p != nil {
 			charge, reading, _ := p.engine.Look(p.now(), name, key)

@@ -41,7 +41,8 @@ func (m *member) list(endpoints []discovery.Endpoint) {
 	m.roster.List(endpoints, lifecycle.GossipPort)
 	m.publish()
 	m.gate.Release(endpoints)
-	if m.listIsNew = true; !m.joining {
+	m.listIsNew = true
+	if !m.joining {
 		m.rejoin()
 	}
 }
@@ -60,12 +61,16 @@ func (m *member) publish() {
 
 // rejoin begins a round of looking for missing members. The round ends when all have answered, or after a timeout.
 func (m *member) rejoin() {
-	if m.rejoinPause = min(2*m.rejoinPause, limit.Span(membership.MaxRejoinPause)); m.listIsNew {
+	m.rejoinPause = min(2*m.rejoinPause, limit.Span(membership.MaxRejoinPause))
+	if m.listIsNew {
 		m.rejoinPause = limit.Span(membership.MinRejoinPause)
 	}
 	targets := m.roster.Targets(m.round == 0, m.cluster.random.IntN)
-	m.round, m.joining, m.listIsNew = m.round+1, true, false
-	round, open := m.round, len(targets)
+	m.round++
+	m.joining = true
+	m.listIsNew = false
+	round := m.round
+	open := len(targets)
 	end := func() {
 		if m.round == round && m.joining {
 			m.endRound()
@@ -73,7 +78,8 @@ func (m *member) rejoin() {
 	}
 	for _, address := range targets {
 		m.exchange(address, func() {
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				end()
 			}
 		})
@@ -86,8 +92,10 @@ func (m *member) rejoin() {
 
 // endRound schedules the next round.
 func (m *member) endRound() {
-	round, pause := m.round, m.rejoinPause+m.cluster.upTo(m.rejoinPause/4)
-	if m.joining = false; m.listIsNew {
+	round := m.round
+	pause := m.rejoinPause + m.cluster.upTo(m.rejoinPause/4)
+	m.joining = false
+	if m.listIsNew {
 		pause = 0
 	}
 	m.machine.After(pause, func() {

@@ -44,7 +44,9 @@ const poll = limit.Span(lifecycle.PollInterval)
 
 func (n *node) start(role robustness.Role) {
 	c := n.cluster
-	n.role, n.state, n.store = role, robustness.Starting, nil
+	n.role = role
+	n.state = robustness.Starting
+	n.store = nil
 	n.starts++
 	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
@@ -121,6 +123,7 @@ func (n *node) exit() {
 	if n.state == robustness.Stopping {
 		n.cluster.unlist(n)
 	}
-	n.process, n.member = nil, nil
+	n.process = nil
+	n.member = nil
 	n.setState(robustness.Down)
 }

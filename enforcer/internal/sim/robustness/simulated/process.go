@@ -70,7 +70,8 @@ func (p *process) now() limit.Instant { return p.machine.Now() }
 
 // schedule makes the driver run at some time, or when it is free.
 func (p *process) schedule(at limit.Instant) {
-	if at = max(at, p.busyUntil); at < p.runAt {
+	at = max(at, p.busyUntil)
+	if at < p.runAt {
 		p.runAt = at
 		p.machine.After(at.Sub(p.now()), func() {
 			if p.runAt == at {
@@ -82,8 +83,10 @@ func (p *process) schedule(at limit.Instant) {
 
 // run handles the frames that have arrived, and then calls Tick or Flush.
 func (p *process) run() {
-	now, received := p.now(), len(p.inbox) > 0
-	p.runAt, p.busyUntil = 0, now // calls of schedule have no effect until the end
+	now := p.now()
+	received := len(p.inbox) > 0
+	p.runAt = 0 // calls of schedule have no effect until the end
+	p.busyUntil = now
 	for _, f := range p.inbox {
 		p.spend(len(f.data))
 		if err := p.engine.Receive(now, f.from, f.data, p); err != nil && !errors.Is(err, gossip.ErrStranger) {
@@ -97,7 +100,8 @@ func (p *process) run() {
 	} else if received || p.flushDue {
 		p.engine.Flush(now, p)
 	}
-	p.flushDue, p.runAt = false, limit.Never
+	p.flushDue = false
+	p.runAt = limit.Never
 	p.schedule(max(p.tickAt, now.Add(gossip.Urgent/4)))
 }
 

@@ -93,7 +93,8 @@ func (m *member) probe(patience limit.Span) {
 		m.machine.After(limit.Span(membership.ProbeInterval), func() { m.probe(1) })
 		return
 	}
-	target, answered := m.unasked[0].rumour, false
+	target := m.unasked[0].rumour
+	answered := false
 	m.unasked = m.unasked[1:]
 	m.ping(target, func() { answered = true })
 	m.machine.After(limit.Span(membership.ProbeTimeout), func() {
@@ -139,7 +140,8 @@ func (m *member) spread() {
 		var news []rumour
 		for _, e := range m.entries {
 			if e.repeats > 0 {
-				news, e.repeats = append(news, e.rumour), e.repeats-1
+				news = append(news, e.rumour)
+				e.repeats--
 			}
 		}
 		m.send(peer.Address, func(to *member) { to.hear(news...) })

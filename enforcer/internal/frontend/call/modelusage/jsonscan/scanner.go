@@ -69,13 +69,16 @@ func (s *Scanner) Next(p []byte) (Token, int) {
 		s.afterValue()
 		return ArrayEnd, 1
 	case s.state == beforeValue && !endsScalar(c):
-		s.state, s.length = inValue, 0
+		s.state = inValue
+		s.length = 0
 		return ValueStart, 0
 	case s.state == beforeKey && c == '"':
-		s.state, s.length = inKey, 0
+		s.state = inKey
+		s.length = 0
 		return s.read(p)
 	case s.state == beforeKey && c == '}':
-		s.objects, s.entered = s.objects-1, s.entered-1
+		s.objects--
+		s.entered--
 		s.afterValue()
 		return ObjectEnd, 1
 	}
@@ -87,13 +90,16 @@ func (s *Scanner) Next(p []byte) (Token, int) {
 // Depth must be below MaxDepth.
 func (s *Scanner) Enter() {
 	s.isArray[s.entered] = false
-	s.state, s.objects, s.entered = beforeKey, s.objects+1, s.entered+1
+	s.state = beforeKey
+	s.objects++
+	s.entered++
 }
 
 // EnterArray is Enter for an array. Its elements are values without a key.
 func (s *Scanner) EnterArray() {
 	s.isArray[s.entered] = true
-	s.state, s.entered = beforeValue, s.entered+1
+	s.state = beforeValue
+	s.entered++
 }
 
 // Objects returns the number of entered objects around the next token.
@@ -107,7 +113,12 @@ func (s *Scanner) InArray() bool { return s.entered > 0 && s.isArray[s.entered-1
 
 // Reset makes the scanner expect a new document.
 func (s *Scanner) Reset() {
-	s.state, s.objects, s.entered, s.depth, s.inString, s.escaped = beforeValue, 0, 0, 0, false, false
+	s.state = beforeValue
+	s.objects = 0
+	s.entered = 0
+	s.depth = 0
+	s.inString = false
+	s.escaped = false
 }
 
 func (s *Scanner) afterValue() {
@@ -156,7 +167,8 @@ func (s *Scanner) skip(p []byte) (n int, ended bool) {
 		case '{', '[':
 			s.depth++
 		case '}', ']':
-			if s.depth--; s.depth == 0 {
+			s.depth--
+			if s.depth == 0 {
 				return n, true
 			}
 		}
