@@ -13,12 +13,13 @@ import (
 //   - A node charges a cost without waiting. It reports the cost as owed, and the owner charges
 //     all of it, even if that causes an overdraft.
 
-// isDone reports whether Take charges the cost in any case.
+// isDone reports whether the cost is already incurred, so that Take must charge it even if no tokens are left.
 func (c *Charge) isDone() bool {
 	return c.Cost > 0 && !c.Reserve && (c.Done || c.Params.ChargesAlways())
 }
 
-// chargeDone charges the cost of work that is done. The outcome is what the node knew before it.
+// chargeDone charges an already incurred cost at a node that cannot use the ledger. It does not wait, and sends the cost to
+// the owner with the next Ask. The outcome is therefore based on the last level that this node knew before the charge.
 func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	left, _ := n.lastLeft(now, sh, h)
 	params := c.Params
@@ -66,8 +67,9 @@ func (l *ledger) chargeDebt(now limit.Instant, cost limit.Amount) {
 	l.charge(now, min(cost, max(0, l.unleased(now).Add(maxDebt))))
 }
 
-// owe adds a cost to the next Ask. The unconfirmed tokens stay so few that a new generation has room for them. More
-// would change nothing: a counter with a record counts by its cells, and others charge no more than is left.
+// owe adds an already incurred cost to the next Ask, for the owner to charge. It caps the total that the owner has not
+// confirmed, so that the total fits into the counts of a new generation of the lease. The cap loses nothing in practice: it
+// is 2^51 tokens, and a counter with a record counts by its cells anyway.
 func (h *holder) owe(cost limit.Amount) {
 	tokens := min(uint64(cost), excess(maxCount/4, h.unconfirmed))
 	h.owed += tokens

@@ -37,19 +37,20 @@ type Charge struct {
 	ID            estimate.ID
 	Params        *decide.Params
 	OnUnreachable OnUnreachable
-	Cost          limit.Amount // as in decide.Params.Take
+	Cost          limit.Amount // in tokens; 0 only checks that one is left, and a negative cost is a refund
 
 	// Rule is set if Options.Records has the used tokens of the counter.
 	Rule *record.Rule
 
-	// Hold is as in record.Charge. It needs Rule.
+	// Hold is set if the cost is an estimate that a settlement will replace. Take then writes it into the record as a
+	// reservation. Hold needs Rule.
 	Hold *record.Hold
 
 	// Reserve means that the work is still to come: Take charges the cost only if it admits it, even
 	// with decide.Params.ChargeAlways.
 	Reserve bool
 
-	// Done means that the cost is that of work that is done. Take charges it in any case, as with
+	// Done means that the cost is already incurred. Take charges it even if no tokens are left, as with
 	// decide.Params.ChargeAlways.
 	Done bool
 
@@ -65,7 +66,7 @@ type Charge struct {
 	long       bool         // that lease is a long one
 	recorded   limit.Amount // tokens added to the record
 	onlyBilled limit.Amount // the part of a refund that the record could not take
-	deferred   limit.Amount // the tokens of that part that wait for their usage, see Node.deferRefund
+	deferred   limit.Amount // the part of onlyBilled that is refunded if the matching usage arrives soon
 	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
 }
 
@@ -319,7 +320,8 @@ func (c *Charge) denyFull(sh *shard) {
 	c.Unavailable = true
 }
 
-// takenBy returns by how many tokens a cost changes a state.
+// takenBy returns how many tokens charging cost to s really moves, so that Undo can reverse exactly that. The result is cost
+// itself, except that a refund (a negative cost) gives back no more than is used.
 func takenBy(cost limit.Amount, p *decide.Params, s decide.State, now limit.Instant) limit.Amount {
 	if cost >= 0 {
 		return cost

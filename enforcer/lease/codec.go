@@ -61,7 +61,7 @@ const (
 	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
 	kindLongAsk                     // the same with Ask.wantsLong; since recallRevision
 	kindRecall                      // the owner needs a long lease back; since recallRevision
-	kindTerms                       // the number and the start day for the next entry, an Ask; since termsRevision
+	kindTerms                       // a client's own rate and start day, for the Ask that follows; since termsRevision
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -245,7 +245,8 @@ func (w *writer) beginEntry(k kind, key limit.Key) {
 	w.buf = wire.AppendKey(append(w.buf, byte(k)), key)
 }
 
-// beginNamed also writes the limit of the counter, which the receiver may not know yet.
+// beginNamed starts an entry with its kind and the counter's key, limit and variant. The receiver may not know the counter
+// yet, and needs the limit and variant to look up its rate.
 func (w *writer) beginNamed(k kind, id estimate.ID) {
 	w.beginEntry(k, id.Key)
 	w.buf = binary.BigEndian.AppendUint64(w.buf, id.Limit)

@@ -21,7 +21,8 @@ func (m *demandMeter) count(now limit.Instant, cost limit.Amount) {
 	m.tokens = m.tokens.Add(cost)
 }
 
-// roll ends the present stretch when it is complete. After a long pause it starts from zero.
+// roll folds the current measurement into the average and starts the next one, once it has enough time or requests. After a
+// long pause it discards the average, which no longer describes the client.
 func (m *demandMeter) roll(now limit.Instant) {
 	passed := now.Sub(m.since)
 	switch {
@@ -34,8 +35,8 @@ func (m *demandMeter) roll(now limit.Instant) {
 	}
 }
 
-// rate returns the estimate. During the first stretch it is the rate so far, after
-// stretchRequests.
+// rate returns the estimated demand in tokens per second. While there is no average yet, it uses the unfinished measurement,
+// but returns 0 until that has stretchRequests requests.
 func (m *demandMeter) rate(now limit.Instant) float64 {
 	m.roll(now)
 	if m.average == 0 && m.requests >= stretchRequests {

@@ -1,5 +1,10 @@
-// Package lease shares counters exactly: all nodes together never admit more than one limiter
-// would, however requests are spread over them. It implements `sharing: Exact`.
+// Package lease shares counters exactly: all nodes together never admit more than one limiter would, however requests are
+// spread over them. One node keeps the count, and lends tokens to the others before they may admit anything. This implements
+// `sharing: Exact`.
+//
+// For example, Alice has 100 tokens, and node A keeps her count. Her requests arrive at node B, which asks A and gets 10
+// tokens. B can now admit 10 requests on its own, and A has 90 for everyone else. Alice stops after 7 requests, so B reports
+// 7 tokens as used and returns 3. Without refill, A then has 93.
 //
 // # Roles
 //
@@ -7,9 +12,9 @@
 // counter and grants leases: tokens that another node may use without asking again. A second
 // node, the backup, holds a copy of the ledger.
 //
-// A node asks the owner when a request needs tokens that the node does not hold. The request
-// waits for the answer. A busy node also gets tokens ahead, so most of its requests need not
-// wait.
+// A node asks the owner when a request needs tokens that the node does not hold. The request waits for the answer. A busy
+// node, one with steady demand for the counter, also gets tokens ahead, so most of its requests need not wait. The node
+// keeps its side of a lease in a holder. The owner keeps the other side in a balance, one for each node in the ledger.
 //
 // # Why it is exact
 //
@@ -27,9 +32,10 @@
 // If the owner had charged the 80 tokens when it granted them, 10 would be refilled by now, and
 // 110 could be admitted.
 //
-// A lease ends after Term, or with the window of the limit; long.go has an exception. Tokens that are still leased then
-// count as used. The lease ends first at the node that holds it: that node counts from when it
-// sent the Ask, the owner from when it received it. No clocks are compared.
+// A lease ends after Term (one second), or with the window of the limit. Tokens that are still leased then count as used.
+// The lease ends first at the node that holds it: that node counts from when it sent the Ask, the owner from when it
+// received it. No clocks are compared. For a slow client that is far below its limit, a node may get a long lease instead: a
+// few tokens for up to a minute, see long.go.
 //
 // Exceptions, in which more may be admitted:
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
@@ -41,8 +47,9 @@
 //     began in the meantime has that much more.
 //   - A node does not confirm a new owner within a second, or a paused one within ten (see below).
 //
-// Long limits keep their used tokens in a record instead of the ledger, see recorded.go. Requests that
-// wait their turn get their tokens from the ledger itself, see wait.go.
+// Long limits, such as a monthly quota, keep their used tokens in a usage record instead of the ledger, see recorded.go. A
+// counter has a record if its rule, a *record.Rule, is not nil. Requests that wait their turn get their tokens from the
+// ledger itself, see wait.go.
 //
 // # Messages
 //
@@ -56,7 +63,7 @@
 //
 // Counts in Ask and Grant are cumulative, so a repeated or late message changes nothing. A lost
 // Ask or Claim is repeated. Frames with a Copy or Handover are acknowledged, and sent again if
-// lost. All of them have a window and back off.
+// lost. Senders limit how many messages are unanswered (the send window), and back off.
 //
 // # Changes of the owner
 //
@@ -89,6 +96,8 @@
 //
 // # Driver
 //
-// Like package gossip this is a state machine without I/O. Time and frames are arguments, and
-// frames leave through an Outbox. tuning.go lists every constant with its reason.
+// Like package gossip this is a state machine without I/O. Its caller, the driver, passes in the time and the frames
+// (batches of messages) of other nodes, and frames leave through an Outbox. Flush sends the messages that requests wait for.
+// Other work is batched in rounds, which Tick runs, and a periodic sweep returns unused tokens and removes idle counters.
+// tuning.go lists every constant with its reason.
 package lease

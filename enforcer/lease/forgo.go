@@ -33,7 +33,8 @@ func (n *Node) returnForgone(sh *shard, h *holder) {
 	}
 }
 
-// returnLastTokens returns tokens that the node holds, if the owner has only few others.
+// returnLastTokens gives up to the given number of leased tokens back at once if the owner is nearly out of tokens, so that
+// the client can use them at other nodes.
 func (n *Node) returnLastTokens(sh *shard, h *holder, tokens limit.Amount) {
 	tokens = min(tokens, h.held())
 	if tokens > 0 && h.left/lastTokens < tokens {

@@ -51,8 +51,11 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	return g
 }
 
-// busyDenial returns how long a busy node denies without asking. Needed is the time until a token is left. A burst makes any
-// client look busy, and a window may soon have room for all its requests. So there the denial ends unless the node keeps asking.
+// busyDenial returns how long a busy node should deny requests itself while tokens are scarce, instead of making them wait
+// for the owner. The argument needed is the time until its waiting requests can be served, or 0.
+//
+// A short window gets only a brief denial, which each further Grant can extend: a burst makes any client look busy, and the
+// window may soon admit all its requests. No denial outlasts the window.
 func (l *ledger) busyDenial(now limit.Instant, needed limit.Span) limit.Span {
 	if l.params.Algorithm() == decide.Bucket || refillsSlowly(l.params) {
 		return min(scarceDenial, l.params.WindowEnd(now).Sub(now))
@@ -69,7 +72,8 @@ func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount
 	return 0
 }
 
-// isQuota reports whether a counter has a record, and refills too slowly to make up for tokens that lie at the wrong node.
+// isQuota reports whether the counter has a record and refills slowly, like a monthly quota. The owner leases such tokens
+// sparingly, because refill does not make up for tokens that sit unused at another node.
 func (l *ledger) isQuota() bool { return l.rule != nil && refillsSlowly(l.params) }
 
 // mostAtOnce returns how many tokens one grant may have for waiting requests, of which the cheapest costs least. If they need
@@ -81,8 +85,9 @@ func (l *ledger) mostAtOnce(needed, least, left limit.Amount) limit.Amount {
 	return left
 }
 
-// mostAhead returns how many of the spare tokens the busy nodes may get ahead of their requests. Of a quota that is a small
-// part, and nothing of what its last requests need.
+// mostAhead returns how many of the spare tokens may be leased to busy nodes before requests need them. Normally that is all
+// but kept, which are saved for waiting requests. A slowly refilling quota leases only a small fraction ahead, and nothing
+// when it is nearly used up, so that its last tokens are not stranded at the wrong node.
 func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
 	switch {
 	case !l.isQuota():

@@ -107,8 +107,8 @@ type rescan struct {
 	done        bool
 }
 
-// rescanLedgers goes on with the search, and queues the ledgers that it finds. One call looks
-// at rescanBatch slots of each shard at most.
+// rescanLedgers continues the search for ledgers whose owner or backup has changed, and queues them for sending. One call
+// checks up to shardCount batches of rescanBatch places, and unlocks the shard after each, so that requests can go on.
 func (n *Node) rescanLedgers() {
 	r := &n.rescan
 	for range shardCount {

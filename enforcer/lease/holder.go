@@ -48,7 +48,8 @@ type holder struct {
 	left       limit.Amount  // tokens at the owner, according to the last Grant
 	resetAt    limit.Instant // when the counter will be in its initial state
 
-	// burst is that of the last Ask, to which left and denyUntil belong. The requests of a client may differ in it, by their plans.
+	// burst is the limit's burst at the time of the last Ask; left and denyUntil are relative to it. It can differ from the
+	// burst in params, because requests of one client may come with different plans.
 	burst limit.Amount
 
 	waiters     []Waiter
@@ -62,11 +63,11 @@ type holder struct {
 	askedAt   limit.Instant // time of the last Ask
 	attempts  uint8         // Asks since the last Grant
 	long      bool          // the lease is a long one, see long.go
-	wantsLong bool          // see Charge.wantsLong
+	wantsLong bool          // the last request qualifies for a long lease of a counter with a record
 	epoch     uint32        // of the view at the last Ask
 	reported  uint64        // settled, as of the last Ask
-	confirmed uint64        // the same for the last Ask with an answer
-	stamp     uint64        // of the cells in the last Ask
+	confirmed uint64        // settled, as of the last Ask with an answer
+	stamp     uint64        // identifies the cells in the last Ask, to mark them as delivered
 	mustAsk   bool          // the next round sends an Ask
 	queued    bool          // is in queues.asks
 	urgent    bool          // is in queues.urgent
@@ -132,7 +133,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	return Pending
 }
 
-// aboveOwnBurst returns by how much the burst of the last Ask exceeds that of the current request.
+// aboveOwnBurst returns the burst at the last Ask minus the burst of the current request, in tokens. It is 0 unless the
+// client's limit has changed in between, for example with its plan. Above 0, the last Grant overstates what is left.
 func (h *holder) aboveOwnBurst() limit.Amount { return h.burst - h.params.Burst() }
 
 // leftInAll returns the tokens at this node and at the owner that the current request may use, as of the last Grant.
@@ -140,7 +142,8 @@ func (h *holder) leftInAll() limit.Amount {
 	return max(0, h.left.Add(h.held())-max(0, h.aboveOwnBurst()))
 }
 
-// followBurst converts the last Grant to the burst of the next Ask. It returns the tokens that a lower burst does not allow.
+// followBurst adjusts the lease before an Ask if the client's burst has changed since the previous Ask. After a decrease it
+// gives back the tokens that the client may no longer use. After an increase it lifts a denial for lack of tokens.
 func (h *holder) followBurst() {
 	if above := h.aboveOwnBurst(); above != 0 && h.burst != 0 {
 		h.newBurst = true
@@ -171,8 +174,8 @@ func (h *holder) undo(now limit.Instant, generation uint32, cost limit.Amount) {
 	}
 }
 
-// mayGetLess reports whether the owner has denied only requests or reservations above a cost. A request then asks again
-// with what is left.
+// mayGetLess reports whether a request should ask the owner although the last Grant says to deny, because that denial may
+// apply only to a higher cost. For example, an owner with 3 tokens left denies a cost of 10, but would grant a cost of 2.
 func (h *holder) mayGetLess(cost limit.Amount) bool {
 	needed := max(1, cost)
 	switch {
@@ -277,8 +280,9 @@ func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomi
 	h.mustAsk = h.mustAsk || held > 0 || len(h.waiters) > 0 || h.unconfirmed > 0
 }
 
-// outlivesBalance reports whether the owner may soon forget this generation. It could then not tell new refunds from
-// repeated ones. The node drops a refund that stays unanswered, so that it cannot count twice.
+// outlivesBalance reports whether the lease has been over for so long that the owner may soon forget its counts. The owner
+// could then not tell new refunds from repeated ones, so the node must start a new generation. That drops an unanswered
+// refund rather than risk counting it twice.
 func (h *holder) outlivesBalance(now limit.Instant) bool {
 	if h.refunded > 0 && now.Sub(h.expiresAt) > refundPatience {
 		return true
@@ -299,7 +303,8 @@ func (h *holder) reportStandalone(now limit.Instant) {
 	h.standalone.unreported = 0
 }
 
-// newAsk returns the next message to the owner. It returns unused tokens.
+// newAsk returns the next message to the owner, and notes it as sent. The Ask gives back the tokens that the node no longer
+// needs, including the rest of a long lease.
 func (h *holder) newAsk(now limit.Instant) Ask {
 	h.expire(now)
 	h.endLong(now)

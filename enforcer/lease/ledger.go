@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// ledger is the owner's record of one counter. A copy of it at another node is a ledger, too.
+// ledger is the owner's state of one counter. A copy of it at another node is a ledger, too.
 //
 //	left = burst - used - leased
 //
@@ -22,9 +22,11 @@ type ledger struct {
 	params *decide.Params
 	state  decide.State // used tokens, without the leased ones
 
-	// For a counter with a record, see recorded.go. Its state is read from the record at each use.
+	// rule is nil unless the counter has a record, from which state is then read at each use. With a record, lapsed has the
+	// tokens of leases that ended without a report. Without one, it has the tokens that other nodes have already written
+	// into cells, see noteCells.
 	rule     *record.Rule
-	lapsed   decide.State // without a record, see noteCells
+	lapsed   decide.State
 	lapsedAt limit.Instant
 
 	recall recallState
@@ -46,7 +48,7 @@ type ledger struct {
 	copySeq    uint32        // number of the frame with the copy
 
 	// The flags stay together, because padding would take memory for each client.
-	keepsDebt bool // see Options.KeepsDebt
+	keepsDebt bool // the cost of finished work may overdraw the counter, see chargeDebt
 	isCopy    bool // another node owns the counter
 	earlyCopy bool // the copy arrived while the view of this node had another backup
 	pureCopy  bool // all its counts come from copySource, so a later version from there replaces it
@@ -56,7 +58,7 @@ type ledger struct {
 	unsaved   bool // is in queues.unsaved
 }
 
-// unregistered is the number of a balance without a node. It has the tokens that the previous
+// unregistered is the node number of a placeholder balance, which has the tokens that the previous
 // owner leased. Nodes that hold such tokens register them with the new owner. The rest counts
 // as used after Term, when all of these leases have ended.
 const unregistered = -1
@@ -112,7 +114,8 @@ func (l *ledger) leasedState(now limit.Instant) decide.State {
 	return l.params.Move(l.state, now, l.leased)
 }
 
-// visibleState is leasedState with the promised tokens counted too. Clients see it.
+// visibleState returns the state from which clients learn their remaining tokens and reset time. Tokens that are leased, or
+// promised to queued requests, count as used, because a new request cannot have them.
 func (l *ledger) visibleState(now limit.Instant) decide.State {
 	return l.params.Move(l.state, now, l.leased.Add(l.promised))
 }
@@ -199,10 +202,11 @@ func (l *ledger) register(now limit.Instant, node int32, a *Ask) *balance {
 	*b = balance{node: node, generation: a.Life, granted: a.Granted, settled: a.Settled, returned: a.Returned, refunded: a.Refunded, owed: a.Owed}
 	b.expiresAt = l.termEnd(now)
 	if isNew {
+		// Start all four counts at 0, so that report applies those of the Ask in full.
 		b.settled = 0
 		b.returned = 0
 		b.refunded = 0
-		b.owed = 0 // answer charges them
+		b.owed = 0
 		if carried > 0 && l.params.WindowEnd(l.startedAt) <= now {
 			b.settled = carried // the window of these tokens is over
 		}
@@ -276,7 +280,8 @@ type summary struct {
 	past         windowState // when used tokens leave a sliding window
 }
 
-// summary returns the content to send.
+// summary returns the counts to send to the backup or a new owner. For a counter with a record it leaves out the used
+// tokens, which travel with the record.
 func (l *ledger) summary(now limit.Instant) summary {
 	l.expireLeases(now)
 	if l.rule != nil {
@@ -313,8 +318,8 @@ func (l *ledger) activate(now limit.Instant) {
 	}
 }
 
-// chargeMissing charges tokens that another node has counted, and this ledger has not. That
-// ledger arrived late, or a second time.
+// chargeMissing merges another node's version of the ledger that arrives late or twice, when this node already owns the
+// counter. It charges only the amount by which the used and leased tokens of s exceed its own, so a repeat adds nothing.
 func (l *ledger) chargeMissing(now limit.Instant, s summary) {
 	known := l.summary(now)
 	l.lapse(now, max(0, s.used.Add(s.leased)-known.used.Add(known.leased)))
@@ -341,7 +346,8 @@ func (l *ledger) idle(now limit.Instant) bool {
 	return l.leased == 0 && l.params.IdleAt(state) <= now && now.Sub(l.usedAt) > l.ttl()
 }
 
-// ttl returns how long an unused ledger stays. Its balances must outlast their generations, see holder.outlivesBalance.
+// ttl returns how long an unused ledger is kept. A ledger that other nodes have leased from stays longer, and longest after
+// a refund: while a node may repeat an Ask, the owner needs its earlier counts to tell what is new.
 func (l *ledger) ttl() limit.Span {
 	switch {
 	case slices.ContainsFunc(l.balances, func(b balance) bool { return b.refunded > 0 }):

@@ -24,7 +24,7 @@ const longRevision = 3
 // recallRevision is the first revision with long leases of counters with a record.
 const recallRevision = 7
 
-// longLease is an entry of queues.long.
+// longLease is a reminder to give the long lease of a counter back: at returnAt, or as soon as the view has another epoch.
 type longLease struct {
 	key      limit.Key
 	returnAt limit.Instant
@@ -48,8 +48,9 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer, a *Ask
 	return p.Burst() / longFraction / max(1, v.poolSize-1)
 }
 
-// recordedShare is longShare for a counter with a record. A client's first request gets none: it may be the only one. Nor
-// does a client that makes long pauses, because the lease would probably end unused.
+// recordedShare returns how many tokens a node may get in a long lease of a counter with a record: a small part of what is
+// left, or 0. A client's first request gets none, because it may be the only one. Nor does a client that makes long pauses,
+// because the lease would probably end unused.
 func (n *Node) recordedShare(now limit.Instant, v *view, l *ledger, a *Ask) limit.Amount {
 	cost := max(1, a.Least)
 	calls := l.left(now) / recordedFraction / max(1, v.poolSize-1) / cost
@@ -115,7 +116,7 @@ func (sh *shard) addLong(h *holder) {
 	sh.long = slices.Insert(sh.long, i, next)
 }
 
-// endLong returns the rest of a long lease.
+// endLong ends a long lease, if the holder has one. The next Ask gives the unused tokens back to the owner.
 func (h *holder) endLong(now limit.Instant) {
 	if !h.long {
 		return

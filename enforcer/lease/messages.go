@@ -28,7 +28,8 @@ type Ask struct {
 
 	wantsLong bool // the node has room for a long lease of a counter with a record, and returns it after a Recall
 
-	// The number and the start day of a client of rate.from, which the owner cannot find by the key. Both are 0 for other limits.
+	// With rate.from, each client has its own number of requests per period, and its own day on which the period starts. The
+	// owner cannot derive them from the hashed key, so the Ask carries them. Both are 0 for other limits.
 	requests limit.Amount
 	startDay uint8
 }
@@ -49,8 +50,8 @@ type Grant struct {
 	Reset   limit.Span   // until the counter is in its initial state
 }
 
-// fullGrant returns the answer of an owner without space for the counter. A new client has
-// its whole burst left. A burst of 0 means that the limit has been deleted.
+// fullGrant returns the answer of an owner whose table has no room for the counter: no new tokens, and a denial for
+// Patience. It reports burst as the tokens left, as for any new client. Pass 0 to say that the limit has been deleted.
 func fullGrant(a *Ask, burst limit.Amount) Grant {
 	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: burst}
 }

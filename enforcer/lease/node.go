@@ -38,13 +38,14 @@ type Options struct {
 	// them; required. Only Receive and Tick call it.
 	Params func(now limit.Instant, id uint64, variant uint16) *decide.Params
 
-	// Rule returns the rule of a limit's variant if Records has its used tokens, and otherwise nil. Both are
-	// optional. Only the driver's methods call Rule.
+	// Rule returns how Records counts a variant of a limit (its own rate, or an override), or nil if that variant has no
+	// usage records. Rule and Records are optional. Only the driver's methods call Rule.
 	Rule    func(id uint64, variant uint16) *record.Rule
 	Records *record.Node
 
-	// KeepsDebt reports whether a counter charges the cost of finished work beyond its tokens, see ledger.chargeDebt. It is
-	// optional, and must be safe for concurrent use.
+	// KeepsDebt reports whether the cost of finished work may overdraw a counter, by a bounded amount that refill repays. A
+	// bucket that all clients share needs this, because its queue keeps it empty. KeepsDebt is optional, and must be safe
+	// for concurrent use.
 	KeepsDebt func(estimate.ID) bool
 
 	// MaxKeys bounds the ledgers, and separately the leases, that the node remembers. The
@@ -63,7 +64,7 @@ type Options struct {
 	// Wake.
 	Hurry func()
 
-	// KeepLevels lists the changes of ledgers, for TakeLevels.
+	// KeepLevels makes the node track which ledgers have changed, so that TakeLevels can pass them to storage.
 	KeepLevels bool
 }
 
@@ -105,7 +106,7 @@ type Node struct {
 
 	toRescan     pool.Partitions // their ledgers have a new owner or backup
 	rescan       rescan
-	leaving      pool.Partitions // see ownership
+	leaving      pool.Partitions // this node is handing their ledgers over to new owners
 	handovers    []uint16        // the partitions in leaving
 	nextHandover limit.Instant
 	takeover     takeover
@@ -251,7 +252,7 @@ func (n *Node) Flush(now limit.Instant, out Outbox) {
 	for set := n.urgentShards.Swap(0); set != 0; set &= set - 1 {
 		n.sendUrgentAsks(now, v, &n.shards[bits.TrailingZeros64(set)], out)
 	}
-	roundSoon := n.tickSoon.Load() // it sends the acknowledgements
+	roundSoon := n.tickSoon.Load() // the next round sends the acknowledgements
 	for _, p := range n.unsent {
 		if p.frame.entries > 0 || !roundSoon {
 			n.send(p, out)
@@ -331,8 +332,8 @@ func (n *Node) Left() bool {
 	return n.rescan.done && len(n.handovers) == 0 && !n.owesReport()
 }
 
-// owesReport reports whether an owner has to know more about a lease of this node: unused tokens, or what
-// clients have used.
+// owesReport reports whether this node still has tokens to return, or usage to report, to any owner. A node that leaves the
+// pool waits until it has neither. The result is false in a minority partition or without peers, where no owner can be told.
 func (n *Node) owesReport() bool {
 	if v := n.view.Load(); v.minority || len(v.peers) == 0 {
 		return false

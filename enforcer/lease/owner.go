@@ -74,8 +74,9 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 	}
 }
 
-// followPolicy removes a holder whose limit is deleted, and returns false then. If only its override is gone, the
-// holder gets the limit's own rate. Otherwise no owner would ever answer it.
+// followPolicy checks a holder against the current policy, because no owner would grant tokens for a rate that no longer
+// exists. If the limit is deleted, it removes the holder and returns false. If only the client's override is gone, it
+// switches the holder to the limit's own rate.
 func (n *Node) followPolicy(now limit.Instant, sh *shard, h *holder) (exists bool) {
 	switch {
 	case n.params(now, h.id.Limit, h.id.Variant) != nil:
@@ -169,7 +170,8 @@ func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Out
 	}
 }
 
-// mustKeep reports whether this node waits for confirmations, or for the record of a counter.
+// mustKeep reports whether an Ask for a counter must be stored and answered later. That is so while this node is its owner
+// but does not know the count yet: the takeover is unconfirmed, or entries of the counter's record are missing.
 func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 	state := n.ownership(v, ring.Partition(id.Key))
 	return state == awaited || state == owned && !n.knows(now, id.Key, n.ruleOf(id))

@@ -19,7 +19,8 @@ const (
 	recallOverdue             // for longer than Patience, so requests no longer wait
 )
 
-// recall is an entry of queues.recalls.
+// recall tracks the owner's attempt to get the long leases of one counter back: when it began, and when to send the next
+// Recall messages.
 type recall struct {
 	key           limit.Key
 	since, nextAt limit.Instant
@@ -49,7 +50,8 @@ func (n *Node) recall(now limit.Instant, v *view, sh *shard, l *ledger) (wait bo
 	return l.recall == recalled
 }
 
-// runsShort reports whether an Ask and the busy nodes need so much of what is left that the Grant may deny.
+// runsShort reports whether the requests waiting behind an Ask, plus the demand expected shortly, need more than half of the
+// tokens left. The owner then recalls its long leases before it answers, so that it does not deny for lack of their tokens.
 func (l *ledger) runsShort(now limit.Instant, a *Ask) bool {
 	return float64(a.Want)+tokens(a.Demand+l.totalDemand(now), prefetchTime(l.params)) > float64(l.left(now))/plentyFraction
 }

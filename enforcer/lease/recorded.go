@@ -22,7 +22,7 @@ import (
 // maxAskCells is the room for cells in an Ask, in bytes.
 const maxAskCells = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
 
-// ruleOf returns the rule of a counter with a record, or nil.
+// ruleOf returns the rule by which package record counts a counter's usage, or nil if the counter has no record.
 func (n *Node) ruleOf(id estimate.ID) *record.Rule {
 	if n.rule == nil {
 		return nil
@@ -30,11 +30,14 @@ func (n *Node) ruleOf(id estimate.ID) *record.Rule {
 	return n.rule(id.Limit, id.Variant)
 }
 
-// termsRevision is the first revision of the protocols whose Asks carry the number of a client.
+// termsRevision is the first revision of the protocols whose Asks carry a client's own rate and start day (rate.from).
 const termsRevision = 9
 
-// rateOf returns the rate of a counter that another node has sent a message about, or nil if this node does not know its limit.
-// The message is an Ask, or else nil. A client with its own number has the one of the request that waits, or else the last known one.
+// rateOf looks up the parameters of a counter by its ID, and its rule if it has a record. The parameters are nil if this
+// node does not know the limit.
+//
+// With rate.from each client has its own rate, which the ID does not tell. The rate then comes from the Ask, if that carries
+// one and asks for tokens. Otherwise, or if a is nil, it is the client's last known rate.
 func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params, *record.Rule) {
 	params := n.params(now, id.Limit, id.Variant)
 	rule := n.ruleOf(id)
@@ -50,12 +53,14 @@ func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params
 	return &rule.Params, rule
 }
 
-// knows reports whether the owner may decide on a counter: it has no record, or this node has all of it.
+// knows reports whether the owner knows enough to decide on a counter: the counter has no record (rule is nil), or this node
+// has all entries of the record. If not, package record starts to fetch them.
 func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
 	return rule == nil || n.records.Known(now, key, rule)
 }
 
-// setRule makes a ledger begin or cease to use a record, and reads that record.
+// setRule sets whether a ledger counts in a record (rule is not nil) or by itself. When a new policy changes that, the used
+// tokens are carried over, so the client's quota does not reset. With a rule, it also reloads the state from the record.
 func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 	switch {
 	case rule != nil && l.rule == nil:
@@ -70,8 +75,8 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 	n.readRecord(now, l)
 }
 
-// noteCells notes tokens that a ledger without a record has charged, and that are in a cell too: their node already has
-// the policy that gives the limit records.
+// noteCells remembers tokens that are both in this ledger and in another node's cell, so that they do not count twice when
+// the ledger moves to a record. This happens when a policy that gives the limit records reaches that node before the owner.
 func (l *ledger) noteCells(now limit.Instant, tokens limit.Amount) {
 	if l.params.Used(l.lapsed, now) == 0 {
 		l.lapsedAt = now
@@ -79,7 +84,8 @@ func (l *ledger) noteCells(now limit.Instant, tokens limit.Amount) {
 	l.lapsed = l.params.Debit(l.lapsed, now, tokens)
 }
 
-// withoutCells returns the state of a ledger without the tokens that its record would add again.
+// withoutCells returns the state of a ledger that has no record yet, minus the tokens that other nodes have recently written
+// into their cells. Those tokens would count twice once the state is moved into the record.
 func (l *ledger) withoutCells(now limit.Instant) decide.State {
 	if now.Sub(l.lapsedAt) > earlyCellTime {
 		return l.state
@@ -87,7 +93,8 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 	return l.params.Move(l.state, now, -l.params.Used(l.lapsed, now))
 }
 
-// leaveRecord gives a ledger that ceases to use a record the level of that record.
+// leaveRecord copies the level of a counter's record into its ledger, so that usage is kept when the limit stops using
+// records.
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
 	l.state = n.records.Look(now, l.id.Key, rule)
@@ -95,7 +102,8 @@ func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	l.changed = true
 }
 
-// SetAdopting says whether Adopt is about to be called. Meanwhile a new ledger begins with the level of its record.
+// SetAdopting marks the start and end of a policy change in which limits stop using records. In between, a new ledger starts
+// at the level of its former record, so a request that arrives before the call of Adopt does not find a fresh quota.
 func (n *Node) SetAdopting(adopting bool) { n.adopting.Store(adopting) }
 
 // readRecord sets the state of a ledger from its record, if it has one.
@@ -112,7 +120,8 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 	l.state = l.params.Debit(l.state, now, l.params.Used(l.lapsed, now))
 }
 
-// forgiveLapsed ends the leases that are over, and forgets lapsed tokens when all cells have arrived.
+// forgiveLapsed stops counting the tokens of leases that ended without a report, once the record shows what was really used.
+// That needs all nodes to be reachable and to have sent their cells, and lapseTime to have passed.
 func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
 	l.expireLeases(now)
 	if l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
@@ -138,7 +147,8 @@ func (v *view) reachesAll() bool {
 // waiting requests use at once: their cells reach a new owner before it grants.
 func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
 
-// lapse charges tokens that a node may or may not have used.
+// lapse charges tokens that a node may or may not have used, such as those of a lease that ended without a report. For a
+// counter with a record the charge is provisional: forgiveLapsed removes it when the real usage is known.
 func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 	l.charge(now, tokens)
 	if l.rule != nil && tokens > 0 {
@@ -203,8 +213,9 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 	}
 }
 
-// hasUnreported reports whether the owner should soon learn of used tokens that it still counts as leased. They are in this
-// node's cell, or they would leave a sliding window late.
+// hasUnreported reports whether the node has used tokens that it should report promptly. With a record, the Ask brings the
+// owner the cell that counts them. In a sliding window, tokens count from their report, so a late report makes them expire
+// late. Long leases are exempt: they report when they end.
 func (h *holder) hasUnreported() bool {
 	return !h.long && (h.rule != nil || h.params.Slides()) && h.settled > h.reported
 }
@@ -254,7 +265,8 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 	return a
 }
 
-// adoptUsed moves the used tokens of a ledger from a node that does not record yet into the record.
+// adoptUsed handles a ledger from a node whose policy does not give the limit records yet, while this node's policy does. It
+// moves the used tokens of s into the record, and leaves only the leased ones in s.
 func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
 	if l.rule != nil && s.used > 0 {
 		n.records.Raise(now, l.id.Key, l.rule, s.past.state(l.params, s.used, now))
@@ -283,7 +295,8 @@ func (n *Node) UpdateRules(now limit.Instant) {
 	}
 }
 
-// Adopt gives a counter that no longer uses its record a ledger with the level of that record.
+// Adopt carries a counter's usage over when its limit stops using records. The counter's ledger takes s, the state of the
+// record, unless the ledger already counts more used tokens.
 func (n *Node) Adopt(now limit.Instant, id estimate.ID, p *decide.Params, s decide.State) {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
@@ -296,8 +309,8 @@ func (n *Node) Adopt(now limit.Instant, id estimate.ID, p *decide.Params, s deci
 	}
 }
 
-// Retry decides the requests that wait for the record of a counter. Flush sends the answers. It also recalls the long
-// leases, because they are from before that record arrived or changed much.
+// Retry resumes the requests and Asks that wait for the records of keys. Call it when these records have arrived or changed
+// much; Flush then sends the answers. It also recalls the counters' long leases, which were based on an outdated level.
 func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 	for _, k := range keys {
 		sh := n.shardOf(k)
@@ -314,8 +327,9 @@ func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 	n.answerKeptAsks(now, out)
 }
 
-// Refresh makes the next request ask the owner again, because tokens have returned to the counter's record. It also
-// reports the used tokens at once, because their cell is on its way.
+// Refresh discards the owner's last denial and level for a counter, so that a request without tokens asks again. Call it
+// after changing the counter's record directly, as a settlement or a reset does. It also reports used tokens at once: their
+// cell is on its way to the owner, which would count them as both recorded and leased.
 func (n *Node) Refresh(k limit.Key) {
 	sh := n.shardOf(k)
 	sh.mu.Lock()

@@ -36,7 +36,9 @@ func (n *Node) firstShare(now limit.Instant, sh *shard, h *holder, poolSize limi
 	return min(left/poolSize, share)
 }
 
-// blindShare returns what a node may admit at once if it knows nothing about a counter.
+// blindShare returns the tokens that a node may admit at once without the owner if it knows nothing about a counter. That is
+// its equal part of a minute's refill (at most the burst), or of 1 % of the burst if that is more. The share is small
+// because the client may already have used up its quota.
 func blindShare(p *decide.Params, poolSize limit.Amount) limit.Amount {
 	burst := p.Burst()
 	return max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(p), maxShareTime)+.5, float64(burst)))) / poolSize
@@ -58,7 +60,9 @@ func (s *standalone) owed(now limit.Instant) limit.Amount {
 	return min(s.unreported, s.params.Used(s.state, now), s.stillCounting(now))
 }
 
-// stillCounting returns how many of the admitted tokens the owner should count at most from now on.
+// stillCounting returns an upper bound for the tokens admitted standalone that the owner should still charge. The owner
+// charges them as if they were used now, so without the bound a client would pay for usage that has expired or been
+// refilled.
 func (s *standalone) stillCounting(now limit.Instant) limit.Amount {
 	switch p := s.limit; {
 	case p.Algorithm() == decide.Bucket: // the other nodes have used a part of the refill

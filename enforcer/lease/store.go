@@ -18,7 +18,7 @@ type shard struct {
 	ledgers table[ledger]
 	holders table[holder]
 	queues
-	busy    atomic.Bool // see hasWork
+	busy    atomic.Bool // the queues have work for the next round; readable without mu
 	decided Decided
 	evicted uint64
 
@@ -78,7 +78,8 @@ func (n *Node) full(total *atomic.Int64, inShard int) bool {
 	return total.Load() >= n.maxKeys && int64(inShard) >= n.maxKeys/shardCount
 }
 
-// makeRoom reports whether a shard can add a ledger of a limit.
+// makeRoom reports whether a shard can add a ledger for the limit whose memory quota is part. If the shard is full, it first
+// tries to evict other ledgers.
 func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *memquota.Limit) bool {
 	if !n.full(&n.ledgerCount, sh.ledgers.len()) {
 		return true
@@ -128,7 +129,8 @@ func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *memquota.L
 	return true
 }
 
-// usedPart returns the part of its burst that is lost with a ledger. A record keeps the used tokens itself.
+// usedPart returns the fraction of the burst whose usage would be forgotten if the ledger were evicted. It is 0 for a
+// counter with a record, because the record keeps the usage.
 func (l *ledger) usedPart(now limit.Instant) float64 {
 	if l.rule != nil {
 		return 0

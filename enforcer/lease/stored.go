@@ -7,7 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// noteLevel lists a ledger for TakeLevels.
+// noteLevel marks a ledger as changed, so that the next TakeLevels passes it to storage. It skips counters that have a
+// record, or that refill too quickly to be worth storing.
 func (n *Node) noteLevel(sh *shard, l *ledger) {
 	if n.keepsLevels && l.rule == nil && !l.unsaved && estimate.IsStored(l.params) {
 		l.unsaved = true
@@ -15,8 +16,9 @@ func (n *Node) noteLevel(sh *shard, l *ledger) {
 	}
 }
 
-// TakeLevels calls f for the ledgers and copies of stored counters without records: for all, or for those that have changed
-// since its last call. Leased tokens count as used. It needs Options.KeepLevels, and any goroutine may call it.
+// TakeLevels calls f with the state of each ledger that should be saved to storage, including copies. Unless all is set, it
+// visits only those that have changed since its last call. It skips counters that have a record or refill within a minute.
+// Leased tokens count as used. It needs Options.KeepLevels, and any goroutine may call it.
 func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *decide.Params, decide.State)) {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -37,8 +39,9 @@ func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *deci
 	}
 }
 
-// Raise gives a counter without a record a stored state if more of it is used, and hands it over to its owner. It is safe
-// to repeat at several nodes. In a minority no owner gets it, so call it again afterwards.
+// Raise restores a counter without a record from storage. The ledger takes the state s if s has fewer tokens left, and is
+// handed over if another node owns the counter. So several nodes can safely restore the same counter. In a minority
+// partition the state reaches no owner, so call Raise again afterwards.
 func (n *Node) Raise(now limit.Instant, id estimate.ID, p *decide.Params, s decide.State) {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()

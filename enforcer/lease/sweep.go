@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// sweeper is the progress of the sweep.
+// sweeper is the position of the periodic cleanup, which visits one shard after another.
 type sweeper struct {
 	at    limit.Instant // when the last shard was swept
 	next  int           // shard
@@ -26,8 +26,8 @@ func (n *Node) sweep(now limit.Instant, v *view) {
 	}
 }
 
-// sweepShard visits all active holders of a shard, and some of its other values. With whole
-// it visits all of them.
+// sweepShard cleans up one shard. It visits all holders with tokens to return or usage to report, but only a few other
+// holders and ledgers, to keep the lock briefly. If whole is set, it visits all of them.
 func (n *Node) sweepShard(now limit.Instant, v *view, sh *shard, whole bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -48,7 +48,8 @@ func (n *Node) sweepShard(now limit.Instant, v *view, sh *shard, whole bool) {
 	sh.ledgers.sweep(whole, slots, func(l *ledger) { n.sweepLedger(now, v, sh, l) })
 }
 
-// sweep calls f for the values in the next slots, and more if some are new. With whole it calls f for all values.
+// sweep calls f for the next few values, continuing where the last call stopped. The argument slots is the number of places
+// to visit. It grows with the values added since, so that cleanup keeps up with a flood. If whole is set, f gets all values.
 func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
 	slots += sweepSlotsPerNew * t.added
 	t.added = 0
@@ -59,7 +60,8 @@ func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
 	t.swept = t.each(t.swept, slots, f)
 }
 
-// needsSweep reports whether the owner may have to get tokens back, or to know usage.
+// needsSweep reports whether each sweep must visit the holder: it has tokens of a short lease that it may have to return, or
+// usage that the owner may not know yet.
 func (h *holder) needsSweep() bool {
 	return h.held() > 0 && !h.long || h.standalone != nil || h.unconfirmed > 0
 }

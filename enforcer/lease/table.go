@@ -16,14 +16,14 @@ type table[T any] struct {
 
 	index  keyindex.Index
 	chunks []*[chunkSize]slot[T]
-	slots  int      // used so far, including the free ones
-	free   []uint32 // slots
+	slots  int      // places used so far, including the free ones
+	free   []uint32 // places to reuse
 
 	added int // values since the last sweep
-	swept int // slot at which the next sweep starts
+	swept int // place at which the next sweep starts
 }
 
-// slot is the place of one value. A free slot has a zero key.
+// slot is the place of one value. A free place has a zero key.
 type slot[T any] struct {
 	key    limit.Key
 	memory *memquota.Limit
@@ -44,7 +44,8 @@ func (t *table[T]) find(k limit.Key) *T {
 	return nil
 }
 
-// add adds the zero value for a new key, whose limit has a part of the table.
+// add inserts a zero value for a key that is not in the table yet, and returns a pointer to it. The value counts toward
+// part, the memory quota of its limit.
 func (t *table[T]) add(k limit.Key, part *memquota.Limit) *T {
 	i := uint32(t.slots)
 	if n := len(t.free); n > 0 {
@@ -95,8 +96,8 @@ func (t *table[T]) clear() {
 	*t = table[T]{total: t.total}
 }
 
-// each calls f for the values in up to count slots, beginning with the slot from. It returns
-// the slot after them, or 0 at the end of the table. F may remove its value.
+// each calls f for the values in up to count places, starting at index from. It returns the index at which to continue, or 0
+// at the end of the table. f may remove the value that it is given.
 func (t *table[T]) each(from, count int, f func(*T)) (next int) {
 	for i := from; i < t.slots; i++ {
 		if i == from+count {

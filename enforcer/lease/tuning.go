@@ -20,8 +20,9 @@ const (
 	// off, and grants tokens that the node has used.
 	lapseTime = 1500 * limit.Millisecond
 
-	// earlyCellTime is how long before the owner a node may begin to record, without its tokens counting twice. Larger
-	// than the second that record.Node.Raise looks back: they may not count at all.
+	// earlyCellTime applies when a new policy gives a limit records. A node may get that policy this much earlier than the
+	// owner without its tokens counting twice. Larger than the second that record.Node.Raise looks back: the tokens may not
+	// count at all.
 	earlyCellTime = 900 * limit.Millisecond
 
 	// clockMargin ends a lease 1/100 earlier at the node that holds it, because clocks run at
@@ -68,24 +69,26 @@ const (
 	// node are missing for longer. Smaller: fewer limits get long leases.
 	maxLongRefill = limit.Minute
 
-	// recordedTerm replaces longTerm for a counter with a record. Larger: more clients that have left take room.
+	// recordedTerm is how long a long lease of a counter with a record lasts. Larger: more clients that have left take room.
 	// Smaller: more requests wait for the owner.
 	recordedTerm = limit.Minute
 
-	// maxLongPause is the longest usual pause of a client that gets such a lease. A lease pays off after about two more
-	// requests at its node, and a client may spread them over all nodes. Larger: more leases end unused, which costs
-	// messages and memory. Smaller: more requests wait for the owner.
+	// maxLongPause is the longest usual pause between a client's requests that allows a long lease of a counter with a
+	// record. A lease pays off after about two more requests at its node, and a client may spread them over all nodes.
+	// Larger: more leases end unused, which costs messages and memory. Smaller: more requests wait for the owner.
 	maxLongPause = recordedTerm / 5
 
-	// recordedFraction: a node's long lease of such a counter is its equal part of 1/64 of what is left. Larger: fewer
-	// clients get one. Smaller: headers show less than is left, and a crash withholds more.
+	// recordedFraction: a node's long lease of a counter with a record is its equal part of 1/64 of what is left. Larger:
+	// fewer clients get one. Smaller: headers show less than is left, and a crash withholds more.
 	recordedFraction = 64
 
-	// Such a lease has the tokens for minLongCalls to maxLongCalls requests. Fewer save less than the lease costs.
+	// A long lease of a counter with a record has the tokens for minLongCalls to maxLongCalls requests. A smaller lease
+	// would cost more than it saves.
 	minLongCalls, maxLongCalls = 4, 128
 
-	// maxLongRate is the highest number of requests per second at a node that gets such a lease. If the limit loses its
-	// records, the unreported tokens of the lease count twice. Larger: more of them. Smaller: more requests wait.
+	// maxLongRate is the number of requests per second below which a node may get a long lease of a counter with a record.
+	// If the limit loses its records, the unreported tokens of the lease count twice. Larger: more tokens do. Smaller: more
+	// requests wait.
 	maxLongRate = 3
 
 	// longRoomFraction: nodes grant and accept long leases while their store is at most 1/4 full, because such
@@ -232,7 +235,8 @@ const (
 	// tokens expire a third of the window late, and clients below their rate are denied.
 	maxClockDifference = Patience
 
-	// clockFraction caps that difference at 1/16 of the period, which docs/sharing.md allows between clocks.
+	// clockFraction caps the clock difference that is tolerated when a sliding window moves to another node. The cap is 1/16
+	// of the period, which docs/sharing.md allows between clocks.
 	clockFraction = 16
 
 	// rescanBatch is how many ledgers of one shard a round checks after a change of the pool.
@@ -306,7 +310,8 @@ const (
 	// for longer.
 	sweepSlots, sweepSlotsPerNew = 8, 2
 
-	// longSweepSlots replaces sweepSlots while most leases are long ones, so that few values can be removed.
+	// longSweepSlots is how many places of a table one sweep checks while most leases of the shard are long ones. It is
+	// below sweepSlots because the sweep would find little to remove.
 	longSweepSlots = 2
 
 	// ledgerTTL and holderTTL are how long a node remembers an unused ledger or lease in its

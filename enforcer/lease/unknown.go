@@ -12,13 +12,14 @@ import (
 // Sometimes even the owner cannot decide: the pool lacks its stored records, or the node lacks the table that tells who the
 // client is. OnUnreachable then decides, as if the owner were away.
 
-// lacksRecord reports whether a database may know usage of a quota that the pool does not. The rule may be nil.
+// lacksRecord reports whether the count of a long limit is unknown, because the database may have records that no node has
+// read yet. OnUnreachable then decides. The result is false for a nil rule.
 func (n *Node) lacksRecord(rule *record.Rule) bool {
 	return rule != nil && n.records.Lacking() && rule.IsLong()
 }
 
-// denyUnknown keeps a request whose cost counts in any case from passing just because its count is unknown. The charge is not
-// Unavailable, because the caller would then send the cost again.
+// denyUnknown denies a request of a limit with ChargeAlways while the count is unknown, unless OnUnreachable is Admit or the
+// charge is Done. It does not set Unavailable: the cost has been charged, and the caller would send it again.
 func (c *Charge) denyUnknown() {
 	if c.OnUnreachable != Admit && !c.Done {
 		c.Outcome = Denied
@@ -26,14 +27,15 @@ func (c *Charge) denyUnknown() {
 	}
 }
 
-// lackingGrant is the answer of an owner that lacks the record. Earlier releases take it for that of a deleted limit.
+// lackingGrant returns the answer of an owner that does not know the count, because stored records have not been read yet.
+// The asking node then decides standalone. Earlier releases read the answer as "the limit is deleted".
 func lackingGrant(a *Ask) Grant {
 	g := fullGrant(a, 0)
 	g.Retry = maxDenial
 	return g
 }
 
-// ownerLacks reports whether a Grant comes from lackingGrant.
+// ownerLacks reports whether the Grant says that the owner does not know the count, because stored records are still unread.
 func (g *Grant) ownerLacks() bool { return g.ownerFull() && g.Left == 0 && g.Retry > g.Deny }
 
 // shares has one standalone bucket for each limit whose clients this node cannot tell apart.
@@ -47,8 +49,9 @@ type share struct {
 	endsAt limit.Instant // by then it has refilled what a new one begins with
 }
 
-// TakeShare charges a cost to this node's share of a limit, which all clients use together, and reports whether it had the
-// tokens. It reads only ID.Limit, Params and Cost.
+// TakeShare decides a request whose client cannot be identified, because this node lacks the table of customers. All such
+// requests of a limit use one local bucket with 1/N of the rate, in a pool of N nodes. TakeShare charges the cost if that
+// bucket has the tokens, and reports whether it did. It reads only ID.Limit, Params and Cost.
 func (n *Node) TakeShare(now limit.Instant, c *Charge) bool {
 	n.shares.mu.Lock()
 	defer n.shares.mu.Unlock()
@@ -60,7 +63,8 @@ func (n *Node) TakeShare(now limit.Instant, c *Charge) bool {
 	return admitted
 }
 
-// HasShare returns what TakeShare would, and charges nothing.
+// HasShare reports whether the local bucket for a limit's unidentified clients has the tokens for c. Unlike TakeShare, it
+// charges nothing.
 func (n *Node) HasShare(now limit.Instant, c *Charge) bool {
 	n.shares.mu.Lock()
 	defer n.shares.mu.Unlock()

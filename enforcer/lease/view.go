@@ -39,7 +39,7 @@ type Pool struct {
 	Parts int
 }
 
-// View returns the view of the node with a name.
+// View converts p to a pool.View, in which name is the local node.
 func (p *Pool) View(name limit.NodeID) *pool.View {
 	v := &pool.View{Self: pool.Member{Name: name, Zone: p.Zone, Owns: p.Owns, Reachable: true}, SeedTag: p.Tag, Expected: p.Parts, Minority: p.Away}
 	for _, o := range p.Peers {
@@ -71,8 +71,8 @@ type view struct {
 	names    map[int32]limit.NodeID // not in peers, because the driver changes those
 	peers    map[int32]*peer
 	sorted   []*peer      // by number, so that simulations are repeatable
-	minority bool         // as in pool.View
-	poolSize limit.Amount // pool.View.Expected, at least 1
+	minority bool         // this node may be in a minority partition
+	poolSize limit.Amount // expected number of nodes, at least 1
 }
 
 // ownership returns the state of a partition.
@@ -136,7 +136,8 @@ type peer struct {
 // SetPool replaces the view of the pool, and starts to take over and to hand over partitions.
 func (n *Node) SetPool(now limit.Instant, p Pool) { n.SetView(now, p.View(n.name)) }
 
-// SetView is SetPool for the view that all protocols of an engine share.
+// SetView replaces the view of the pool, and starts to take over and to hand over partitions. If the hash seed has changed,
+// it forgets all counters. Unlike SetPool, it takes the pool.View that all protocols of an engine share.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
 	old := n.view.Load()

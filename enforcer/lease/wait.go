@@ -9,8 +9,9 @@ import (
 // The owner of a token bucket also has its queue, see package hold. The queue takes its tokens from the ledger. All other
 // requests and nodes get only the tokens that the queue does not want. These methods implement hold.Buckets.
 
-// TimeUntil returns when a bucket has the tokens for a cost, beside some that are set aside. The result is 0 if it has them
-// now, and limit.Forever if it never will.
+// TimeUntil returns how long it takes until a bucket has cost tokens on top of aside, the tokens set aside for other queued
+// requests. The result is 0 if it has them now, and limit.Forever if it never will. While this node cannot decide on the
+// bucket, the result is Interval, so that the caller tries again soon.
 func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Amount) limit.Span {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
@@ -67,7 +68,8 @@ func (n *Node) Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amoun
 	return true
 }
 
-// Promise makes a bucket give other requests only what it has beyond some tokens.
+// Promise sets how many tokens of a bucket are saved for its queue. Other requests and leases get only what the bucket has
+// beyond that, so they cannot overtake the queue. Each call replaces the previous amount.
 func (n *Node) Promise(key limit.Key, tokens limit.Amount) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()

@@ -5,8 +5,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// askQueue is the window of the Asks to one owner. The owner answers in order, so a Grant shows that all
-// earlier Asks are answered or lost.
+// askQueue counts the unanswered Asks to one owner, so that the node does not flood a slow owner. The owner answers in
+// order, so a Grant shows that all earlier Asks are answered or lost.
 type askQueue struct {
 	batches  []askBatch // the oldest first
 	inFlight int        // sum of the batches
@@ -20,7 +20,7 @@ type askBatch struct {
 	count int
 }
 
-// add notes an Ask.
+// add counts an Ask that is sent now as unanswered.
 func (q *askQueue) add(now limit.Instant) {
 	if last := len(q.batches) - 1; last < 0 || q.batches[last].at != now {
 		q.batches = append(q.batches, askBatch{at: now})
@@ -30,7 +30,8 @@ func (q *askQueue) add(now limit.Instant) {
 	q.backoff.Sent(now)
 }
 
-// answered notes the Grant for an Ask. Its time is rounded down to a microsecond.
+// answered removes the Ask sent at askedAt, whose Grant has arrived, and all earlier Asks. askedAt comes from the Grant's
+// stamp, so it is only accurate to a microsecond.
 func (q *askQueue) answered(now, askedAt limit.Instant) {
 	q.heardAt = now
 	q.backoff.Answered(now, askedAt)
@@ -63,7 +64,7 @@ func (q *askQueue) isQueued(askedAt limit.Instant) bool {
 	return q.inFlight >= crowdedWindow && askedAt >= q.batches[0].at
 }
 
-// progress is what happened to one counter of a queue.
+// progress is the result of trying to send the message for a queued counter. It decides whether the counter stays queued.
 type progress uint8
 
 const (
@@ -72,8 +73,8 @@ const (
 	blocked                 // the same, because a window is full
 )
 
-// drain calls send for the counters of a queue, and returns those that stay. After maxBlocked it stops, and
-// the next call begins with the rest.
+// drain calls send for the counters of a queue, and returns those that stay queued. To save CPU, it stops once maxBlocked
+// counters have met a full send window. The unvisited counters then come first in the result.
 func drain(queue []limit.Key, send func(limit.Key) progress) []limit.Key {
 	kept := 0
 	skipped := 0

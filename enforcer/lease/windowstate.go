@@ -29,7 +29,8 @@ const (
 	microsecond = limit.Millisecond / 1000
 )
 
-// setAside returns the set-aside tokens of a counter as a value for subWindowLeft, or 0.
+// setAside encodes the used tokens that a counter has set aside since its limit was lowered, or returns 0 if there are none.
+// The result is not a duration: frames have no field for these tokens, so they travel in windowState.subWindowLeft.
 func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 	code := p.AsideCode(s, now)
 	if code == 0 {
@@ -38,7 +39,8 @@ func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 	return asideFlag + limit.Span(code)*microsecond
 }
 
-// edge returns how near to the border of two fixed windows a ledger may cross it on its way to another node.
+// edge returns the margin around the boundary of two fixed windows within which a ledger may be sent in one window and
+// arrive in the next. The receiver must then not count the old window's usage in the new one.
 func edge(p *decide.Params) limit.Span { return min(p.Per()/4, Term) }
 
 // endsIn returns the time until a fixed window ends, or 0 if that is not soon.
@@ -73,7 +75,8 @@ func subWindow(p *decide.Params, now limit.Instant) (length, left limit.Span) {
 	return per / subWindows, end - at
 }
 
-// pastUsageOf returns the past usage of a counter.
+// pastUsageOf returns what another node needs, besides the number of used tokens, to rebuild the state s. For a sliding
+// window that is when the tokens expire. For other algorithms it is the set-aside tokens, or the imminent end of the window.
 func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past windowState) {
 	used := p.Used(s, now)
 	switch {
@@ -94,8 +97,8 @@ func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past wind
 	return past
 }
 
-// state returns the state of a counter with this past and some used tokens, at the node that
-// receives it.
+// state rebuilds a counter's state from a received ledger: used is the number of used tokens, and past says when they
+// expire.
 //
 // The two nodes' clocks differ, and the message takes time. If both together are below the
 // tolerance, the window goes on unchanged. Otherwise tokens expire up to one sub-window late.
