@@ -13,7 +13,8 @@ func (n *Node) Unreachable(now limit.Instant, id ID) bool {
 	return n.withoutOwner(id) || p != nil && p.backoff.Silence(now) > silentAfter
 }
 
-// withoutOwner reports whether this node can ask no owner.
+// withoutOwner reports whether there is no owner to ask about a hold: the view has none, or this node is in a minority
+// partition.
 func (n *Node) withoutOwner(id ID) bool {
 	owner, _ := n.keepers(id)
 	return n.minority || owner < 0

@@ -18,8 +18,8 @@ const (
 	Count                 // report whether fewer than Most are in use
 )
 
-// Ask is a question about one hold to its owner. The Number identifies it: the same Ask has an
-// effect once.
+// Ask is an operation on one hold, which the hold's owner performs. The Number identifies the Ask, so that repeating it
+// has no further effect.
 type Ask struct {
 	Op      Op
 	Hold    ID
@@ -34,8 +34,8 @@ type Ask struct {
 	// of Hold must be that of the counter, and the second half random.
 	Wait limit.Span
 
-	// Only for such an Ask. The round grows whenever the asker has to repeat one that was queued. So the owner and the
-	// asker can tell each other's late messages from new ones.
+	// These fields are only for an Ask that may wait. round grows whenever the asker has to repeat a queued Ask, so that
+	// both sides can tell late messages from new ones. age is the time since the asker began to ask.
 	round uint32
 	age   limit.Span
 
@@ -67,7 +67,7 @@ type Result uint8
 const (
 	Waiting   Result = iota // the owner has not answered yet
 	Done                    // the hold is made, settled or renewed, or the slot is taken or free
-	Full                    // Most slots are in use, or the owner has no memory for the hold; for a Renew, see search
+	Full                    // Most slots are in use, or the owner has no memory for the hold; for a Renew: try again
 	Settled                 // the hold was settled before, so the Ask had no effect
 	Expired                 // it was not settled in time, so the Ask had no effect
 	Unknown                 // it never existed, or ended long ago
@@ -76,7 +76,8 @@ const (
 	PushedOut               // the queue has no place for the Ask
 )
 
-// pendingAsk is an Ask of this node.
+// pendingAsk tracks an Ask of this node that could not be answered at once. It stays briefly after the answer, so that the
+// woken callers can fetch the result.
 type pendingAsk struct {
 	Ask
 	waiters []Waiter
@@ -95,7 +96,7 @@ type pendingAsk struct {
 	alerted   bool // its callers know that the owner is unreachable
 }
 
-// asks are the Asks of this node, in their order.
+// asks has the Asks of this node that await an answer, or have just got one.
 type asks struct {
 	list     []*pendingAsk
 	byNumber map[uint64]*pendingAsk
@@ -105,7 +106,8 @@ type asks struct {
 	parked map[uint64]*pendingAsk // in the queues of this node
 }
 
-// relist makes sendAsks and forgetAsks see an Ask that may have been parked.
+// relist ends the parking of an Ask, if any, and puts the Ask back on the list of those to send or clean up. Parked Asks are
+// kept off that list because thousands may be waiting.
 func (s *asks) relist(a *pendingAsk) {
 	delete(a.parkedIn, a.Number)
 	a.parkedIn = nil
@@ -149,7 +151,8 @@ func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	return pending.result
 }
 
-// doAtOnce returns the result of a new Ask, or Waiting if it has to be queued.
+// doAtOnce tries to answer a new Ask without waiting for another node. It returns Waiting if the Ask has to be sent or
+// retried later, and Queued if it has joined a queue at this node.
 func (n *Node) doAtOnce(now limit.Instant, a *Ask) Result {
 	result := Waiting
 	switch {
@@ -166,7 +169,8 @@ func (n *Node) doAtOnce(now limit.Instant, a *Ask) Result {
 	return result
 }
 
-// Drop stops asking. Use it before the hold is settled, so that a late Ask does not make it again.
+// Drop stops repeating the Ask with the given number, and forgets its result. Call it before settling the hold, so that a
+// late Ask does not create the hold again.
 func (n *Node) Drop(number uint64) {
 	if a := n.asks.byNumber[number]; a != nil {
 		if a.result == Waiting {
@@ -176,9 +180,11 @@ func (n *Node) Drop(number uint64) {
 	}
 }
 
-// Cancel undoes a Take, or an Ask that may wait, of a request that is not admitted after all. Result is what Do has returned for it, and
-// number that of the Settle. Even after Full the owner may have granted the slot, to a repeated frame.
-// For a request that has waited, an earlier call of Do may have returned Done: pass that.
+// Cancel undoes a Take, or an Ask that may wait, whose request is not admitted after all. It stops asking and settles the
+// hold, even after Full: the owner may have granted the slot to a repeated frame.
+//
+// Pass as result what Do returned for take, or Done if any earlier call returned Done. number is the Ask.Number for the
+// Settle.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
 	asked := n.asks.byNumber[take.Number]
 	n.Drop(take.Number)
@@ -216,8 +222,8 @@ func (n *Node) forgetAsks(now limit.Instant) {
 	n.asks.examined = 0
 }
 
-// sendAsks sends the Asks whose answer is missing, as far as the windows allow. It performs those for holds that
-// this node owns now. Only after forgetAsks does it look at all of them.
+// sendAsks sends the unanswered Asks, as far as the peers' windows allow, and performs those whose holds this node now owns.
+// To keep Flush cheap it continues where it last stopped. Each Tick makes it start over, so that lost Asks are repeated.
 func (n *Node) sendAsks(now limit.Instant) {
 	for n.asks.examined < len(n.asks.list) {
 		a := n.asks.list[n.asks.examined]
@@ -266,7 +272,8 @@ func (n *Node) applyOwn(now limit.Instant, a *pendingAsk) {
 	}
 }
 
-// timeout returns how long the node asks.
+// timeout returns how long the node repeats an unanswered Ask. A Settle gets a long time of its own, because losing it would
+// leave the hold open until it expires.
 func (a *pendingAsk) timeout() limit.Span {
 	if a.Op == Settle {
 		return settleAskTime

@@ -29,10 +29,11 @@ import (
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
 //
-// Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may be marks, see Terms.
+// Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
-// A Settle has no timeout, so one above 0 stands for KeepEstimate. A Settle or Renew has no most, so one above 0 stands for
-// WithoutMemory. A Take has no cost, so that field has the time of CouldWait. Earlier releases ignore these marks.
+// Some options travel in fields that their operation does not use, where earlier releases ignore them. In a Settle, a
+// timeout above 0 means KeepEstimate. In a Settle or Renew, "most" above 0 means WithoutMemory. In a Take, the cost is the
+// time of CouldWait.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,

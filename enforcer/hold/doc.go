@@ -1,11 +1,16 @@
-// Package hold keeps the holds of a pool. A hold is one of two things:
+// Package hold remembers what running requests have reserved, so that any node of a pool can correct it or give it back when
+// they finish. What it remembers is a hold, which is one of two things:
 //
 //   - tokens that a request has reserved before its cost was known. Its caller settles the hold with
 //     the real cost.
 //   - a slot: one of the requests in flight that a limit allows. The caller returns it.
 //
-// Both work at any node. A hold that is not settled in time ends by itself: its slot returns, or
-// its tokens, unless it has Terms.StaysCharged or comes from a file, see Restore.
+// For example, a request reserves 500 tokens at node A, which charges them and has the hold stored at its owner, node B. The
+// real cost is 120, and the caller reports that to node C. C asks B to settle the hold. B ends it, and hands its engine a
+// Correction of -380 tokens. If the caller settles again, nothing changes.
+//
+// A hold is open until it is settled or expires. If it expires, its slot returns. So do its tokens, unless it has
+// Terms.StaysCharged or comes from a file, see Restore. An ended hold is remembered for a while, to recognize late messages.
 //
 // # Roles
 //
@@ -26,9 +31,10 @@
 //	Claim   new owner to all            "These are the owners in my view."
 //	Confirm answer to Claim             "In mine too, and you have all my holds of your keys."
 //
-// A lost message is sent again, within a window and with backoff. Each has an effect once: a hold has a revision, and an ended hold
-// remembers the Ask that ended it. The owner grants a hold when the backup has confirmed it. So a
-// crash neither loses a hold, nor leads to more requests in flight than a limit allows.
+// A lost message is sent again with backoff, and only so many messages to a peer may be unanswered (its window). A repeated
+// message has no further effect: a hold has a revision, which each change raises, and an ended hold remembers the Ask that
+// ended it. The owner grants a hold when the backup has confirmed it. So a crash neither loses a hold, nor leads to more
+// requests in flight than a limit allows.
 //
 // # Waiting
 //
@@ -47,8 +53,10 @@
 //	Turn    owner to that node     "Ask again": its turn has come, or it has lost its place
 //	Poll    node to the owner      one message for all its queued Asks
 //
-// The owner serves only an Ask that has come again. So a node that has crashed gets nothing. A queue is neither copied nor
-// stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes one.
+// After Queued, the asking node (the asker) parks its Ask: it stops resending it. When the Ask's turn comes, the owner calls
+// it with a Turn, and serves it only when it arrives again. So a node that has crashed gets nothing. A queue is neither
+// copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes an Ask from
+// its queue.
 //
 // # Changes of the owner
 //
@@ -59,8 +67,8 @@
 //
 // # Without the owner
 //
-// A node that cannot reach the owner may keep a hold itself, see GrantAlone. The owner gets it later.
-// Until then it answers a Settle with Unknown. A Renew tells whether that is final, see search.go.
+// A node that cannot reach the owner may grant a hold alone and keep it, see GrantAlone. The owner gets the hold later, and
+// until then answers a Settle with Unknown. A Renew tells whether that answer is final, see search.go.
 //
 // # Driver
 //

@@ -8,8 +8,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Capacity returns the counter that has the slots of all clients of a limit with algorithm FairShare, or the tokens of
-// a QueueRule.SharedRate. So one node owns them all. The first Part of each hold names its client.
+// Capacity returns the key of the counter that all clients of a limit share: the slots of a limit with algorithm FairShare,
+// or the tokens of a QueueRule.SharedRate. With a single key, one node owns the whole capacity and can divide it. The first
+// Part of each hold says which client the hold belongs to.
 func Capacity(limitID uint64) limit.Key { return limit.Key{Hi: limitID, Lo: limitID} }
 
 // clientOf returns the client of a slot. It returns false if the slot is not part of a Capacity.
@@ -50,8 +51,9 @@ func (n *Node) admits(a Ask) bool {
 	return limit.Amount(n.slots[a.Hold.Hi].inUse) < a.Most
 }
 
-// unavailableTo is unavailable for the answer to an Ask. A denial may set a slot aside for the client's next request.
-// The answer must not show that slot as free, or the denial would look like a full table.
+// unavailableTo returns the number of slots to report as in use in the answer to an Ask. If fair sharing or a queue has just
+// denied the Ask, that is all of them, even if one is set aside for the client's next request. Otherwise the asker would see
+// Full with a free slot, and conclude that the owner is out of memory.
 func (n *Node) unavailableTo(a *Ask) int {
 	if n.denied != 0 && n.denied == a.Number {
 		n.denied = 0

@@ -73,7 +73,7 @@ type Options struct {
 	// Room knows the namespace of each limit. Without it, each limit counts as a namespace.
 	Room *memquota.Plan
 
-	// KeepChanges lists changed holds, for TakeChanges.
+	// KeepChanges makes the node track which holds have changed, so that TakeChanges can pass them to storage.
 	KeepChanges bool
 }
 
@@ -99,7 +99,7 @@ type Node struct {
 	apartAt   limit.Instant // when this node was last without peers, or without some of them
 	hadGuests bool          // in any view
 
-	hasOlderPeer atomic.Bool // see AllKeep
+	hasOlderPeer atomic.Bool // a reachable peer is too old to let a Count or Reserve wait
 
 	takeover takeover
 	watchdog pool.Watchdog
@@ -113,14 +113,14 @@ type Node struct {
 	lastAsk   limit.Instant // when an Ask began here, or arrived
 	corrected []Correction
 
-	expiredHolds uint64 // see Reservations
+	expiredHolds uint64 // reservations of tokens that have expired at this node
 
 	capacities map[uint64]*fair.Rule  // by limit
-	shares     map[uint64]*fair.Slots // the same
+	shares     map[uint64]*fair.Slots // who uses the slots of each capacity, by limit
 	denied     uint64                 // number of the Ask that shares have just denied, see unavailableTo
 
 	queues
-	lastEpoch uint32 // see epochOf
+	lastEpoch uint32 // the highest queueEpoch given to any peer
 
 	keepsChanges bool
 	changes      map[ID]struct{} // since the last TakeChanges
@@ -133,7 +133,7 @@ type peer struct {
 	outbound
 	claims
 	waits
-	asks    int // in its window
+	asks    int // sent to the peer, and not answered yet
 	backoff pool.Backoff
 }
 
@@ -161,7 +161,8 @@ func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
 	n.SetView(now, p.View(name))
 }
 
-// SetView is SetPool for the view that all protocols of an engine share.
+// SetView replaces the view of the pool, and starts to move holds to their new owners and backups. Unlike SetPool, it takes
+// the pool.View that all protocols of an engine share.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.seedTag { // all counters start from zero, so no hold can be corrected
 		n.seedTag = v.SeedTag
@@ -247,7 +248,8 @@ func (n *Node) hasUnreachablePeer() bool {
 	return slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable })
 }
 
-// TakeCorrections returns the corrections since its last call. Call it after each other method.
+// TakeCorrections returns and clears the charges and refunds that result from ended holds. This package does not apply them
+// to the counters, so the caller must: call TakeCorrections after every other method.
 func (n *Node) TakeCorrections() []Correction {
 	all := n.corrected
 	n.corrected = nil

@@ -10,10 +10,11 @@ import (
 // partsPerHold is the number of parts that take as much memory as the rest of a hold.
 const partsPerHold = 8
 
-// weightOf returns the memory of a hold, in holds without parts.
+// weightOf returns how much a hold counts toward Options.MaxHolds: 1, and 1 more for every partsPerHold parts or terms.
 func weightOf(parts []Part, terms Terms) int { return 1 + (len(parts)+terms.marks())/partsPerHold }
 
-// memoryOf returns the part of the table that a hold uses: that of its first limit.
+// memoryOf returns the memory quota that a hold counts toward: that of its first part's limit, or without parts that of
+// terms.Limit.
 func (n *Node) memoryOf(parts []Part, terms Terms) *memquota.Limit {
 	if len(parts) == 0 {
 		return n.memory.Of(terms.Limit, 0)
@@ -21,7 +22,7 @@ func (n *Node) memoryOf(parts []Part, terms Terms) *memquota.Limit {
 	return n.memory.Of(parts[0].Counter.Limit, parts[0].Counter.Variant)
 }
 
-// occupy counts a hold that is being opened.
+// occupy adds a hold that is being opened to the memory in use, and to the statistics of open reservations.
 func (n *Node) occupy(r *hold) {
 	r.withTokens = r.awaitsSettlement()
 	n.countReservation(r, 1)
@@ -31,7 +32,7 @@ func (n *Node) occupy(r *hold) {
 	n.occupied += int(r.weight)
 }
 
-// vacate undoes occupy.
+// vacate subtracts an open hold from the memory in use and from the statistics, when the hold ends, changes or is removed.
 func (n *Node) vacate(r *hold) {
 	n.countReservation(r, -1)
 	r.memory.Add(-int(r.weight))
@@ -57,7 +58,9 @@ func (n *Node) mayKeep(now limit.Instant, r *hold) bool {
 	return ok
 }
 
-// makeRoom reports whether a table of a nominal size admits a hold. A full one first removes holds of deleted limits.
+// makeRoom reports whether the memory quotas allow another hold in a table meant for size holds. If the table is full, it
+// first removes some holds of deleted limits. It also returns the quota of the hold's limit, on which the caller counts a
+// refusal, or nil while the table is not full.
 func (n *Node) makeRoom(now limit.Instant, id ID, parts []Part, terms Terms, size int) (part *memquota.Limit, ok bool) {
 	if n.occupied < n.maxHolds {
 		return nil, true

@@ -76,8 +76,9 @@ func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 	}
 }
 
-// canceled has the slots whose refused Take was canceled within the last lateTime. The network may repeat such a Take.
-// Refusals come in floods, so they get no hold, and the backup does not learn of them.
+// canceled remembers for lateTime the slots whose Take was refused and then canceled. Otherwise a duplicate of that Take
+// could get a slot that nobody returns. Refusals come in floods, so they are not stored as ended holds, nor sent to the
+// backup.
 type canceled struct {
 	at      map[ID]limit.Instant
 	sweptAt limit.Instant
@@ -135,7 +136,8 @@ func (n *Node) newHold(now limit.Instant, a *Ask) *hold {
 	return r
 }
 
-// granted returns Done when the backup has a hold, or if there is no backup.
+// granted returns the answer for an open hold: Done if the backup has confirmed it or there is no backup, and otherwise
+// Waiting. The wait lets a granted hold survive a crash of the owner.
 func (n *Node) granted(r *hold) Result {
 	if n.peers[r.sentTo] != nil && r.confirmed < r.revision {
 		return Waiting

@@ -13,8 +13,9 @@ import (
 // searches has the time at which the owner first got each Renew of an unknown hold, by the number of the Ask.
 type searches map[uint64]limit.Instant
 
-// search answers a Renew of a hold that the owner does not have. The result is Unknown when all nodes have confirmed
-// since then that they keep no hold from the owner. It is Full while one of them does not answer, or may be missing.
+// search answers a Renew of a hold that the owner does not have. Another node may have granted the hold alone, so the owner
+// asks all nodes to confirm that they have handed over their holds. The result is Waiting meanwhile, and Unknown once all
+// have confirmed. It is Full, meaning "try again", if a node does not answer or may be missing from the view.
 func (n *Node) search(now limit.Instant, a *Ask) Result {
 	began, known := n.searches[a.Number]
 	if !known && len(n.searches) < maxAsks {
@@ -37,8 +38,8 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 	return Waiting
 }
 
-// mayMeetGuests reports whether further guests may be about to find this node. No list names them, so after a split, or a
-// restart of all enforcers, each one has to come by itself.
+// mayMeetGuests reports whether guests may still be reconnecting, and bring holds that this node does not know. There is no
+// list of guests, so after a network split or a restart of all enforcers, the node can only wait for them.
 func (n *Node) mayMeetGuests(now limit.Instant) bool {
 	return n.hadGuests && now.Sub(n.apartAt) < rejoinTime
 }

@@ -52,7 +52,7 @@ func (n *Node) recountOwned() {
 // CountersByLimit returns the number of counters with slots in use whose owner is this node.
 func (n *Node) CountersByLimit() map[uint64]int { return maps.Clone(n.owned.counters) }
 
-// Counters calls f for each counter of CountersByLimit.
+// Counters calls f with the ID of the limit, once for each counter that this node owns and that has slots in use.
 func (n *Node) Counters(f func(limit uint64)) {
 	for id, counters := range n.owned.counters {
 		for range counters {

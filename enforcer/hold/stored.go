@@ -8,15 +8,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// noteChange lists a hold for TakeChanges.
+// noteChange marks a hold as changed, so that the next TakeChanges passes it to storage.
 func (n *Node) noteChange(id ID) {
 	if n.keepsChanges {
 		n.changes[id] = struct{}{}
 	}
 }
 
-// TakeChanges calls f for the holds that have changed since its last call. Value is a form for Restore. It is
-// nil if this node no longer has the hold, or need not store it.
+// TakeChanges calls f for each hold that has changed since the last call, so that the caller can store it. value is the
+// encoding that Restore reads, or nil if the hold should be deleted from storage. It needs Options.KeepChanges.
 func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	for id := range n.changes {
 		if r := n.holds[id]; r != nil && r.needsStoring(now) {
@@ -38,8 +38,9 @@ func (n *Node) unsavedHolds() []*hold {
 	})
 }
 
-// needsStoring reports whether a hold is open, or may still be open in the file of a node that has missed its end.
-// Only a stray hold is remembered for longer than endedTime, see Node.end.
+// needsStoring reports whether a hold belongs in storage. An open hold does. An ended hold does only while a node that
+// missed the end could bring it back as open. Only such a hold is remembered for longer than endedTime, which is how to
+// recognize it.
 func (r *hold) needsStoring(now limit.Instant) bool {
 	return r.open() || r.endsAt.Sub(now) > endedTime
 }
@@ -48,7 +49,7 @@ func (r *hold) needsStoring(now limit.Instant) bool {
 // the hold, perhaps from several nodes. If its time is over, the owner ends it.
 //
 // The file may be older than the settlement, and no other node may remember that. So the tokens of a restored hold
-// stay charged if it expires, unless it has MaxParts and no room for the mark.
+// stay charged if it expires, unless it already has MaxParts parts and terms, so that Terms.StaysCharged does not fit.
 func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 	in := reader{wire.NewReader(value)}
 	e := in.entry()

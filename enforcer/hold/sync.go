@@ -20,7 +20,8 @@ const (
 	priorities = history + 1
 )
 
-// priority returns the priority of a hold that has not just changed.
+// priority returns how urgently to send a hold again, after a change of the pool or a lost Put. An ended hold goes last if a
+// second node has already learned of its end.
 func (r *hold) priority() priority {
 	if !r.open() && r.replicated {
 		return history
@@ -57,7 +58,8 @@ func (n *Node) target(id ID) (to int32, keeps bool) {
 	return owner, backup == self
 }
 
-// retarget forgets what another node has confirmed.
+// retarget sets the node to which a hold must be sent. If that is a different node than before, the earlier acknowledgement
+// no longer counts.
 func (n *Node) retarget(r *hold, to int32) {
 	if r.sentTo != to {
 		n.setMoving(r, false)
@@ -66,8 +68,9 @@ func (n *Node) retarget(r *hold, to int32) {
 	}
 }
 
-// sync queues a hold for the node that does not have its latest revision. If no node needs it, sync deletes a
-// hold that this node need not keep. In a minority, holds wait.
+// sync queues a hold for sending, from the owner to the backup or from any other node to the owner, unless the receiver has
+// its latest revision. Once the receiver has it, a node that is neither owner nor backup deletes its copy. In a minority
+// partition nothing is queued or deleted.
 func (n *Node) sync(r *hold, prio priority) {
 	to, keeps := n.target(r.id)
 	n.retarget(r, to)
@@ -175,7 +178,7 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	}
 }
 
-// hold returns the content of a Put that was made at a time.
+// hold converts a decoded Put to a hold. A Put carries the time left instead of a deadline, and that time counts from at.
 func (e *entry) hold(at limit.Instant) *hold {
 	return &hold{
 		id: e.id, slot: e.slot, parts: e.parts, terms: e.terms, revision: e.revision, endedBy: e.endedBy,
@@ -197,8 +200,9 @@ func (n *Node) merge(now limit.Instant, next *hold, from int32) bool {
 	return true
 }
 
-// replaces reports whether a hold is newer than another one of the same hold. Two nodes may have changed
-// it while they were apart. Then an end counts.
+// replaces reports whether r should overwrite old, another version of the same hold. The higher revision wins. At equal
+// revisions, as after a network split, an ended version beats an open one. A reservation always beats the note that a Settle
+// found no hold, because that Settle has corrected no counter.
 func (r *hold) replaces(old *hold) bool {
 	switch {
 	case old.endedBy == unknown && !r.slot:

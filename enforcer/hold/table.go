@@ -7,7 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// hold is a hold, or the memory that it has ended.
+// hold is a node's state of one reservation or slot. It stays for a while after the hold has ended, so that late or repeated
+// messages have no effect.
 type hold struct {
 	id       ID
 	parts    []Part
@@ -17,7 +18,7 @@ type hold struct {
 	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
 	endsAt   limit.Instant
 	endedAt  limit.Instant // at the latest; only valid after the end
-	since    limit.Instant // see Correction.Since
+	since    limit.Instant // when this node got the hold
 
 	position  int // in Node.all; -1 after its removal
 	heapIndex int // in Node.expiries, while it is open
@@ -25,15 +26,15 @@ type hold struct {
 	// The room that the hold takes while it is open.
 	memory     *memquota.Limit
 	weight     uint8
-	withTokens bool // awaitsSettlement when it was opened
+	withTokens bool // counts as an open reservation in the statistics
 
-	// The node that has to have the hold, see Node.target.
+	// The progress of copying the hold to the node sentTo: the backup if this node is the owner, and otherwise the owner.
 	sentTo     int32
 	sentAt     limit.Instant // of the last Put
-	confirmed  uint32        // revision that this node has
+	confirmed  uint32        // revision that sentTo has
 	replicated bool          // two nodes have had this revision
-	queued     bool          // is in a queue of that node
-	moving     bool          // counts in its peer.moving
+	queued     bool          // waits to be sent to sentTo
+	moving     bool          // sentTo needs it as its new owner, so it counts in peer.moving
 
 	// stray means that a node that was cut off, or has crashed, may have a copy, and bring it back at any time.
 	stray bool
@@ -50,7 +51,7 @@ type hold struct {
 	number uint64
 }
 
-// The values of hold.endedBy that are no number of an Ask.
+// Special values of hold.endedBy, which otherwise is the number of the Ask that ended the hold.
 const (
 	expired = 1
 	unknown = 4 // a caller has settled the hold before the owner had it, if it ever existed
@@ -61,7 +62,8 @@ func (r *hold) open() bool { return r.endedBy == 0 }
 // hasTokens reports whether r is an open reservation that has charged a counter.
 func (r *hold) hasTokens() bool { return !r.slot && len(r.parts) > 0 }
 
-// awaitsSettlement is hasTokens for a reservation that a caller has made. One from a queue only allows a refund.
+// awaitsSettlement reports whether r has reserved tokens whose real cost a caller is expected to report. That excludes a
+// hold from a queue, which exists only to allow a refund, and normally just expires.
 func (r *hold) awaitsSettlement() bool { return r.hasTokens() && !r.terms.fromQueue }
 
 // table has the holds of a node. Open and ended ones each have their own bound, so finished requests never
@@ -134,7 +136,8 @@ func (n *Node) store(next *hold, from int32) *hold {
 	return r
 }
 
-// close undoes what an open hold counts for.
+// close takes an open hold out of the expiry heap and the counts of memory and slots, before it is overwritten or removed.
+// It does not end the hold, and does nothing for one that has ended.
 func (n *Node) close(r *hold) {
 	if r.open() {
 		heap.Remove(&n.expiries, r.heapIndex)
@@ -178,7 +181,7 @@ func (n *Node) remove(r *hold) {
 	n.noteChange(r.id)
 }
 
-// settle ends a hold as a Settle says.
+// settle ends a hold with the real cost in the Settle a. With KeepEstimate, the reserved tokens stay charged instead.
 func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
 	if a.keepsEstimate && !r.slot {
 		r.parts = nil // nothing to correct
@@ -186,7 +189,8 @@ func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
 	n.end(now, r, a.Cost, a.Number)
 }
 
-// end ends a hold with its real cost, and corrects the counters.
+// end ends a hold, and adds a Correction from the reserved tokens to the real cost for each of its counters. by is the
+// number of the Ask that ends the hold, or the constant expired.
 func (n *Node) end(now limit.Instant, r *hold, cost limit.Amount, by uint64) {
 	if r.hasTokens() {
 		for _, p := range r.parts {

@@ -15,7 +15,7 @@ type takeover struct {
 	epoch      uint32           // of the view; a Confirm of an earlier one does not count
 
 	began, changedAt, handedOverAt limit.Instant
-	afterPause                     limit.Instant // see pool.AfterPause; 0: the takeover has another cause
+	afterPause                     limit.Instant // extends the deadline after a pause of this node; 0: the takeover has another cause
 	confirmedAt                    limit.Instant // when the last Claim began that all peers have confirmed
 }
 
@@ -35,7 +35,8 @@ func (t *takeover) awaits(id ID) bool {
 	return t.partitions != nil && t.partitions.Has(id.partition())
 }
 
-// startTakeover notes the partitions that are new to this node. With all, it is not sure of any.
+// startTakeover claims the partitions that this node owns now, but did not own in old. If all is set, it claims all its
+// partitions, because others may have taken them over while this node was paused or cut off.
 func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	t := &n.takeover
 	mayGain := len(n.sorted) > 0 && (all || n.owners != old)
@@ -53,7 +54,7 @@ func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	n.claim(now)
 }
 
-// claim asks all peers for a new confirmation.
+// claim starts a new epoch of the takeover, in which every peer has to confirm again that it has handed over its holds.
 func (n *Node) claim(now limit.Instant) {
 	t := &n.takeover
 	t.epoch++
@@ -68,7 +69,8 @@ func (n *Node) claim(now limit.Instant) {
 // mustConfirm reports whether a new owner waits for the Confirm of a peer.
 func (p *peer) mustConfirm() bool { return p.Reachable && !p.confirmed }
 
-// sendClaims asks a peer for its Confirm, and sends the Confirm that it waits for.
+// sendClaims does both sides of a takeover with one peer. It sends or repeats this node's Claim until the peer confirms. It
+// confirms the peer's Claim once both agree on the owners, and the peer has acknowledged the holds that move to it.
 func (n *Node) sendClaims(now limit.Instant, p *peer) {
 	if t := &n.takeover; t.partitions != nil && p.mustConfirm() && p.Revision > 0 && now >= p.claimAt {
 		p.claimAt = now.Add(max(resendAfter, now.Sub(t.changedAt)/4))
@@ -80,8 +82,8 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 	}
 }
 
-// finishTakeover ends the takeover when all peers have confirmed it, or at its deadline. Peers of revision 0
-// confirm nothing, so they get settleTime.
+// finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline. Peers of protocol
+// revision 0 cannot confirm, so the node gives them settleTime to hand over their holds.
 func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {

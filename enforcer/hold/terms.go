@@ -5,7 +5,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Terms are what a hold of tokens has beside its charges. Each one that is set counts toward MaxParts.
+// Terms are the options of a hold of tokens. Each option that is set is encoded as an extra Part, called a mark, and so
+// counts toward MaxParts.
 type Terms struct {
 	// Limit is the ID of the limit whose memory a hold without Parts uses, or 0.
 	Limit uint64
@@ -35,7 +36,7 @@ func (t Terms) marks() int {
 	return int(bit(t.Limit != 0) + bit(t.StaysCharged) + bit(t.fromQueue))
 }
 
-// appendMarks encodes the terms.
+// appendMarks appends a placeholder Part to b for each term that is set, because frames and files have no field for Terms.
 func (t Terms) appendMarks(b []byte) []byte {
 	if t.Limit != 0 {
 		b = appendPart(b, mark(limitMark, t.Limit))
@@ -49,7 +50,7 @@ func (t Terms) appendMarks(b []byte) []byte {
 	return b
 }
 
-// cutMarks sets the terms that are marked at the end of some parts, and returns the real charges.
+// cutMarks decodes the placeholder Parts at the end of parts into t, and returns the remaining parts: the real charges.
 func (t *Terms) cutMarks(parts []Part) []Part {
 	for len(parts) > 0 {
 		last := parts[len(parts)-1]

@@ -10,10 +10,12 @@ import (
 
 // This file has the messages of Asks that wait, see the package comment.
 
-// The first revisions of the protocols whose nodes let a Take wait, and also a Count or Reserve. See pool.Member.
+// waitRevision is the first revision of the protocols in which a Take can wait in a queue. From keepRevision on, a Count or
+// Reserve can wait too.
 const waitRevision, keepRevision = 6, 10
 
-// AllKeep reports whether all reachable nodes let a Count or Reserve wait. It is safe for concurrent use.
+// AllKeep reports whether all reachable peers run a release that lets a Count or Reserve wait in a queue. It can be false
+// during a rolling upgrade. It is safe for concurrent use.
 func (n *Node) AllKeep() bool { return !n.hasOlderPeer.Load() }
 
 // needsKeepRevision reports whether an older owner would reject or misread an Ask.
@@ -25,7 +27,7 @@ func (a *Ask) needsKeepRevision() bool {
 type waits struct {
 	// As the owner.
 	queueEpoch uint32    // grows when this node forgets the peer's Asks
-	calls      []*queued // that it has not answered, the oldest first
+	calls      []*queued // Asks whose Turn the peer has not answered, the oldest first
 
 	// As the asker.
 	parked   map[uint64]*pendingAsk // Asks in the peer's queues, by number
@@ -103,7 +105,8 @@ func (n *Node) beginEpoch(p *peer) {
 	}
 }
 
-// epochOf returns the queueEpoch of a peer. It is above that of any earlier peer with its number.
+// epochOf returns the epoch to send to a peer in a Queued message, and assigns one if the peer has none. Each new epoch is
+// higher than all earlier ones, which tells the peer that its queued Asks were forgotten and must be repeated.
 func (n *Node) epochOf(p *peer) uint32 {
 	if p.queueEpoch == 0 {
 		n.lastEpoch++
@@ -150,7 +153,8 @@ func (n *Node) unpark(parked map[uint64]*pendingAsk) {
 	}
 }
 
-// askAgain begins the next round of an Ask.
+// askAgain schedules a queued Ask to be sent again. It raises the Ask's round, so that the owner can tell it from a late
+// duplicate.
 func (n *Node) askAgain(a *pendingAsk) {
 	a.leaveWindow()
 	a.round++

@@ -17,7 +17,8 @@ import (
 type QueueRule struct {
 	queueing.Rule
 
-	// Most has the slots of a counter, by variant. Without an entry, that of variant 0 applies. It is nil for a token bucket.
+	// Most is the number of slots that a counter allows, by variant (0 for the limit itself, others for its overrides). A
+	// variant without an entry uses Most[0]. Most is nil for a token bucket.
 	Most map[uint16]limit.Amount
 
 	// SharedRate is nil unless all clients share one token bucket, whose key is the limit's Capacity.
@@ -49,7 +50,7 @@ type queued struct {
 	supply *supply
 	ask    Ask
 	asker  int32
-	round  uint32 // of the asker, see pendingAsk
+	round  uint32 // the highest Ask.round seen while it was in line
 	status status
 
 	since                      limit.Instant // when the asker began to ask
@@ -68,7 +69,7 @@ const (
 
 func (e *queued) client() estimate.ID { return e.ask.Parts[0].Counter }
 
-// queues are those of a node.
+// queues has the state of all queues that a node runs as an owner, one for each limit whose Asks may wait.
 type queues struct {
 	queueRules map[uint64]QueueRule // by limit
 	byLimit    map[uint64]*queue
@@ -122,7 +123,8 @@ func (n *Node) queueOf(id uint64) *queue {
 	return q
 }
 
-// concernsQueue reports whether an Ask is for applyInQueue: it may wait, or it takes what a queue has kept or can give.
+// concernsQueue reports whether an Ask must go through the queue of its limit: it may wait, it collects a slot that the
+// queue has kept for it, or it wants tokens that the queue charges.
 func (n *Node) concernsQueue(a *Ask) bool {
 	if len(a.Parts) == 0 {
 		return false
@@ -146,7 +148,8 @@ func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 	return marked
 }
 
-// applyInQueue is apply for an Ask that concerns a queue. The result is Queued while it waits.
+// applyInQueue performs an Ask that must go through the queue of its limit, at the owner. The result is Queued while the Ask
+// waits for its turn, and Waiting if the owner cannot answer yet.
 func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 	r := n.holds[a.Hold]
 	q := n.queueOf(a.Parts[0].Counter.Limit)
@@ -165,7 +168,8 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 	return Full
 }
 
-// advance takes an Ask one step further through its queue.
+// advance handles each arrival of an Ask at its queue. A new Ask is served if nothing is ahead of it, and otherwise joins
+// its client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place.
 func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	e := n.byHold[a.Hold]
 	switch {
@@ -193,8 +197,9 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	return n.serve(now, q, a, from, e.joinedAt)
 }
 
-// serve gives an Ask what it wants, or else a place in its line. Even a called Ask can be unlucky: the limit may have shrunk,
-// or a node may have granted slots alone. Since is when it began to wait at this node.
+// serve grants an Ask its slot or tokens, or for a Count sets them aside. If they are not available, the Ask goes to its
+// client's line. That can happen even after its turn has come: the limit may have shrunk, or a node may have granted slots
+// alone. since is when the Ask began to wait at this node.
 func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
 	client := a.Parts[0].Counter
 	amount := q.amountOf(a)
@@ -286,8 +291,8 @@ func (n *Node) giveUp(id ID) {
 	n.dequeue(e)
 }
 
-// endWait ends the wait for a hold that another node has granted or ended. Its asker has taken that node for the owner, so no
-// message of it would release what is kept here.
+// endWait releases the place in line, or the kept slot or tokens, of an Ask whose hold another node has granted or ended.
+// The asker took that node for the owner, so it will send nothing here that would release them.
 func (n *Node) endWait(now limit.Instant, id ID) {
 	switch e := n.byHold[id]; {
 	case e == nil:
@@ -320,7 +325,8 @@ func (n *Node) sweepQueues(now limit.Instant) {
 	}
 }
 
-// expireKept takes back what was kept for askers that will not come for it.
+// expireKept releases the slots and tokens that were kept for requests waiting at another limit, if keepTime has passed or
+// the asker is unreachable.
 func (n *Node) expireKept(now limit.Instant, q *queue) {
 	for _, e := range q.keeping {
 		asker := n.peers[e.asker]

@@ -20,7 +20,8 @@ func (l *lengths) add(now limit.Instant, length limit.Span) {
 	l.lastEndAt = now
 }
 
-// wouldBeServed reports whether the limit of a Take is a Shadow, and its queue would have served the Take in time.
+// wouldBeServed estimates whether a Take would have got its slot in time if its limit were enforced and not in mode Shadow.
+// The slots in use beyond the limit stand for the requests ahead of it in the queue. The result is false for other modes.
 func (n *Node) wouldBeServed(now limit.Instant, a *Ask) bool {
 	if a.couldWait == 0 || len(a.Parts) == 0 {
 		return false

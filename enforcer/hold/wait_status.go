@@ -26,7 +26,8 @@ func (u *usage) update(now limit.Instant, spent limit.Amount) {
 	u.at = now
 }
 
-// rateStatus describes a SharedRate. The owner knows only the clients that have had to wait.
+// rateStatus returns the usage and the shares of a token bucket that all clients share, for operators. Its numbers of
+// clients include only those that have had to wait, because the owner knows no others.
 func (q *queue) rateStatus() fair.Status {
 	total := q.SharedRate.Total
 	share := total / max(1, q.order.WaitingWeight())
@@ -35,7 +36,8 @@ func (q *queue) rateStatus() fair.Status {
 	}
 }
 
-// withQueue adds the waiting clients of a capacity of slots to its status. The one with the most slots shows the water level.
+// withQueue returns s, the status of a capacity of slots, updated for the limit's queue. Waiting clients count as held back.
+// The water level is the highest level that one of them has reached, and at least the guaranteed level.
 func (n *Node) withQueue(limitID uint64, s fair.Status) fair.Status {
 	q := n.byLimit[limitID]
 	if q == nil || q.lines.Len() == 0 {

@@ -21,7 +21,7 @@ type Buckets interface {
 	// Charge takes a cost from a bucket, and reports whether it had the tokens. The refill counts from the time at.
 	Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool
 
-	// Promise makes a bucket give other requests only what it has beyond some tokens.
+	// Promise sets how many tokens of a bucket are saved for its queue. Other requests get only what it has beyond that.
 	Promise(key limit.Key, tokens limit.Amount)
 
 	// Spent returns how many tokens a bucket has given out. The count may begin again at 0.
@@ -50,7 +50,8 @@ func (q *queue) counterOf(client estimate.ID) estimate.ID {
 	return client
 }
 
-// supplyOf returns the supply of a client's counter. The next dispatch removes it if no Ask needs it.
+// supplyOf returns the queue's totals for the counter that serves a client, and creates them if necessary. The next dispatch
+// for that counter removes them if no Ask needs them.
 func (q *queue) supplyOf(client estimate.ID) *supply {
 	key := q.counterOf(client).Key
 	s := q.supplies[key]
@@ -61,7 +62,8 @@ func (q *queue) supplyOf(client estimate.ID) *supply {
 	return s
 }
 
-// asideOf returns how much of a client's counter is set aside.
+// asideOf returns how many slots or tokens of a client's counter are set aside for Asks that have had their turn, but have
+// not collected them yet.
 func (q *queue) asideOf(client estimate.ID) limit.Amount {
 	if s := q.supplies[q.counterOf(client).Key]; s != nil {
 		return s.aside
@@ -77,7 +79,8 @@ func (q *queue) amountOf(a *Ask) limit.Amount {
 	return a.Parts[0].Tokens
 }
 
-// count adds an Ask to the sums of its status, or subtracts it.
+// count adds the slots or tokens of an Ask to the counter's totals (sign 1), or subtracts them (sign -1). They count as
+// wanted while the Ask is in line, and as set aside after its turn has come.
 func (s *supply) count(e *queued, sign int) {
 	q := s.queue
 	amount := limit.Amount(sign) * q.amountOf(&e.ask)
@@ -111,7 +114,8 @@ func (n *Node) timeUntil(now limit.Instant, q *queue, client estimate.ID, amount
 	return 0
 }
 
-// isContended reports whether the Asks in a queue need all that a client could get.
+// isContended reports whether serving a new request of a client would overtake the queue: Asks are in line for the same
+// counter, or all its unused slots are set aside for earlier Asks.
 func (n *Node) isContended(q *queue, client estimate.ID) bool {
 	s := q.supplies[q.counterOf(client).Key]
 	return s != nil && (s.wanted > 0 || s.aside > 0 && q.hasSlots() && n.freeSlots(q, client) <= 0)
@@ -130,14 +134,15 @@ func (n *Node) comesTooLate(now limit.Instant, q *queue, a *Ask) bool {
 	return n.buckets.TimeUntil(now, client, ahead, q.amountOf(a)) > a.Wait-a.age
 }
 
-// noteClient makes the next dispatch look at a client and its counter.
+// noteClient marks a client's line or counter as changed, so that the next Flush checks whether a waiting Ask can be served.
 func (n *Node) noteClient(client estimate.ID) {
 	if last := len(n.changed) - 1; last < 0 || n.changed[last] != client {
 		n.changed = append(n.changed, client)
 	}
 }
 
-// noteSlot notes that a slot was taken or has returned.
+// noteSlot tells the queue of a slot's limit, if there is one, that the client's slots have changed, so a turn may have
+// come.
 func (n *Node) noteSlot(r *hold) {
 	if len(n.byLimit) > 0 && len(r.parts) > 0 && n.byLimit[r.parts[0].Counter.Limit] != nil {
 		n.noteClient(r.parts[0].Counter)
@@ -175,7 +180,8 @@ func (n *Node) nextRefill() limit.Instant {
 	return limit.Never
 }
 
-// dispatch calls the next Asks for all counters that have changed.
+// dispatch gives waiting Asks their turns, at all counters that have changed. It first updates the fair order for all
+// changed clients, so that no turn is based on outdated usage.
 func (n *Node) dispatch(now limit.Instant) {
 	for _, client := range n.changed {
 		if q := n.byLimit[client.Limit]; q != nil {
@@ -213,7 +219,8 @@ func (n *Node) setDoubted(r *hold, doubted bool) {
 	n.noteSlot(r)
 }
 
-// tellOrder tells the order of a capacity what a client has and wants.
+// tellOrder passes a client's slots in use and its waiting requests to the queueing.Order, which picks the next client of a
+// shared capacity. It does nothing if each client has its own counter.
 func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	if q.order == nil {
 		return
@@ -251,7 +258,8 @@ func (n *Node) dispatchCounter(now limit.Instant, q *queue, client estimate.ID) 
 	}
 }
 
-// callNext calls the Ask that is next for a supply. It returns false if that one has to go on waiting.
+// callNext sends a Turn to the next Ask that waits for the counter s. It returns false if there is no free slot, or too few
+// tokens, so that the Ask has to go on waiting.
 func (n *Node) callNext(now limit.Instant, s *supply) bool {
 	if s.queue.hasSlots() {
 		return n.callForSlot(now, s)
@@ -320,7 +328,8 @@ func (n *Node) callServed(now limit.Instant, e *queued) {
 	n.tellOrder(now, q, e.client())
 }
 
-// withdrawPromises gives the buckets back what the queues have claimed.
+// withdrawPromises makes the tokens that buckets were saving for queued Asks available to all requests again, and clears the
+// schedule of refills. It is part of dropping all queues.
 func (n *Node) withdrawPromises() {
 	for _, q := range n.byLimit {
 		for key := range q.supplies {
