@@ -200,8 +200,6 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 	if ownerNumber == self {
 		n.tellLeases(now, r)
-	}
-	if ownerNumber == self && r.holding {
 		n.queueReceipts(sh, r)
 	}
 	n.refreshCopies(now, sh, r)

@@ -75,3 +75,21 @@ func TestAnExpiredHoldLeavesNoStateForStaleCopies(t *testing.T) {
 	pool.Run(4 * activeTime)
 	pool.expectIdle()
 }
+
+// The owner counts its open holds now and then, which may be between a settlement and the sending of its receipt.
+func TestAReceiptReachesTheWriterWheneverItIsMade(t *testing.T) {
+	for lasts := sec; lasts < 2*sec; lasts += 50 * limit.Millisecond {
+		pool := newCluster(t, 1, 3, goodLink)
+		rule := monthly(1_000_000)
+		nodes := pool.roles(key)
+		owner := nodes[0]
+		writer := nodes[2]
+		ticket := writer.reserve(writer.now(), key, rule, 8, hour, false)
+		pool.Run(lasts)
+		owner.Settle(owner.now(), ticket, 1, nil)
+		pool.Run(sec)
+		if got := writer.used(key, rule); got != 1 {
+			t.Errorf("settled after %v: %d tokens count at the writer, want 1", lasts.Duration(), got)
+		}
+	}
+}
