@@ -30,7 +30,8 @@ func Combine(copies ...[]byte) (b []byte, records int, err error) {
 	return b, len(all), nil
 }
 
-// Split calls f for each group of entries. A group is valid input for Restore, and a large record has several.
+// Split calls f for each group in encoded records. A group is some entries of one record, and is valid input for Restore by
+// itself. A large record has several groups.
 func Split(b []byte, f func(key limit.Key, group []byte)) error {
 	return decodeGroups(b, func(key limit.Key, _ entries, group []byte) { f(key, group) })
 }
@@ -50,10 +51,11 @@ func decodeGroups(b []byte, f func(key limit.Key, in entries, group []byte)) err
 	return nil
 }
 
-// Stamps are the progress of a node's changes at one moment, for Undelivered.
+// Stamps has the stamp of the latest change in each shard. It marks a moment, so that Undelivered can tell whether the
+// changes up to that moment have been replicated.
 type Stamps [Parts]uint64
 
-// Stamps returns the present progress.
+// Stamps returns a mark for all changes that this node has made or merged so far.
 func (n *Node) Stamps() *Stamps {
 	s := new(Stamps)
 	for i := range n.shards {
@@ -65,7 +67,8 @@ func (n *Node) Stamps() *Stamps {
 	return s
 }
 
-// Undelivered removes the keys whose other keepers have acknowledged all changes until the stamps.
+// Undelivered returns the keys whose records have changes, up to the mark until, that their keepers have not acknowledged
+// yet. It filters keys in place.
 func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 	return slices.DeleteFunc(keys, func(key limit.Key) bool {
 		delivered := true
@@ -75,7 +78,7 @@ func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 }
 
 // HandingOver reports whether this node may lack records that it keeps, or still sends records to their new keepers.
-// It belongs to the driver.
+// Only the driver may call it.
 func (n *Node) HandingOver() bool {
 	return !n.synced || slices.ContainsFunc(n.peers, (*peer).awaitsHandOver)
 }

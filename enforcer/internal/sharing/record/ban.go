@@ -12,8 +12,8 @@ import (
 // Bans has the rule of each ban, by the ID of its limit. It is immutable.
 type Bans map[uint64]*Rule
 
-// BanID returns the limit that the bans of a limit belong to. They have their own room, so a flood of new clients
-// does not evict them.
+// BanID derives from a limit's ID the ID under which its bans are recorded. A separate ID gives the bans their own memory
+// quota, so a flood of new clients does not evict them.
 func BanID(id uint64) uint64 { return id ^ 0x62616e5f62616e5f }
 
 // NewBan returns the rule for the bans of a limit. The bounds of their length are those of decide.TokenBucket.
@@ -48,7 +48,7 @@ func (n *Node) Banned(now limit.Instant, counter limit.Key, ban *Rule) limit.Spa
 	return left
 }
 
-// banLeft is Banned for the record of a ban. R may be nil.
+// banLeft returns how much longer the ban in record r lasts. It returns 0 if the ban has ended, or if r is nil.
 func (n *Node) banLeft(now limit.Instant, r *record, ban *Rule) limit.Span {
 	if r == nil {
 		return 0
@@ -72,9 +72,9 @@ func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule
 	return left
 }
 
-// BanDenied begins a ban because the owner of an Exact counter has no tokens left. Its record lacks the leased tokens,
-// so BanIfUsedUp may never see a short limit used up. BanDenied does nothing if the denial may be due to holds. It
-// returns the rest of the ban, or 0.
+// BanDenied bans a client that the owner of its Exact counter has denied. BanIfUsedUp is not enough there: the record lacks
+// the leased tokens, so a short limit may never look used up. BanDenied does nothing while the record has open holds, because
+// their tokens may return. It returns how much longer the client is banned, or 0.
 func (n *Node) BanDenied(now limit.Instant, counter limit.Key, ban *Rule) limit.Span {
 	sh := n.shardOf(counter)
 	sh.mu.Lock()

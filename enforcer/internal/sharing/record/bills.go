@@ -12,7 +12,7 @@ import (
 // Flags in the variant of their rule mark these entries. Release 0.3 does not know the flags. So their cells have all
 // tokens twice, as charged and as refunded, which leaves its levels as they are.
 const (
-	// BillVariant is the variant of the rule that Rule.ForBills returns for a limit's own rate.
+	// BillVariant is the flag in Rule.Variant that marks usage which is billed, but does not count against the limit.
 	BillVariant = 1 << 14
 
 	refundVariant = 1 << 13 // beside BillVariant
@@ -53,7 +53,8 @@ func (n *Node) Bill(now limit.Instant, key limit.Key, rule *Rule, tokens limit.A
 	n.bill(now, sh, r, rule, tokens)
 }
 
-// bill is Bill for a record under its lock.
+// bill adds tokens to the bill of a record without changing its level. Negative tokens are a refund. It does nothing for a
+// limit that is too short to be billed. The lock of the shard must be held.
 func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
 	if tokens == 0 || !rule.IsLong() {
 		return
@@ -92,7 +93,8 @@ func (rs entries) withoutBills() entries {
 	return rs
 }
 
-// dropBills removes the slices of entries that only bill, once they cannot change and the database has them.
+// dropBills frees the entries that count only for the bill, which no checkpoint replaces. It removes those of a time slice
+// once they cannot change and the database has them. Above maxBills, it removes the older half in any case.
 func (n *Node) dropBills(now limit.Instant, r *record) {
 	if !slices.ContainsFunc(r.entries, onlyBills) {
 		return

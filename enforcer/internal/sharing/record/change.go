@@ -22,7 +22,8 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 	return n.newCell(now, sh, r, rule)
 }
 
-// cellsBeginAt returns the earliest beginning of a cell that can still take usage.
+// cellsBeginAt returns the earliest start time that a cell may have to take new usage. An older cell is covered by a reset or
+// a checkpoint, or was closed by CloseCells, so tokens added to it might not count.
 func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
 	if rule.OnlyBills() {
 		return r.entries.resetAt()
@@ -40,7 +41,8 @@ func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 	return &r.entries[i]
 }
 
-// changed notes that this process has changed an entry. Tokens is the rough size of the change, for its urgency.
+// changed stamps an entry that this process has just changed, and schedules it to be sent and stored. Tokens is the rough
+// size of the change: a change that is large compared with the tokens left is sent sooner.
 func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, tokens limit.Amount) {
 	sh.activate(r)
 	sh.stamp++
@@ -51,7 +53,8 @@ func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, 
 	n.schedule(now, sh, r, changed.rule, tokens)
 }
 
-// noteChange lists a record for the disk, the database and the sweep.
+// noteChange marks a changed record to be written to the disk and the database. If the change may give the sweep work, it
+// also makes the sweep check the record on its next pass.
 func (n *Node) noteChange(sh *shard, r *record, changed *entry) {
 	if !r.entries.onlyLastLonger(changed) {
 		r.checkAt = 0
@@ -64,7 +67,8 @@ func (n *Node) noteChange(sh *shard, r *record, changed *entry) {
 	sh.trackHolds(r, changed)
 }
 
-// onlyLastLonger reports whether a changed entry is ordinary usage, which gives the sweep nothing to do before its next check.
+// onlyLastLonger reports whether a change can only extend the life of the record: it is a plain charge to a small record,
+// without holds, refunds or a new rule. The sweep then need not check the record earlier than planned.
 func (rs entries) onlyLastLonger(changed *entry) bool {
 	isUsage := changed.kind == cell && changed.details == nil && changed.refunded == 0
 	return isUsage && len(rs) <= crowdedEntries && changed.rule.equal(rs[0].rule)
@@ -77,7 +81,8 @@ func (sh *shard) trackHolds(r *record, changed *entry) {
 	}
 }
 
-// merge adds entries of another node, or receipts and resets of this one. It passes on what has changed.
+// merge adds entries to a record, schedules the new ones to be sent and stored, and reports whether any were new. From is
+// their source: the number of a peer, self or database.
 func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from int32) (changed bool) {
 	sum := limit.Amount(0)
 	for i := range in {

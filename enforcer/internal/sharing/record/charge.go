@@ -30,7 +30,8 @@ type Charge struct {
 // Incurred reports whether the work is done, so that the cost counts in any case.
 func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
 
-// decide sets the result. Withheld is the number of tokens that this node must leave to others, see Cautious.
+// decide sets Admitted and Reading from the counter's state before the charge. Withheld is the number of tokens that this
+// node must leave to other nodes, whose usage it does not know yet.
 func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64) {
 	p := &c.Rule.Params
 	if c.Reserve && p.ChargesAlways() {
@@ -85,7 +86,8 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	}
 }
 
-// cold reports whether other nodes may have begun to admit the client, unknown to this one.
+// cold reports whether requests for a record have begun so recently that other nodes may be admitting the same client without
+// this node knowing. A Cautious charge then gets only this node's share of the burst.
 func (r *record) cold(now limit.Instant, v *view) bool {
 	age := now.Sub(r.firstAt)
 	return v.nodes > 1 && (age < coldTime || age < maxColdTime && !r.answered && !v.owns(r.key))
@@ -123,7 +125,8 @@ func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Am
 	return r.cached.state, tokens
 }
 
-// add is Add for a record that use has returned.
+// add charges tokens to this process's cell without checking the limit, and returns how many it charged. Negative tokens are
+// a refund, capped at what the counter has used. The record must come from Node.use, which updates its cached level.
 func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) limit.Amount {
 	p := &rule.Params
 	if tokens < 0 {
@@ -138,8 +141,8 @@ func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens l
 	return tokens
 }
 
-// refundable returns the used tokens of a record that use has returned. Open holds do not count: a refund of
-// their tokens would outlast them, and pay for later requests.
+// refundable returns the most tokens that a refund may give back: those that the counter has used. Open holds do not count,
+// because a refund of their tokens would outlast them, and pay for later requests. The record must come from Node.use.
 func (n *Node) refundable(now limit.Instant, r *record, rule *Rule) limit.Amount {
 	l := r.cached
 	if l.validUntil != limit.Never {
@@ -149,7 +152,7 @@ func (n *Node) refundable(now limit.Instant, r *record, rule *Rule) limit.Amount
 	return rule.Params.Used(l.state, now).Add(rule.Params.Aside(l.state, now))
 }
 
-// Revert takes back what Add has just returned, as if the request had never come.
+// Revert undoes a call of Add, as if the request had never come. Tokens is the amount that Add returned.
 func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
 	if tokens == 0 {
 		return
@@ -182,12 +185,13 @@ func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount)
 	*r.refund = pendingRefund{rule, r.refund.tokens.Add(tokens), now.Add(refundTime)}
 }
 
-// DeferRefund refunds tokens if their usage arrives within refundTime. The caller has passed them to Bill.
+// DeferRefund remembers a refund that exceeds the usage known here, because another node may just have charged those tokens.
+// The refund is applied if that usage arrives within refundTime. The caller must already have subtracted it with Bill.
 func (n *Node) DeferRefund(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
 	n.ifActive(key, func(_ *shard, r *record) { r.deferRefund(now, rule, tokens) })
 }
 
-// CancelRefund reverts DeferRefund.
+// CancelRefund takes tokens off the refund that DeferRefund has left pending, for a request that is being undone.
 func (n *Node) CancelRefund(key limit.Key, tokens limit.Amount) {
 	n.ifActive(key, func(_ *shard, r *record) {
 		if r.refund != nil {
@@ -196,7 +200,8 @@ func (n *Node) CancelRefund(key limit.Key, tokens limit.Amount) {
 	})
 }
 
-// applyRefund refunds at most the tokens that have just arrived from another node.
+// applyRefund applies the record's pending refund, if any, now that usage has arrived from another node. It refunds at most
+// the tokens that have arrived.
 func (n *Node) applyRefund(now limit.Instant, sh *shard, r *record, arrived limit.Amount) {
 	if p := r.refund; p != nil && now < p.until && arrived > 0 {
 		tokens := n.add(now, sh, n.use(now, sh, r.key, p.rule), p.rule, -min(p.tokens, arrived))
@@ -219,8 +224,9 @@ func (n *Node) Reset(now limit.Instant, key limit.Key, rule *Rule) {
 	r.refund = nil
 }
 
-// Raise notes the state that a counter had before it got a record. Several nodes may do so: the one that knows
-// most wins. All nodes must have begun to record within the last second.
+// Raise carries the usage of a counter into its record when its limit begins to have records. It writes the state s as a
+// checkpoint. Several nodes may do so, and the state with the most usage wins. All nodes must have begun to record within the
+// last second.
 func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.State) {
 	if rule.Params.IdleAt(s) <= now {
 		return
@@ -236,7 +242,7 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 	n.merge(now, sh, n.open(now, sh, key, rule), entries{c}, self)
 }
 
-// Balance is the account of one counter.
+// Balance says how many tokens of one counter are used, reserved by open holds, and left.
 type Balance struct {
 	Used, Held limit.Amount // Used includes a debt, and what a period has had under a higher number, but not the open holds
 	decide.Reading

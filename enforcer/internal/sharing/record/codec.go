@@ -112,8 +112,9 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 	return b
 }
 
-// appendGroup appends a group with as many of the entries as fit, of those for which wanted is nil or returns
-// true. The group may have no entry. AppendGroup returns the entries that it has not looked at.
+// appendGroup encodes a key and as many of its entries as fit into one frame, and appends this group to b. It skips entries
+// that wanted rejects; a nil wanted accepts all. The group may be empty. Rest has the entries that are left for the next
+// group.
 func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) (_ []byte, rest entries) {
 	start := len(b)
 	b = append(wire.AppendKey(b, key), 0)
@@ -145,13 +146,14 @@ func appendGroups(b []byte, key limit.Key, rs entries, wanted func(*entry) bool)
 	return b
 }
 
-// decoder reads groups. Equal rules share their memory. The zero value is ready.
+// decoder decodes groups: a key with some entries of its record. It caches the rules, so that equal ones share their memory.
+// The zero value is ready to use.
 type decoder struct {
 	rules map[string]*Rule
 	last  *Rule
 }
 
-// group appends the entries of the next group. After an error, r has failed.
+// group decodes the next key and its entries from r, and appends the entries to rs. Check r.Failed for malformed input.
 func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
 	key := r.Key()
 	var rule *Rule
@@ -270,7 +272,7 @@ func parseRule(code []byte) *Rule {
 	return NewRule(id, variant, p, flags&exactFlag != 0)
 }
 
-// readStart reads the rest of a rule, which says when the periods of p begin.
+// readStart decodes the optional end of a rule, the start day and time zone of a calendar window, and applies both to p.
 func readStart(r *wire.Reader, p decide.Params) (decide.Params, error) {
 	day := int(r.Byte())
 	zone, err := timezone.Load(string(r.Bytes(r.Len())))

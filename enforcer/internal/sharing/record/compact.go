@@ -53,7 +53,8 @@ func (rs entries) horizon(now limit.Instant, complete bool) (before limit.Instan
 	return before
 }
 
-// neededUntil returns until when an entry may still change.
+// neededUntil returns how long an entry must stay before a checkpoint may replace it, because late usage or a settlement may
+// still change it. Early shortens the wait for late usage, for a record that has too many entries.
 func (rs entries) neededUntil(r *entry, early bool) limit.Instant {
 	kept := r.rule.keptFor()
 	until := r.end.Add(kept)

@@ -13,14 +13,15 @@ const maxCounted = 10_000
 // Count is the number of records of a limit, and how many of them this node owns.
 type Count struct{ All, Owned int }
 
-// census has the counts of the sweep's rounds.
+// census counts the records of each limit while the sweep visits them, so that Counts need not scan a large table. It has the
+// counts of the pass in progress, and of the last finished one.
 type census struct {
 	current map[*memquota.Limit]*Count // belongs to the driver
 	last    atomic.Pointer[map[*memquota.Limit]*Count]
 }
 
-// add counts the record in a slot for the current round. Of a large limit it takes a sample, because finding the owner of each
-// record would be most of the sweep's work.
+// add counts the record at a position of a shard for the sweep's current pass. It only samples a large limit, because finding
+// the owner of each record would be most of the sweep's work.
 func (c *census) add(v *view, sh *shard, slot int) {
 	const sampleFrom, samplePart = 100_000, 16
 	part := sh.memoryAt(slot)
@@ -62,7 +63,8 @@ func (n *Node) Counts() map[uint64]Count {
 	return counts
 }
 
-// CountAll is Counts without estimates.
+// CountAll returns the exact number of records with usage, by limit ID. It reads every record, so it is slow for a large
+// table.
 func (n *Node) CountAll() map[uint64]Count {
 	counts := map[uint64]Count{}
 	v := n.view.Load()

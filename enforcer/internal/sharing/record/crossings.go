@@ -26,7 +26,8 @@ type Crossing struct {
 	Tokens    limit.Amount  // without open holds
 }
 
-// Watch collects the crossings of some records. It is not safe for concurrent use.
+// Watch is a search for clients whose usage has reached a threshold of notifyAt. Set Now and Thresholds, pass the Watch to
+// FindCrossings or TakeChanges, and read Found. It is not safe for concurrent use.
 type Watch struct {
 	Now        limit.Instant
 	Thresholds map[uint64][]int32 // percentages in ascending order, by limit
@@ -38,7 +39,7 @@ type Watch struct {
 	first    int // in Found
 }
 
-// FindCrossings adds the crossings of the wanted keys in one of the Parts to a Watch.
+// FindCrossings checks the wanted records of one shard, and adds each usage threshold that they have reached to w.Found.
 func (n *Node) FindCrossings(w *Watch, part int, wanted func(limit.Key) bool) {
 	if len(w.Thresholds) == 0 {
 		return
@@ -65,7 +66,8 @@ func (w *Watch) check(r *record, own *OwnRules) {
 	}
 }
 
-// observe notes the thresholds that a level has reached. Refunded is negative, and not yet part of the level.
+// observe is called after each step in the replay of a record, and adds the thresholds that the level l has reached to Found.
+// Refunded is the sum of the refunds that l lacks so far, and is at most 0. Later has the cells still to be replayed.
 //
 // The cells of later uses may have had refunds by then, and do not say when. All of those count, because a notification
 // that is wrong is worse than none for usage that was refunded.

@@ -10,7 +10,7 @@ import (
 // A database is one more copy of the records, which several pools may share. This file lists the entries that it lacks,
 // and keeps entries in memory until it has them.
 
-// database is the sender of entries from MergeStored.
+// database stands in for a peer number as the source of entries that were read from the database.
 const database = -2
 
 // Stored says which entries a database has. It is immutable.
@@ -41,7 +41,7 @@ func (n *Node) SetStored(s *Stored) { n.stored.Store(s) }
 // Lacking reports whether the database may have records that no node of the pool has read. A new hash seed has that effect.
 func (n *Node) Lacking() bool { return n.lacking.Load() }
 
-// SetLacking sets the result of Lacking.
+// SetLacking notes whether the database may have records that no node of the pool has read yet.
 func (n *Node) SetLacking(lacking bool) { n.lacking.Store(lacking) }
 
 // voided is a cell or receipt that a reset has removed. It no longer counts against the limit, but it is still billed.
@@ -52,8 +52,8 @@ type voided struct {
 	listed   bool // for TakeChanges
 }
 
-// RepeatVoided lists the entries again that resets have removed. Call it with each new connection: nodes do not pass such
-// entries on, and Export omits them.
+// RepeatVoided makes TakeChanges return again the entries that resets have removed, which are still billed. Call it for each
+// new database connection: nodes do not pass such entries on, and Export omits them.
 func (n *Node) RepeatVoided() {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -65,7 +65,8 @@ func (n *Node) RepeatVoided() {
 	}
 }
 
-// listChange lists a record for TakeChanges.
+// listChange marks a record as changed, so that TakeChanges passes it to the database. It does nothing unless Stored.Lists is
+// set.
 func (n *Node) listChange(sh *shard, r *record) {
 	if s := n.stored.Load(); s != nil && s.Lists && !r.unexported {
 		r.unexported = true
@@ -73,9 +74,9 @@ func (n *Node) listChange(sh *shard, r *record) {
 	}
 }
 
-// TakeChanges appends the entries of one of the Parts that have changed since its last call. It omits entries from the
-// database, and those from their owner. So the writer of an entry and its owner each pass it on, in case the other fails.
-// It adds the crossings of the changed records that this node owns to w.
+// TakeChanges appends the entries of one shard that have changed since the last call, as rows for the database. It omits
+// entries that came from the database or from the record's owner. So both the writer of an entry and the owner store it, in
+// case one of them fails. It also adds to w the usage thresholds reached by the changed records that this node owns.
 func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh := &n.shards[part]
 	v := n.view.Load()
@@ -102,7 +103,8 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	return out
 }
 
-// appendUnexported appends the entries of one record for TakeChanges.
+// appendUnexported appends the entries of a record that have changed since the last TakeChanges. It omits those that came
+// from the database, or from another node that owns the record and so stores them itself.
 func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
 	for i := range r.entries {
 		if c := &r.entries[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
@@ -165,15 +167,16 @@ func Owned(t *ring.Table) *Partitions {
 	return s
 }
 
-// MergeStored merges entries from a database, and passes them on. It belongs to the driver.
+// MergeStored merges encoded entries from a database, and sends the new ones to the nodes that need them. Only the driver may
+// call it.
 func (n *Node) MergeStored(now limit.Instant, b []byte) error {
 	return n.eachGroup(now, b, nil, func(sh *shard, r *record, in entries) {
 		n.merge(now, sh, r, in, database)
 	})
 }
 
-// keepVoided saves the entries that merging an entry is going to void, which may be that entry itself. Listed says whether
-// the database may lack them.
+// keepVoided sets aside the entries that a reset cancels, because the database must still bill them. Call it before merging
+// in, which may be the reset, or an entry from before a known reset. Listed says whether the database may lack the entries.
 func (n *Node) keepVoided(sh *shard, r *record, in *entry, listed bool) {
 	if n.stored.Load() == nil {
 		return
@@ -207,7 +210,8 @@ func (sh *shard) addVoided(in voided) {
 	}
 }
 
-// dropVoided removes the voided entries that the database has had for as long as other entries stay.
+// dropVoided frees the entries that were set aside for billing after a reset. They stay about as long as other entries, so
+// that they can repair a database that has lost its latest writes.
 func (n *Node) dropVoided(now limit.Instant, sh *shard) {
 	if s := n.stored.Load(); s != nil {
 		before := max(s.Pool, now.Add(-maxOutage)).Add(-repairTime)
@@ -221,8 +225,9 @@ func (rs entries) billed() bool {
 	return last >= 0 && rs[last].kind >= cell && rs[last].rule.IsLong()
 }
 
-// storedUntil returns the time by which to judge whether the entries of a record are old enough to go. A checkpoint
-// must wait for the entries of other pools, or it would hide them. And the database must get the entries that a checkpoint replaces.
+// storedUntil returns the time to use in place of now when deciding whether the entries of a record are old enough to go. It
+// lags for a billed record: the database must get the entries before a checkpoint replaces them, and the checkpoint must wait
+// for the entries of other pools, or it would hide them.
 func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() || len(r.entries) > maxUnstoredEntries {

@@ -1,6 +1,13 @@
-// Package record counts long limits and budgets in a way that is safe to repeat: it records who used what,
-// and computes the level of a counter from that. Copies of a record merge in any order and any number of
-// times. So a backup, a hand-over, loading a file and restoring a backup are the same operation.
+// Package record counts long limits and budgets, such as a monthly quota, so that no message or restart counts a token twice.
+// Nodes do not add to a shared total. Each process writes down how much it has charged itself, and the level of a counter is
+// computed from those entries. Together they are the counter's record.
+//
+// For example, Alice has 1,000 tokens a month. Node a has charged her 30 today, and node b 20. They exchange their entries,
+// and both find 950 tokens left. Node a charges 5 more, and sends "a: 35", which replaces "a: 30". If that message arrives
+// twice, or the older one arrives after it, she still has 945.
+//
+// Copies of a record thus merge in any order and any number of times. So replicating a record, handing it over to a new
+// owner, loading a file and restoring a backup are the same operation.
 //
 // # Entries
 //
@@ -14,7 +21,8 @@
 //	checkpoint  the level after all cells that began earlier    the lower level
 //	reset       all entries that began earlier are void            the later time
 //
-// Only the process that has made a cell changes it. After a restart it makes another one.
+// Only the process that has made a cell, its writer, changes it. After a restart it makes another one. Each entry carries
+// its Rule: the rate of the limit when the tokens were used.
 //
 // For example, node a has used 30 tokens of a monthly quota today, and holds 50 for a request. Node b has used
 // 20. The record has two cells, and 100 tokens count. The caller settles the hold at node b with a cost of 10.
@@ -38,7 +46,9 @@
 //
 // # Replication
 //
-// The keepers of a record are the owner and the backup of its key (see ring.Table).
+// The keepers of a record are the owner and the backup of its key (see ring.Table). A node gives each change of an entry a
+// local sequence number, its stamp, so that it can send only what has changed after some stamp. Nodes exchange frames
+// (packets) with these messages:
 //
 //	Entries     any node to the owner       changed entries; the owner answers with those that the node lacks
 //	         owner to the backup         changed entries
@@ -63,13 +73,17 @@
 // is to its limit, the sooner nodes send their changes. With sharing Exact, package lease decides, and reads
 // and writes the record.
 //
-// A ban is a record too, see ban.go. Some entries are only for the bill, see bills.go. For notifyAt, see crossings.go.
+// A ban is a record too, see ban.go. A client's bill is the usage that a database reports for it; some entries count only
+// there, and not against the limit, see bills.go. crossings.go finds the clients that have reached a threshold of notifyAt.
 //
 // # Memory
 //
-// A record is an object while it is in use, and a few seconds longer. Otherwise it is packed, see store.go.
+// The records are divided by key into shards, each with its own lock; exported names call them parts. A record is active
+// while it is in use, and a few seconds longer. Otherwise it is packed into bytes to save memory, see store.go. A periodic
+// pass, the sweep, packs idle records, makes checkpoints, and deletes records that no longer count.
 //
 // # Driver
 //
-// Like the other protocols, this is a state machine without I/O. tuning.go lists the constants.
+// Like the other protocols, this is a state machine without I/O. Its driver is the code that passes it the time, the view and
+// the frames of peers, one call at a time. tuning.go lists the constants.
 package record

@@ -46,7 +46,8 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 	}
 }
 
-// concernsOthers reports whether a change that both keepers have may affect holds or leases.
+// concernsOthers reports whether the owner must act on a change although the backup already has it: other nodes may need the
+// settlement of a hold, or the level has moved enough to make leases outdated.
 func (n *Node) concernsOthers(now limit.Instant, r *record, rule *Rule) bool {
 	return r.holding || len(r.copies) > 0 || rule.Exact && n.untoldReaches(now, r, leasedPart)
 }
@@ -80,7 +81,8 @@ func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 	return max(0, l.rule.Params.Burst().Sub(l.rule.Params.Used(l.state, now)))
 }
 
-// untoldReaches reports whether the untold tokens are at least a part of those that are left.
+// untoldReaches reports whether the tokens that have changed since the owner last announced the record, to all nodes or to
+// package lease, are at least 1/part of the tokens left.
 func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bool {
 	if r.untold == 0 || r.cached.rule == nil && r.untold < r.entries.leastLeft()/part {
 		return false
@@ -88,7 +90,7 @@ func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bo
 	return r.untold >= n.left(now, r)/part
 }
 
-// leastLeft returns a number that is at most the tokens left. It takes much less time than the level.
+// leastLeft returns a lower bound of the tokens left. It is much cheaper than computing the level.
 func (rs entries) leastLeft() limit.Amount {
 	if len(rs) == 0 || rs[0].rule.OnlyBills() {
 		return 0
@@ -108,7 +110,8 @@ func (n *Node) concernsAll(now limit.Instant, r *record) bool {
 	return len(r.entries) > 0 && !r.entries.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
 }
 
-// mustTellAll reports whether the copies at other nodes have become too wrong.
+// mustTellAll reports whether a record must be broadcast, because other nodes would decide by an outdated copy. That is so
+// after a reset or a new ban, and when a Gossip counter has changed by a large part of the tokens left.
 func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 	if r.tellAll || rule.Exact {
 		return r.tellAll
@@ -116,7 +119,7 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 	return n.untoldReaches(now, r, untoldPart) && (r.told != 0 || n.concernsAll(now, r))
 }
 
-// markDirty makes the driver look at an active record by some time.
+// markDirty notes that an active record has something to send, and makes sure that the driver runs by the time at.
 func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
 	sh.refunds = sh.refunds || r.refund != nil
 	if !r.dirty {
@@ -136,7 +139,7 @@ func (n *Node) lowerDueAt(at int64) {
 	}
 }
 
-// queueDue queues the changes of each shard in which one is due.
+// queueDue moves changed records to the send queues of the peers, for each shard whose time to send has come.
 func (n *Node) queueDue(now limit.Instant, v *view) {
 	if int64(now) < n.dueAt.Load() {
 		return
@@ -214,7 +217,8 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 }
 
-// tellLeases lists an Exact counter for TakeKnown if the level that its leases are based on has become too wrong.
+// tellLeases reports an Exact counter to package lease, through TakeKnown, once it has changed by 1/leasedPart of the tokens
+// left. Its leases are then based on an outdated level.
 func (n *Node) tellLeases(now limit.Instant, r *record) {
 	if len(r.entries) > 0 && r.entries.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
 		r.untold = 0
@@ -222,7 +226,8 @@ func (n *Node) tellLeases(now limit.Instant, r *record) {
 	}
 }
 
-// queueReceipts queues new receipts for the writers of their cells, which absorb them.
+// queueReceipts queues each new receipt for the node that made the hold. Only that node can replace the hold in its cell by
+// the real cost.
 func (n *Node) queueReceipts(sh *shard, r *record) {
 	for i := range r.entries {
 		entry := &r.entries[i]

@@ -18,7 +18,8 @@ const (
 	receipt
 )
 
-// imported is the beginning of all cells from a file of format 1. They are older than any checkpoint.
+// imported is the start time that marks cells imported from the old file format 1, which has plain counts. It makes them
+// older than any checkpoint.
 const imported limit.Instant = 1
 
 // entry is one part of a record. The package comment describes the kinds.
@@ -49,7 +50,7 @@ type entry struct {
 	own   bool // this process may change the cell
 }
 
-// The versions of a receipt.
+// A receipt's version says whether it renews or settles its hold. The higher version wins, so a settlement beats a renewal.
 const renewed, settled = 0, 1
 
 // details has the fields that few entries need.
@@ -284,7 +285,8 @@ func (rs entries) weigh(r *entry) limit.Amount {
 	return tokens
 }
 
-// dropAbsorbed removes the receipts that the cell at a position contains.
+// dropAbsorbed removes the receipts of the cell at position i that are no longer needed, because the cell now includes their
+// cost.
 func (rs *entries) dropAbsorbed(i int) {
 	for j := i + 1; j < len(*rs) && (*rs)[j].sameCell(&(*rs)[i]); {
 		if (*rs)[i].absorbed((*rs)[j].number) {

@@ -102,7 +102,8 @@ func (r *entry) export(key limit.Key) Row {
 	return out
 }
 
-// rank orders the versions of an entry as replaces does.
+// rank returns bytes that sort higher for the version of an entry that wins a merge. So a database can choose between two
+// versions without decoding them. The order must agree with entry.replaces.
 func (r *entry) rank() []byte {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, 12), r.version)
 	switch {

@@ -147,7 +147,8 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Out
 	return nil
 }
 
-// receiveEntries merges the entries of a message. For an Ask, it queues the entries that the peer lacks.
+// receiveEntries merges the entries of a message from a peer. If the message asks for this node's entries in return, it
+// queues those that the peer lacks.
 func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries) {
 	sh := n.shardOf(e.key)
 	sh.mu.Lock()

@@ -14,7 +14,8 @@ type holdCount struct {
 	countedAt limit.Instant
 }
 
-// AdmitsHold reports whether this node has room for a hold of a limit that it has just made. Otherwise it counts a refusal.
+// AdmitsHold reports whether a hold that this node has just made fits into its limit's memory quota. If not, it counts a
+// refusal, and the caller must undo the hold.
 func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
 	holds := n.holds.Load()
 	if holds <= n.maxRecords {
@@ -61,7 +62,8 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 	sh.holds.countedAt = now
 }
 
-// countHoldsOf is countHolds for one record. It reports whether the record has an open hold.
+// countHoldsOf adds the open and the newly expired holds of one record to the counts for memory quotas and statistics. Owned
+// says whether this node owns the record. It reports whether any hold is still open.
 func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool) (holding bool) {
 	for c, h := range r.entries.unsettled {
 		open := now < h.deadline

@@ -63,7 +63,8 @@ type Hold struct {
 	Ticket *Ticket // nil until the tokens are charged
 }
 
-// Reserve is Add for a hold. It accepts an estimate of 0.
+// Reserve charges an estimate as a hold without checking the limit, and sets h.Ticket, with which any node can settle it. The
+// estimate may be 0.
 func (n *Node) Reserve(now limit.Instant, key limit.Key, rule *Rule, estimate limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -71,7 +72,8 @@ func (n *Node) Reserve(now limit.Instant, key limit.Key, rule *Rule, estimate li
 	n.addHold(now, sh, n.use(now, sh, key, rule), rule, estimate, h)
 }
 
-// addHold is Reserve for a record that use has returned.
+// addHold adds a hold for an estimate to this process's cell, and sets h.Ticket. The record must come from Node.use, which
+// updates its cached level.
 func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, estimate limit.Amount, h *Hold) {
 	c := n.ownCell(now, sh, r, rule)
 	estimate = min(estimate, rule.maxEstimate())
@@ -131,7 +133,8 @@ func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, 
 	return n.merge(now, sh, r, entries{c}, self)
 }
 
-// Deferred returns the ticket for an estimate of Defer, or nil if this node does not have it.
+// Deferred returns a ticket to settle the estimate that Defer has charged under a name. It returns nil if this node's copy of
+// the record lacks that estimate.
 func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
 	n.inspect(key, func(_ *shard, r *record) {
 		for i := range r.entries {
@@ -168,7 +171,8 @@ func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter)
 	return n.writeReceipt(now, t.Key, in, w)
 }
 
-// Renew moves the deadline of a hold, but never to an earlier time. The Query is as for Settle.
+// Renew moves the deadline of a hold, but never to an earlier time. The Query is done when a second node has the new
+// deadline.
 func (n *Node) Renew(now limit.Instant, t *Ticket, deadline limit.Instant, w Waiter) *Query {
 	in := t.receipt
 	in.version = renewed
@@ -196,7 +200,9 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in entry, w Waiter
 	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
 }
 
-// absorb replaces a hold of this process by its settlement. Tokens is as for changed.
+// absorb makes a settlement final: it replaces the hold in this process's cell by the cost in the receipt in, and drops the
+// receipt. It ignores renewals, and holds of other processes. Tokens is the rough size of the change, which decides how soon
+// it is sent.
 func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens limit.Amount) {
 	c := r.entries.sibling(in, 0)
 	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
@@ -214,8 +220,9 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens
 // otherPoolsTime is how long a settlement takes at most from another pool to the writer of its hold, without faults.
 const otherPoolsTime = 2 * limit.Second
 
-// awaitsOtherPools reports whether it is too early to absorb a settlement, which makes it final: another pool may have an
-// earlier one. A cell that fills up does not wait, so that a busy client needs no more entries.
+// awaitsOtherPools reports whether it is too early to make the settlement of a Global limit final. The first settlement must
+// win, and an earlier one may still arrive from another pool. A cell that is full of holds does not wait, so that a busy
+// client needs no more entries.
 func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *entry) bool {
 	s := n.stored.Load()
 	if s == nil || !s.Shared || !s.GlobalLimits[in.rule.Limit] || now.Sub(in.time) >= otherPoolsTime {
@@ -225,7 +232,8 @@ func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *entry) bool {
 	return c != nil && len(c.openHolds()) < maxHolds
 }
 
-// absorbDue absorbs the settlements that have waited for other pools, and reports whether any still wait.
+// absorbDue folds settlements into this process's cells once no earlier settlement is expected from another pool. It reports
+// whether any still have to wait.
 func (n *Node) absorbDue(now limit.Instant, sh *shard, r *record) (waits bool) {
 	for i := len(r.entries) - 1; i >= 0; i-- { // absorb removes the receipt
 		in := r.entries[i]
@@ -272,8 +280,9 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 	return state
 }
 
-// OwnedHolds returns the open holds of the records that this node owns, or only those that this process has made. It
-// omits holds that are older than a checkpoint of Raise, because an earlier rollback has already moved them.
+// OwnedHolds returns the open holds of the records that this node owns, so that the engine can move them when a limit loses
+// its records. With onlyOwn, it returns only those that this process has made. It omits holds that are older than a
+// checkpoint of Raise, because an earlier rollback has already moved them.
 func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 	v := n.view.Load()
 	for i := range n.shards {

@@ -8,7 +8,8 @@ import (
 // Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
-// AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner. With a Hold, it is Reserve.
+// AddLeased records tokens that were taken from a lease, as a hold if h is not nil. It delays sending the change by
+// leaseWait, so that package lease can carry it to the owner with its own report, see AppendUndelivered.
 func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -24,8 +25,9 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 	}
 }
 
-// AppendUndelivered appends the entries of this process whose latest version the owner may lack, for Merge. It
-// returns a stamp for Delivered, or false if the entries need more than room bytes.
+// AppendUndelivered encodes this process's changes to a record that the owner has not acknowledged, for a frame of package
+// lease. The owner passes the bytes to Merge; once it has them, pass stamp to Delivered. If they need more than room bytes,
+// nothing is appended, and fits is false.
 func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, stamp uint64, fits bool) {
 	start := len(b)
 	n.ifActive(key, func(sh *shard, r *record) {
@@ -41,7 +43,8 @@ func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, s
 	return b, stamp, true
 }
 
-// Delivered notes that the owner has the entries of AppendUndelivered.
+// Delivered notes that the owner has received a record's changes up to a stamp from AppendUndelivered, so they are not sent
+// again.
 func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 	n.ifActive(key, func(sh *shard, r *record) {
 		if stamp == 0 || r.resends {

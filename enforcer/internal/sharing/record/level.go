@@ -24,7 +24,8 @@ func (l *level) convert(to *Rule, at limit.Instant) {
 	l.rule = to
 }
 
-// raise takes the state of a checkpoint if more of it is used, and reports whether it did.
+// raise merges two levels that describe the same usage: l takes the state of theirs if that has fewer tokens left. It reports
+// whether it did.
 func (l *level) raise(theirs level) bool {
 	if l.rule != nil && l.at > theirs.at {
 		theirs.convert(l.rule, l.at)
@@ -60,7 +61,8 @@ func (rs entries) read(now, before limit.Instant, own *OwnRules) reading {
 	return rs.replay(now, before, own, nil)
 }
 
-// replay is read. With a Watch, it leaves the open holds out, and shows the Watch each level on the way.
+// replay computes a counter's level by applying, in order, the checkpoints and cells that began before an instant. If w is
+// not nil, it leaves open holds out, and lets w check each intermediate level for usage thresholds.
 func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) reading {
 	var v *versions
 	if own != nil && !rs.haveOneRate() && own.limits[rs[0].rule.Limit] {
@@ -157,8 +159,8 @@ func (rs entries) deadline(c *entry, h *hold) (deadline limit.Instant, open bool
 	return 0, false
 }
 
-// addUses adds some cells, slice by slice. The refunds of a slice come last, because another cell may have their
-// tokens.
+// addUses charges the usage of some cells to the level, in the order of their use. The refunds of a time slice come last,
+// because they may refund tokens that another cell has charged.
 func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
 	refunded := limit.Amount(0)
@@ -189,8 +191,8 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	}
 }
 
-// refundEarly applies some refunds before the number falls, and returns those for which too few tokens are used. Afterwards they
-// would free tokens of the lower number.
+// refundEarly applies refunds just before the quota is lowered; applied later, they would free tokens of the lower quota. It
+// returns the part that exceeds the usage so far. Refunds are negative amounts.
 func (r *reading) refundEarly(refunded limit.Amount) (rest limit.Amount) {
 	p := &r.rule.Params
 	taken := min(-refunded, p.Used(r.state, r.at))
@@ -198,8 +200,9 @@ func (r *reading) refundEarly(refunded limit.Amount) (rest limit.Amount) {
 	return refunded + taken
 }
 
-// finishSlice applies the refunds of a slice, which are negative. The client need not repay what is above Rule.mostUsed, but
-// a larger plan counts it: it may come from a settlement, or from a time when that plan was in force.
+// finishSlice applies the refunds of a time slice, which are negative, and caps the client's debt at Rule.mostUsed. The
+// excess is set aside, not forgotten, and counts again under a larger quota: it may come from a settlement, or from a time
+// when that quota was in force.
 func (r *reading) finishSlice(end limit.Instant, refunded limit.Amount) {
 	p := &r.rule.Params
 	r.state = p.Move(r.state, r.at, refunded)

@@ -23,7 +23,7 @@ type Options struct {
 	MaxRecords  int            // also bounds the open holds of this process
 	Room        *memquota.Plan // divides MaxRecords among namespaces and limits; may be nil
 
-	// Saves lists the changed records for AppendChanges.
+	// Saves makes the node track changed records, so that AppendChanges can return them for a file.
 	Saves bool
 
 	// Wake makes the driver call Tick now, and Hurry makes it call Flush. They may run under a lock, so they
@@ -122,7 +122,8 @@ func (n *Node) Clear() {
 	}
 }
 
-// CloseCells makes this process begin new cells, because other nodes are about to call Raise.
+// CloseCells makes this process write further usage to new cells. Call it when a limit begins to have records: nodes are
+// about to write checkpoints with Raise, which would hide usage added to older cells.
 func (n *Node) CloseCells(now limit.Instant) { n.cellsFrom.Store(int64(now)) }
 
 // Len returns the number of records.

@@ -54,7 +54,7 @@ func (t *numbering[K, V]) add(key K, value V) uint32 {
 	return number
 }
 
-// release reverses use.
+// release counts one entry less for a number, and frees the number when no entry has it any more.
 func (t *numbering[K, V]) release(number uint32) {
 	e := &t.items[number]
 	e.entries--

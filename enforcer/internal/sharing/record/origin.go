@@ -13,7 +13,7 @@ import (
 //	Hi: originMark (32 bits) | hash of the pool's name (16) | random (16), which select the owner
 const originMark = 0x706f6f6c
 
-// origin returns the highest 48 bits of this pool's IDs, or 0 without a database.
+// origin returns the 48-bit prefix that marks a reservation ID as made by this pool, or 0 without a database.
 func (n *Node) origin() uint64 {
 	s := n.stored.Load()
 	if s == nil || s.Name == "" {
@@ -22,7 +22,8 @@ func (n *Node) origin() uint64 {
 	return originMark<<16 | ring.Hash(limit.NodeID(s.Name))>>48
 }
 
-// MarkOrigin returns the ID for a reservation with tickets.
+// MarkOrigin returns a reservation ID with this pool's mark in it, so that other pools on the same database can tell that the
+// reservation is not theirs. Without a database, it returns id unchanged.
 func (n *Node) MarkOrigin(id limit.Key) limit.Key {
 	if origin := n.origin(); origin != 0 {
 		id.Hi = origin<<16 | id.Hi&0xffff

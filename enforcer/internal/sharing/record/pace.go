@@ -17,7 +17,7 @@ func (r *record) usualPause(now limit.Instant) limit.Span {
 	return min(now.Sub(startOf(r.paceSecond))/2, longestPause)
 }
 
-// endPause notes a request of the client, at this node or another.
+// endPause updates the average time between a client's requests, for a request at this node or another.
 func (r *record) endPause(now limit.Instant) {
 	r.paceSecond = secondOf(now.Add(-r.usualPause(now)))
 }

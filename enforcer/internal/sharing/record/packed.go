@@ -20,7 +20,7 @@ type packedRecords struct {
 	writers numbering[uint64, struct{}]
 }
 
-// ruleKey identifies a rule, and the room of the records that have it.
+// ruleKey identifies a rule together with the memory quota that its records count against.
 type ruleKey struct {
 	code   string
 	memory *memquota.Limit
@@ -36,7 +36,8 @@ const (
 	kindBits = ownEntry - 1
 )
 
-// add appends a record. It returns its place, and the number of one of its rules. It may move the packed records of the slots.
+// add packs a record. It returns its offset in p.bytes, and the number of one of its rules, which leads to its memory quota.
+// To make room it may move other packed records, and then updates their offsets in slots.
 func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 	b := binary.AppendUvarint(p.buffer[:0], uint64(len(r.entries)))
 	for i := range r.entries {
@@ -98,7 +99,7 @@ func (p *packedRecords) free(place uint32) {
 	}
 }
 
-// read reverses add.
+// read decodes the packed record at the offset place into r, and reuses the memory of r's entries.
 func (p *packedRecords) read(place uint32, r *record) {
 	_, u := p.at(place)
 	count := int(u.uvarint())
@@ -171,7 +172,8 @@ func (u *unpacker) varint() int64 {
 	return int64(zigzag>>1) ^ -int64(zigzag&1)
 }
 
-// entry reverses packEntry.
+// entry decodes the next packed entry into r, whose rule and writer must already be set. The end of its slice is stored
+// relative to previousEnd, that of the entry before.
 func (u *unpacker) entry(r *entry, previousEnd limit.Instant) {
 	flags := u.uvarint()
 	r.kind = kind(flags & kindBits)

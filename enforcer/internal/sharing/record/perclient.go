@@ -2,10 +2,11 @@ package record
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
-// With rate.from, each client has its own number and start day, and only a request says which. Its rule carries them into the
+// With rate.from, each client has its own quota and start day, and only a request says which. Its rule carries them into the
 // entries. Code that has only a key, such as a hand-over, takes them from the latest entry.
 
-// With returns a fixed window with another number and start day. It returns r itself if that is what it has.
+// With returns the rule of a fixed window with another quota and start day, for a client that has its own. It returns r
+// itself if neither differs.
 func (r *Rule) With(requests limit.Amount, startDay int) *Rule {
 	p := r.Params.With(requests, startDay)
 	if p == r.Params {
@@ -16,7 +17,8 @@ func (r *Rule) With(requests limit.Amount, startDay int) *Rule {
 	return own
 }
 
-// Like returns r with the number and start day of another rule, if r is PerClient. Both may be nil.
+// Like returns r with the quota and start day of o, if r lets each client have its own and both rules have the same period.
+// Otherwise it returns r. Either rule may be nil.
 func (r *Rule) Like(o *Rule) *Rule {
 	if r == nil || !r.PerClient || o == nil || o.Params.Calendar() != r.Params.Calendar() || o.Params.Per() != r.Params.Per() {
 		return r
@@ -30,7 +32,8 @@ func (n *Node) LatestRule(now limit.Instant, key limit.Key) (rule *Rule) {
 	return rule
 }
 
-// LastKnown returns a rule with the number and start day that a client last had. The rule may be nil.
+// LastKnown returns rule with the quota and start day of the client's latest entry, for callers that have no request to read
+// them from. A rule that is nil, or the same for all clients, is returned unchanged.
 func (n *Node) LastKnown(now limit.Instant, key limit.Key, rule *Rule) *Rule {
 	if rule == nil || !rule.PerClient {
 		return rule
@@ -38,14 +41,14 @@ func (n *Node) LastKnown(now limit.Instant, key limit.Key, rule *Rule) *Rule {
 	return rule.Like(n.LatestRule(now, key))
 }
 
-// sameWindows reports whether two rules are fixed windows that differ at most in their numbers.
+// sameWindows reports whether two rules are fixed windows that differ at most in their quotas.
 func (r *Rule) sameWindows(o *Rule) bool {
 	p, q := &r.Params, &o.Params
 	return p.IsFixed() && p.With(q.Requests(), p.StartDay()) == *q
 }
 
-// shared returns a rule of the entries that equals another one, or else that one. Otherwise each entry of a client with its own
-// number would keep a copy.
+// shared returns the rule of the last entry if it equals rule, and otherwise rule. That saves memory: each entry of a client
+// with its own quota would otherwise keep a copy.
 func (rs entries) shared(rule *Rule) *Rule {
 	if len(rs) > 0 && rs[len(rs)-1].rule.equal(rule) {
 		return rs[len(rs)-1].rule
@@ -53,8 +56,9 @@ func (rs entries) shared(rule *Rule) *Rule {
 	return rule
 }
 
-// widest returns the rule with the highest number that was in force while the last of some uses was counted, or nil if that is
-// its own. Nodes may disagree on a number, and a number may return. Tokens that a higher one has admitted are no overdraft.
+// widest returns the rule with the highest quota that was in force while the last cell in uses was being charged, or nil if
+// that is the cell's own rule. Nodes may disagree on a client's quota, or the quota may change back. Tokens that the higher
+// quota has admitted must not count as an overdraft.
 func widest(uses []use) (wide *Rule) {
 	const slack = limit.Second // clocks differ, and cells of one instant begin a nanosecond apart
 	u := uses[len(uses)-1]

@@ -52,7 +52,7 @@ type Query struct {
 	parts    map[int32]*answerParts // of the latest attempt, by peer
 }
 
-// answerParts has the positions that have arrived of an answer in several frames.
+// answerParts tracks which parts have arrived of an answer that is too large for one frame.
 type answerParts struct {
 	positions []uint64 // in ascending order
 	total     int      // 0 until the last position has arrived
@@ -138,14 +138,16 @@ func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since lim
 	return r.confirmation.Result() == Done
 }
 
-// TakeKnown returns the keys for which to call Known again, and those of Exact counters that have changed much.
+// TakeKnown returns and clears the keys that package lease should look at again: those whose records Known has finished
+// fetching, and those of Exact counters whose level has changed much.
 func (n *Node) TakeKnown() []limit.Key {
 	known := n.queries.known
 	n.queries.known = nil
 	return known
 }
 
-// ask passes a Query to the driver.
+// ask starts a Query: it queues q for the driver to send, and returns q. The Query may end at once, without a wake-up, if
+// this node is alone or has too many open Queries.
 func (n *Node) ask(now limit.Instant, q *Query) *Query {
 	if v := n.view.Load(); v.nodes == 1 && v.owns(q.key) && q.purpose != toGrant {
 		q.result.Store(uint32(Done))

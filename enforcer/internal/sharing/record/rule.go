@@ -16,7 +16,8 @@ func Covers(p *decide.Params) bool {
 // extendedRevision is the first revision of the protocols whose nodes can read all rules, see pool.Member.
 const extendedRevision = 4
 
-// isExtended reports whether a rule needs extendedRevision.
+// isExtended reports whether a rate has a feature that nodes before extendedRevision cannot decode: a strict window, a very
+// large quota, or its own start day or time zone.
 func isExtended(p *decide.Params) bool {
 	return p.Algorithm() == decide.Strict || p.Requests() > decide.MaxRequests || hasOwnStart(p)
 }
@@ -55,7 +56,8 @@ func (r *Rule) readableBy(p *peer) bool {
 	return p.Revision >= extendedRevision || !isExtended(&r.Params)
 }
 
-// maxCount returns the highest count of an entry. Nodes before extendedRevision read no more than maxTokens.
+// maxCount returns the most tokens that one entry may have charged or refunded. The bound is lower for rules that older nodes
+// can read, because those nodes reject more than maxTokens.
 func (r *Rule) maxCount() limit.Amount {
 	if isExtended(&r.Params) {
 		return maxExtendedTokens

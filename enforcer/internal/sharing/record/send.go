@@ -71,7 +71,7 @@ func (s *scan) restart() {
 
 func (p *peer) busy() bool { return len(p.queue)+len(p.unacked) > 0 || p.scan.running }
 
-// awaitsHandOver reports whether a scan for the peer is running, or not acknowledged yet.
+// awaitsHandOver reports whether this node is still handing records over to the peer, or waits for it to acknowledge them.
 func (p *peer) awaitsHandOver() bool {
 	isScan := func(d delivery) bool { return !d.tracked }
 	return p.scan.running || slices.ContainsFunc(p.unacked, func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) })
@@ -91,8 +91,9 @@ func (p *peer) oldest() uint64 {
 	return oldest
 }
 
-// enqueue queues a delivery. In a long queue it extends the one that is waiting, so the queue is bounded. The result
-// is valid until the next call. The lock of the record must be held.
+// enqueue queues for the peer a record's entries that have changed after a stamp. Asks requests the peer's entries in return.
+// A long queue extends the record's waiting delivery instead of adding one, which bounds its length. The result is valid
+// until the next call. The lock of the record must be held.
 func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
 	at, waits := p.queued[r]
 	if !waits {
@@ -111,7 +112,8 @@ func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery 
 	return d
 }
 
-// release ends a delivery. The lock of the record must be held.
+// release stops counting a delivery as in flight. If it was the record's last one and is acknowledged, all changes sent so
+// far count as delivered. The lock of the record must be held.
 func (d *delivery) release(acknowledged bool) {
 	if !d.tracked {
 		return
@@ -165,7 +167,7 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 	}
 }
 
-// resendLost queues the deliveries of lost frames again. A large record is in several frames in an entry, and is
+// resendLost queues the deliveries of lost frames again. A large record is in several consecutive frames, and is
 // queued only once for all of them. Otherwise each retransmission would multiply the frames.
 func (n *Node) resendLost(now limit.Instant, p *peer) {
 	var previous delivery
@@ -251,7 +253,8 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	}
 }
 
-// scanned returns the record at which a scan stands, if its peer needs it. The result is as for store.peek.
+// scanned returns the record at the current position of a hand-over, or nil if the peer does not need it. The record is
+// read-only, and valid until the shard's next peek.
 func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
 	key := sh.slots[s.left-1].key
 	wanted := s.wanted.Has(ring.Partition(key))

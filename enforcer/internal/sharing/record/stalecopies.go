@@ -18,8 +18,8 @@ type staleCopy struct {
 	stamp uint64 // of the shard when the node got the first of them
 }
 
-// noteCopy remembers a peer that has just got the entries of a delivery, if they have open holds of other nodes. The lock of the
-// record must be held.
+// noteCopy remembers that the owner has just sent open holds of other nodes to a peer that is not a keeper. That peer must
+// get the settlements later, or its copy would go on counting the estimates. The lock of the record must be held.
 func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
 	if !d.holding || d.activity == nil {
 		return
@@ -37,8 +37,8 @@ func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
 	}
 }
 
-// refreshCopies queues the changes of an active record for its stale copies, unless a hold is still open. The lock of the record
-// must be held.
+// refreshCopies sends an active record's changes to the peers whose copies still show open holds. It waits until no hold is
+// open, or each update would call for another one. The lock of the record must be held.
 func (n *Node) refreshCopies(now limit.Instant, sh *shard, r *record) {
 	if len(r.copies) == 0 || r.entries.hasOpenHold(now) {
 		return

@@ -16,7 +16,9 @@ func (r *Rule) beginsOnAnotherDay(o *Rule) bool {
 	return p.StartDay() != q.StartDay() && p.Calendar() == q.Calendar() && p.Zone() == q.Zone()
 }
 
-// changeTime returns when a level changes to a rule that it meets at an instant.
+// changeTime returns the time at which to convert a level to a rule that was first seen at the time at. If the rule has
+// another start day and a new period has begun since the last use, it is the time of that use, so that old usage stays out of
+// the new period.
 func (l *level) changeTime(to *Rule, at limit.Instant) limit.Instant {
 	if l.rule.beginsOnAnotherDay(to) && to.Params.WindowStart(at) > l.at {
 		return l.at
@@ -24,8 +26,9 @@ func (l *level) changeTime(to *Rule, at limit.Instant) limit.Instant {
 	return max(l.at, at)
 }
 
-// firstRequest returns since when the rule of the first of some uses applies. Uses are ordered by their last request, so an
-// earlier cell with its windows may be among the later ones. Missing that would end the usage with the old window.
+// firstRequest returns the time from which the rule of uses[0] applies. Cells are ordered by their last request, so one
+// further on may have begun earlier with the same windows. Overlooking it would let the usage expire with the old rule's
+// window.
 func (l *level) firstRequest(uses []use) limit.Instant {
 	u := uses[0]
 	first := min(u.since, u.at)
@@ -40,7 +43,9 @@ func (l *level) firstRequest(uses []use) limit.Instant {
 	return first
 }
 
-// noteHiddenUses moves the time of the last use to the cells that began before the first of some uses, but were used again after it.
+// noteHiddenUses corrects the time of the last use, l.at, before uses[0] changes the client's start day. Cells are ordered by
+// their last request, so a cell with the old start day may come after uses[0] although it began earlier. Its start then
+// counts as a use.
 func (l *level) noteHiddenUses(uses []use) {
 	if l.rule == nil || l.rule == uses[0].rule || !l.rule.beginsOnAnotherDay(uses[0].rule) {
 		return
@@ -56,7 +61,8 @@ func (l *level) noteHiddenUses(uses []use) {
 // begin, so it learns that much later that the first day is back. Smaller: more cells for a client that alternates.
 const hiddenTime = limit.Minute
 
-// hides reports whether a cell has to be replaced, because a database would take the start day of a later one for the client's.
+// hides reports whether new usage needs a new cell in place of c, because a later cell has another start day. A database
+// takes the client's start day from the cell that began last, so it would not see that the day of c applies again.
 func (rs entries) hides(now limit.Instant, c *entry) bool {
 	if c.rule.Params.Calendar() == 0 {
 		return false
@@ -74,7 +80,8 @@ func (rs entries) hides(now limit.Instant, c *entry) bool {
 // Keeps reports whether this node is the owner or the backup of a record.
 func (n *Node) Keeps(key limit.Key) bool { return n.view.Load().keeps(key) }
 
-// RuleInUse is LatestRule, but returns nil if no usage counts, and no hold can still be settled.
+// RuleInUse returns the rule of a counter's last request, by this node's copy of its record. It returns nil if no usage
+// counts any more and no hold can still be settled.
 func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
 	n.inspect(key, func(_ *shard, r *record) {
 		mayBeSettled := slices.ContainsFunc(r.entries, func(c entry) bool { return len(c.openHolds()) > 0 })
@@ -85,7 +92,8 @@ func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
 	return rule
 }
 
-// MoveStartDay records a new start day of a client. Unless it changesNow, it may have changed at any time since the last use.
+// MoveStartDay records that a client's periods begin on another day. With changesNow, the old day has applied until now.
+// Otherwise the time of the change is unknown, and it counts from the client's last use.
 func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, day int, changesNow bool) {
 	n.with(key, func(sh *shard, r *record) {
 		old := n.read(now, r).rule
@@ -100,7 +108,8 @@ func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, day int, changesNo
 	})
 }
 
-// MoveBills is MoveStartDay for a client whose usage may be only in the database, because an override forgets it.
+// MoveBills records that a client's billing periods change now from the start day of old to that of next. Unlike
+// MoveStartDay, it needs no existing record: the usage of a client with an override may be only in the database.
 func (n *Node) MoveBills(now limit.Instant, key limit.Key, old, next *Rule) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()

@@ -29,7 +29,8 @@ type store struct {
 	spareActivities []*activity
 }
 
-// slot is the place of one record.
+// slot is an element of a shard's table: the key of a record, and where the record is stored. It has nothing to do with the
+// slots of requests in flight.
 type slot struct {
 	key   limit.Key
 	place uint32 // position in store.packed, or with isUnpacked in store.unpacked
@@ -46,10 +47,10 @@ func (s *store) len() int { return len(s.slots) }
 
 func (s *store) keyAt(i int) limit.Key { return s.slots[i].key }
 
-// slotOf returns the number of a key's slot, or -1.
+// slotOf returns the position of a key in s.slots, or -1.
 func (s *store) slotOf(key limit.Key) int { return s.index.Find(key, s.keyAt) }
 
-// find returns the record of a key for a change, or nil.
+// find returns the record of a key, or nil. It unpacks the record, so the caller may change it.
 func (s *store) find(key limit.Key) *record {
 	i := s.slotOf(key)
 	if i < 0 {
@@ -58,7 +59,8 @@ func (s *store) find(key limit.Key) *record {
 	return s.unpack(i)
 }
 
-// look is find for a caller that only reads. The result is as for peek.
+// look returns the record of a key for reading only, or nil. A packed record stays packed: the result is then a copy, which
+// the next look or peek overwrites.
 func (s *store) look(key limit.Key) *record {
 	i := s.slotOf(key)
 	if i < 0 {
@@ -67,7 +69,7 @@ func (s *store) look(key limit.Key) *record {
 	return s.peek(i)
 }
 
-// active returns the record of a key if it has an activity, or nil.
+// active returns the record of a key if it is active, that is, in use or being sent. Otherwise it returns nil.
 func (s *store) active(key limit.Key) *record {
 	i := s.slotOf(key)
 	if i < 0 {
@@ -79,7 +81,7 @@ func (s *store) active(key limit.Key) *record {
 	return nil
 }
 
-// unpackedAt returns the record in a slot, or nil if it is packed.
+// unpackedAt returns the record at position i, or nil if it is packed.
 func (s *store) unpackedAt(i int) *record {
 	if place := s.slots[i].place; place&isUnpacked != 0 {
 		return s.unpacked[place&^isUnpacked]
@@ -87,7 +89,7 @@ func (s *store) unpackedAt(i int) *record {
 	return nil
 }
 
-// peek returns the record in a slot, only for reading. For a packed one it is a copy, which the next call overwrites.
+// peek returns the record at position i for reading only. For a packed record it is a copy, which the next call overwrites.
 func (s *store) peek(i int) *record {
 	if r := s.unpackedAt(i); r != nil {
 		return r
@@ -96,7 +98,7 @@ func (s *store) peek(i int) *record {
 	return &s.peeked
 }
 
-// unpack returns the record in a slot for a change.
+// unpack returns the record at position i as an object that the caller may change, and unpacks it if necessary.
 func (s *store) unpack(i int) *record {
 	if r := s.unpackedAt(i); r != nil {
 		return r
@@ -108,7 +110,7 @@ func (s *store) unpack(i int) *record {
 	return r
 }
 
-// read fills a record from the packed one in a slot.
+// read decodes the packed record at position i into r.
 func (s *store) read(i int, r *record) {
 	slot := &s.slots[i]
 	r.key = slot.key
@@ -124,10 +126,10 @@ func secondOf(t limit.Instant) uint32 {
 	return uint32(min(max(0, limit.Span(t)/limit.Second), math.MaxUint32))
 }
 
-// startOf reverses secondOf.
+// startOf converts whole seconds since 1970 to an Instant.
 func startOf(second uint32) limit.Instant { return limit.Instant(limit.Span(second) * limit.Second) }
 
-// memoryAt returns the room of the record in a slot.
+// memoryAt returns the memory quota that the record at position i counts against.
 func (s *store) memoryAt(i int) *memquota.Limit {
 	if r := s.unpackedAt(i); r != nil {
 		return r.memory
@@ -135,7 +137,8 @@ func (s *store) memoryAt(i int) *memquota.Limit {
 	return s.packed.rules.items[s.slots[i].rule].key.memory
 }
 
-// lastCheck returns checkAt and epoch of the record in a slot.
+// lastCheck returns when the sweep must next check the record at position i, and the epoch of the last stable view in which
+// it did. It does not unpack the record.
 func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 	if r := s.unpackedAt(i); r != nil {
 		return r.checkAt, r.epoch
@@ -148,7 +151,8 @@ func (r *record) atRest() bool {
 	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
 }
 
-// pack packs a record if it is at rest. The caller must not use it afterwards.
+// pack encodes a record as bytes to save memory, unless it is empty, active, or listed for further work. The caller must not
+// use r afterwards, because another record may reuse the object.
 func (s *store) pack(r *record) {
 	if !r.atRest() {
 		return
@@ -189,7 +193,7 @@ func (s *store) newActivity() *activity {
 	return a
 }
 
-// dropActivity ends the activity of a record.
+// dropActivity makes a record inactive, and keeps the memory of its activity for reuse.
 func (s *store) dropActivity(r *record) {
 	*r.activity = activity{}
 	s.spareActivities = append(s.spareActivities, r.activity)
@@ -201,7 +205,7 @@ func (s *store) listUnpacked(r *record) {
 	s.unpacked = append(s.unpacked, r)
 }
 
-// unlistUnpacked moves the last unpacked record to the place of another one.
+// unlistUnpacked removes r from s.unpacked, and fills the gap with the last record of that list.
 func (s *store) unlistUnpacked(r *record) {
 	place := s.slots[r.index].place
 	last := len(s.unpacked) - 1
@@ -224,7 +228,8 @@ func (s *store) add(key limit.Key, part *memquota.Limit) *record {
 	return r
 }
 
-// delete removes an unpacked record, and moves the last slot to its place. The record is not used again, because it may be in a queue.
+// delete removes an unpacked record, and fills its position with the last record. The object is not reused, because a queue
+// may still point to it.
 func (s *store) delete(r *record) {
 	s.unlistUnpacked(r)
 	s.index.Remove(r.key, int(r.index))

@@ -42,7 +42,8 @@ func (n *Node) AppendPart(b []byte, part int) []byte {
 // Load merges entries from this node's disk, before the node has peers. It neither sends nor saves them again.
 func (n *Node) Load(now limit.Instant, b []byte) error { return n.LoadParts(now, b, nil) }
 
-// LoadParts is Load for the parts for which wanted is nil or returns true.
+// LoadParts merges entries from this node's disk like Load, but only into the shards that wanted accepts. A nil wanted
+// accepts all.
 func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool) error {
 	return n.eachGroup(now, b, wanted, func(sh *shard, r *record, in entries) {
 		for i := range in {
@@ -117,7 +118,8 @@ func (n *Node) All(now limit.Instant) iter.Seq[Summary] {
 	return n.AllOf(now, func(uint64) bool { return true })
 }
 
-// AllOf is All for some limits. It skips the other records quickly. The ID 0 stands for all limits that callers send.
+// AllOf yields the records that still have usage, of the limits whose IDs wanted accepts. It skips other records without
+// decoding them. The ID 0 stands for all limits that callers send in their requests.
 func (n *Node) AllOf(now limit.Instant, wanted func(limit uint64) bool) iter.Seq[Summary] {
 	return func(yield func(Summary) bool) {
 		var part []Summary

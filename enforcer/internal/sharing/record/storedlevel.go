@@ -9,11 +9,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Level is the stored entry of a counter without a record. Like a checkpoint, it merges by the lower level. Its binary form is
+// Level is what storage keeps of a counter without a record, so that its usage survives a restart. Of two copies, the one
+// with fewer tokens left wins. Its binary form is
 //
 //	key (16 bytes), rule as in an entry, flags (1), at (8), three words of the state, unshared as a float (8) if the flags say so
 type Level struct {
-	Rule  *Rule // nil: there is no entry
+	Rule  *Rule // nil: nothing is stored
 	State decide.State
 	At    limit.Instant // of the last change
 
@@ -33,12 +34,12 @@ type Source uint8
 // The sources.
 const (
 	Estimated Source = iota // a node's view of a shared counter: the lower level wins
-	Known                   // replaces the entry
+	Known                   // replaces the stored Level
 	AtOwner                 // the owner's level, which replaces State
 	Charged                 // adds Unshared, and has the pool's usage in Used
 )
 
-// LevelChange is news of a counter without a record.
+// LevelChange is an update to the stored Level of a counter without a record.
 type LevelChange struct {
 	Level
 	Key    limit.Key
@@ -46,7 +47,7 @@ type LevelChange struct {
 	Used   limit.Amount
 }
 
-// Apply changes an entry, which may be empty.
+// Apply updates a stored Level, which may be the zero value, in the way that c.Source says.
 func (l *Level) Apply(c *LevelChange) {
 	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
 	l.Local = c.Local
@@ -65,7 +66,7 @@ func (l *Level) Apply(c *LevelChange) {
 	}
 }
 
-// Lower takes the State of another entry if more of it is used.
+// Lower takes the State of o if that has fewer tokens left.
 func (l *Level) Lower(o *Level) {
 	if l.Rule == nil || o.At > l.At {
 		l.advance(o.Rule, o.At, 0)
@@ -76,7 +77,8 @@ func (l *Level) Lower(o *Level) {
 	l.State = mine.state
 }
 
-// advance gives an entry a later time and another rule. Used is as in unsharedAt.
+// advance moves a Level forward to now, and converts it to a rule. Used is the client's usage at all enforcers, or 0 if
+// unknown. It decides how much of a bucket's refill goes to the Unshared tokens.
 func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	now = max(now, l.At)
 	if l.Rule != nil {
@@ -89,7 +91,7 @@ func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	l.At = now
 }
 
-// UnsharedAt returns how many of the unshared tokens count at a later time.
+// UnsharedAt returns how many of the tokens in l.Unshared have not refilled by now, if the client has used nothing since.
 func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
 	p := &l.Rule.Params
 	tokens := limit.Amount(math.Round(l.Unshared))
@@ -100,8 +102,9 @@ func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
 	return left
 }
 
-// unsharedAt is UnsharedAt for a client that goes on. Used is what it has used at all enforcers by now, or 0: a bucket
-// refills the tokens of each enforcer in proportion. The tokens of a sliding window are taken to be evenly spread.
+// unsharedAt estimates how many of the tokens in l.Unshared still count for a client that keeps sending requests. Used is its
+// usage at all enforcers by now, or 0: a bucket refills the tokens of each enforcer in proportion. The tokens of a sliding
+// window are taken to be evenly spread.
 func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
 	p := &l.Rule.Params
 	periods := float64(now.Sub(l.At)) / float64(p.Per())
@@ -116,7 +119,7 @@ func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
 	return l.Unshared
 }
 
-// Ends returns when no token of the entry counts any more.
+// Ends returns when no token of the Level counts any more.
 func (l *Level) Ends() limit.Instant {
 	p := &l.Rule.Params
 	return p.IdleAt(p.Debit(l.State, l.At, limit.Amount(math.Abs(math.Round(l.Unshared)))))
@@ -125,7 +128,7 @@ func (l *Level) Ends() limit.Instant {
 // The flags of a Level.
 const withUnshared, ownFlag, localFlag = 1, 2, 4
 
-// AppendLevel appends the binary form of an entry.
+// AppendLevel appends the binary form of a counter's key and Level.
 func AppendLevel(b []byte, key limit.Key, l *Level) []byte {
 	flags := flagIf(l.Unshared != 0, withUnshared) | flagIf(l.Own, ownFlag) | flagIf(l.Local, localFlag)
 	b = append(append(wire.AppendKey(b, key), l.Rule.code...), flags)

@@ -12,8 +12,9 @@ type sweeper struct {
 	active, records, holds       int           // the next shards
 }
 
-// sweep visits the shards in turn. It repeats the Asks for refunds twice a second, packs quiet
-// records, counts the holds once a second, and looks at each record once in sweepTime.
+// sweep does the periodic upkeep, shard by shard to spread the work. It asks owners again for the usage that pending refunds
+// wait for, packs idle records, counts the holds once a second, and visits each record once in sweepTime to compact or delete
+// it.
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper
 	visit := func(at *limit.Instant, next *int, period limit.Span, f func(limit.Instant, *view, *shard)) {
@@ -101,8 +102,8 @@ func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bo
 // lags reports whether a peer may lack entries that this node has had for a while.
 func (p *peer) lags() bool { return len(p.queue) > 0 || p.awaitsHandOver() }
 
-// trimCopy removes what this node does not need of a record that it does not keep. It needs its current cells,
-// or each request would begin another one.
+// trimCopy shrinks or deletes this node's copy of a record of which it is neither owner nor backup. The copy stays while it
+// has a current cell of this process, or each request would begin another cell.
 func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 	needed := limit.Instant(0)
 	for i := range r.entries {

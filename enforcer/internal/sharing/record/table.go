@@ -55,13 +55,13 @@ type activity struct {
 	have     uint64
 	haveFrom int32
 
-	// fetching and fetched are epochs of the view, see Known.
+	// fetching and fetched are the epochs of the views in which Known last began, and finished, fetching the record.
 	fetching, fetched uint32
 	confirmation      *Query // see Confirmed
 
 	refund *pendingRefund
 
-	// copies are the nodes beside the keepers that have got open holds from this node, see stalecopies.go.
+	// copies are the nodes, other than the keepers, to which this node has sent open holds. They need the settlements too.
 	copies []staleCopy
 }
 
@@ -108,7 +108,8 @@ func (n *Node) with(key limit.Key, f func(*shard, *record)) {
 	}
 }
 
-// inspect is with for a function that changes no entries. It leaves a packed record packed.
+// inspect calls f with the record of a key, if there is one, under the lock of its shard. It leaves a packed record packed,
+// so f must not change the record or keep it.
 func (n *Node) inspect(key limit.Key, f func(*shard, *record)) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -118,7 +119,7 @@ func (n *Node) inspect(key limit.Key, f func(*shard, *record)) {
 	}
 }
 
-// ifActive is with for a record that has an activity.
+// ifActive calls f with the record of a key under the lock of its shard, but only if the record is active.
 func (n *Node) ifActive(key limit.Key, f func(*shard, *record)) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -150,13 +151,15 @@ func (n *Node) remove(sh *shard, r *record) {
 	r.memory.Add(-1)
 }
 
-// full reports whether a shard may not grow. One with less than its equal part always may.
+// full reports whether a new record in a shard calls for an eviction: the node is at MaxRecords, and the shard has more than
+// its equal part of them.
 func (n *Node) full(sh *shard) bool {
 	return n.count.Load() >= n.maxRecords && int64(sh.len()) > n.maxRecords/Parts
 }
 
-// evict makes room for a key, and reports whether it removed a record. Of the limits that have to give one up, the record
-// with the smallest used part of its burst in a sample goes. Records that other nodes keep count less.
+// evict makes room for a new key, and reports whether it removed a record. The memory quotas say which limits must give one
+// up. From a sample of their records, it picks the one that has used the smallest part of its burst. It prefers copies of
+// records that other nodes keep, because no usage is lost with them.
 func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *memquota.Limit) bool {
 	const copyWeight = 1.0 / untoldPart
 	if n.recordRoom.Spares(now, n.count.Load()-n.maxRecords) {
@@ -206,7 +209,8 @@ func (r *record) quiet() bool {
 	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
 }
 
-// activate gives a record an activity. Its entries count as delivered: hand-overs send those that are not.
+// activate makes a record active: it attaches the state needed to use and replicate it. The existing entries count as
+// delivered, because a hand-over sends any that are not.
 func (sh *shard) activate(r *record) {
 	if r.activity == nil {
 		r.activity = sh.newActivity()
@@ -214,13 +218,14 @@ func (sh *shard) activate(r *record) {
 	}
 }
 
-// needsActivity reports whether a record has an activity that must stay.
+// needsActivity reports whether a record must stay active: it was used within activeTime, or has unfinished work with other
+// nodes.
 func (r *record) needsActivity(now limit.Instant) bool {
 	return r.activity != nil && (!r.quiet() || len(r.copies) > 0 || now.Sub(r.usedAt) < activeTime)
 }
 
-// putAway ends the activity of a record unless it must stay, and then packs the record if it can. The caller must not use the
-// record afterwards.
+// putAway saves the memory of an idle record: it makes the record inactive and packs it if possible, or deletes it if it is
+// empty. It leaves a record alone that must stay active. The caller must not use r afterwards.
 func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
 	if r.index < 0 || r.needsActivity(now) {
 		return
@@ -235,7 +240,7 @@ func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
 	}
 }
 
-// putAwayEarly is putAway before the sweep, while the record is still in the processor's cache. It skips these:
+// putAwayEarly packs an idle record ahead of the sweep, while it is still in the processor's cache. It skips these:
 //   - A large record, which would take long to pack.
 //   - One that is sent to all nodes, because its activity limits how often.
 //   - One that this node does not keep. Its view may be about to change, and until then only the activity protects the record.
@@ -256,8 +261,8 @@ func (n *Node) read(now limit.Instant, r *record) reading {
 	return r.cached
 }
 
-// readFor is read for a level that the caller converts to a rule. Another start day needs the time of the last use, which
-// requests do not update in the cache.
+// readFor returns the level of a record, for a caller that will convert it to rule. It recomputes the cached level if rule
+// has another start day: that conversion needs the time of the last use, which requests do not update in the cache.
 func (n *Node) readFor(now limit.Instant, r *record, rule *Rule) reading {
 	if r.activity != nil && r.cached.rule != nil && r.cached.rule.beginsOnAnotherDay(rule) {
 		r.cached.rule = nil
@@ -275,7 +280,8 @@ func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State
 	return l.state
 }
 
-// use returns the record for a request. Its cached level has the rule of the request, unless that only bills.
+// use prepares the record of a key for a request: it finds or creates the record, makes it active, and brings its cached
+// level up to date under rule. A rule that only bills leaves the level alone. The lock of the shard must be held.
 func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := n.open(now, sh, key, rule)
 	sh.activate(r)

@@ -48,8 +48,9 @@ const (
 	// maxUnstoredEntries. Larger: more memory in an outage. Smaller: usage is lost after a shorter outage.
 	maxOutage, maxUnstoredEntries = 25 * limit.Hour, 256
 
-	// crowdedStoredEntries replaces crowdedEntries. Several pools write more cells, and the entries of yesterday repair the
-	// restore of a nightly backup.
+	// crowdedStoredEntries is the size above which a record that a database bills gets its checkpoint early. It is above
+	// crowdedEntries because several pools write more cells, and yesterday's entries repair a database restored from a
+	// nightly backup.
 	crowdedStoredEntries = 64
 
 	// maxVoided is the number of entries in each part of the table that stay after their reset.

@@ -67,8 +67,9 @@ func (o *OwnRules) has(r *Rule) bool { return o.codes[r.code] || o.perClient[r.r
 // SetOwnRules says which version of the Global limits this pool has.
 func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
 
-// keeps reports whether a level keeps its current rule, which may be nil, at an entry with another one. A higher quota
-// with the same refill returns no tokens, so the level follows it.
+// keeps reports whether a level stays under its current rule, which may be nil, when it meets an entry with the rule next. It
+// stays if next is another pool's version of the limit, which must not return tokens here. The exception is a higher quota
+// with the same refill: that returns no tokens, so the level follows it.
 func (o *OwnRules) keeps(current, next *Rule) bool {
 	if current == nil || current.Params == next.Params || o.has(next) {
 		return false
@@ -83,7 +84,8 @@ type versions struct {
 	uncounted limit.Amount // tokens of other versions that were above the quota
 }
 
-// addCheckpoint is level.raise, except that the rule of this pool wins.
+// addCheckpoint merges checkpoint c into a level: the state with fewer tokens left wins. If the two have different pools'
+// versions of the limit, they are compared under this pool's rule. The receiver may be nil.
 func (v *versions) addCheckpoint(l *level, c *entry) {
 	theirs := level{c.rule, c.state, c.at}
 	switch {
@@ -96,8 +98,8 @@ func (v *versions) addCheckpoint(l *level, c *entry) {
 	l.raise(theirs)
 }
 
-// prepare gives a level the rule by which the first of some uses counts, and returns the tokens that count.
-// Another version can use up the quota, but leaves no debt.
+// prepare converts a level to the rule under which the cell uses[0] counts, and returns how many of its tokens to charge.
+// Usage under another pool's version of the limit can use up the quota, but leaves no debt. The receiver may be nil.
 func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	u := uses[0]
 	if v != nil && !v.keeps(l.rule, u.rule) {
@@ -116,8 +118,8 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	return counted
 }
 
-// beginOwnCell gives a level the rule of this pool if one of its cells began before a use of another version. Uses are
-// ordered by their last request, so that cell may be among the later ones.
+// beginOwnCell converts a level to this pool's rule before it counts u, a cell with another pool's version of the limit, if
+// this pool had begun a cell by then. Cells are ordered by their last request, so it looks for that cell in later.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
 		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {

@@ -88,8 +88,8 @@ func (n *Node) peer(number int32) *peer {
 	return nil
 }
 
-// planHandOvers notes which peers need the records of which partitions. Partitions that this node goes on
-// owning stay complete, unless a peer may bring other entries.
+// planHandOvers starts sending records to the peers that have become their keepers in the next view. With stayComplete, no
+// peer can bring unknown entries, so the partitions that this node goes on owning need not be fetched again.
 func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 	var recent [64]*peer // by the last bits of the number: searching for each partition would take most of the time
 	for i := range ring.Partitions {
@@ -118,7 +118,8 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 	}
 }
 
-// greetFreshPeers begins to send each peer that has just become reachable the records that concern all nodes.
+// greetFreshPeers begins to send each newly reachable peer the records that all nodes need: bans, and Gossip counters with
+// much usage.
 func (n *Node) greetFreshPeers() {
 	for _, p := range n.peers {
 		if p.scan.fresh {
@@ -128,8 +129,8 @@ func (n *Node) greetFreshPeers() {
 	}
 }
 
-// greetAgain repeats the greeting of new peers for the partitions that this node has gained. While a pool forms, each
-// enforcer may meet a peer in a view in which another one owns a record, so none would send it.
+// greetAgain sends recently joined peers the records that all nodes need, for the partitions that this node has just come to
+// own. While a pool forms, each enforcer may meet a peer in a view in which another one owns a record, so none would send it.
 func (n *Node) greetAgain(now limit.Instant, old, next *view) {
 	for _, p := range n.peers {
 		if p.scan.fresh || now.Sub(p.scan.since) > formingTime {
@@ -170,7 +171,8 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 	}
 }
 
-// watchPauses makes this node ask for its records again after a pause: other nodes may have owned them meanwhile.
+// watchPauses detects that this process has been stalled, and then makes it ask for its records again: other nodes may have
+// owned them meanwhile.
 func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
 		next := *n.view.Load()
