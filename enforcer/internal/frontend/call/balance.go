@@ -62,7 +62,8 @@ func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	return false, nil
 }
 
-// fetchSlots is engine.Engine.FetchSlots for all accounts. NoAnswer takes precedence over Waiting.
+// fetchSlots asks the owners how many slots each account has in use. It returns NoAnswer if any owner has failed to answer,
+// or else Waiting if any answer is still to come, or else Done.
 func (b *Balance) fetchSlots(now limit.Instant, w Waiter) hold.Result {
 	all := hold.Done
 	for i := range b.Accounts {

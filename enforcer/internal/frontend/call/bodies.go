@@ -20,7 +20,7 @@ import (
 // Action is what a front end does with a part of a request or response.
 type Action uint8
 
-// The actions. Of two, the later one takes precedence.
+// The actions. If the parts of one chunk call for different actions, the highest value wins.
 const (
 	Forward Action = iota
 	Decide         // keep the part back until the second decision has admitted the request
@@ -28,8 +28,9 @@ const (
 	Deny           // send the Answer as a denial, or reset the stream if the response has begun
 )
 
-// Bodies follows the bodies of one request for ext_proc and the Envoy module, and makes the second decision that
-// engine.Stage describes. It keeps at most jsonbody.MaxWithheld of a body. It is not safe for concurrent use.
+// Bodies reads the request and response bodies of one request as they pass through ext_proc or the Envoy module. It decides
+// the limits that need the request body, and finds a model's usage in the response. It keeps at most jsonbody.MaxWithheld
+// bytes of a body. It is not safe for concurrent use.
 type Bodies struct {
 	first *Exchange
 	final engine.Reservation // of the first decision, for its refund
@@ -57,7 +58,9 @@ type Bodies struct {
 	timing    Timing // of both decisions
 }
 
-// stageOf returns the Stage of a request's first decision, or nil if it needs none.
+// stageOf prepares a request's first decision. It returns the Stage, which tells the engine whether a body follows, and what
+// kind of call to a model the request is. The Stage is nil if the front end sees no bodies, or no limit of the domain reads
+// them.
 func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind) {
 	if req.Body == request.BodyUnseen || !f.Engine.ReadsBodies(req.Domain) {
 		return nil, 0
@@ -123,7 +126,7 @@ func newBodies(x *Exchange, op *Reserve) *Bodies {
 	return b
 }
 
-// prepareUsage prepares for the usage, if any of some limits reads it.
+// prepareUsage sets up b.Model to find a model's usage in the bodies, if any of the limits reads usage.*.
 func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 	reads := false
 	rewrite := false
@@ -142,7 +145,8 @@ func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 	}
 }
 
-// prepareFields prepares for the fields that some limits read.
+// prepareFields sets up b.fields to extract what the limits need from the body and the query: the fields of request.json, and
+// the JSON-RPC ID with which a denial answers.
 func (b *Bodies) prepareFields(limits []*policy.CompiledLimit) {
 	var fields []jsonbody.Field
 	add := func(name string, enforced bool) {
@@ -187,7 +191,8 @@ func (b *Bodies) Enforces() bool {
 	return b != nil && (b.budget != nil || b.unchecked() && b.later != nil)
 }
 
-// MayRespond reports whether a budget must be ready for a response, although the client is still sending.
+// MayRespond reports whether a response whose usage a budget must count may begin before the client has ended its request.
+// That is so for a WebSocket, and once the whole prompt has arrived and been decided.
 func (b *Bodies) MayRespond() bool {
 	return b.budget != nil && (b.kind == modelusage.Socket || !b.awaited && b.Model.RequestComplete())
 }
@@ -242,7 +247,7 @@ func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	}
 }
 
-// noteCallID lets a denial answer the request's call of JSON-RPC.
+// noteCallID copies the request's JSON-RPC ID to the answer, so that a denial can be sent as the reply to that call.
 func (b *Bodies) noteCallID() {
 	if b.fields != nil {
 		b.ans.CallID = b.fields.ID()
@@ -266,7 +271,8 @@ func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody 
 	return b.Model != nil && b.Model.BeginResponse(status, headers), next
 }
 
-// Response is Request for a chunk of the response. It never asks for a decision.
+// Response reads the next chunk of the response for a model's usage, and returns the bytes to forward, and whether they
+// differ from the chunk. Next is Forward, or Deny if a WebSocket must be closed.
 func (b *Bodies) Response(chunk []byte, end bool) (out []byte, changed bool, next Action) {
 	switch {
 	case b.Model == nil:
@@ -320,7 +326,8 @@ func (b *Bodies) secondDecision() Reserve {
 	return op
 }
 
-// endSecond ends the operation of secondDecision.
+// endSecond applies the result of the second decision: it adds the new holds to the Exchange, and records the request. The
+// request may still be denied here, if an unreadable part of the body has arrived meanwhile.
 func (b *Bodies) endSecond(op *Reserve) {
 	b.ans.Waited = op.waited
 	b.deciding = false

@@ -17,7 +17,7 @@ const maxHeldBody = 16 << 10
 // Smaller: more clients see a broken connection instead of the denial.
 const maxDiscarded = 32 << 20
 
-// canHold reports whether a proxy can wait for all of a body with a length.
+// canHold reports whether a proxy can buffer a whole request until the second decision. Length is its Content-Length, or -1.
 func canHold(length int64, headers request.Lookup) bool {
 	// With Expect, the client may be waiting for the application. With Upgrade, Envoy never sees the end of the body.
 	return length > 0 && length <= maxHeldBody && request.Find(headers, "expect") == "" && request.Find(headers, "upgrade") == ""
@@ -41,17 +41,20 @@ func (b *Bodies) unchecked() bool {
 // Without the header, a server may choose any encoding. Shadow limits change no request. B may be nil.
 func (b *Bodies) AsksForUsage() bool { return b != nil && b.budget != nil }
 
-// RemovedHeaders returns the headers that a request must lose if AsksForUsage.
+// RemovedHeaders returns the request headers that the front end must remove, so that the usage can be requested and read.
+// Call it only if AsksForUsage is true.
 func (b *Bodies) RemovedHeaders() []string {
 	return slices.DeleteFunc(b.Model.RequestHeaders(), func(name string) bool { return b.held && name == "content-length" })
 }
 
-// NewLength returns the Content-Length that a held request must get when its decision is due, if its body has changed.
+// NewLength returns the Content-Length of the request after its body was rewritten. Changed is true if the front end must set
+// that header: the length differs, and the proxy is still buffering the request.
 func (b *Bodies) NewLength() (length int64, changed bool) {
 	return lengthOf(b.req) + b.added, b.HoldsRequest() && b.added != 0
 }
 
-// checkHeaders does what the headers alone call for. It returns Decide if the second decision needs no body.
+// checkHeaders looks at a request before its body arrives. It returns Decide if the second decision needs no body, Deny if
+// the headers or the query already rule the request out, and otherwise Forward.
 //
 // The application gets the query with the headers, and may act on it although the body never comes. So a field in the
 // query cannot wait for a body that the proxy does not hold.
@@ -145,7 +148,7 @@ func (b *Bodies) Trailers() Action {
 	return next
 }
 
-// readFields passes a chunk to the reader of fields, and reports whether the decision is due.
+// readFields scans a chunk of the request for the fields that limits read, and reports whether the second decision is due.
 func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
 	b.fields.Write(chunk)
 	if end {
@@ -175,7 +178,8 @@ func (b *Bodies) withhold(chunk []byte) (out []byte, changed bool) {
 	return out, true
 }
 
-// ReadParts passes the parts of one chunk to Bodies.Request or Bodies.Response. If that changes any, out replaces the whole chunk.
+// ReadParts reads a chunk that the proxy has in several buffers. Read is Bodies.Request or Bodies.Response. If it changes any
+// part, changed is true, and out replaces the whole chunk.
 func ReadParts(read func([]byte, bool) ([]byte, bool, Action), parts [][]byte, end bool) (out []byte, changed bool, next Action) {
 	for i := 0; i < len(parts) && next != Deny; i++ {
 		part, changes, action := read(parts[i], end && i == len(parts)-1)

@@ -67,7 +67,7 @@ func (b *Bodies) charge(resp *request.Response) {
 	}
 }
 
-// chargeSkipped charges the limits that have let a Stored request pass without a hold.
+// chargeSkipped charges a response to the limits that reserved nothing for it, because the request seemed to run no model.
 func (b *Bodies) chargeSkipped(resp *request.Response) {
 	f := b.first.frontend
 	for _, h := range b.final.Stage.Skipped {
@@ -81,7 +81,8 @@ func (b *Bodies) closeSocket() Action {
 	return Deny
 }
 
-// socketBudget implements modelusage.Budget.
+// socketBudget lets the reader of a WebSocket charge each response, and ask whether the client's budget is used up. It
+// implements modelusage.Budget.
 type socketBudget struct{ *Bodies }
 
 func (b socketBudget) Charge(u *request.Usage) {
@@ -96,13 +97,15 @@ func (b socketBudget) UsedUp() bool {
 	return slices.ContainsFunc(b.usageHolds(), func(h engine.ResponseHold) bool { return f.Engine.UsedUp(f.Runner.now(), &h) })
 }
 
-// settleDeferred replaces the estimates of a response in the background by its usage.
+// settleDeferred settles a background response, one that an earlier request started and this request has fetched. It replaces
+// the estimates charged back then by the real usage, and does not block.
 func (b *Bodies) settleDeferred(resp *request.Response) {
 	f := b.first.frontend
 	f.runDetached(&settleDeferred{engine: f.Engine, holds: append(b.usageHolds(), b.final.Stage.Skipped...), resp: resp})
 }
 
-// settleDeferred is the Operation for engine.Engine.SettleDeferred. If it fails, the next read of the response tries again.
+// settleDeferred is the Operation that replaces the estimates for a model's background response by its real cost. It fetches
+// the records if this node lacks the estimates. If it fails, the next read of the response tries again.
 type settleDeferred struct {
 	engine *engine.Engine
 	holds  []engine.ResponseHold

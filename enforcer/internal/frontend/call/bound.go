@@ -13,10 +13,11 @@ import (
 // check the handle, and no caller can change it.
 const boundSeparator = "~"
 
-// usualBound is room for most bound handles, in bytes. Longer ones cost an allocation.
+// usualBound is the size in bytes of the buffer in which BindHandle builds its result. Longer handles cost an allocation.
 const usualBound = 256
 
-// BindHandle returns a handle that names the namespace of its hold. ParseHandle accepts both forms.
+// BindHandle appends a namespace and a keyed hash to a handle, so that any enforcer can check which namespace the hold
+// belongs to, and no caller can change that. ParseHandle accepts both forms.
 func BindHandle(e *engine.Engine, handle, namespace string) string {
 	return string(appendBound(make([]byte, 0, usualBound), e, handle, namespace))
 }
@@ -28,7 +29,8 @@ func appendBound(empty []byte, e *engine.Engine, handle, namespace string) []byt
 	return base64.RawURLEncoding.AppendEncode(b, tag[:])
 }
 
-// NamespaceOf returns the namespace of a bound handle. Its errors are those of ParseHandle.
+// NamespaceOf verifies a handle from BindHandle, and returns its namespace. The error is ErrHoldUnknown for an invalid
+// handle, or ErrNoAnswer if this node may not have the pool's hash seed yet.
 func NamespaceOf(now limit.Instant, e *engine.Engine, bound string) (string, error) {
 	handle, rest, _ := strings.Cut(bound, boundSeparator)
 	namespace, _, hasTag := strings.Cut(rest, boundSeparator)

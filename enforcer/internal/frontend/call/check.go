@@ -42,7 +42,7 @@ type Check struct {
 	turn    queueing.Turn
 }
 
-// timing describes a request that has ended.
+// timing returns when the decision began, and how long it waited for other enforcers, not counting its time in queues.
 func (c *Check) timing() Timing {
 	return Timing{Began: c.watch.began, Peers: max(0, c.stepped.Sub(c.watch.began)-c.turn.Waited)}
 }
@@ -55,8 +55,8 @@ func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	return pending, nil
 }
 
-// start is the beginning of each step. It returns the Turn of a request that may wait, and otherwise nil. The wait leaves
-// a part of the caller's deadline to ask the owners of other limits.
+// start notes the time at the beginning of each step. It returns the request's Turn, or nil if the request may not wait in a
+// queue. That wait ends before the caller's deadline, to leave time to ask the owners of other limits.
 func (c *Check) start(now limit.Instant) *queueing.Turn {
 	if c.Request.MaxWait > 0 && !c.watch.running {
 		timeout := c.callerTimeout()
@@ -72,7 +72,8 @@ func (c *Check) start(now limit.Instant) *queueing.Turn {
 	return &c.turn
 }
 
-// endTurn is the end of each step. A decided request still has a place only if its limit has gone.
+// endTurn runs at the end of each step. Once the request is decided, it notes in the answer how long the request was queued,
+// and frees its place in a queue. Such a place is left only if the limit was deleted meanwhile.
 func (c *Check) endTurn(now limit.Instant, pending bool) {
 	if !pending && c.turn.MaxWait > 0 {
 		c.Engine.EndTurn(now, &c.turn, queueing.Served)
@@ -83,7 +84,8 @@ func (c *Check) endTurn(now limit.Instant, pending bool) {
 // WaitsItsTurn reports whether the request has a place in the queue of a limit.
 func (c *Check) WaitsItsTurn() bool { return c.turn.Waits() }
 
-// remaining returns how much is left of a timeout that begins when the request has had its turn.
+// remaining returns how much is left of a timeout, not counting the time that the request has spent in queues. The caller's
+// deadline caps it.
 func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
 	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
 }

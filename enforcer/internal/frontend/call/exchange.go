@@ -82,7 +82,8 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 	return x
 }
 
-// newExchangeReservation is newReservation for a caller that sees the response.
+// newExchangeReservation returns a reservation that takes slots and reserves estimates of response costs. With a timeout
+// above 0, it also reserves the request's other costs, for that long.
 func newExchangeReservation(timeout time.Duration) engine.Reservation {
 	r := newReservation(timeout)
 	r.AwaitsResponse = true
@@ -114,7 +115,8 @@ func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
 	return x
 }
 
-// unlessDenied returns the Exchange after a second decision at the headers, or ends it and returns nil.
+// unlessDenied returns x, unless the second decision has denied the request or its caller has left. Then it settles the holds
+// with 0, because the application never got the request, and returns nil.
 func (x *Exchange) unlessDenied() *Exchange {
 	if !x.bodies.isDenied() {
 		return x
@@ -148,7 +150,8 @@ func (x *Exchange) attach(second *Exchange) {
 	second.KeepAlive(x.stop)
 }
 
-// Bodies returns what follows the bodies of the request, or nil if no limit reads one. X may be nil.
+// Bodies returns the reader through which the front end must pass the bodies. It returns nil if no limit reads one, or if x
+// is nil.
 func (x *Exchange) Bodies() *Bodies {
 	if x == nil {
 		return nil
@@ -225,7 +228,7 @@ func (x *Exchange) scheduleRenewal(at int, pause time.Duration) bool {
 	return !x.ended
 }
 
-// stopRenewing reports whether the request was still running.
+// stopRenewing stops the renewal timers, and marks the Exchange as ended. It returns true only the first time.
 func (x *Exchange) stopRenewing() (wasRunning bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -241,8 +244,9 @@ func (x *Exchange) stopRenewing() (wasRunning bool) {
 // End does not wait for other enforcers, and keeps no reference to the response. Only the first call has an effect.
 func (x *Exchange) End(resp *request.Response) { x.EndWithCost(-1, x.req, resp) }
 
-// EndWithCost is End for the Exchange of an Inline. Cost replaces the tokens that other limits have reserved, even if it is 0.
-// A negative cost means that it is unknown, and leaves them charged. The request may be nil unless ReadsRequest.
+// EndWithCost returns the slots and settles the response costs like End, for a proxy that may have reserved other tokens too.
+// Cost replaces those tokens, even if it is 0. A negative cost means that it is unknown, and leaves them charged. The request
+// may be nil unless ReadsRequest is true.
 func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.Response) {
 	if !x.stopRenewing() {
 		return
@@ -268,7 +272,9 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 	}
 }
 
-// NewEnd returns the Update for Exchange.EndWithCost, at the node that has made the holds. Random is as for NewSettle.
+// NewEnd returns the Update that settles a finished request at the node that made its holds. Limits with a response cost
+// compute it from req and resp. The others get cost, or keep their estimate if cost is negative. Random identifies the call,
+// so that it takes effect only once.
 func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Request, resp *request.Response, random uint64) *Update {
 	common := keepEstimate
 	if cost >= 0 {

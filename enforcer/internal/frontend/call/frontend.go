@@ -75,14 +75,16 @@ func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
 	return p
 }
 
-// BeginWithSlots is Begin for a caller that sees the end of its request, and so takes slots. If the
-// request is decided, handle is as for Finish.
+// BeginWithSlots starts to decide a request without blocking, and takes slots, which the caller must return when the request
+// ends. If p is not nil, pass it to Finish. Otherwise the request is decided, and handle identifies its slots, or is ""
+// without any.
 func (f *Frontend) BeginWithSlots(req *request.Request, ans *request.Answer) (p *Pending, handle string) {
 	return f.beginHolding(req, ans, false)
 }
 
-// BeginWithResponse is BeginWithSlots for a caller that sends the response with its settlement. The request also reserves
-// an estimate of each response cost.
+// BeginWithResponse starts to decide a request without blocking, for a caller that will send the response with its
+// settlement. The request takes slots, and reserves an estimate of each response cost. If p is not nil, pass it to Finish to
+// get the handle.
 func (f *Frontend) BeginWithResponse(req *request.Request, ans *request.Answer) (p *Pending, handle string) {
 	return f.beginHolding(req, ans, f.Engine.HasResponseCosts())
 }

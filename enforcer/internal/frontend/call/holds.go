@@ -17,7 +17,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Holds is what one request has until it ends. The comment of package engine has a table of the kinds.
+// Holds has the slots and reserved tokens of one request, which must be settled when it ends. The comment of package engine
+// has a table of the kinds.
 //
 // Its handle, the text for the caller, is a hold.Handle. With tickets or response holds, a dot and signed bytes in base64
 // follow:
@@ -37,10 +38,11 @@ type Holds struct {
 	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
 }
 
-// responseMark is the zero key, with which no ticket begins. So enforcers of earlier releases reject the handle.
+// responseMark announces response holds in a handle. It is the zero key, with which no ticket begins, so enforcers of earlier
+// releases reject the handle instead of misreading it.
 var responseMark = make([]byte, 16)
 
-// IsZero reports whether there is nothing to end.
+// IsZero reports whether there are no slots or reserved tokens to settle.
 func (h Holds) IsZero() bool { return len(h.tokens)+len(h.slots)+len(h.tickets) == 0 }
 
 func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, responses []engine.ResponseHold) Holds {

@@ -20,12 +20,13 @@ type Inline struct {
 	exchange *Exchange
 }
 
-// Exchange returns what a decided request has until it ends, or nil. Nothing renews it before Exchange.KeepAlive.
+// Exchange returns the Exchange that the proxy must end after the response, or nil if the decided request needs none. Its
+// holds are not renewed until the proxy calls Exchange.KeepAlive.
 func (c *Inline) Exchange() *Exchange { return c.exchange }
 
-// Step advances a request like Runner.Step. If reserveFor is above 0, the request's tokens stay
-// reserved for that long. Pass the same arguments in each step. If the Bodies of the Exchange ask for a
-// decision, Step makes that one too.
+// Step advances the decision of a request without blocking. While it is pending, call Step again with the same arguments when
+// w is woken or the call times out. If reserveFor is above 0, the request's tokens stay reserved for that long. If the Bodies
+// of the Exchange ask for the second decision, Step makes that one too.
 func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, reserveFor time.Duration, w Waiter) (pending bool, err error) {
 	switch {
 	case c.Operation != nil:

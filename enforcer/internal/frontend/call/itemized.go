@@ -26,7 +26,8 @@ type noAnswer string
 func (e noAnswer) Error() string { return string(e) }
 func (noAnswer) Unwrap() error   { return ErrNoAnswer }
 
-// SettleItemized is Settle with a cost for each limit. It may also return ErrInvalidSettlement.
+// SettleItemized settles the holds of a handle with a separate cost for each limit. Besides the errors of Settle, it returns
+// ErrInvalidSettlement if the costs do not fit the limits.
 func (f *Frontend) SettleItemized(ctx context.Context, handle string, s *request.Settlement) error {
 	op, err := NewItemized(f.Runner.now(), f.Engine, handle, s, random())
 	if err != nil {
@@ -35,7 +36,8 @@ func (f *Frontend) SettleItemized(ctx context.Context, handle string, s *request
 	return f.Runner.Run(ctx, op)
 }
 
-// Release is Settle with the estimate as the real cost. A caller that has left the estimate to the limits does not know it.
+// Release returns the slots of a handle, and leaves its estimates charged as the real cost. It serves callers that let the
+// limits choose the estimate, and so cannot pass it to Settle.
 func (f *Frontend) Release(ctx context.Context, handle string) error {
 	holds, err := ParseHandle(f.Runner.now(), f.Engine, handle)
 	if err != nil {
@@ -67,8 +69,9 @@ type itemizer struct {
 	lostLimit bool   // the limit of a hold has been deleted, so its name is unknown
 }
 
-// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so it uses the
-// policies in force. Random is as for NewSettle. The errors are ErrInvalidSettlement and those of ParseHandle.
+// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so it uses the policies
+// in force. Random identifies the call, so that it takes effect only once. The errors are ErrInvalidSettlement and those of
+// ParseHandle.
 func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.Settlement, random uint64) (*Update, error) {
 	holds, err := ParseHandle(now, e, handle)
 	if err != nil {
@@ -94,7 +97,8 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 	return newSettle(e, holds, common, it.costs, random), nil
 }
 
-// lags reports whether this node may be about to get the response cost of a hold.
+// lags reports whether this node lacks the cost expression of a hold, and may just be late in getting the policy. The caller
+// should then try again.
 func (it *itemizer) lags(now limit.Instant) bool {
 	if len(it.holds.tickets) == 0 || !it.limits.MayLag(now, &it.holds.tickets[0]) {
 		return false
@@ -105,7 +109,8 @@ func (it *itemizer) lags(now limit.Instant) bool {
 	})
 }
 
-// addNamedCosts gives the holds their entries in Costs.
+// addNamedCosts gives each hold the cost that the settlement lists under the name of its limit. It returns an error for a
+// name that cannot have a cost of its own.
 func (it *itemizer) addNamedCosts() error {
 	unused := maps.Clone(it.Costs)
 	add := func(id hold.ID, limitID uint64) {
@@ -134,8 +139,8 @@ func (it *itemizer) addNamedCosts() error {
 	return nil
 }
 
-// refusalOf returns why a name without a hold is wrong, or "". A limit may well have no hold: it did not apply to the
-// request, or the client is unlimited.
+// refusalOf checks a limit name for which the settlement has a cost, but the handle has no hold. It returns a message for the
+// caller, or "" if that is no mistake: the limit may not have applied to the request, or the client may be unlimited.
 func (it *itemizer) refusalOf(name string) string {
 	at := slices.IndexFunc(it.limits.ByName(name), func(l *engine.IndexedLimit) bool {
 		return (it.domain == "" || l.Domain == it.domain) && (it.namespace == "" || l.Quota.Namespace == it.namespace)
@@ -157,7 +162,8 @@ func (it *itemizer) refusalOf(name string) string {
 	return ""
 }
 
-// addResponseCosts gives the other response holds the values of their expressions.
+// addResponseCosts computes the response cost of each hold for which the caller has sent no cost. It returns an error if an
+// expression reads the request, and the settlement has only the response.
 func (it *itemizer) addResponseCosts(e *engine.Engine) error {
 	var priced []engine.ResponseHold
 	for _, h := range it.holds.responses {

@@ -1,12 +1,24 @@
-// Package call is the path from every front end to the engine. It waits for other enforcers, bounds
-// the number of waiting calls, notices callers that have left, and records decisions.
+// Package call does the waiting between the front ends and the engine. The engine never blocks: if it needs an answer from
+// another enforcer, it only says "try again when I wake you". This package turns that into a call with a result and a
+// timeout. It also bounds the number of waiting calls, notices callers that have left, and records decisions.
 //
-// It has three layers:
+// For example, a front end passes Alice's request to Frontend.Decide, and another enforcer owns her Exact counter. The first
+// attempt, or step, asks that owner for tokens, and leaves the call pending. The owner's answer wakes the call, and the
+// second step admits the request. If no answer comes in time, the call expires: it is decided without the owner.
+//
+// The package has three layers:
 //
 //   - An Operation is one check, reservation, settlement, renewal, balance or hit count. It has no clock,
 //     goroutine or randomness, so a simulation can drive it in virtual time.
 //   - A Runner drives Operations in real time: Run blocks, and Step does not.
 //   - A Frontend builds the Operations for one front end, and records their results.
+//
+// An admitted request may have Holds: slots and reserved tokens, which are settled when it ends. A remote caller gets them
+// as a handle, a text that it can send back to any enforcer. A front end that sees the response gets an Exchange instead.
+//
+// If a limit needs the body, a request is decided twice. The first decision, at the headers, leaves such limits out. Bodies
+// then reads the body as it passes, and makes the second decision. It also reads the usage that a language model reports in
+// its response; a budget is an enforced limit that charges that usage.
 package call
 
 import (

@@ -118,7 +118,8 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 	return pending, err
 }
 
-// admit lets a pending call go on waiting, or ends it.
+// admit decides whether a pending call may go on waiting. It cancels a queued call if the enforcer is draining, and expires
+// any other call if maxWaiting calls already wait.
 func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err error) {
 	c.runner = r
 	queued := c.waitsItsTurn()

@@ -58,14 +58,16 @@ type terms struct {
 	costs   ownCosts
 }
 
-// ownCosts has the costs of the holds that a settlement does not give its common cost. A ticket has its ID as the key.
+// ownCosts has the costs of the holds that are settled individually, by the ID of the hold or ticket. All other holds get the
+// settlement's common cost.
 type ownCosts map[hold.ID]limit.Amount
 
 // keepEstimate is the cost that leaves the reserved tokens charged.
 const keepEstimate limit.Amount = -1
 
-// NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
-// a hold without one. Random identifies the call, so that it takes effect only once.
+// NewSettle returns the Update that settles holds with the cost that a caller has sent. A cost of 0 refunds the reserved
+// tokens, unless there are slots too: callers send 0 just to return a slot, so the estimate then stays. Random identifies the
+// call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
 	return newSettle(e, holds, holds.callerCost(cost), nil, random)
 }
@@ -74,7 +76,8 @@ func newSettle(e *engine.Engine, holds Holds, cost limit.Amount, costs ownCosts,
 	return newUpdate(e, holds, terms{op: hold.Settle, cost: cost, costs: costs}, random)
 }
 
-// callerCost returns what the cost that a caller has sent means.
+// callerCost converts the cost that a caller has sent to the one to settle with. Callers send 0 just to return a slot, so for
+// holds with slots, 0 leaves the estimate charged.
 func (h Holds) callerCost(cost limit.Amount) limit.Amount {
 	if cost == 0 && len(h.slots) > 0 {
 		return keepEstimate
@@ -82,10 +85,11 @@ func (h Holds) callerCost(cost limit.Amount) limit.Amount {
 	return realCost(cost)
 }
 
-// realCost returns the nearest cost that can replace the reserved tokens. A cost of 0 refunds all of them.
+// realCost clamps a cost to the range that a settlement accepts. A cost of 0 refunds all reserved tokens.
 func realCost(cost limit.Amount) limit.Amount { return min(max(0, cost), decide.MaxFixedRequests) }
 
-// NewRenew returns an Update that makes holds last for a timeout from now. Random is as for NewSettle.
+// NewRenew returns an Update that makes holds last for a timeout from now. Random identifies the call, so that it takes
+// effect only once.
 func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) *Update {
 	return newUpdate(e, holds, terms{op: hold.Renew, timeout: timeout}, random)
 }
@@ -111,7 +115,8 @@ func (t *terms) costOf(id hold.ID) limit.Amount {
 	return t.cost
 }
 
-// deferCosts charges the costs of some holds as the estimates of a response in the background, where that is possible.
+// deferCosts handles a response that a model goes on computing in the background. Where possible, it records the cost of each
+// hold as an estimate under the response's ID, for a later request to replace. The hold itself is then settled with 0.
 func (u *Update) deferCosts(now limit.Instant, holds []engine.ResponseHold, id string) {
 	for i := range holds {
 		if h := &holds[i]; h.IsTicket && !u.mustWait() && u.engine.Defer(now, h, id, u.costs[h.ID]) {
@@ -151,7 +156,8 @@ func (u *Update) Expire(now limit.Instant) error {
 // Send starts the update, and does not wait for its result.
 func (u *Update) Send(now limit.Instant) { _ = u.Expire(now) }
 
-// mustWait reports whether Send could lose a cost: an owner has to say first whether a hold has left its record.
+// mustWait reports whether the Update must be run to its end, because Send could lose a cost. That is so until it knows, for
+// each ticket, whether the hold is still in its record or has moved to package hold.
 func (u *Update) mustWait() bool { return len(u.toLocate) > 0 }
 
 // Cancel implements Operation. The update is still sent, because the cost is real even if the

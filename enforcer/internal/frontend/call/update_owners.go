@@ -8,7 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// ownedHold is a token hold, a response hold or a slot in an Update. Its owner has to answer an Ask.
+// ownedHold is the progress of an Update for one hold or slot that package hold keeps. Unlike a ticket, it can be settled or
+// renewed only by asking its owner.
 type ownedHold struct {
 	ask    hold.Ask
 	result hold.Result // Waiting until the owner has answered
@@ -20,7 +21,8 @@ type ownedHold struct {
 	phase settlePhase
 }
 
-// settlePhase is the progress of the main hold's settlement.
+// settlePhase is the progress of settling a request's first hold of tokens. That takes several rounds if the owner lacks the
+// hold, because another node granted it while the owner was unreachable.
 type settlePhase uint8
 
 const (
@@ -29,7 +31,7 @@ const (
 	settlingAgain             // it has found the hold
 )
 
-// askOwner sends or repeats the Ask of a hold, and returns the result so far.
+// askOwner asks the owner to settle or renew a hold, and returns hold.Waiting until it has answered. It is safe to repeat.
 func (u *Update) askOwner(now limit.Instant, h *ownedHold, w Waiter) hold.Result {
 	if !h.isMain || u.op != hold.Settle {
 		return u.engine.AskHold(now, h.ask, w)
@@ -41,7 +43,8 @@ func (u *Update) askOwner(now limit.Instant, h *ownedHold, w Waiter) hold.Result
 	return result
 }
 
-// settleOrSearch goes through the phases as far as the owner has answered.
+// settleOrSearch settles a hold at its owner. If the owner does not know the hold, it makes the owner search the other nodes,
+// and then settles again. After hold.Waiting, the next call continues where this one stopped.
 func (u *Update) settleOrSearch(now limit.Instant, h *ownedHold, w Waiter) hold.Result {
 	for {
 		result := u.engine.AskHold(now, h.askOfPhase(), w)
@@ -56,7 +59,8 @@ func (u *Update) settleOrSearch(now limit.Instant, h *ownedHold, w Waiter) hold.
 	}
 }
 
-// phaseSalts give each phase a number of its own, far from all others of the Update. The same number would get the same answer.
+// phaseSalts are XORed into the number of a hold.Ask, so that each phase of a settlement has its own, far from all others of
+// the Update. An Ask with the same number would count as a retry, and get the same answer.
 var phaseSalts = [...]uint64{settling: 0, searching: 1 << 63, settlingAgain: 1 << 62}
 
 func (h *ownedHold) askOfPhase() hold.Ask {
@@ -68,7 +72,7 @@ func (h *ownedHold) askOfPhase() hold.Ask {
 	return ask
 }
 
-// askNumbers is a sequence of different numbers for Asks. It begins at a random value.
+// askNumbers generates the numbers that identify an Update's messages to owners (hold.Ask). It begins at a random value.
 type askNumbers uint64
 
 // next returns a number whose second bit is set. Package hold keeps the others for itself.
@@ -89,8 +93,8 @@ func (u *Update) newAsk(id hold.ID) hold.Ask {
 	return ask
 }
 
-// errorOfOwners returns the error that the answers of the owners amount to. A missing answer is always one. A slot that has
-// ended early is none. Nor is an expired hold beside a ticket, because the settlement of the ticket still counts.
+// errorOfOwners turns the owners' answers into the error of the Update. A missing answer is always an error. A slot that has
+// ended early is not. Nor is an expired hold if a ticket is settled with it, because the ticket's settlement still counts.
 func (u *Update) errorOfOwners() (err error) {
 	holdsDecide := len(u.tickets) == 0 || u.op == hold.Renew
 	for _, result := range u.movedResults {

@@ -8,13 +8,15 @@ import (
 
 // If a limit loses its records, the holds of its tickets move to their owners in package hold. An Update has to find them.
 
-// doubtfulTicket is a ticket whose hold may have moved.
+// doubtfulTicket is a ticket whose hold may have moved from its record to package hold, because its limit stopped having
+// records.
 type doubtfulTicket struct {
 	ticket *record.Ticket
 	ask    hold.Ask // for the owner that would have it
 }
 
-// addTicket sorts a ticket by what this node knows about its place.
+// addTicket adds a ticket to the Update. If its hold may have moved from the record to package hold, the owner there is asked
+// first. If this node has only started too late to rule that out, both places are updated.
 func (u *Update) addTicket(t *record.Ticket) {
 	id := hold.ID(t.ID())
 	if u.engine.MayHaveMoved(t) {
@@ -27,7 +29,8 @@ func (u *Update) addTicket(t *record.Ticket) {
 	u.tickets = append(u.tickets, t)
 }
 
-// locate sends the update to the owners that may have a ticket's hold. If such an owner lacks it, the ticket is in its record.
+// locate sends the update to the owners in package hold to which the holds of tickets may have moved. Tickets whose holds
+// have not moved are added to u.tickets, to be updated in their records. It returns true while an answer is missing.
 func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
 	for _, d := range u.toNotify {
 		u.engine.NotifyMovedHold(now, d.ticket, d.ask)
@@ -80,7 +83,8 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 	return u.stepTickets(now, w)
 }
 
-// awaitQueries is Step for some queries. It returns noAnswer if one has failed, or if the caller gives up.
+// awaitQueries checks, without blocking, whether queries to other nodes are still pending. It returns noAnswer if one has
+// failed, or is unfinished when the caller gives up by passing a nil w.
 func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bool, err error) {
 	for _, q := range queries {
 		switch result := q.Result(); {
