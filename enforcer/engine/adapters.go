@@ -26,7 +26,8 @@ func (p leaseProtocol) Flush(now limit.Instant, out pool.Outbox) { p.Node.Flush(
 func (p leaseProtocol) HasWaiters(now limit.Instant) bool        { return p.Prompt(now) }
 func (p leaseProtocol) Status() pool.Status                      { return pool.Status{Joined: true, Drained: p.Left()} }
 
-// holdProtocol also corrects the counters of holds that have ended.
+// holdProtocol adapts package hold to pool.Protocol. After each frame and Tick, it applies the real costs of the holds that
+// have ended to their counters.
 type holdProtocol struct {
 	*hold.Node
 	engine *Engine
@@ -55,7 +56,8 @@ func (p holdProtocol) Flush(now limit.Instant, out pool.Outbox) {
 func (p holdProtocol) HasWaiters(now limit.Instant) bool { return p.Prompt(now) }
 func (p holdProtocol) Status() pool.Status               { return pool.Status{Joined: true, Drained: p.Left()} }
 
-// fairProtocol also passes new water levels to the store.
+// fairProtocol wraps the protocol of package fair. Whenever that computes new water levels, it passes the resulting prices to
+// the store.
 type fairProtocol struct {
 	*fair.Node
 	engine *Engine
@@ -70,7 +72,8 @@ func (p *fairProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
 	return p.due.Sub(now)
 }
 
-// hitProtocol also requests a Tick for the first call after an idle time.
+// hitProtocol wraps the protocol of package hitcount. If a frame arrives after an idle time, it asks the driver for a Tick,
+// because the next regular one may be far off.
 type hitProtocol struct {
 	*hitcount.Node
 	engine *Engine
@@ -81,8 +84,8 @@ func (p hitProtocol) Receive(now limit.Instant, from string, frame []byte, out p
 	return p.Node.Receive(now, from, frame, out)
 }
 
-// recordProtocol keeps the records from nodes of earlier releases, see upgrade.go. It also tells package lease
-// which records have arrived.
+// recordProtocol wraps the protocol of package record. It hides the peers whose release has no records, and tells package
+// lease when a record that it waits for has arrived.
 type recordProtocol struct {
 	*record.Node
 	engine *Engine

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// answer fills in ans from the results.
+// answer fills in ans with a verdict for each matched limit, and with the outcome of the whole request.
 func (s *decision) answer(admitted bool, ans *request.Answer) {
 	applied := s.applied(ans)
 	for i := range applied {
@@ -24,7 +24,7 @@ func (s *decision) answer(admitted bool, ans *request.Answer) {
 	}
 }
 
-// applied gives ans a verdict for each match, and returns them.
+// applied resizes ans.Applied to one verdict for each match, and returns it for the caller to fill in.
 func (s *decision) applied(ans *request.Answer) []request.Verdict {
 	if n := len(s.matched); cap(ans.Applied) < n {
 		ans.Applied = make([]request.Verdict, n, max(n, typicalLimits)) // a multiple of cache lines
@@ -34,7 +34,8 @@ func (s *decision) applied(ans *request.Answer) []request.Verdict {
 	return ans.Applied
 }
 
-// summarize sets the outcome and the deciding verdicts from ans.Applied.
+// summarize sets the outcome of ans, and picks from ans.Applied the strictest verdict for the request and for each
+// descriptor. It ignores shadow limits.
 func (s *decision) summarize(admitted bool, ans *request.Answer) {
 	strictest := (*request.Verdict)(nil)
 	ofAll := (*request.Verdict)(nil)

@@ -26,12 +26,12 @@ type backendSet struct {
 	waiting *queueing.Table
 
 	failOpen     bool // slots are granted in a minority, unless their policy sets onUnreachable
-	savesRecords bool // so KeepOwn omits their counters
+	savesRecords bool // records are stored, so keepOwn skips the counters that have one
 
 	all [ruleset.Backends]backend
 }
 
-// newBackendSet adds the backends to the other fields.
+// newBackendSet returns a copy of parts with one backend for each kind of limit. The caller sets every field except all.
 func newBackendSet(parts backendSet) *backendSet {
 	b := &parts
 	b.all = [...]backend{
@@ -70,8 +70,8 @@ const (
 	outcomeAdmitted
 	outcomePending // another node must answer first
 
-	// outcomeVetoed is a denial that the store completes. So all limits with sharing Gossip decide on the real cost, and each
-	// one that lacks tokens reports a denial.
+	// outcomeVetoed is a denial by a Gossip limit with records. Unlike after outcomeDenied, the store still checks its limits
+	// against the full cost, so that every Gossip limit that lacks tokens reports a denial.
 	outcomeVetoed
 )
 
@@ -82,7 +82,7 @@ func outcomeOf(admits bool) outcome {
 	return outcomeDenied
 }
 
-// standing is what the earlier backends have decided.
+// standing tells a backend whether one of the backends before it has denied the request.
 type standing struct {
 	allowed bool // without it, only shadow limits and costs that are already incurred are charged
 	vetoed  bool
@@ -93,7 +93,7 @@ func (so standing) after(o outcome) standing {
 	return standing{allowed: so.allowed && o != outcomeDenied, vetoed: so.vetoed || o == outcomeVetoed}
 }
 
-// assign gives a match to the backend that its result names.
+// assign adds match i to the charges of the backend for its kind of limit.
 func (b *backendSet) assign(s *scratch, i int) {
 	s.results[i].index = b.all[s.results[i].kind].add(s, i)
 }
@@ -130,7 +130,8 @@ func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) b
 	return so.allowed
 }
 
-// probeRates is peekAll for the limits that count tokens, but asks their owners if it has to. It then returns true, and w is woken later.
+// probeRates finds out which limits on tokens would admit a request, and writes their results without charging them. If the
+// owner of an Exact counter must answer first, it returns true, and w is woken later.
 func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	waits = (exactBackend{b}).probe(now, s, w)
 	if !waits {
@@ -139,7 +140,8 @@ func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (
 	return waits
 }
 
-// peekRates is peekAll for the limits that count tokens.
+// peekRates writes the results of the limits on tokens, as far as this node knows. It charges nothing, and asks no other
+// node.
 func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
 	peekWith(now, s, true, b.all[ruleset.Exact:])
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// counter identifies a counter for backend.adjust.
+// counter identifies a counter and its rate, for a change outside of a request, such as a settlement or a reset.
 type counter struct {
 	estimate.ID
 	ref   account.Ref
@@ -19,7 +19,7 @@ type counter struct {
 	rule  *record.Rule  // nil without a record
 }
 
-// cause is the reason for adjustLocked.
+// cause says why a counter is changed outside of a request.
 type cause uint8
 
 // The causes.
@@ -29,7 +29,8 @@ const (
 	causeReset                 // an operator resets a client; tokens are 0
 )
 
-// adjustLocked changes the counter of a meter in the store.
+// adjustLocked charges, refunds or resets a counter outside of a request, through the backend that keeps it. The tokens count
+// even if they exceed the limit.
 func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, tokens limit.Amount, why cause) {
 	rules := b.meters.rules()
 	c := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}
@@ -74,8 +75,8 @@ func (b *backendSet) tokenParamsLocked(now limit.Instant, id estimate.ID, ref ac
 	return params
 }
 
-// keepOwn lists a change of a counter that is not in the store, unless its record is stored instead. Used is as in
-// account.Own.
+// keepOwn reports to the storage a change of a counter that package lease or record keeps, so that it survives a restart. It
+// skips a counter whose record is stored anyway. Tokens is the change, and used the client's usage at all nodes after it.
 func (b *backendSet) keepOwn(key limit.Key, ref account.Ref, rule *record.Rule, tokens, used limit.Amount, why cause) {
 	if rule == nil || !b.savesRecords {
 		b.store.KeepOwn(key, ref, tokens, used, why == causeReset)

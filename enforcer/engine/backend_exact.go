@@ -23,11 +23,12 @@ type exactCharge struct {
 // incurred reports whether the cost is already incurred. It counts in any case, and cannot be undone.
 func (x *exactCharge) incurred() bool { return x.Cost > 0 && !x.Reserve && x.Params.ChargesAlways() }
 
-// leaseCharge returns the charge of a counter. The rule is nil without a record.
+// leaseCharge builds the request to package lease for a cost on a client's Exact counter. The rule is nil if the limit has no
+// records.
 func leaseCharge(key limit.Key, meter *policy.Meter, rule *record.Rule, cost limit.Amount) lease.Charge {
 	params := &meter.Params
 	if rule != nil {
-		params = &rule.Params // the client may have its own number
+		params = &rule.Params // the client may have its own quota
 	}
 	return lease.Charge{ID: exactCounterID(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
 }
@@ -95,7 +96,8 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 	return outcomeOf(admits)
 }
 
-// lookAfterQueue completes a charge whose tokens come from the owner's queue. If the request is denied, its stop returns them.
+// lookAfterQueue admits a charge whose tokens the request has already got in the owner's queue, and only reads the counter
+// for the answer. If another limit denies the request, leaving the queue returns the tokens.
 func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
 	look := x.Charge
 	look.Cost = 0
@@ -105,7 +107,7 @@ func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
 	x.exempt = true
 }
 
-// write writes the result of the charge.
+// write copies the decision of package lease to the result of the charge's match.
 func (x *exactCharge) write(s *scratch) {
 	r := &s.results[x.match]
 	r.admits = x.Outcome == lease.Admitted
@@ -146,7 +148,8 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(allowed)
 }
 
-// probe is peek for the enforced limits, but asks their owners if it has to. It then returns true, and w is woken later.
+// probe finds out whether the enforced Exact limits would admit a request, by taking the tokens and returning them at once.
+// If an owner must answer first, it returns true, and w is woken later.
 func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	for _, x := range s.exact {
 		if x.incurred() || x.Cost < 0 {

@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// fairBackend wraps the store for rates with algorithm FairShare. It charges the two buckets as package fair says.
+// fairBackend extends the store's backend to rates with algorithm FairShare. Such a request pays a price from its client's
+// bucket, and its cost from the total bucket that all clients share.
 type fairBackend struct{ storeBackend }
 
 // pricedCharge is a charge to the bucket of a client that shares a rate.
@@ -86,7 +87,8 @@ func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (block
 	return blocked
 }
 
-// checkRoom finds the price of a charge, and looks at both buckets.
+// checkRoom prices a FairShare charge, and notes in p whether the client's bucket and the total bucket have enough tokens. It
+// charges neither.
 func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *pricedCharge) {
 	c := p.bucket
 	bucket := []account.Charge{{Key: c.Key, Meter: c.Meter, Cost: p.Quote(c.Cost, c.Tokens()), Work: c.Work}}
@@ -116,7 +118,9 @@ func (s *scratch) findPriced() {
 	}
 }
 
-// verdict completes the decision of the store, which does not know the total bucket.
+// verdict marks a match as denied if the total bucket lacks tokens, which the store does not check, and sums up the decision
+// for package fair. Admitted is the outcome of the request, and othersAdmit means that nothing but total buckets has denied
+// it.
 func (p *pricedCharge) verdict(admitted, othersAdmit bool) fair.Verdict {
 	p.result.admits = p.result.admits && !p.NoRoom()
 	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: admitted, OthersAdmit: othersAdmit}
@@ -152,8 +156,9 @@ func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
 	return c
 }
 
-// adjust implements backend. Stored counts are prices already, and the total bucket has its own. A reset
-// refills only the bucket of the client.
+// adjust implements backend. A settlement of a FairShare rate changes the client's bucket by the price of the tokens, and the
+// total bucket by the tokens. Other causes change only the given counter: restored counts are prices already, the total
+// bucket is restored separately, and a reset refills only the client's bucket.
 func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
 	rules := b.meters.rules()
 	capacity := rules.Capacities[c.Limit]

@@ -11,7 +11,7 @@ import (
 // recordBackend decides long limits and budgets with sharing Gossip, see package record.
 type recordBackend struct{ *backendSet }
 
-// recordedCharge is the charge of such a limit.
+// recordedCharge is a request's charge to a Gossip counter that has a usage record.
 type recordedCharge struct {
 	record.Charge
 	match  int // in decision.matched
@@ -34,8 +34,8 @@ func (b recordBackend) peek(now limit.Instant, s *scratch, so standing) outcome 
 	return s.decideRecorded(now, so.allowed, b.records.Peek)
 }
 
-// decideRecorded writes the results of the charges. If another backend has denied, enforced limits get a cost
-// of 0, unless the cost is already incurred.
+// decideRecorded decides the Gossip limits with records by calling decide, which is record.Node.Take or Peek. If another
+// limit has denied, allowed is false, and enforced limits get a cost of 0, unless the cost is already incurred.
 func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(limit.Instant, *record.Charge)) outcome {
 	o := outcomeAdmitted
 	for i := range s.recorded {

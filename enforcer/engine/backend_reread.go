@@ -11,7 +11,8 @@ import (
 // A limit that admits a request has the reading after its cost. If another limit then denies the request, that cost is
 // not charged. These functions read such counters again, so that the answer has what is really left.
 
-// reread corrects the results of a denied request.
+// reread reads again the counters that had admitted a request which another limit then denied. Their first readings include a
+// cost that was not charged after all, so the answer would show too little left.
 func (b *backendSet) reread(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -59,7 +60,7 @@ func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
 	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
 }
 
-// describePriced converts a new reading to tokens, if its limit is a FairShare.
+// describePriced converts the reading of a FairShare client's bucket from prices to tokens. It does nothing for other limits.
 func (s *scratch) describePriced(m *match.Charge, r *matchResult) {
 	if m.Meter == match.OwnMeter || s.rules.Snapshot.Meters[m.Meter].Fair == nil {
 		return

@@ -28,8 +28,8 @@ type slotCharge struct {
 	shadow bool
 }
 
-// add implements backend. A request takes a slot only if it can return it: it reserves, or the limit
-// identifies it. Others only ask whether a slot is free.
+// add implements backend. A request takes a slot only if the slot can be returned later: the request is a reservation, or the
+// limit derives an ID for the slot from it. Other requests only ask whether a slot is free.
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	meter := &s.rules.Snapshot.Meters[m.Meter]
@@ -57,8 +57,8 @@ func (slotBackend) add(s *scratch, i int) int32 {
 	return int32(len(s.slots) - 1)
 }
 
-// countAsk returns the Ask whether a client has a free slot. Clients that share a capacity have one
-// counter, so the second half of the ID tells them apart.
+// countAsk builds the question to the owner whether a client has a free slot. Clients that share a capacity have one counter,
+// so the second half of the hold's ID tells them apart.
 func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
 	a := hold.Ask{
 		Op: hold.Count, Hold: hold.Slot(client, 0), Most: meter.Params.Burst(), Timeout: meter.Params.Per(),
@@ -108,8 +108,9 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 	return outcomeOf(admits)
 }
 
-// probeSlots is peekAll for the enforced limits on requests in flight at which a request cannot wait, but asks their owners.
-// While it has to wait for them, it returns true.
+// probeSlots asks the owners whether slots are free, without taking any, for the enforced limits at which the request cannot
+// queue. If one of those is full, waiting for other limits is pointless. It returns true while an answer is missing; w is
+// then woken later.
 func (b *backendSet) probeSlots(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	for _, c := range s.slots {
 		if c.shadow || c.meter.Waits && s.hold != (hold.ID{}) {
@@ -217,7 +218,8 @@ func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
 // returnSlots gives up the slots that earlier attempts of a request may have got.
 func (b *backendSet) returnSlots(now limit.Instant, s *scratch) { slotBackend{b}.undo(now, s) }
 
-// appendSlots appends the slots that an admitted request has taken, as in hold.Handle.
+// appendSlots appends the first half of the ID of each slot that an admitted request has taken. That is all that hold.Handle
+// needs, because the second half is the reservation's.
 func (s *scratch) appendSlots(to []uint64) []uint64 {
 	for i := range s.slots {
 		if c := &s.slots[i]; s.results[c.match].admits {

@@ -27,7 +27,8 @@ func (b storeBackend) take(now limit.Instant, s *scratch, so standing, _ lease.W
 	return outcomeOf(b.charge(now, s, so))
 }
 
-// charge charges the prepared charges.
+// charge applies s.charges to the store, writes the results, and reports whether the store admits the request. If a limit
+// with records has vetoed the request, the store treats it as denied.
 func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 	admits := !so.vetoed
 	switch {
@@ -43,7 +44,7 @@ func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 
 func (storeBackend) undo(limit.Instant, *scratch) {}
 
-// ask is charge without an effect.
+// ask writes the results of s.charges, and reports whether the store would admit the request. It charges nothing.
 func (b storeBackend) ask(now limit.Instant, s *scratch, so standing) bool {
 	admits := b.store.Ask(now, s.charges) && !so.vetoed
 	s.readCharges()
@@ -170,9 +171,9 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 	return true
 }
 
-// countCallsOnce selects the decision that counts the call for each group, if the store does not
-// make all decisions: the first that denied, or else a charge in the store, or else the first that
-// admitted. The store selects one of its own charges.
+// countCallsOnce makes the usage statistics count a request once for each group (the limits of one policy and mode), although
+// several backends decide it. It picks the match that counts: the first denial outside the store, or else a charge in the
+// store, or else the first admission. The store picks among its own charges.
 func (s *scratch) countCallsOnce() {
 	if len(s.charges) == len(s.matched) {
 		return
@@ -190,9 +191,9 @@ func (s *scratch) countCallsOnce() {
 	s.countElsewhere(true, counted|byStore)
 }
 
-// countElsewhere selects among the decisions that the store does not make, and that admitted or
-// denied as given. It clears the group of the others. Counted has the bits of groups that have
-// counted the call. The result includes the new ones.
+// countElsewhere picks, for each group of limits, one match outside the store to count the request in the usage statistics,
+// and clears the Group of the others. It considers only the matches that admitted, or only those that denied. Counted has a
+// bit for each group that already counts the request; the result adds the new ones.
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -210,5 +211,5 @@ func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	return counted
 }
 
-// bitOf returns the bit of a group's number, or 0 for number 0.
+// bitOf returns the bit for a group of limits in a bit set. Groups are numbered from 1; 0 means no group, and has no bit.
 func bitOf(number uint8) uint64 { return 1 << (number - 1) }

@@ -41,7 +41,8 @@ func accountOf(rules *ruleset.Rules, name policy.Name, key []string) (Account, b
 	return Account{rules: rules, charge: c, byKey: rules.Snapshot.Limit(name)}, true
 }
 
-// chargeOfAccount returns how the client is counted. Without a request, that is by the rate that it last had, as far as this node knows.
+// chargeOfAccount returns the counter and the rate that apply to an account. If only a request could tell the rate, and the
+// account was looked up by key, it uses the client's last rate, as far as this node knows.
 func (e *Engine) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 	if a.byKey != nil && a.byKey.DependsOnRequest() {
 		match.LastKnown(a.byKey, &a.charge, e.records.LatestRule(now, a.charge.Key))
@@ -63,7 +64,8 @@ func accountsOf(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 	return all
 }
 
-// AccountOf returns the account of a client. Its arguments and its second result are those of Look.
+// AccountOf returns the account of the client that the values in key identify. It returns false if the limit does not exist,
+// or has a key with another number of values.
 func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 	return accountOf(e.meters.rules(), name, key)
 }
@@ -75,7 +77,8 @@ func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool
 	return all, knownDomain
 }
 
-// AccountsAt is Accounts for a time, which expressions that read period.start need. It also reports whether a table is missing.
+// AccountsAt returns the accounts that a request would charge at the time now, which matters to expressions that read
+// period.start. It also reports whether the domain has a policy, and whether a lookup table that a limit needs is missing.
 func (e *Engine) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain, lacksTable bool) {
 	s := newScratch()
 	s.matcher.Now = now

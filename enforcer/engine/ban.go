@@ -12,7 +12,8 @@ import (
 
 // This file denies the clients that have used up a limit with a ban. Package record keeps the bans.
 
-// addBanShortages counts bans without room as a shortage of their limits.
+// addBanShortages adds the bans that were evicted for lack of memory to the shortage of their limit. Bans are recorded under
+// a separate ID, which no policy has.
 func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 	for id, ban := range bans {
 		if short, ok := all[ban.Limit]; ok {
@@ -69,8 +70,8 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 	}
 }
 
-// looksUsedUp reports whether a decision begins a ban while a node of an earlier release keeps the limit from having records.
-// A counter without a record does not know its holds, so a denial counts even if they have caused it.
+// looksUsedUp reports whether a decision should begin a ban, for a limit that has no records because the pool has a node of
+// an earlier release. Such a counter cannot tell open holds from usage, so a denial counts even if holds have caused it.
 func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r *matchResult, charged bool) bool {
 	if charged {
 		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)
@@ -84,8 +85,9 @@ func (e *Engine) paramsOf(r *matchResult) *decide.Params {
 	return params
 }
 
-// provesUsedUp reports whether the denial of an Exact limit may begin a ban. If leases have the missing tokens, the wait is at
-// most their term, and the record shows later whether they were used. A limit that refills that fast never looks used up there.
+// provesUsedUp reports whether the denial of an Exact limit is enough to ban the client. A wait of at most lease.Term usually
+// is not: the missing tokens may only be leased to other nodes, and the record shows later whether they were used. But a
+// limit that refills within that term never looks used up in its record, so its denial has to do.
 func provesUsedUp(now limit.Instant, p *decide.Params, r *matchResult, cost limit.Amount) bool {
 	empty := p.Debit(decide.State{}, now, p.Burst())
 	return r.reading.RetryAfter > lease.Term || p.Per() <= lease.Term || p.RetryAfter(empty, now, cost) <= lease.Term

@@ -55,8 +55,9 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.lease.UpdateRules(now)
 }
 
-// endRecording charges what the records of some limits have counted to counters without records: either to
-// those with sharing Exact, or to the others. A node that is just starting finds those counters in the pool.
+// endRecording carries usage from records over to plain counters, for the limits that stop having records, which ends
+// selects. One call handles either the Exact limits or the others. A node that is still joining moves only records that it
+// has written to, because it finds the other counters in the pool.
 func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
 	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
 	joined := e.gossip.Joined()
@@ -83,7 +84,8 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 	}
 }
 
-// moveHolds moves the holds whose estimates endRecording has charged.
+// moveHolds turns the open tickets of limits that stop having records into token holds, so that they can still be settled. It
+// charges nothing, because endRecording has already carried their estimates over.
 func (e *Engine) moveHolds(now limit.Instant, ends meterSelection) {
 	for _, h := range e.records.OwnedHolds(now, !e.gossip.Joined()) {
 		rule := h.Ticket.Rule()

@@ -10,7 +10,7 @@ import (
 // This file puts new rules in force, and moves the counters of the limits that get or lose their records. That happens
 // with a new policy, and when a node of an earlier release joins or leaves the pool.
 
-// changeStep is one action of a change.
+// changeStep is one step in putting new rules in force. planChange orders the steps, and applyRulesLocked runs them.
 type changeStep string
 
 const (

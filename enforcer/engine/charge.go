@@ -12,7 +12,7 @@ import (
 type charge struct {
 	hold.Part
 	onBill  bool
-	billDay uint8 // as in match.Charge
+	billDay uint8 // the start day of the client's billing period, or 0 for the limit's own
 }
 
 // chargeOf returns the charge of a match. An unlimited client has no counter, so its charge is on its bill.

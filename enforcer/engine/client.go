@@ -22,7 +22,7 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 	return c, e.read(now, rules, c), true
 }
 
-// read returns the reading of the counter that a charge without a cost names.
+// read returns what is left of the counter that c names, and charges nothing. The cost of c must be 0.
 func (e *Engine) read(now limit.Instant, rules *ruleset.Rules, c match.Charge) decide.Reading {
 	s := newScratch()
 	c.Descriptor = match.AllDescriptors
@@ -58,8 +58,9 @@ func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keep
 	return k
 }
 
-// Fill refills the counter of a client, see account.Store.Fill. Its results are those of Look. In
-// a pool, all nodes have to do this. Tokens that the client uses meanwhile may be refunded too.
+// Fill resets a client: it refills its counter, and lifts its ban. It returns how the client is counted, or false if the
+// limit does not exist or the key does not fit it. In a pool, all nodes have to do this. Tokens that the client uses
+// meanwhile may be refunded too.
 func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Estimates identifies the response costs of a limit that were at least their estimate for one reason.
+// Estimates is the key by which EstimatedCosts counts: a limit, and the reason why its real response cost was unknown.
 type Estimates struct {
 	Limit  uint64
 	Reason EstimateReason
@@ -31,16 +31,16 @@ func (r *Reservation) Limits() (ids []uint64) {
 	return ids
 }
 
-// ObserveCost adds the real cost of a hold to the averages of its limits. The owner of a hold does that by itself, but
-// a guest owns none.
+// ObserveCost adds the real cost of a hold to each limit's average cost, which is the estimate for later requests of unknown
+// cost. The owner of a hold does that by itself, but a guest owns none.
 func (e *Engine) ObserveCost(limits []uint64, cost limit.Amount) {
 	for _, id := range limits {
 		e.costs.Observe(id, cost)
 	}
 }
 
-// expect sets the cost of a request that does not know it. The average is that of all clients, so it may exceed
-// the quota of this one.
+// expect gives the matches of a request with an unknown cost the average cost of their limits, unless a limit or descriptor
+// has its own cost. The average is that of all clients, so it is capped at this client's burst.
 func (e *Engine) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
 	for i := range matched {
 		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.Snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {

@@ -12,12 +12,12 @@ import (
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
-// FollowTable gives the clients whose rows change their new start days, so that they need not send a request for that.
-// Call it just before a version of a table replaces an old one.
+// FollowTable applies the start days in a new version of a lookup table to the clients' records, so that their quota periods
+// move without waiting for a request. Call it just before next replaces old.
 //
-// Without an old one, it compares the records with all rows. These may have changed while no enforcer was there to see it.
+// If old is nil, it compares the records with all rows, which may have changed while no enforcer was running.
 //
-// A client whose rows have different days keeps its day. The error describes one of them, and all others are moved.
+// A client whose rows disagree on the day keeps its day. The error describes one such client; other clients are still moved.
 func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) (disagreement error) {
 	rules := e.meters.rules()
 	if rules.Snapshot == nil {
@@ -44,7 +44,8 @@ func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *tabl
 	return disagreement
 }
 
-// dayFollower moves the start days of one limit.
+// dayFollower finds the clients of one limit whose quota periods start on another day in a new version of a lookup table, and
+// records those days.
 type dayFollower struct {
 	records    *record.Node
 	rules      *ruleset.Rules
@@ -64,7 +65,8 @@ type dayMove struct {
 	billsFrom uint8 // the old day, if only the client's bills move
 }
 
-// enter selects a row, and returns the counter of its client. It returns false if the row does not tell that.
+// enter makes a row of the table the input of the limit's expressions, and returns the key of its client's counter. It
+// returns false if the row does not identify a client.
 func (f *dayFollower) enter(key string, row table.Row) (counter limit.Key, ok bool) {
 	f.in.SetRow(f.limit.Table.Table, row)
 	client, ok := f.limit.ClientOfRow(key, &f.in)
@@ -74,7 +76,7 @@ func (f *dayFollower) enter(key string, row table.Row) (counter limit.Key, ok bo
 	return match.ForClient(f.limit, f.rules.Seed, client).Key, true
 }
 
-// day returns the start day of a rate for the selected row.
+// day evaluates the start day for the current row of the table. Variant selects the limit's own rate (0) or an override.
 func (f *dayFollower) day(variant uint16) uint8 {
 	day, _ := f.days[variant].Day(&f.in) // requests get the same day, and report the error
 	return uint8(day)

@@ -104,8 +104,9 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 	return e.decide(now, s, allowed, ans, w)
 }
 
-// decide asks the backends, and fills in ans. If another node must decide first, it returns waits.
-// Allowed is the result of gather.
+// decide charges the gathered matches through their backends, updates queues, bans and statistics, and fills in ans. It
+// returns true if the request must wait and try again. Allowed is false if the request is already denied, for example by a
+// ban.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
 	outcome := e.backends.takeAll(now, s, allowed, w)
 	if outcome == outcomePending {
@@ -131,8 +132,8 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 	return false
 }
 
-// Try fills in ans as Decide does, but charges and counts nothing. For each of ans.Applied, it
-// returns the owner of the counter as in Keeping.By.
+// Try is a dry run: it fills in ans as Decide does, but charges and counts nothing. For each of ans.Applied, it returns the
+// node that alone knows the exact count, or "" if there is none or it is unknown.
 func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
@@ -244,7 +245,8 @@ func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge)
 	return noRef, ruleset.Banned, nil
 }
 
-// limitRef returns the meter of the limit to which an override without a rate belongs.
+// limitRef returns the meter whose statistics count a match that is always denied or unlimited. Such an override has no
+// meter, so it uses that of the limit's own rate. The result is noRef if there is none.
 func (e *Engine) limitRef(m *match.Charge) account.Ref {
 	if ref, ok := e.store.Ref(m.Limit, 0); ok && m.Own == nil {
 		return ref
@@ -271,7 +273,7 @@ func (e *Engine) passQueues(now limit.Instant, s *scratch, w lease.Waiter) (allo
 	return true, false
 }
 
-// applyRefusal makes a match deny without its counter, if it is among the refusals.
+// applyRefusal makes match i deny, whatever its counter has left, if the limit's queue has turned the request away.
 func (s *scratch) applyRefusal(i int) {
 	at := slices.IndexFunc(s.refusals, func(r refusal) bool { return r.match == i })
 	if at < 0 {

@@ -24,7 +24,7 @@ type decision struct {
 	domain *policy.Domain
 
 	matched []match.Charge
-	results []matchResult // one for each of Matched
+	results []matchResult // one for each of matched
 
 	// work is account.Reserved if the request reserves tokens.
 	work account.Work
@@ -59,7 +59,7 @@ type refusal struct {
 	retryAfter limit.Span
 }
 
-// refuse adds a refusal.
+// refuse notes that the queue of match i has turned the request away, so that the next gather makes this limit deny it.
 func (s *decision) refuse(i int, retryAfter limit.Span) {
 	s.refusals = append(s.refusals, refusal{i, retryAfter})
 }
@@ -74,7 +74,7 @@ type matchResult struct {
 	first int32        // the first match with the same counter; only its result has the fields below
 	ref   account.Ref  // meter that counts its usage
 	rule  *record.Rule // nil without a record
-	bill  *record.Rule // see ruleset.Rules.BillRule
+	bill  *record.Rule // for billed usage that the counter does not keep; nil if there is none
 
 	// hold is nil unless the charge is to become a ticket. The backend fills it in.
 	hold *record.Hold
@@ -155,16 +155,18 @@ func (s *decision) refusesRefunds(m *match.Charge) bool {
 	return s.rules.Snapshot.Meters[m.Meter].RefusesRefunds
 }
 
-// countsAfterDenial reports whether the charge of a match stays if the second reservation of its request is denied.
+// countsAfterDenial reports whether the charge of a match stays if the request is denied later, by a limit that reads its
+// body. That is so for shadow limits, and for charge: Always without a response cost.
 func (s *decision) countsAfterDenial(m *match.Charge) bool {
 	return m.Quota.Shadow || !m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
 }
 
-// maxGroups is the number of groups for which a request counts. More are extremely rare.
+// maxGroups is the most groups (the limits of one policy and mode) whose statistics count one request. They must fit into the
+// bits of a uint64. More are extremely rare.
 const maxGroups = 64
 
-// numberOf returns the number of a group in this request, for account.Charge.Group. It returns 0 for
-// group 0.
+// numberOf maps a group (the limits of one policy and mode) to a small number within this request, from 1 to maxGroups, so
+// that it fits into a bit set. It returns 0, which counts for no group, for group 0 and when the numbers run out.
 func (s *decision) numberOf(group int32) uint8 {
 	if group == 0 {
 		return 0

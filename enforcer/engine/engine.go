@@ -50,10 +50,12 @@ type Options struct {
 	Seed match.Seed
 	Born limit.Instant
 
-	// Incarnation is as in gossip.Options.
+	// Incarnation is a random number that identifies this start of the node. With 0, it is taken from Seed, which must then
+	// be random.
 	Incarnation uint64
 
-	// KeepOwn lists the tokens that clients use at this node, for TakeOwn, and holds, for TakeHolds.
+	// KeepOwn tracks the tokens that clients use at this node, and the changes of holds, so that a storage can fetch them
+	// with TakeOwn and TakeHolds.
 	KeepOwn bool
 
 	// KeepLevels lists the levels of counters without records, for TakeLevels. It needs KeepOwn.
@@ -75,7 +77,7 @@ type Options struct {
 	// policy sets onUnreachable.
 	FailOpen bool
 
-	// Tallies adds the counts of Engine.Tallies.
+	// Tallies starts the protocol for Engine.Tallies, which counts hits as envoyproxy/ratelimit does.
 	Tallies bool
 
 	// Wake is called when the node has something to send before the next Tick is due. It may be
@@ -208,7 +210,7 @@ func (e *Engine) MayWait() bool {
 // request should take its slots with Reserve.
 func (e *Engine) HasSlots() bool { return e.meters.rules().Slots }
 
-// DomainHasSlots is HasSlots for the policies of one domain.
+// DomainHasSlots reports whether a policy of the named domain limits requests in flight.
 func (e *Engine) DomainHasSlots(name string) bool {
 	rules := e.meters.rules()
 	if !rules.Slots {

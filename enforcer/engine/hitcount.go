@@ -12,12 +12,13 @@ type Tallies struct{ e *Engine }
 // Tallies returns the hit counts of an engine with Options.Tallies.
 func (e *Engine) Tallies() Tallies { return Tallies{e} }
 
-// Key returns the key of a hit count with a window of some length.
+// Key hashes the parts that identify a hit count, and the length of its window, into its key.
 func (t Tallies) Key(per limit.Span, parts []string) limit.Key {
 	return match.Hash(t.e.meters.rules().Seed, uint64(per), parts)
 }
 
-// Begin is hitcount.Node.Begin.
+// Begin counts the hits of a call. If it returns true, some owners have to answer: wait for the call's Waiter or for
+// hitcount.Patience, and then call Finish.
 func (t Tallies) Begin(now limit.Instant, c *hitcount.Call) (waits bool) {
 	e := t.e
 	e.mu.Lock()
@@ -30,14 +31,14 @@ func (t Tallies) Begin(now limit.Instant, c *hitcount.Call) (waits bool) {
 	return waits
 }
 
-// Finish is hitcount.Node.Finish.
+// Finish ends a call that Begin left waiting. Hits whose owners have not answered are counted at this node.
 func (t Tallies) Finish(c *hitcount.Call) {
 	t.e.mu.Lock()
 	defer t.e.mu.Unlock()
 	t.e.hitCounts.Finish(c)
 }
 
-// Total is hitcount.Node.Total.
+// Total returns a hit count as this node knows it, without asking its owner.
 func (t Tallies) Total(id hitcount.ID) uint64 {
 	t.e.mu.Lock()
 	defer t.e.mu.Unlock()

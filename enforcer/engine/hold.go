@@ -39,7 +39,9 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	return result == hold.Waiting, nil
 }
 
-// keepResponseHolds is keepReservation for the response holds that are no tickets, one after another.
+// keepResponseHolds hands the response holds of a reservation to their owners, one after another. It skips tickets, which are
+// in their records already. After hold.Waiting, the next call continues where this one stopped; hold.Full means that memory
+// is lacking.
 func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
 	for ; r.grant.delivered < len(r.grant.responses); r.grant.delivered++ {
 		h := &r.grant.responses[r.grant.delivered]
@@ -226,7 +228,8 @@ func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 	e.undoReservation(now, r.grant.final, hold.Handle{})
 }
 
-// AskHold settles or renews a hold, see hold.Node.Do.
+// AskHold asks the owner of a hold to settle or renew it. If the result is hold.Waiting, call it again with the same Ask when
+// w is woken. With a nil w the caller gives up, but the node goes on asking.
 func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()

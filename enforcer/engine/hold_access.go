@@ -23,13 +23,13 @@ func (h *lockedHolds) open(now limit.Instant) {
 	h.protocols.start(now, hold.Version)
 }
 
-// close has the messages about holds sent, and releases the lock.
+// close asks the driver to send the pending messages about holds, and releases the lock.
 func (h *lockedHolds) close() {
 	defer h.Unlock()
 	h.sendLocked()
 }
 
-// sendLocked has the messages about holds sent.
+// sendLocked asks the driver to send the pending messages about holds.
 func (h *lockedHolds) sendLocked() {
 	h.requestFlush()
 	if h.NeedsTick() {
@@ -37,13 +37,14 @@ func (h *lockedHolds) sendLocked() {
 	}
 }
 
-// askNumber returns the number of an Ask. A repeated request has the same one, at each node.
+// askNumber derives the number that identifies a question to a hold's owner. It depends only on the operation and the hold,
+// so a retry has the same number at any node, and takes effect only once.
 func askNumber(op hold.Op, id hold.ID) uint64 {
 	x := (id.Hi ^ id.Lo<<1 ^ uint64(op)<<56) * 0x9e3779b97f4a7c15
 	return (x ^ x>>32) | 2
 }
 
-// holdWaiter returns nil for a caller that cannot wait any longer.
+// holdWaiter converts a waiter for package hold. It returns nil if the caller cannot wait any longer.
 func holdWaiter(w lease.Waiter) hold.Waiter {
 	if _, givesUp := w.(lease.GivesUp); givesUp || w == nil {
 		return nil

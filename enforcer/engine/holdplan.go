@@ -17,7 +17,7 @@ type holdPlan struct {
 	response bool // it does so with the response cost of the limit
 }
 
-// holdPlanner plans the holds of one reservation.
+// holdPlanner works out which charges of one reservation are estimates that a settlement will replace, and which are final.
 type holdPlanner struct {
 	request     *request.Request
 	reservation *Reservation

@@ -17,8 +17,9 @@ import (
 // levelRevision is the first revision of the protocols whose enforcers store levels.
 const levelRevision = 8
 
-// BesideOwnCounts reports whether the pool has an enforcer that stores only the usage of its own clients. After a restart,
-// it adds that to the counters. A level would contain the same tokens, so use TakeCharges in place of TakeLevels.
+// BesideOwnCounts reports whether the pool has an enforcer of an earlier release, which stores only the usage of its own
+// clients, and adds that to the counters after a restart. A stored level would count those tokens twice, so the storage must
+// then use TakeCharges in place of TakeLevels.
 func (e *Engine) BesideOwnCounts() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -26,7 +27,7 @@ func (e *Engine) BesideOwnCounts() bool {
 	return e.upgrade.mixed || slices.ContainsFunc(e.protocols.view.Peers, older)
 }
 
-// levelList collects changes.
+// levelList collects changes of counters for the storage. Counters with the same rate share one record.Rule.
 type levelList struct {
 	now     limit.Instant
 	rules   map[levelRule]*record.Rule
@@ -50,7 +51,8 @@ func (l *levelList) add(id estimate.ID, p *decide.Params, exact bool, c record.L
 	l.changes = append(l.changes, c)
 }
 
-// TakeLevels returns the levels that have changed since its last call, or all.
+// TakeLevels returns the levels of counters without records, for the storage: those that have changed since its last call, or
+// with all set, every one.
 func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
 	l := levelList{now: now, rules: map[levelRule]*record.Rule{}}
 	e.store.TakeSamples(now, all, func(s account.Sample) {
@@ -134,14 +136,16 @@ func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 	return owner == pool.Self || len(v.Peers) == 0
 }
 
-// AwaitVolumes tells a node without a view how many enforcers its pool had, see gossip.Node.AwaitVolumes.
+// AwaitVolumes tells a restarting node how many enforcers with volumes its pool had, so that it waits for their stored
+// counts. Call it before the first SetView, and VolumeLoaded afterwards.
 func (e *Engine) AwaitVolumes(enforcers int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.AwaitVolumes(enforcers)
 }
 
-// VolumeLoaded ends the part of that wait which is for this node's own volume.
+// VolumeLoaded tells the node that the counts on its own volume are loaded. After AwaitVolumes, it may still wait for those
+// of other enforcers.
 func (e *Engine) VolumeLoaded(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// This file finds the meter of a counter: under the policies in force, after a change of them, or for a limit that a
-// caller has sent.
+// A meter is one rate by which a limit counts: its own (variant 0), or that of an override. This file finds the meter of a
+// counter: under the policies in force, after a change of them, or for a limit that a caller has sent in its request.
 
 // meterTable has the rules in force, and keeps the meters of the store in step with them. Methods that end in Locked need the
 // lock of the engine. The others are safe for concurrent use.
@@ -61,7 +61,8 @@ func (t *meterTable) setMetersLocked(now limit.Instant, policies []account.Meter
 	return t.store.SetMeters(now, all)[:len(policies)]
 }
 
-// storedMeterLocked is currentMeterLocked, and also creates the meter of a limit that a caller has sent.
+// storedMeterLocked returns the present ID and meter of a counter that was loaded from storage, or false if its limit is
+// gone. For a limit that a caller sent in a request, it creates the meter, because no policy does.
 func (t *meterTable) storedMeterLocked(now limit.Instant, id estimate.ID) (estimate.ID, account.Ref, bool) {
 	id, ref, ok := t.currentMeterLocked(id)
 	if r, sent := callerrate.ByID(id.Limit, id.Variant); !ok && sent {
@@ -99,7 +100,8 @@ func keepsMore(a, b *decide.Params) bool {
 	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
 }
 
-// successorLocked returns the counter that continues a record. It returns false if no counter does.
+// successorLocked returns the ID and meter of the counter that takes over a record's usage when its limit stops having
+// records. It returns false if the limit is gone, or now counts slots or fair shares.
 func (t *meterTable) successorLocked(now limit.Instant, key limit.Key, rule *record.Rule) (estimate.ID, account.Ref, bool) {
 	id, ref, ok := t.currentMeterLocked(estimate.ID{Key: key, Limit: rule.Limit, Variant: rule.Variant})
 	if r, sent := callerrate.ByID(id.Limit, id.Variant); sent {
@@ -109,7 +111,8 @@ func (t *meterTable) successorLocked(now limit.Instant, key limit.Key, rule *rec
 	return id, ref, ok && (m == nil || !m.InFlight && m.Fair == nil)
 }
 
-// exactCounterID is IDOf for a limit with exact sharing. With algorithm FairShare, all its clients have one counter.
+// exactCounterID returns the ID of a client's counter for a limit with exact sharing. With algorithm FairShare, all clients
+// have the same counter.
 func exactCounterID(key limit.Key, m *policy.Meter) estimate.ID {
 	if m.Fair != nil {
 		return estimate.ID{Key: hold.Capacity(m.Limit), Limit: m.Limit}
@@ -117,7 +120,7 @@ func exactCounterID(key limit.Key, m *policy.Meter) estimate.ID {
 	return counterID(key, m)
 }
 
-// isSharedRate reports whether a result of exactCounterID is the counter of all clients.
+// isSharedRate reports whether id is the one counter that all clients of an Exact FairShare rate share.
 func isSharedRate(id estimate.ID) bool { return id.Key == hold.Capacity(id.Limit) }
 
 // counterID returns the ID of a client's counter.

@@ -10,7 +10,8 @@ import (
 // When a limit loses its records, their open holds move to package hold. A receipt would no longer reach the counter,
 // and only the owner of a hold can tell a first settlement from a repeated one.
 
-// MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
+// MayHaveMoved reports whether a ticket may have become a token hold, because its limit has stopped having records since the
+// reservation. Settling it in the record would then miss the counter, so call AskMovedHold first.
 func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
 	rules := e.meters.rules()
 	id := t.Rule().Limit
@@ -24,13 +25,15 @@ func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
 	return exists
 }
 
-// MayHaveMovedUnseen reports whether a hold is older than this node, which may have missed a rollback then. Besides the
-// ticket, call NotifyMovedHold: a hold that has moved ignores the receipt, and one that has not ignores the Ask.
+// MayHaveMovedUnseen reports whether a ticket is older than this node, which then cannot know whether it became a token hold
+// during a rollback. Update the ticket, and call NotifyMovedHold too. That is safe: only the place that has the hold acts on
+// it.
 func (e *Engine) MayHaveMovedUnseen(t *record.Ticket) bool {
 	return limit.Instant(e.startedAt.Load()) >= t.ReservedAt()
 }
 
-// NotifyMovedHold sends an Ask for the hold of a ticket, and does not wait for the answer.
+// NotifyMovedHold sends a settlement or renewal to the owner that would have the ticket if it had become a token hold. It
+// does not wait for the answer.
 func (e *Engine) NotifyMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask) {
 	e.AskHold(now, movedAsk(t, &a), nil)
 }
@@ -40,7 +43,8 @@ func movedAsk(t *record.Ticket, a *hold.Ask) hold.Ask {
 	return a.WithoutMemory()
 }
 
-// AskMovedHold is AskHold for the hold of a ticket. If that hold has not moved, inRecord is true.
+// AskMovedHold settles or renews a ticket that may have become a token hold, by asking that hold's owner. It waits as AskHold
+// does. If inRecord is true, the hold has not moved, and the caller must update the ticket in its record.
 func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w hold.Waiter) (result hold.Result, inRecord bool) {
 	result = e.AskHold(now, movedAsk(t, &a), w)
 	if result != hold.Unknown {

@@ -19,8 +19,8 @@ type listedProtocol struct {
 	running  bool
 }
 
-// protocolList are all protocols beside gossip, which provides their view of the pool. A protocol costs nothing
-// until it is started. They need the lock of the engine, and only their methods change their fields.
+// protocolList has all protocols except gossip, which provides their view of the pool. A protocol costs nothing until it is
+// started. The list needs the lock of the engine, and only its methods change its fields.
 type protocolList struct {
 	all       []listedProtocol
 	started   []pool.Protocol // in the order of all

@@ -92,7 +92,7 @@ func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 	return &e.carrier
 }
 
-// Minority returns Report.Minority without the cost of a Report, which visits every counter.
+// Minority reports whether this node reaches at most half of the pool's enforcers. It is much cheaper than Report.
 func (e *Engine) Minority() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -24,7 +24,8 @@ func (e *Engine) Recording() (recording bool, changes uint64) {
 	return !e.upgrade.mixed, e.upgrade.changes
 }
 
-// SettleTicket replaces a hold by its real cost, see record.Node.Settle. Check MayHaveMoved first.
+// SettleTicket replaces the estimate of a ticket by the real cost. Only the first settlement counts. The Query is done when a
+// second node has it. Check MayHaveMoved first.
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
@@ -47,8 +48,8 @@ func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
 	return e.meters.recordRule(id, variant)
 }
 
-// RateNamed returns the quota of a limit that a caller sent, by the identity of its meter. It returns false
-// if the identity is not that of such a limit.
+// RateNamed decodes the quota of a limit that a caller sent in a request from the limit's ID and variant, which encode it. It
+// returns false for any other limit.
 func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 	r, ok := callerrate.ByID(id, variant)
 	if !ok {
@@ -59,8 +60,8 @@ func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 	return request.Quota{Requests: p.Requests(), Burst: p.Burst(), Per: p.Per(), Calendar: p.Calendar().String()}, err == nil
 }
 
-// MergeStoredRecords merges entries that a database has under a hash seed, see record.Node.MergeStored. It has the errors
-// of RestoreRecords.
+// MergeStoredRecords merges encoded entries from a database into the records. Seed is the hash seed of their keys. It returns
+// ErrMixedPool or ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
 func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -97,8 +98,8 @@ func (e *Engine) GlobalLimits() map[uint64]bool {
 	return ids
 }
 
-// Name has the Key of a counter, the ID of its Limit, and the Parts of the limit's key for that client. A part may have
-// any bytes. If it had more than 255, it is cut and ends in "…".
+// Name tells which client a hashed key stands for. It has the Key of a counter, the ID of its Limit, and the Parts that were
+// hashed. A part may have any bytes. If it had more than 255, it is cut and ends in "…".
 type Name = names.Name
 
 // minNames is the smallest size of the table of names, which takes about 10 MB when it is full. Smaller: a flood evicts
@@ -128,7 +129,7 @@ type Members struct {
 	Minority bool
 	Table    *ring.Table
 
-	MovingRecords bool // see record.Node.HandingOver
+	MovingRecords bool // this node may still lack records, or is sending some to their new keepers
 }
 
 // Members returns the present view of the pool.

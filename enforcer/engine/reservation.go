@@ -33,7 +33,8 @@ type Reservation struct {
 	// MaxSlotTimeout shortens the timeout of the slots, for a caller that renews them. 0 means that it does not.
 	MaxSlotTimeout limit.Span
 
-	// Turn is as for DecideInTurn. While the request waits, Reserve may change Hold.
+	// Turn lets the request wait in queues, and keeps its progress between attempts. With nil it does not queue. While the
+	// request waits, Reserve may change Hold.
 	Turn *queueing.Turn
 
 	// Stage is nil unless the caller sees bodies.
@@ -67,7 +68,8 @@ type grant struct {
 // Handle returns what the caller needs to settle the reservation.
 func (r *Reservation) Handle() hold.Handle { return hold.Handle{ID: r.Hold, Slots: r.grant.slots} }
 
-// HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots, tickets and response holds.
+// HasHold reports whether the reservation has a token hold, whose ID is Handle().ID. Otherwise it has only slots, tickets and
+// response holds.
 func (r *Reservation) HasHold() bool {
 	return !r.SlotsOnly && (len(r.grant.parts) > 0 || len(r.grant.tickets)+len(r.grant.responses) == 0)
 }
@@ -75,7 +77,7 @@ func (r *Reservation) HasHold() bool {
 // Tickets returns the holds of counters with a record, see WantsTickets.
 func (r *Reservation) Tickets() []record.Ticket { return r.grant.tickets }
 
-// ask returns the Ask that makes the hold of the parts.
+// ask returns the message that creates the reservation's token hold at its owner.
 func (r *Reservation) ask() hold.Ask {
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.grant.parts}
 	if len(r.grant.parts) == 0 {
@@ -86,7 +88,7 @@ func (r *Reservation) ask() hold.Ask {
 	return ask
 }
 
-// separateHolds returns the number of response holds that are no tickets.
+// separateHolds returns the number of response holds that package hold keeps, because they are not tickets.
 func (r *Reservation) separateHolds() (n int) {
 	for i := range r.grant.responses {
 		if !r.grant.responses[i].IsTicket {

@@ -27,7 +27,7 @@ type ResponseHold struct {
 	// Limit is that of the reservation, so a later policy does not change what the request costs.
 	Limit *policy.CompiledLimit
 
-	// Descriptor is as in match.Charge.
+	// Descriptor is the position of the request's descriptor that matched, or match.AllDescriptors.
 	Descriptor int
 
 	// IsTicket means that the hold is among Reservation.Tickets.
@@ -35,7 +35,8 @@ type ResponseHold struct {
 
 	charge charge // zero in a hold from a handle
 
-	// countedAsOne means that the usage has only one token of the estimate, which is usually far above the real cost.
+	// countedAsOne means that the usage statistics have counted one token instead of the estimate, which is usually far above
+	// the real cost. The settlement adds the rest.
 	countedAsOne bool
 }
 
@@ -78,7 +79,8 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 	return estimates
 }
 
-// estimate returns the cost of the expected usage, or else the average of the limit. It is at least 1.
+// estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
+// model is expected to have, if known, and otherwise the limit's average cost.
 func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
 	if !s.expects(m) {
 		return e.costs.Of(m.Limit)
@@ -87,7 +89,8 @@ func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) lim
 	return max(1, min(f.Expected(req, s.expected), m.Quota.Burst))
 }
 
-// expects reports whether a match reserves the usage that its request states.
+// expects reports whether the estimate of a match comes from the model usage that the request is expected to have
+// (Stage.Expected), and not from the limit's average cost.
 func (s *scratch) expects(m *match.Charge) bool {
 	if s.expected == nil || !s.awaitsResponse(m) {
 		return false
@@ -96,8 +99,8 @@ func (s *scratch) expects(m *match.Charge) bool {
 	return l != nil && l.Needs.Usage != ""
 }
 
-// reserveRest makes the ticket of an admitted match reserve all its expected usage, although the client has less left.
-// Otherwise each token that refills would admit one more request.
+// reserveRest raises the estimate of an admitted ticket to the whole expected cost, after it was capped at what the client
+// had left. Otherwise each token that refills would admit one more expensive request.
 func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
 	if !s.expects(m) {
 		return

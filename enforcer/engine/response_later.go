@@ -55,8 +55,9 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 // Key returns the key of the hold's counter.
 func (h *ResponseHold) Key() limit.Key { return h.charge.Counter.Key }
 
-// deferRule returns the rule for the deferred costs of a hold, or nil if it cannot have any. The request that reads a
-// response differs from the one that has created it, so a cost that reads the request keeps its estimate.
+// deferRule returns the rule under which to record the estimate for a model's background response, or nil if the cost cannot
+// be settled later. The request that fetches such a response is not the one that created it, so a cost that reads the request
+// keeps its estimate.
 func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
@@ -94,7 +95,8 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	return true
 }
 
-// nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
+// nameOf hashes the ID of a background response into the name under which its estimate is recorded. A bill gets another name
+// than the counter, because both estimates may be in one record.
 func (h *ResponseHold) nameOf(id string) uint64 {
 	hash := fnv.New64a()
 	hash.Write([]byte(id))

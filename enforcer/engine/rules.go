@@ -141,7 +141,8 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	}
 }
 
-// setMixedLocked ends or begins the records of all limits, see upgrade.go.
+// setMixedLocked notes whether the pool has to work with nodes of a release without usage records. Setting mixed moves the
+// usage of all limits from records to plain counters, and clearing it moves the usage back.
 func (e *Engine) setMixedLocked(now limit.Instant, mixed bool) {
 	e.upgrade.mixed = mixed
 	if rules := *e.meters.rules(); rules.Snapshot != nil {

@@ -39,11 +39,11 @@ func (s *scratch) reset() {
 	s.recorded = s.recorded[:0]
 }
 
-// usedOnce is the Work of an Answer that has been used for one request.
+// usedOnce marks, in Answer.Work, an Answer that has served one request. Only an Answer that is reused gets its own scratch.
 type usedOnce struct{}
 
-// scratchFor returns the scratch for an Answer without one. At the first use of the Answer, it is
-// a pooled one. At the second use, the Answer keeps its own.
+// scratchFor returns working memory for an Answer that has none. At the Answer's first use it comes from e.scratches, and the
+// caller must put it back. At the second use, the Answer gets its own, and kept is true.
 func (e *Engine) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
 	if ans.Work != nil {
 		s = newScratch()

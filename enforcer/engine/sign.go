@@ -20,7 +20,8 @@ func (e *Engine) Sign(b []byte) []byte {
 	return mac.Sum(b)[:len(b)+signatureSize]
 }
 
-// Verify reverses Sign. It returns false if the signature is wrong.
+// Verify checks the signature that Sign has appended, and returns the bytes without it. It returns false if the signature is
+// wrong.
 func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
 	if len(signed) < signatureSize {
 		return nil, false

@@ -14,7 +14,8 @@ import (
 // A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
 // is the only one that waits in a queue. The second one has only those limits. If it is denied, the caller undoes the first.
 
-// Stage is the part of a Reservation for a caller that sees bodies. The zero value decides all limits at once.
+// Stage splits the decision of a request into two reservations, for a caller that sees bodies. The first is made at the
+// headers, and the second has the limits that need the body. The zero value decides all limits at once.
 type Stage struct {
 	// BodyFollows leaves the limits that need the body to a second reservation.
 	BodyFollows bool
@@ -22,7 +23,8 @@ type Stage struct {
 	// Expected is the usage to reserve. While it is nil, the limits that read the usage need the body.
 	Expected *request.Usage
 
-	// Stored means that the request only counts tokens, or reads what a model server has stored. Limits that count only usage do not apply.
+	// Stored means that the request runs no model: it only asks a model server to count tokens, or reads what the server has
+	// stored. Limits that count only a model's usage do not apply.
 	Stored bool
 
 	// Later has the limits for the second reservation, and Skipped the counters that Stored has left out. Reserve sets both.
@@ -33,7 +35,7 @@ type Stage struct {
 	earlier []request.Verdict // of the first reservation
 	counted []int32           // the groups for which it has counted the call
 
-	asked map[limit.Key]limit.Amount // see lastTokens
+	asked map[limit.Key]limit.Amount // the tokens that earlier attempts have asked each counter's owner for
 }
 
 // ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
@@ -61,12 +63,13 @@ func sameLimit(a, b *request.Quota) bool {
 // defers reports whether a second reservation will follow. The Stage may be nil.
 func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later) > 0 }
 
-// selectMatches removes the matches that belong to the other reservation, and reports whether any are left.
+// selectMatches keeps the matches that are decided at this stage, either at the headers or with the body, and reports whether
+// there are any.
 func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
-	if !st.second {
+	if !st.second { // forget the results of an earlier attempt
 		st.Later = nil
 		st.Skipped = nil
-		st.counted = nil // of an earlier attempt
+		st.counted = nil
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
@@ -83,9 +86,11 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	return len(kept) > 0
 }
 
-// inFirst reports whether a match is part of the first reservation. A budget that seems used up is part of both: the
-// first one only asks whether a token is left, so that a client without any neither waits nor sends its body. To ask for
-// every request would lease single tokens to all nodes, and each of those could admit a request beyond the budget.
+// inFirst reports whether a match is decided at the headers, and notes in st the limits that are postponed or skipped.
+//
+// A budget that seems used up is checked both at the headers and with the body. The first check only asks whether a token is
+// left, so that a client without any neither waits nor sends its body. Checking every request in that way would lease single
+// tokens to all nodes, and each of those could admit a request beyond the budget.
 func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
 	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	switch {
@@ -133,8 +138,8 @@ func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) 
 	return left
 }
 
-// endSecond adds the verdicts of the first reservation to the answer of the second one. It also counts a denial for the
-// groups whose call the first one has counted.
+// endSecond adds the verdicts made at the headers to the answer of the second reservation, so that it covers all limits. It
+// also adds a denial to the statistics of the policies that had already counted the request at the headers.
 func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 	open := slices.Clone(st.counted)
 	for i := range s.matched {

@@ -21,21 +21,24 @@ func (e *Engine) Seed() gossip.Seed {
 	return e.gossip.Seed()
 }
 
-// Keys is Seed, and also returns how often the value of the seed has changed. Each change clears the records.
+// Keys returns the pool's hash seed, and how often its value has changed at this node. Each change gives all counters new
+// keys, and clears the records.
 func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.Seed(), e.clears
 }
 
-// KeepSeed tells a node without a view that it has stored usage under its seed, see gossip.Node.KeepSeed.
+// KeepSeed tells the node that it has stored usage under its hash seed, which another seed would make useless. It then
+// refuses a younger seed, unless that is established, see EstablishSeed. Call it before the first SetView.
 func (e *Engine) KeepSeed() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.KeepSeed()
 }
 
-// EstablishSeed tells a node that its pool has stored usage for a long time, see gossip.Node.Establish.
+// EstablishSeed tells the node that its pool has stored usage under its hash seed for a long time. A joining node then adopts
+// this seed even if it has stored usage under another one, unless that is established too.
 func (e *Engine) EstablishSeed(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -49,7 +52,8 @@ func (e *Engine) FoundRunningPool() bool {
 	return e.gossip.FoundRunningPool()
 }
 
-// CurrentRecordRule is RecordRule for a counter that was charged under an earlier policy, whose variant may be gone.
+// CurrentRecordRule returns the present rule for the record of a counter that was charged under an earlier policy, or nil if
+// the limit has no records now. If the counter's override is gone, it uses the limit's rate with the longest period.
 func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,12 +16,13 @@ const (
 	// above the time in which all nodes notice, and above the 2 s that record.Node.Raise looks back.
 	cutOverDelay = 2500 * limit.Millisecond
 
-	// missingOldTime is how long an unreachable node of an earlier release delays that. Smaller: its usage may
-	// count twice when it returns.
+	// missingOldTime is how long the pool waits for an unreachable node of an earlier release before it begins to record.
+	// Smaller: that node's usage may count twice when it returns.
 	missingOldTime = 10 * limit.Minute
 )
 
-// upgradeProgress is the progress of a pool with nodes of earlier releases.
+// upgradeProgress tracks the nodes of releases without usage records. While a pool has such nodes, it is mixed, and counts
+// without records. The cut-over is the time at which it begins to use them.
 type upgradeProgress struct {
 	mixed     bool
 	old       []limit.NodeID // the nodes of earlier releases that are in the view
@@ -34,7 +35,8 @@ type upgradeProgress struct {
 	quietUntil limit.Instant // until then, late messages of package gossip about limits with records are ignored
 }
 
-// see notes the releases in a new view.
+// see finds the nodes in a new view whose release has no usage records, and sets the time at which the pool may begin to use
+// records.
 func (u *upgradeProgress) see(now limit.Instant, v *pool.View) {
 	if u.reachable {
 		u.reachedAt = now
@@ -63,7 +65,8 @@ func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
 	return u.reachable || u.mixed && now < u.cutOverAt
 }
 
-// prepare reports whether the cut-over is near, and whether that has changed since the last call.
+// prepare reports whether the pool will begin to use records within cutOverDelay, and whether that answer has changed since
+// the last call.
 func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 	near = u.mixed && u.cutOverAt.Sub(now) <= cutOverDelay
 	changed = near != u.preparing
@@ -71,7 +74,8 @@ func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 	return near, changed
 }
 
-// ignoreLateGossip sets quietUntil, after some limits have got records.
+// ignoreLateGossip makes the node ignore, for cutOverDelay, gossip about limits that have just got records. Their usage has
+// moved to the records, so late messages about the old counters are outdated.
 func (u *upgradeProgress) ignoreLateGossip(now limit.Instant) { u.quietUntil = now.Add(cutOverDelay) }
 
 // followPeer notes that a peer sends records, and reports whether this node should begin to record at once. It does not

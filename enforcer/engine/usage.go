@@ -12,7 +12,8 @@ import (
 // The usage has tokens by limit, and also counts calls: each request once for each group of limits,
 // see policy.CompiledLimit.Group.
 
-// countUsage adds the decisions that the store has not counted to the usage, and to the bills.
+// countUsage adds a decided request to the usage statistics and the bills. The store counts the usage of its own counters, so
+// this counts that of the other backends.
 func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -78,7 +79,8 @@ func (s *scratch) billsUnlimited(i int) bool {
 	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
 }
 
-// noteBills is noteCharges for the bills. A hold gets a ticket of its own, which is settled like that of the counter.
+// noteBills notes in an admitted reservation its billed usage that no counter keeps. An estimate gets its own ticket, which
+// is settled like that of a counter. A final charge is noted only if the reservation may still be undone.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
 		m := &s.matched[i]

@@ -136,8 +136,9 @@ func (q *queues) checkLimits(now limit.Instant, s *scratch, w lease.Waiter) outc
 	return outcomeAdmitted
 }
 
-// probeRates writes the results of the limits that count tokens, and reports whether an owner has to answer first. As soon
-// as one bucket makes the request stop for tokens, the buckets of its other stops need no answer.
+// probeRates finds out, without charging, which limits on tokens would admit a request, and reports whether an owner has to
+// answer first. Once one Exact bucket with a queue denies, the request will queue at the owners of all such buckets, so their
+// answers are no longer needed.
 func (q *queues) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (pending bool) {
 	q.planStops(s)
 	pending = q.backends.probeRates(now, s, w)
@@ -153,11 +154,12 @@ func (q *queues) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (pend
 	return pending
 }
 
-// maxBeginnings bounds how often a request begins again. Only the first time is usual; the others need a change of the pool
-// or of the policy.
+// maxBeginnings bounds how often a queued request gives up its places and starts over. Once is usual; more takes a change of
+// the pool or of the policy.
 const maxBeginnings = 4
 
-// beginAgain makes a request give up all that it has, and come again at once.
+// beginAgain makes a queued request start over: it returns its slots, tokens and places, and wakes w for another attempt. The
+// outcome is denied if the caller cannot wait any longer.
 func (q *queues) beginAgain(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	q.giveUpAll(now, s)
 	s.turn.Beginnings++
@@ -181,8 +183,9 @@ func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
 	s.slotsReturned = true
 }
 
-// waitsAgain reports whether a denied request goes back to waiting, because another one has been faster after its turn. It
-// does not if the decision has charged a limit in spite of the denial, because the next one would do so again.
+// waitsAgain puts a request back into the queues if it had its turn, but was denied because another request took the tokens
+// or the slot first. It reports whether it did. It does not if a limit charges in spite of the denial, because the next
+// attempt would charge that limit again.
 func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	if s.turn == nil || s.turn.Stage != queueing.Passed || holdWaiter(w) == nil {
 		return false
@@ -222,7 +225,8 @@ func (q *queues) chargesAlways(r *matchResult) bool {
 	return params.ChargesAlways()
 }
 
-// end counts how the wait of a decided request has ended, or that it could not wait.
+// end takes a decided request out of all queues, and notes for their statistics how its wait has ended, or that it could not
+// wait.
 func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 	end := queueing.Served
 	for i, r := range s.counters {

@@ -11,7 +11,7 @@ import (
 
 // This file turns the stops of a waiting request into Asks, see wait.go.
 
-// holdFor returns the ID for a new stop at the limit of a match.
+// holdFor returns the hold ID under which a request waits at the owner of match i: that of its slot, or a new one for tokens.
 func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
 	r := &s.results[i]
 	if r.kind == ruleset.InFlight {
@@ -20,7 +20,8 @@ func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
 	return limit.Key(hold.Slot(s.exact[r.index].ID.Key, b.waiting.NewNumber()))
 }
 
-// askOfStop returns the operation and the identity of the Ask that a stop is making.
+// askOfStop returns the operation and the IDs of a waiting request's message to an owner. At its last stop, the request takes
+// the slot or tokens at once. At earlier stops it only waits for its turn, and takes them later.
 func askOfStop(stop *queueing.Stop) hold.Ask {
 	a := hold.Ask{Op: hold.Count, Hold: hold.ID(stop.Hold)}
 	switch {

@@ -11,8 +11,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// planStops lists in s.stopPlan the matches at whose owners a request stops, in their order. It tells the backends which tokens
-// come from there.
+// planStops lists in s.stopPlan the matches for which a request must queue at an owner. All requests use the same order, so
+// no two can block each other. It marks the matches whose tokens come from such a queue, so that their backend does not
+// charge them again.
 func (q *queues) planStops(s *scratch) {
 	s.stopPlan = s.stopPlan[:0]
 	for i, r := range s.counters {
@@ -33,7 +34,9 @@ func (q *queues) planStops(s *scratch) {
 	}
 }
 
-// onlyStop selects one stop of the plan, for a pool with an earlier release: such an owner keeps nothing for a request.
+// onlyStop picks the one match at which a request queues while the pool has an earlier release, whose owners cannot set
+// anything aside while a request waits elsewhere. It prefers the limit that was last found full, and otherwise takes the last
+// one planned.
 func onlyStop(s *scratch) int {
 	for _, i := range s.stopPlan {
 		if s.matched[i].Limit == s.turn.FullLimit {
@@ -43,7 +46,8 @@ func onlyStop(s *scratch) int {
 	return s.stopPlan[len(s.stopPlan)-1]
 }
 
-// rankOf orders the stops. Tokens come before slots, because they lose nothing while they are kept.
+// rankOf returns the sort key for the stop of match i. Limits of one client come before those that all clients share. Within
+// each, tokens come before slots, because a slot that is set aside sits idle, and tokens lose nothing.
 func rankOf(s *scratch, i int) (rank int) {
 	meter := s.meterOf(&s.matched[i])
 	if meter.ForAll {
@@ -169,8 +173,8 @@ func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) o
 	return outcome
 }
 
-// stopAsking prepares a request for a decision without its queues. That decision takes no tokens from them, but it asks for
-// the same slots.
+// stopAsking takes a request out of the owners' queues for tokens, before it is decided without waiting. Its stops for slots
+// stay, because that decision asks for the same slots.
 func (q *queues) stopAsking(now limit.Instant, turn *queueing.Turn) {
 	for i := range turn.Stops {
 		if stop := &turn.Stops[i]; !stop.ForSlot {
