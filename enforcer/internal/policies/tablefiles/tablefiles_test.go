@@ -1,0 +1,55 @@
+package tablefiles
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/table/tablefile"
+)
+
+func TestASuspiciousExportNeedsApproval(t *testing.T) {
+	const first, short = "id,quota\na,1\nb,1\nc,1\n", "id,quota\na,2\n"
+	for name, c := range map[string]struct{ next, approved, problem, quota string }{
+		"a good export":      {next: "id,quota\na,2\nb,2\n", quota: "2"},
+		"most rows are gone": {next: short, problem: "lacks 2 of the 3 rows", quota: "1"},
+		"a column is gone":   {next: "id,other\na,2\nb,2\n", problem: "lacks the columns", quota: "1"},
+		"a truncated row":    {next: "id,quota\na,2\nb,2", problem: "ends within a row", quota: "1"},
+		"only zeros":         {next: "id,quota\na,0\nb,0\n", problem: "values other than 0", quota: "1"},
+		"approved":           {next: short, approved: short, quota: "2"},
+		"a stale approval":   {next: short, approved: first, problem: "lacks 2 of the 3 rows", quota: "1"},
+	} {
+		file := tablefile.File{Table: table.Name{Namespace: "shop", Name: "plans"}, Key: "id", Path: filepath.Join(t.TempDir(), "plans.csv")}
+		write(t, file.Path, first)
+		f, err := Open(t.Context(), []tablefile.File{file}, Options{
+			Tables: new(table.Set), Log: slog.New(slog.DiscardHandler),
+			MaxBytes: func(string) int64 { return 1 << 30 }, Changing: func(table.Name, *table.Table, *table.Table) {},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Want(map[table.Name]table.Reads{file.Table: {Columns: []string{"quota"}}})
+		write(t, file.Path, c.next)
+		if c.approved != "" {
+			write(t, file.Path+".force", fmt.Sprintf("%x  plans.csv\n", sha256.Sum256([]byte(c.approved))))
+		}
+		if err := f.load(t.Context(), 0); (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
+			t.Errorf("%s: got the error %v, want %q", name, err, c.problem)
+		}
+		if row, _ := f.Tables.Of(file.Table).Load().Find("a"); row.Get("quota") != c.quota {
+			t.Errorf("%s: the quota in force is %q, want %q", name, row.Get("quota"), c.quota)
+		}
+	}
+}
+
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
