@@ -2,8 +2,10 @@ package enforcer
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"sync"
+	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -105,4 +107,16 @@ func (e *Enforcer) explainer(frontend string) func(*request.Request, *request.An
 			e.denials.Record(req, ans, id)
 		}
 	}
+}
+
+// logEvent logs a start, a stop or a change of the pool. With a denial log it ignores the level, because kubectl sluice why
+// needs these lines to tell whether logs are missing.
+func (e *Enforcer) logEvent(message string, args ...any) {
+	if e.opts.DenialLog == 0 {
+		e.opts.Log.Info(message, args...)
+		return
+	}
+	line := slog.NewRecord(time.Now(), slog.LevelInfo, message, 0)
+	line.Add(args...)
+	_ = e.opts.Log.Handler().Handle(context.Background(), line) // there is no other place to report it
 }

@@ -68,6 +68,7 @@ func TestTheLogShowsWhatASearchMayMiss(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		from := time.Now().Add(-time.Hour)
 		o, log := withLog(t, enforcer.Options{DenialLog: 1})
+		o.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
 		writePolicy(t, o.Policies, strings.ReplaceAll(perHour(2), "['x-api-key']", "['x-api-key'] + '!'"))
 		e := start(t, o)
 		e.check("web", "alice", 3)

@@ -65,7 +65,7 @@ func (e *Enforcer) setView(v membership.View) {
 			othersServe = othersServe || !m.Guest
 		}
 	}
-	e.opts.Log.Info("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected)
+	e.logEvent("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected, "node", e.opts.Node) // a search reads up to the node
 	e.enforcers.Store(&alive)
 	e.othersServe.Store(othersServe)
 	e.peerData.SetView(v)

@@ -23,7 +23,7 @@ import (
 // and returns nil. Streams of ext_proc with a slot can delay that by Options.DrainTime.
 func (e *Enforcer) Run(ctx context.Context) error {
 	a := e.Addresses()
-	e.opts.Log.Info("starting", "node", e.opts.Node, "version", e.opts.Version, "rls", a.RLS, "http", a.HTTP, "gossip", a.Gossip, "admin", a.Admin)
+	e.logEvent("starting", "node", e.opts.Node, "version", e.opts.Version, "rls", a.RLS, "http", a.HTTP, "gossip", a.Gossip, "admin", a.Admin)
 
 	if e.membership == nil { // without peers there is nothing to wait for
 		e.engine.SetView(e.clock.Now(), gossip.View{Expected: 1})
@@ -70,7 +70,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	e.leave(background)
 	stop()
 	err := errors.Join(e.admin.Close(), g.Wait(), e.storage.stop(e.clock.Now()))
-	e.opts.Log.Info("stopped", "node", e.opts.Node)
+	e.logEvent("stopped", "node", e.opts.Node)
 	return err
 }
 

@@ -16,7 +16,7 @@ func parseTime(text string, now time.Time) (_ time.Time, isDay bool, _ error) {
 	if t, ok := parseInstant(strings.ToLower(trimmed), now); ok {
 		return t, false, nil
 	}
-	rest, zone := cutZone(strings.Replace(trimmed, "noon", "12:00", 1), now)
+	rest, zone := cutZone(clockWords.Replace(trimmed), now)
 	now = now.In(zone)
 	rest, clock, hasClock := cutClock(strings.ToLower(rest))
 	rest = strings.Join(strings.Fields(fillers.ReplaceAllString(rest, "$1 ")), " ")
@@ -33,6 +33,7 @@ func parseTime(text string, now time.Time) (_ time.Time, isDay bool, _ error) {
 }
 
 var (
+	clockWords  = strings.NewReplacer("noon", "12:00", "a.m.", "am", "p.m.", "pm")
 	dateHeader  = regexp.MustCompile(`(?i)^[<\s]*date:|[\[\]]`)
 	fillers     = regexp.MustCompile(`(\d)(?:st|nd|rd|th)\b|\b(?:at|on|of|last|around)\b|[,@]`)
 	unixTime    = regexp.MustCompile(`^@?(\d{10})(\.\d+|\d{3}|\d{6}|\d{9})?$`)
@@ -41,7 +42,7 @@ var (
 	daysAgo     = regexp.MustCompile(`^(\d{1,4}) ?d(?:ays?)? ago$`)
 	clockTime   = regexp.MustCompile(`(^|\s|\dt|\d{4}:)(\d\d?(?:(?::\d\d){1,2}(?:[.,]\d+)?(?: ?[ap]m)?| ?[ap]m))\b`)
 	zoneOffset  = regexp.MustCompile(`(?i)(:\d\d(?:[.,]\d+)?|[ap]m) ?(?:z|(?:utc|gmt)?([+-])([01]?\d):?([0-5]\d)?)\b(?: \(.*\)| [a-z]{3,4}$)?`)
-	clockRange  = regexp.MustCompile(`^[^\d]*\d\d?:\d\d ?-\d\d?:\d\d$`) // looks like a time with an offset
+	clockRange  = regexp.MustCompile(`(^|\s)\d\d?:\d\d ?-\d\d?:\d\d$`) // looks like a time with an offset
 	weekdayWord = regexp.MustCompile(`^(mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?\b ?`)
 )
 

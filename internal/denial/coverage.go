@@ -37,8 +37,9 @@ type Coverage struct {
 	sources       map[Source]*sourceLog
 	starts, stops map[event]bool
 
-	expected  int             // the largest size that the pool should have had
-	addresses map[string]bool // of the enforcers that have reported its size
+	expected int               // the largest size that the pool should have had
+	views    map[string][]view // by the address of the enforcer that has logged them
+	unnamed  map[string]bool   // those of these addresses whose lines lack a name, as in release 0.4
 }
 
 // event is the start or the stop of an enforcer. Release 0.4 does not name the one that stops.
@@ -65,7 +66,10 @@ type nodeLog struct {
 
 // NewCoverage returns a Coverage without lines.
 func NewCoverage() *Coverage {
-	return &Coverage{sources: map[Source]*sourceLog{}, starts: map[event]bool{}, stops: map[event]bool{}, addresses: map[string]bool{}}
+	return &Coverage{
+		sources: map[Source]*sourceLog{}, starts: map[event]bool{}, stops: map[event]bool{},
+		views: map[string][]view{}, unnamed: map[string]bool{},
+	}
 }
 
 // Add takes the next line of a source.
@@ -91,8 +95,9 @@ func (c *Coverage) Add(from Source, e Entry) {
 	case e.Message == poolChanged:
 		expected, _ := strconv.Atoi(e.Fields["expected"]) // 0 claims nothing
 		c.expected = max(c.expected, expected)
-		c.addresses[e.Fields["self"]] = true
-		node = ""
+		address := e.Fields["self"]
+		c.views[address] = append(c.views[address], viewOf(e))
+		c.unnamed[address] = c.unnamed[address] || node == ""
 	default:
 		node = "" // it may be that of a peer
 	}
@@ -131,7 +136,20 @@ func earlier(a, b time.Time) time.Time {
 // Gaps returns a sentence for each sign that the logs lack lines between two times. Show formats a time.
 func (c *Coverage) Gaps(from, to time.Time, show func(time.Time) string) (gaps []string) {
 	began := c.beginnings()
-	if have := max(len(began), len(c.addresses)); have < c.expected {
+	departures := c.departures()
+	absent := c.absentMembers(from, to, departures)
+	for _, node := range absent {
+		gaps = append(gaps, node+" was in the pool, but has no line in the logs: add its log")
+	}
+	stops := inOrder(c.stops)
+	crashes := slices.DeleteFunc(departures, func(e event) bool { return slices.ContainsFunc(stops, e.isSameEnd) })
+	for _, e := range crashes {
+		if e.at.After(from) && e.at.Before(to.Add(noticeTime)) && !slices.Contains(absent, e.node) {
+			gaps = append(gaps, fmt.Sprintf("%s left the pool at %s, but its log has no stop: add its later lines, unless it crashed and lost its last %v",
+				e.node, show(e.at), Interval))
+		}
+	}
+	if have := max(len(began), len(c.views)); have+len(absent) < c.expected {
 		gaps = append(gaps, fmt.Sprintf("the pool had %d enforcers, but the logs are from %d: add those of the others", c.expected, have))
 	}
 	started := map[string]bool{}
@@ -143,7 +161,7 @@ func (c *Coverage) Gaps(from, to time.Time, show func(time.Time) string) (gaps [
 			gaps = append(gaps, fmt.Sprintf("the log of %s lacks its start, and begins at %s: add its earlier lines", node, show(began[node])))
 		}
 	}
-	return slices.Concat(gaps, c.replacementGaps(from, to, show), c.cutExports(started))
+	return slices.Concat(gaps, c.replacementGaps(from, to, crashes, show), c.cutExports(started))
 }
 
 // beginnings returns the time from which the logs have the lines of each enforcer.
@@ -164,17 +182,20 @@ func (c *Coverage) beginnings() map[string]time.Time {
 	return all
 }
 
-// replacementGaps pairs each start with a stop at about the same time. One without a partner hints at a pod whose log is missing.
-func (c *Coverage) replacementGaps(from, to time.Time, show func(time.Time) string) (gaps []string) {
+// replacementGaps pairs each start with a stop or a crash at about the same time. One without a partner hints at a pod whose log is missing.
+func (c *Coverage) replacementGaps(from, to time.Time, crashes []event, show func(time.Time) string) (gaps []string) {
 	stops := inOrder(c.stops)
 	for _, start := range inOrder(c.starts) {
 		if start.at.Before(from) { // it had no pod to replace in the time of interest
 			continue
 		}
 		partner := slices.IndexFunc(stops, start.replaces)
+		crash := slices.IndexFunc(crashes, func(e event) bool { return start.replaces(e) && c.hasLinesBefore(e) })
 		switch {
 		case partner >= 0:
 			stops = slices.Delete(stops, partner, partner+1)
+		case crash >= 0:
+			crashes = slices.Delete(crashes, crash, crash+1)
 		case !c.hasLinesBefore(start):
 			gaps = append(gaps, fmt.Sprintf("%s started only at %s: add the log of the pod that it replaced, or of kubectl logs --previous",
 				start.node, show(start.at)))
@@ -202,9 +223,9 @@ func inOrder(events map[event]bool) []event {
 	return slices.SortedFunc(maps.Keys(events), func(a, b event) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.node, b.node)) })
 }
 
-func (c *Coverage) hasLinesBefore(start event) bool {
+func (c *Coverage) hasLinesBefore(e event) bool {
 	for _, s := range c.sources {
-		if n := s.nodes[start.node]; n != nil && n.began.Before(start.at) {
+		if n := s.nodes[e.node]; n != nil && n.began.Before(e.at) {
 			return true
 		}
 	}

@@ -55,3 +55,35 @@ func TestGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestGapsThatOtherMembersReveal(t *testing.T) {
+	line := func(clock, rest string) string {
+		return fmt.Sprintf("time=%sT%s:00Z level=INFO msg=%s\n", noon.Format(time.DateOnly), clock, rest)
+	}
+	sees := func(clock, state string) string {
+		return line(clock, `"pool changed" self=a:1 members="[{Name:b Address:b:1 State:`+state+` Zone: Guest:false}]" node=a`)
+	}
+	ofA := line("09:00", "starting node=a") + sees("09:01", "Alive")
+	ofBoth := ofA + line("09:00", "starting node=b")
+	inJSON := `{"time":"` + noon.Add(time.Minute).Format(time.RFC3339) + `","msg":"pool changed","node":"a","self":"a:1",` +
+		`"members":[{"Name":"b","Address":"b:1","State":2,"Guest":false}]}`
+	for name, c := range map[string]struct{ log, want string }{
+		"whole logs":                  {ofBoth, ""},
+		"a missing pod":               {ofA, "b was in the pool"},
+		"a pod that left earlier":     {ofA + sees("10:00", "Unreachable"), ""},
+		"a crash":                     {ofBoth + sees("12:30", "Unreachable"), "b left the pool"},
+		"a crash in JSON":             {ofBoth + inJSON, "b left the pool"},
+		"a later crash and a new pod": {ofBoth + sees("15:00", "Unreachable") + line("15:01", "starting node=c"), ""},
+		"a rollout":                   {ofBoth + line("12:29", "starting node=c") + line("12:30", "stopped node=b") + sees("12:30", "Unreachable"), ""},
+	} {
+		coverage := NewCoverage()
+		s := Scanner{Found: func(e Entry) { coverage.Add(Source{}, e) }, Damaged: func(_ int, err error) { t.Error(err) }}
+		for text := range strings.SplitSeq(c.log, "\n") {
+			s.Line(text)
+		}
+		got := coverage.Gaps(noon, noon.Add(time.Hour), time.Time.String)
+		if len(got) != min(1, len(c.want)) || !strings.Contains(fmt.Sprint(got), c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -3,7 +3,9 @@ package denial
 import (
 	"crypto/sha256"
 	"fmt"
+	"net"
 	"net/netip"
+	"net/url"
 	"regexp"
 	"strings"
 )
@@ -16,8 +18,13 @@ const searchable = `(request|source|route|jwt|descriptor)(\.\w+)*(\[['"][^'"]*['
 
 var isSearchable = regexp.MustCompile(`^\s*(` + searchable + `|sha256\(` + searchable + `\))\s*$`).MatchString
 
+// hashesCredentials matches a key that may include a password, which the user who searches does not know.
+var hashesCredentials = regexp.MustCompile(`(?i)sha256\(.*authorization`).MatchString
+
 // IsComputed reports whether the expression of a key changes the client's value in a way that a search cannot repeat.
-func IsComputed(expression string) bool { return !isSearchable(expression) }
+func IsComputed(expression string) bool {
+	return !isSearchable(expression) || hashesCredentials(expression)
+}
 
 // wanted is a part of the key in a Question.
 type wanted struct {
@@ -44,9 +51,13 @@ func wantedOf(part string) wanted {
 	return w
 }
 
+// isHostAndPort does not match a key such as user:42.
+var isHostAndPort = regexp.MustCompile(`[.\]].*:\d+$`).MatchString
+
 var asciiLetters = regexp.MustCompile(`[A-Za-z]+`)
 
 func lowerASCII(text string) string { return asciiLetters.ReplaceAllStringFunc(text, strings.ToLower) }
+
 func upperASCII(text string) string { return asciiLetters.ReplaceAllStringFunc(text, strings.ToUpper) }
 
 // matches reports whether a hash is that of the part in any spelling.
@@ -59,9 +70,25 @@ func (w wanted) matchesExactly(hash string) bool {
 	return w.hashes[hash] || w.prefix != "" && strings.HasPrefix(hash, w.prefix)
 }
 
-// formsOf returns the keys that a limit may make of a value: a token has a scheme in its header, and an address is in networks.
+// schemes are the usual words before a token in the header Authorization.
+var schemes = []string{"Bearer", "bearer", "Basic", "Token", "token", "ApiKey", "Api-Key", "Key"}
+
+// formsOf returns the keys that a limit may make of a value. A token has a scheme in its header, an enforcer decodes the parts
+// of a URL and drops a port, and an address is in networks.
 func formsOf(part string) []string {
-	forms := []string{part, "Bearer " + part}
+	forms := []string{part}
+	for _, scheme := range schemes {
+		forms = append(forms, scheme+" "+part)
+	}
+	for _, unescape := range []func(string) (string, error){url.PathUnescape, url.QueryUnescape} {
+		if decoded, err := unescape(part); err == nil {
+			forms = append(forms, decoded)
+		}
+	}
+	if host, _, err := net.SplitHostPort(part); err == nil && isHostAndPort(part) {
+		part = host
+		forms = append(forms, host)
+	}
 	if address, err := netip.ParseAddr(part); err == nil {
 		address = address.Unmap().WithZone("")
 		forms = append(forms, address.String())

@@ -181,6 +181,9 @@ func (s *Scanner) object(object map[string]any, outerTime string, wrappers int) 
 			fields[name] = fmt.Sprint(value)
 		}
 	}
+	if members, ok := object["members"].([]any); ok {
+		fields["members"] = membersAsText(members)
+	}
 	fields["time"] = cmp.Or(fields["time"], fields["timestamp"], fields["@timestamp"], outerTime)
 	if message := messageOf(fields); message != "" {
 		s.entry(message, fields, wrappers)

@@ -83,10 +83,22 @@ func TestIsComputed(t *testing.T) {
 		"jwt['iss'] + jwt['sub']":                  true,
 		"request.path.split('/')[2]":               true,
 		"sha256(jwt['sub']).upperAscii()":          true,
+		"sha256(request.headers['authorization'])": true,
 		"row['account']":                           true,
 	} {
 		if got := IsComputed(expression); got != want {
 			t.Errorf("%s: %t, want %t", expression, got, want)
 		}
+	}
+}
+
+func TestAKeyIsFoundAsTheClientSentIt(t *testing.T) {
+	for sent, counted := range map[string]string{"a%40b": "a@b", "a+b": "a b", "shop.example:8443": "shop.example", "abc": "Token abc"} {
+		if !wantedOf(sent).matches(Hash(counted)) {
+			t.Errorf("%s does not find %s", sent, counted)
+		}
+	}
+	if wantedOf("user:42").matches(Hash("user")) {
+		t.Error("user:42 finds another client")
 	}
 }
