@@ -19,6 +19,16 @@ func logins(users, scripts int, agent string) string {
 	return log.String()
 }
 
+// impostors returns an hour in which 30 users load a file and log in. Scripts with their agent guess at all kinds of pace.
+func impostors() string {
+	var log strings.Builder
+	for i := range 30 {
+		log.WriteString(visit(i, chrome, 0, time.Hour, 1, "/style.css"))
+		log.WriteString(visit(1000+i, chrome, 0, time.Hour, 40+10*i, "/login"))
+	}
+	return log.String() + logins(30, 0, "")
+}
+
 func TestScriptsFarAboveEveryBrowserAreNotSpared(t *testing.T) {
 	for _, c := range []struct {
 		name, log string
@@ -30,6 +40,7 @@ func TestScriptsFarAboveEveryBrowserAreNotSpared(t *testing.T) {
 		{"one in a small log", logins(5, 1, "curl/8"), false, 6, "add --spare-scripts"},
 		{"the majority", logins(30, 60, "curl/8"), false, 6, "60 of 90 clients"},
 		{"with the agent of a browser", logins(30, 60, chrome), false, 6, "60 of 90 clients"},
+		{"with that agent, and no gap to the users", impostors(), false, 6, "30 of 60 clients"},
 		{"customers", logins(30, 60, "curl/8"), true, 300, ""},
 		{"an API with a stray browser", logins(1, 60, "curl/8"), false, 300, "lower --untouched"},
 	} {

@@ -50,6 +50,7 @@ type habits struct {
 	asBrowser, asCrawler int64 // requests with such an agent
 	static               int64 // requests for static files
 	readRobots           bool
+	address              uint64 // the hash of the latest one
 }
 
 // observer notes the habits of clients.

@@ -105,6 +105,7 @@ type measurement struct {
 	keyless *client // all parts of its key are empty; may be nil
 
 	observer observer
+	visitors visitors
 	totals
 }
 
@@ -119,6 +120,7 @@ func newMeasurement(o *Options, snapshot *policy.Snapshot, log accesslog.Summary
 	p := &snapshot.Document.Policies[0]
 	return &measurement{
 		options: o, snapshot: snapshot, policy: p, limit: snapshot.Domain(p.Domain).Limits[0], log: log, byKey: map[limit.Key]*client{},
+		visitors: newVisitors(),
 	}
 }
 
@@ -150,6 +152,9 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader, count fun
 		if failed > 0 {
 			t.failed++
 		}
+		if len(charges) == 0 && isStatic(entry.HTTP.Path) && len(m.visitors.addresses) < m.options.MaxClients {
+			m.visitors.addresses[m.visitors.hash(entry.HTTP.Source)] = true
+		}
 		if len(charges) > 0 && entry.Status == http.StatusTooManyRequests {
 			t.logged429++
 		}
@@ -164,6 +169,7 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader, count fun
 // measure adds a request to the peaks and habits of its client.
 func (m *measurement) measure(c *client, e *accesslog.Entry) {
 	c.add(e.Time)
+	c.address = m.visitors.hash(e.HTTP.Source)
 	m.observer.observe(&c.habits, &e.HTTP)
 }
 
@@ -208,6 +214,7 @@ func (m *measurement) coveredPeriods() (n int) {
 func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Result, error) {
 	o := m.options
 	byPaths := classify(m.clients, m.observer.sawAgent)
+	m.visitors.markImpostors(m.clients)
 	sorted := sortedPeaks(m.clients)
 	covered := m.coveredPeriods()
 	ordinary, heavy := setAsideHeavy(m.clients, o)
