@@ -185,6 +185,7 @@ func TestAWrongTestDoesNotPass(t *testing.T) {
 func TestAStepThatMayPassByAccidentGetsAWarning(t *testing.T) {
 	const policy = `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop}, spec: {domain: web, limits: [
   {name: login, when: ["request.path == '/login'"], key: [source.address, "request.headers['x-user']"], rate: {requests: 5, per: 1m}},
+  {name: hash, when: ["request.path == '/hash'"], key: ["sha256(request.headers['x-user'])"], rate: {requests: 5, per: 1m}},
   {name: body, when: ["request.path == '/body'"], key: ["request.json['user']", "request.headers['content-type']"], rate: {requests: 5, per: 1m}},
   {name: proxy, when: ["request.path == '/proxy'"], key: ["request.headers['host']", "request.headers['x-forwarded-for']"], rate: {requests: 5, per: 1m}}]}}`
 	inFolderWith(t, map[string]string{"web.yaml": policy})
@@ -192,6 +193,8 @@ func TestAStepThatMayPassByAccidentGetsAWarning(t *testing.T) {
 		"request: {source: 10.1.2.3}, expect: {status: 200}":                  "a_test.yaml:3: step: no limit applies to GET example.com/ from 10.1.2.3",
 		"request: {source: 10.1.2.3}, expect: {outcome: not_limited}":         "",
 		"request: {path: /login, headers: {x-usr: a}}, expect: {status: 200}": "request.headers['x-user'] is empty in the key of shop/web/login",
+		"request: {path: /hash}, expect: {status: 200}":                       "request.headers['x-user'] is empty",
+		"request: {path: /hash, headers: {x-user: a}}, expect: {status: 200}": "",
 		"request: {path: /login}, expect: {emptyKey: true}":                   "",
 		"request: {path: /body, json: {usr: a}}, expect: {status: 200}":       "request.json['user'] is empty",
 		"request: {path: /body, json: {user: a}}, expect: {emptyKey: false}":  "",

@@ -111,6 +111,9 @@ func (s *suite) prepare(step *testfile.Step) error {
 	if s.FrontEnd != nil && s.FrontEnd.Name == "http-api" { // a program sends only the headers that it names
 		r.ProxyHeaders = nil
 	}
+	if s.FrontEnd != nil && s.FrontEnd.Name == "forward-auth" { // the proxy asks without the body
+		delete(r.ProxyHeaders, "content-length")
+	}
 	r.Fields.JWT = deliveredClaims(r.Fields.JWT, s.FrontEnd, isAttached(s.snapshot, r.Domain))
 	if e.Limit.Text != "" {
 		if l, err := completeName(&e.Limit, limits); err != nil {

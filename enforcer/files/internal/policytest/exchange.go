@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -150,12 +151,32 @@ func (n *node) emptyKey(x *exchange) string {
 			in.Descriptor = &x.req.Descriptors[c.Descriptor]
 		}
 		for _, key := range domain.Limits[at].Key {
-			if part, _ := key.Eval(&in); part == "" { // an enforcer takes a failure for empty too
-				return fmt.Sprintf("%s is empty in the key of %s", key.Source(), quotafields.FullName(c.Quota))
+			if empty := emptyPart(key, &in); empty != "" {
+				return fmt.Sprintf("%s is empty in the key of %s", empty, quotafields.FullName(c.Quota))
 			}
 		}
 	}
 	return ""
+}
+
+// emptyPart returns the expression of a key if its result is empty, or a value of the request that it reads in vain, or "".
+// With a condition, a key may expect some of its values to be missing, so it needs only one.
+func emptyPart(key *expression.String, in *expression.Input) string {
+	if part, _ := key.Eval(in); part == "" { // an enforcer takes a failure for empty too
+		return key.Source()
+	}
+	var missing []string
+	for _, l := range key.Lookups() {
+		if l.Name != "" && l.From != expression.Row && !l.Present(in) {
+			missing = append(missing, l.Variable())
+		}
+	}
+	source := key.Source()
+	hasAlternative := strings.Contains(source, "?") && len(missing) < len(key.Lookups())
+	if len(missing) == 0 || hasAlternative || strings.Contains(source, "anyCase") {
+		return ""
+	}
+	return missing[0]
 }
 
 // counts returns the balances of the limits that applied to a request. Its verdicts would lack the cost of the response.
