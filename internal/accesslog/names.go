@@ -65,7 +65,7 @@ var usualNames = []struct {
 	value, endings string
 	needed         bool // the example has the value even without a guess
 }{
-	{"time", "starttimestamp starttime requestcreationtime requesttimestamp timeiso8601 timelocal ^timestamp timestamp ^time ^ts datetime ^date", true},
+	{"time", "starttimestamp starttime requestcreationtime requesttimestamp requeststart requestedat requesttimeepoch timeiso8601 timelocal ^timestamp timestamp ^time ^ts datetime ^date", true},
 	{"client", "clientip remoteaddr remoteaddress remoteip sourceip clientaddress ^ip ^client", true},
 	{"request", "^request", false},
 	{"method", "method ^verb", false},
@@ -81,7 +81,11 @@ func (n names) exampleFlags() string {
 	var flags []string
 	original := slices.DeleteFunc(slices.Clone(n), func(name string) bool { return name == "@timestamp" || isIngestionTime(name) })
 	for _, usual := range usualNames {
-		switch name := cmp.Or(original.endingWith(usual.endings), n.endingWith(usual.endings)); {
+		name := cmp.Or(original.endingWith(usual.endings), n.endingWith(usual.endings))
+		if usual.value == "time" && slices.Contains(n, "requestTime") { // of AWS API Gateway; nginx's request_time is a duration
+			name = "requestTime"
+		}
+		switch {
 		case strings.ContainsFunc(name, func(r rune) bool { return !isWordRune(r) && !strings.ContainsRune("@._-", r) }):
 			flags = append(flags, "--field '"+usual.value+"="+strings.ReplaceAll(name, "'", `'\''`)+"'")
 		case name != "":

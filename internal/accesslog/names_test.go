@@ -13,6 +13,9 @@ func TestTheProposedTimeIsThatOfTheRequest(t *testing.T) {
 		"@timestamp timestamp":                "timestamp",
 		"@timestamp nginx.time_local":         "nginx.time_local",
 		"ingest_timestamp @timestamp":         "@timestamp",
+		"timestamp requestTime":               "requestTime",
+		"timestamp request_time":              "timestamp",
+		"@timestamp request_start":            "request_start",
 		"time request_creation_time":          "request_creation_time",
 		"EdgeEndTimestamp EdgeStartTimestamp": "EdgeStartTimestamp",
 	} {
