@@ -116,6 +116,9 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	case cost < 0:
 		h.refunded += refund(cost)
 		h.mustAsk = true
+		if !h.ownerFull {
+			h.denyUntil = 0
+		}
 		return Admitted
 	case h.held() > 0 && h.aboveOwnBurst() > 0 && h.leftInAll() < max(1, cost):
 		return Denied
@@ -405,7 +408,8 @@ func (h *holder) receiveFull(now limit.Instant, g *Grant) {
 
 // reading returns what a client learns about the counter.
 func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) decide.Reading {
-	r := decide.Reading{Remaining: min(h.leftInAll(), h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}
+	left := h.leftInAll().Sub(min(0, cost)) // the owner has not got a refund yet
+	r := decide.Reading{Remaining: min(left, h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}
 	switch {
 	case denied && cost > h.params.Burst():
 		r.Remaining = h.held()

@@ -66,3 +66,16 @@ func TestARefundWithoutAnAnswerCountsOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestARefundEndsADenialAtItsNode(t *testing.T) {
+	p, owner, other := refundPool(t)
+	owner.request(slowClient, 100)
+	other.request(slowClient, 30)
+	p.world.Run(20 * ms)
+	refund := other.request(slowClient, -30)
+	next := other.request(slowClient, 30)
+	p.world.Run(20 * ms)
+	if refund.charge.Reading.Remaining != 30 || next.charge.Outcome != lease.Admitted {
+		t.Errorf("the refund leaves %d tokens, and the next outcome is %d", refund.charge.Reading.Remaining, next.charge.Outcome)
+	}
+}

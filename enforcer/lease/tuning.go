@@ -239,7 +239,7 @@ const (
 	// of the period, which docs/sharing.md allows between clocks.
 	clockFraction = 16
 
-	// rescanBatch is how many ledgers of one shard a round checks after a change of the pool.
+	// rescanBatch is how many ledgers are checked at a time, under the lock of their shard, after a change of the pool.
 	// Larger: requests wait longer for the lock of the shard. Smaller: hand-overs last longer.
 	rescanBatch = 1024
 )
