@@ -143,6 +143,9 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 		Report: e.observer.Problem, Observe: e.observer.Latency.Observer("http"), Status: e.statusOf,
 	})
 	routes := func(w http.ResponseWriter, r *http.Request) { // a ServeMux would redirect the paths of forward auth
+		if e.stopping.Load() { // a call that meets the shutdown on a reused connection is lost
+			w.Header().Set("Connection", "close")
+		}
 		if r.URL.Path == "/json" {
 			e.rls.ServeHTTP(w, r)
 			return

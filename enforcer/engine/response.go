@@ -115,11 +115,15 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 // retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.
 const retryWhileHeld = limit.Second
 
-// shortenRetries lowers the wait of the limits with a response cost that deny only because of open holds.
+// shortenRetries lowers the wait of the limits that deny only because of open holds. It does so for response costs, and for a
+// reservation whose caller is willing to wait.
 func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if !m.ResponseCost || r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
+		if !m.ResponseCost && (s.turn == nil || !s.reservesFor(m)) {
+			continue
+		}
+		if r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
 			continue
 		}
 		b := e.records.Balance(now, m.Key, r.rule)

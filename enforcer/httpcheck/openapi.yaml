@@ -409,6 +409,7 @@ components:
         usage, and cost. Otherwise it keeps its estimate. Enforcers of earlier releases know only cost.
       properties:
         cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns only the slots, or cancels a hold that has none."}
+        cancel: {type: boolean, description: "Settles with a cost of 0, and returns the tokens even if the hold has slots."}
         costs: {type: object, additionalProperties: {type: integer, format: int64, minimum: 0}, description: "The cost for each limit, by POLICY/LIMIT."}
         response: {$ref: "#/components/schemas/Response"}
         usage: {$ref: "#/components/schemas/Usage"}

@@ -23,6 +23,7 @@ type Settlement struct {
 	Response *Response            `json:"response,omitempty"`
 	Usage    *Usage               `json:"usage,omitempty"`
 	Request  *requestjson.Request `json:"request,omitempty"`
+	Cancel   bool                 `json:"cancel,omitempty"`
 }
 
 // Response is the response in a Settlement.
@@ -50,12 +51,15 @@ const minStatus, maxStatus = 100, 599
 const maxUsage int64 = 1e15
 
 func (s *Settlement) isItemized() bool {
-	return s.Costs != nil || s.Response != nil || s.Usage != nil || s.Request != nil
+	return s.Costs != nil || s.Response != nil || s.Usage != nil || s.Request != nil || s.Cancel
 }
 
 // Parse checks a settlement, and returns it in the form that limits read. The error says what to send instead.
 func (s *Settlement) Parse() (*request.Settlement, error) {
-	out := &request.Settlement{Costs: make(map[string]limit.Amount, len(s.Costs)), Cost: (*limit.Amount)(s.Cost)}
+	out := &request.Settlement{Costs: make(map[string]limit.Amount, len(s.Costs)), Cost: (*limit.Amount)(s.Cost), Cancel: s.Cancel}
+	if s.Cancel && s.Cost != nil && *s.Cost != 0 {
+		return nil, errors.New("cancel means a cost of 0: omit either cancel or cost")
+	}
 	if s.Cost != nil && *s.Cost < 0 {
 		return nil, errors.New("the cost is negative: send 0 or more, or omit it to keep the estimates")
 	}

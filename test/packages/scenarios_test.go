@@ -44,6 +44,8 @@ var scenarios = []struct {
 	{"lost answers", (*scene).lostAnswers},
 	{"a rollout", (*scene).rollout},
 	{"no enforcer", (*scene).noEnforcer},
+	{"no open files", (*scene).noFiles},
+	{"a quota that open holds fill", (*scene).heldQuota},
 	{"mistakes", (*scene).mistakes},
 	{"credentials", (*scene).credentials},
 }
@@ -133,6 +135,7 @@ func (s *scene) cancelledWait() {
 func (s *scene) settlement() {
 	estimate := func(work string) *worker { return s.start(job{Domain: "slot", Cost: 3, Wait: long, Work: work}) }
 	estimate(reports(s.t, `{"cost":1}`)).prints("admitted")
+	estimate(reports(s.t, `{"cost":0}`)).prints("admitted")
 	s.pool.awaitUsage(s.t, "slot", 1)
 	estimate(serve(s.t, http.NotFound)).prints("work failed")
 	estimate(reports(s.t, `{"costs":{"slot/misspelled":1}}`)).prints("admitted").logsOnce("slot/misspelled")
@@ -185,6 +188,7 @@ func (s *scene) noEnforcer() {
 	closed := "http://" + enforcertest.FreeAddress(s.t)
 	work := reports(s.t, `{"cost":1}`)
 	s.start(job{Domain: "slot", url: closed, Work: work, Parallel: 2}).prints("failed_open", "failed_open").logsOnce("no enforcer answers")
+	s.start(job{Domain: "quota", url: closed, Cost: -1}).prints("UnavailableError")
 	s.start(job{Domain: "slot", url: closed, FailOpen: new(false)}).prints("UnavailableError")
 	s.start(job{Domain: "slot", url: closed, Work: work, Wait: .2}).prints("UnavailableError")
 	s.start(job{Domain: "slot", url: closed, Work: work, Wait: .2, FailOpen: new(true)}).prints("failed_open")
@@ -200,6 +204,24 @@ func (s *scene) noEnforcer() {
 		fmt.Fprint(w, `{"status":503,"outcome":"denied","unavailable":true,"detail":"the limit cannot be checked"}`)
 	})
 	s.start(job{Domain: "slot", url: inMinority}).prints("UnavailableError")
+}
+
+// The clients of a server can cause that with idle connections.
+func (s *scene) noFiles() {
+	s.start(job{Domain: "quota", NoFiles: true}).prints("UnavailableError")
+}
+
+// The first hold may cost less than its estimate, so the second keeps asking.
+func (s *scene) heldQuota() {
+	s.occupy(job{Domain: "quota", Cost: 10})
+	var denials atomic.Int32
+	s.start(job{Domain: "quota", Wait: long, Work: reports(s.t, "{}"), url: s.through(func(_ string, status int) bool {
+		if status == http.StatusTooManyRequests {
+			denials.Add(1)
+		}
+		return false
+	})})
+	wait.Until(s.t, "the attempts", func() bool { return denials.Load() >= 3 })
 }
 
 func (s *scene) mistakes() {

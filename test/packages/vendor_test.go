@@ -84,6 +84,7 @@ func TestPackagesInRealTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) { shareVendor(t, p, &vendor{takes: takes}) })
 	}
 	t.Run("a flood does not fail open", func(t *testing.T) { flood(t, p) })
+	t.Run("a busy event loop gets its answers", func(t *testing.T) { busyLoop(t, p) })
 }
 
 // shareVendor lets workers in all forms call a vendor as fast as they may, also during a rollout. Half of them run batch jobs.
@@ -138,5 +139,21 @@ func flood(t *testing.T, p project) {
 		if results["admitted"] != 10 || results["failed_open"] > 0 {
 			t.Errorf("%s: %v, want 10 admitted and all others refused", f.name, results)
 		}
+	}
+}
+
+func busyLoop(t *testing.T, p project) {
+	const calls = 500
+	pool := startPool(t)
+	for _, f := range forms[1:] {
+		p.startJob(t, f, job{Domain: "quota", Key: f.name, Timeout: 1, Block: .3, url: pool.url}).prints("admitted")
+
+		// Of many equal calls, only some wait at the pool.
+		work := newSlowWork(t)
+		w := p.startJob(t, f, job{Domain: "slot", Key: f.name, Parallel: calls, Wait: long, Work: work.url, url: pool.url})
+		wait.Until(t, "the work", work.hasBegun)
+		pool.awaitWaiting(t, 32)
+		w.signal(os.Kill)
+		pool.awaitWaiting(t, 0)
 	}
 }

@@ -43,6 +43,10 @@ type job struct {
 	// Work is a URL to get inside a hold. Its answer is the report. Without it, the driver only checks.
 	Work string
 
+	// NoFiles uses up all open files before the calls. Block stalls the event loop for that long, in each of its first turns.
+	NoFiles bool
+	Block   float64
+
 	url, tokenFile string
 }
 

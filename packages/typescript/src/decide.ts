@@ -1,10 +1,11 @@
+import { setMaxListeners } from "node:events";
+import { inspect } from "node:util";
 import { DeniedError, RejectedError, UnavailableError, UnknownDomainError } from "./errors.js";
 import type { Answer, Pool, Result } from "./pool.js";
-import { Backoff, formatDuration, parseDuration } from "./time.js";
+import { Backoff, formatDuration, longestTimerMs, parseDuration } from "./time.js";
 import type { CheckOptions, Decision, Request } from "./types.js";
 
 const longestWaitMs = 60_000; // of one attempt; no limit allows more
-const longestTimerMs = 2 ** 31 - 1;
 const maxFailures = 3; // of a call that does not wait
 
 /** A check or a reservation. It is repeated only if it has certainly charged nothing. */
@@ -24,9 +25,9 @@ export class Decide {
   constructor(pool: Pool, domain: string, options: CheckOptions) {
     const { cost = 1, waitMs = 0, failOpen, signal, ...request } = options;
     if (typeof waitMs !== "number" || !(waitMs >= 0 && waitMs <= longestTimerMs)) {
-      throw new RangeError(`waitMs is ${waitMs}: pass a number of milliseconds, up to 24 days`);
+      throw new RangeError(`waitMs is ${inspect(waitMs)}: pass a number of milliseconds, up to 24 days`);
     }
-    if (!Number.isSafeInteger(cost)) throw new RangeError(`cost is ${cost}: pass a whole number`);
+    if (!Number.isSafeInteger(cost)) throw new RangeError(`cost is ${inspect(cost)}: pass a whole number`);
     if ("wait" in request || "timeout" in request) {
       throw new TypeError("the options have wait or timeout: pass waitMs or expiresAfterMs instead");
     }
@@ -35,13 +36,21 @@ export class Decide {
     this.request = request;
     this.cost = cost;
     this.#waits = waitMs > 0;
-    this.#failsOpen = failOpen ?? !this.#waits;
+    this.#failsOpen = failOpen ?? (!this.#waits && cost >= 0);
     this.#signal = signal;
+    if (signal) setMaxListeners(0, signal); // many calls may share it
     this.#backoff = new Backoff(waitMs || pool.timeoutMs, signal);
   }
 
-  run(action: "check" | "reserve", fields: object = {}): Promise<Decision> {
-    if (this.#waits) return this.#ask(action, fields);
+  async run(action: "check" | "reserve", fields: object = {}): Promise<Decision> {
+    if (this.#waits) {
+      const identity = [action, this.domain, this.request];
+      const decision = await this.pool.inLine(identity, this.#backoff.leftMs, this.#signal, () =>
+        this.#ask(action, fields),
+      );
+      if (decision) return decision;
+      // The wait is over, but only the pool knows which limit is to blame.
+    }
     return this.pool.inTurn(async () => {
       // Otherwise the queue would only grow in an outage.
       if (this.pool.isDown && this.#backoff.leftMs === 0) {
@@ -103,7 +112,14 @@ export class Decide {
   }
 
   /** Returns whether to ask again. */
-  async #pauseAfterFailure({ failure, description }: Result): Promise<boolean> {
+  async #pauseAfterFailure({ failure, isOwnFault, description }: Result): Promise<boolean> {
+    if (isOwnFault) {
+      const problem = "this process is stalled, or has too many open files";
+      const repeats = this.#waits && failure === "not charged" && (await this.#backoff.pause());
+      if (!repeats) throw new UnavailableError(`${problem}: ${description}`, 503, { "retry-after": "1" });
+      this.pool.warnRarely(problem, description);
+      return true;
+    }
     this.#failures++;
     if (failure === "maybe charged") return false;
     if (this.#failures >= maxFailures) {

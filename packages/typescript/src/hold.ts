@@ -6,6 +6,7 @@ import type { Decision, Hold, Report, Request } from "./types.js";
 
 const renewalsPerLifetime = 3; // so that there is time for retries
 const settlePatienceMs = 10_000; // a pool replaces a crashed enforcer sooner
+const usageFields = ["input", "cachedInput", "cacheWrite", "output", "model"];
 
 /** A hold, with its renewals and its settlement. The work has begun, so failures are logged, not thrown. */
 export class Reservation implements Hold {
@@ -42,6 +43,8 @@ export class Reservation implements Hold {
     if (!Number.isSafeInteger(cost) || cost < 0) {
       throw new RangeError(`cost is ${cost}: pass a whole number from 0`);
     }
+    const unknown = Object.keys(report.usage ?? {}).find((name) => !usageFields.includes(name));
+    if (unknown) throw new TypeError(`usage has the field ${unknown}: use ${usageFields.join(", ")}`);
     this.#settlement = { ...this.#settlement, ...report, cost };
     // A cost expression may read the request too.
     if (report.usage || report.response) this.#settlement.request = this.#call.request;
@@ -80,11 +83,15 @@ export class Reservation implements Hold {
 
   async #settle(): Promise<void> {
     const patience = new Backoff(settlePatienceMs);
-    const { status, description } = await this.#update("settle", this.#settlement, patience);
-    if (status === 200) return;
-    this.#warn(`cannot be settled, so its estimate counts: ${description}`);
-    // The report is invalid, but the slots must return.
-    if (status === 400) await this.#update("settle", { cost: this.#call.cost }, patience);
+    const { cost } = this.#settlement;
+    const cancels = cost === 0 && this.#call.answer.slotTimeout; // 0 alone would return only the slots
+    const onlyCost = cancels ? { cost, cancel: true } : { cost };
+    let result = await this.#update("settle", { ...this.#settlement, ...onlyCost }, patience);
+    if (result.status === 400) {
+      this.#warn(`has an invalid report, so only the cost counts: ${result.description}`);
+      result = await this.#update("settle", onlyCost, patience); // the slots must return
+    }
+    if (result.status !== 200) this.#warn(`cannot be settled, so its estimate counts: ${result.description}`);
   }
 
   /** Renews or settles. Both are safe to repeat. */

@@ -1,6 +1,9 @@
-import { readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { devNull } from "node:os";
 import { Agent, buildConnector, request } from "undici";
 import { type DeniedError, RejectedError } from "./errors.js";
+import { Line } from "./line.js";
+import { longestTimerMs } from "./time.js";
 import type { ClientOptions } from "./types.js";
 
 const maxBody = 64 * 1024; // bytes that an enforcer accepts
@@ -11,6 +14,12 @@ const warningIntervalMs = 10_000;
  * would time out and fail open.
  */
 const maxParallel = 64;
+
+/** The equal calls that wait at the pool, each on a connection. Further ones wait in this process. */
+const maxWaiting = 32;
+
+/** A stopping enforcer closes its idle connections after a second. A call on one of them would be lost. */
+const keepAliveMs = 500;
 
 /** The JSON of an answer. It is empty for the error page of a proxy. */
 export interface Answer {
@@ -35,6 +44,11 @@ export interface Result {
   description: string;
   /** Set if no enforcer has decided the attempt. */
   failure?: "not charged" | "maybe charged";
+  /**
+   * Whether the attempt has failed because this process is overloaded. That is no outage, and the clients of
+   * this process can cause it. So it never fails open.
+   */
+  isOwnFault?: boolean;
 }
 
 class ConnectError extends Error {}
@@ -48,8 +62,8 @@ export class Pool {
   readonly #reused: Agent;
   readonly #unshared: Agent;
   readonly #warnedAt = new Map<string, number>();
-  readonly #queue: (() => void)[] = [];
-  #running = 0;
+  readonly #places = new Line(maxParallel);
+  readonly #lines = new Map<string, Line>();
   #failuresInARow = 0;
 
   constructor(options: ClientOptions) {
@@ -67,10 +81,10 @@ export class Pool {
     const connector = buildConnector({ ...options.tls, timeout: this.timeoutMs });
     const connect: buildConnector.connector = (target, done) =>
       connector(target, (error, socket) => {
-        if (error) done(new ConnectError(error.message || String(error)), null);
+        if (error) done(new ConnectError(error.message || String(error), { cause: error }), null);
         else done(null, socket);
       });
-    this.#reused = new Agent({ connect });
+    this.#reused = new Agent({ connect, keepAliveTimeout: keepAliveMs, keepAliveMaxTimeout: keepAliveMs });
     // A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is
     // sent, and the client could not tell whether it was charged.
     this.#unshared = new Agent({ connect, pipelining: 0 });
@@ -83,14 +97,32 @@ export class Pool {
 
   /** Runs a call once fewer than maxParallel others run. */
   async inTurn<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#running < maxParallel) this.#running++;
-    else await new Promise<void>((resolve) => this.#queue.push(resolve));
+    await this.#places.enter(longestTimerMs);
     try {
       return await call();
     } finally {
-      const next = this.#queue.shift();
-      if (next) next();
-      else this.#running--;
+      this.#places.leave();
+    }
+  }
+
+  /** Runs a call once fewer than maxWaiting with the same identity run. It returns nothing if that takes too long. */
+  async inLine<T>(
+    identity: object,
+    patienceMs: number,
+    signal: AbortSignal | undefined,
+    call: () => Promise<T>,
+  ): Promise<T | undefined> {
+    signal?.throwIfAborted();
+    const key = encode(identity);
+    const line = this.#lines.get(key) ?? new Line(maxWaiting);
+    this.#lines.set(key, line);
+    const hasPlace = await line.enter(patienceMs, signal);
+    if (!hasPlace) return undefined;
+    try {
+      return await call();
+    } finally {
+      line.leave();
+      if (line.isEmpty) this.#lines.delete(key);
     }
   }
 
@@ -109,6 +141,7 @@ export class Pool {
       headers["sluice-token"] = readFileSync(this.#tokenFile, "utf8").trim(); // the kubelet replaces the file
     }
     signal?.throwIfAborted();
+    const sentAt = performance.now();
     let result: Result;
     try {
       const response = await request(url, {
@@ -124,9 +157,13 @@ export class Pool {
     } catch (error) {
       signal?.throwIfAborted();
       const failure = error instanceof ConnectError ? "not charged" : "maybe charged";
-      result = { status: 0, headers: {}, answer: {}, description: String(error), failure };
+      // Only a stalled process overlooks both timeouts. The enforcer has then hung up on it.
+      const wasStalled =
+        !/Timeout/.test(String(error)) && performance.now() - sentAt > 2 * this.timeoutMs + waitMs;
+      const isOwnFault = error instanceof ConnectError ? lacksSockets(error.cause) : wasStalled;
+      result = { status: 0, headers: {}, answer: {}, description: String(error), failure, isOwnFault };
     }
-    this.#failuresInARow = result.failure ? this.#failuresInARow + 1 : 0;
+    this.#failuresInARow = result.failure && !result.isOwnFault ? this.#failuresInARow + 1 : 0;
     return result;
   }
 
@@ -136,6 +173,17 @@ export class Pool {
     this.#warnedAt.set(message, now);
     this.warn(`${message}: ${detail}`);
   }
+}
+
+/** Whether an attempt has failed because this process can open no more connections. */
+function lacksSockets(cause: unknown): boolean {
+  const causes = cause instanceof AggregateError ? [...cause.errors] : [cause];
+  try {
+    closeSync(openSync(devNull, "r")); // a failed lookup of a name does not tell its cause
+  } catch (error) {
+    causes.push(error);
+  }
+  return causes.some((error) => ["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"].includes(error?.code));
 }
 
 function encode(fields: object): string {

@@ -1,5 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 
+export const longestTimerMs = 2 ** 31 - 1;
+
 const firstPauseMs = 50;
 const longestPauseMs = 1000;
 

@@ -26,13 +26,13 @@ export interface Request {
 }
 
 export interface CheckOptions extends Request {
-  /** In tokens. The default is 1. */
+  /** In tokens. The default is 1, and a negative cost is a refund. */
   cost?: number;
   /** How long the request may wait for its turn. The default is 0. */
   waitMs?: number;
   /**
    * Whether the request passes if no enforcer answers, or no policy has the domain. By default it does,
-   * unless it may wait.
+   * unless it may wait or is a refund.
    */
   failOpen?: boolean;
   /** Ends the wait. The call then throws the signal's reason. */

@@ -2,8 +2,10 @@
 
 import asyncio
 import json
+import resource
 import signal
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -29,6 +31,16 @@ def printed_errors() -> Iterator[None]:
         print("work failed")
 
 
+def use_up_files() -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (3, 3))
+
+
+async def block_loop() -> None:
+    for _ in range(12):
+        time.sleep(job["Block"])  # noqa: ASYNC251
+        await asyncio.sleep(0)
+
+
 def finish(hold: Hold, response: httpx.Response) -> None:
     hold.report(**response.raise_for_status().json())
 
@@ -36,6 +48,9 @@ def finish(hold: Hold, response: httpx.Response) -> None:
 def run_blocking() -> None:
     limits = Client(timeout=job["Timeout"])
     web = httpx.Client(trust_env=False, timeout=None)
+    if job["NoFiles"]:
+        limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs
+        use_up_files()
     for _ in range(job["Repeat"] * job["Parallel"]):
         with printed_errors():
             if not job["Work"]:
@@ -59,9 +74,12 @@ async def call(limits: AsyncClient, web: httpx.AsyncClient) -> None:
 async def run_async() -> None:
     web = httpx.AsyncClient(trust_env=False, timeout=None)
     async with AsyncClient(timeout=job["Timeout"]) as limits:
+        if job["NoFiles"]:
+            await limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs
+            use_up_files()
         try:
             for _ in range(job["Repeat"]):
-                calls = asyncio.gather(*(call(limits, web) for _ in range(job["Parallel"])))
+                calls = asyncio.gather(block_loop(), *(call(limits, web) for _ in range(job["Parallel"])))
                 asyncio.get_running_loop().add_signal_handler(signal.SIGINT, calls.cancel)
                 await calls
         except asyncio.CancelledError:

@@ -1,6 +1,7 @@
 // Runs one job of worker_test.go, and prints a line for each call. SIGINT cancels the job.
 
-import { setTimeout } from "node:timers/promises";
+import { openSync } from "node:fs";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import { Client, DeniedError, type Hold, type Report, SluiceError } from "@sluice-dev/client";
 
 const job = JSON.parse(process.argv[2] ?? "");
@@ -13,7 +14,7 @@ const options = {
   cost: job.Cost,
   waitMs: job.Wait * 1000,
   failOpen: job.FailOpen ?? undefined,
-  signal: job.Parallel === 1 ? cancel.signal : undefined,
+  signal: cancel.signal,
 };
 
 class WorkError extends Error {}
@@ -42,6 +43,24 @@ async function call(): Promise<string> {
   }
 }
 
+function useUpFiles(): void {
+  process.stdout.write(""); // opens it
+  try {
+    for (;;) openSync("/dev/null", "r");
+  } catch {
+    // None is left.
+  }
+}
+
+async function blockLoop(): Promise<void> {
+  for (let i = 0; i < 12; i++) {
+    await setImmediate();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, job.Block * 1000);
+  }
+}
+
+if (job.NoFiles) useUpFiles();
+void blockLoop();
 for (let i = 0; i < job.Repeat; i++) {
   const results = await Promise.all(Array.from({ length: job.Parallel }, call));
   console.log(results.join("\n"));

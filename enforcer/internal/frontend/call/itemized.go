@@ -91,7 +91,9 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 		return nil, fmt.Errorf("%w; %w", err, ErrInvalidSettlement)
 	}
 	common := keepEstimate
-	if s.Cost != nil {
+	if s.Cancel {
+		common = 0
+	} else if s.Cost != nil {
 		common = holds.callerCost(*s.Cost)
 	}
 	return newSettle(e, holds, common, it.costs, random), nil

@@ -5,10 +5,12 @@ import ssl
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
+from weakref import WeakValueDictionary
 
 import httpx
 
-from ._call import REUSED, UNSHARED, Call, Pool, Result, is_failure
+from ._attempt import attempt
+from ._call import REUSED, Call, Pool, Result
 from ._decide import Decide
 from ._hold import Hold, Renew, Reservation, Settle
 from ._types import Decision, Request
@@ -16,6 +18,9 @@ from ._types import Decision, Request
 # The calls without a wait that run at once. Otherwise a flood would overload this process, and its calls
 # would time out and fail open.
 MAX_PARALLEL = 16
+
+# The equal calls that wait at the pool, each on a connection. Further ones wait in this process.
+MAX_WAITING = 32
 
 
 class AsyncClient:
@@ -30,11 +35,10 @@ class AsyncClient:
         tls: ssl.SSLContext | None = None,
     ) -> None:
         self._pool = Pool(url, token_file, timeout)
-        tls = tls or ssl.create_default_context()
-        self._reused = httpx.AsyncClient(verify=tls, trust_env=False, limits=REUSED)
-        self._unshared = httpx.AsyncClient(verify=tls, trust_env=False, limits=UNSHARED)
+        self._tls = tls or ssl.create_default_context()
+        self._reused = httpx.AsyncHTTPTransport(verify=self._tls, limits=REUSED)
         self._places = asyncio.Semaphore(MAX_PARALLEL)
-        self._failures_in_a_row = 0
+        self._lines: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
         self._settlements: set[asyncio.Task[None]] = set()
 
     async def check(
@@ -84,7 +88,6 @@ class AsyncClient:
         """Waits for the last settlements, and closes the connections."""
         await asyncio.gather(*self._settlements, return_exceptions=True)
         await self._reused.aclose()
-        await self._unshared.aclose()
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -94,10 +97,25 @@ class AsyncClient:
 
     async def _decide(self, call: Decide) -> None:
         if call.waits:
-            await self._run(call)
+            await self._decide_in_line(call)
+        else:
+            await self._decide_soon(call)
+
+    async def _decide_in_line(self, call: Decide) -> None:
+        line = self._lines.setdefault(call.identity(), asyncio.Semaphore(MAX_WAITING))
+        try:
+            await asyncio.wait_for(line.acquire(), call.time_left())
+        except asyncio.TimeoutError:
+            await self._decide_soon(call)  # the pool knows which limit is to blame
             return
+        try:
+            await self._run(call)
+        finally:
+            line.release()
+
+    async def _decide_soon(self, call: Decide) -> None:
         async with self._places:
-            is_outage = self._failures_in_a_row > MAX_PARALLEL
+            is_outage = self._pool.failures_in_a_row > MAX_PARALLEL
             if is_outage and call.time_left() == 0:  # otherwise the queue would only grow
                 call.give_up("the calls before this one have failed")
             else:
@@ -111,18 +129,14 @@ class AsyncClient:
     async def _run(self, call: Call) -> None:
         while True:
             result = await self._send(call)
-            if is_failure(result):
-                self._failures_in_a_row += 1
-            else:
-                self._failures_in_a_row = 0
             pause = call.read(result)
             if pause is None:
                 return
             await asyncio.sleep(pause)
 
     async def _send(self, call: Call) -> Result:
-        http = self._unshared if call.waits else self._reused
-        try:
-            return await http.send(call.request())
-        except httpx.TransportError as error:
-            return error
+        if not call.waits:
+            return await attempt(self._reused, call)
+        # Each call of a shared transport takes time in proportion to the open connections.
+        async with httpx.AsyncHTTPTransport(verify=self._tls) as own:
+            return await attempt(own, call)

@@ -52,10 +52,10 @@ class Client:
         Args:
             domain: The spec.domain of the policies.
             request: What their limits read.
-            cost: In tokens.
+            cost: In tokens. A negative cost is a refund.
             wait: The seconds that the request may wait for its turn.
             fail_open: Whether the request passes if no enforcer answers, or no policy has the domain.
-                By default it does, unless it may wait.
+                By default it does, unless it may wait or is a refund.
         """
         call = Decide(self._pool, domain, request, cost, wait, fail_open)
         self._run(call)

@@ -1,11 +1,13 @@
 """What all calls share. A call does no network I/O, so that both clients can run it."""
 
+import errno
 import json
 import logging
 import math
 import os
 import random
 import re
+import socket
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -24,11 +26,14 @@ FIRST_PAUSE = 0.05  # seconds
 LONGEST_PAUSE = 1.0
 WARNING_INTERVAL = 10.0
 
-REUSED = httpx.Limits(max_connections=None, max_keepalive_connections=32)
+# A stopping enforcer closes its idle connections after a second. A call on one of them would be lost.
+REUSED = httpx.Limits(max_connections=None, max_keepalive_connections=32, keepalive_expiry=0.5)
 
 # A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is sent,
 # and the client could not tell whether it was charged.
 UNSHARED = httpx.Limits(max_connections=None, max_keepalive_connections=0)
+
+SHORTAGES = {errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM}
 
 Result = httpx.Response | httpx.TransportError
 
@@ -43,11 +48,12 @@ class Pool:
         if not 0 < timeout < math.inf:
             raise ValueError(f"timeout is {timeout}: pass a positive number of seconds")
         self.timeout = timeout
+        self.failures_in_a_row = 0  # of calls that no enforcer has decided
         self._token_file = token_file or os.environ.get("SLUICE_TOKEN_FILE")
         self._warned_at: dict[str, float] = {}
 
     def request(self, action: str, subject: str, body: Mapping[str, Any], wait: float = 0) -> httpx.Request:
-        content = json.dumps(body, default=_plain_mapping).encode()
+        content = json.dumps(body, default=plain_mapping).encode()
         if len(content) > MAX_BODY:  # an enforcer may close the connection, which looks like an outage
             raise RejectedError(f"the call has over {MAX_BODY} bytes: send only what the limits read", 400)
         headers = {"Content-Type": "application/json"}
@@ -64,7 +70,7 @@ class Pool:
             log.warning("%s: %s", message, detail)
 
 
-def _plain_mapping(value: object) -> dict[Any, Any]:
+def plain_mapping(value: object) -> dict[Any, Any]:
     """Lets callers pass the headers of their web framework."""
     if not isinstance(value, Mapping):
         raise TypeError(f"the request has a value of type {type(value).__name__}: convert it to a string")
@@ -75,6 +81,7 @@ class Call(ABC):
     """One call, with its retries."""
 
     waits = False
+    attempt_wait = 0.0  # seconds that the latest attempt may spend in a queue
 
     def __init__(self, pool: Pool, patience: float) -> None:
         self.pool = pool
@@ -111,11 +118,22 @@ def body_of(response: httpx.Response) -> dict[str, Any]:
     return body if isinstance(body, dict) else {}
 
 
-def is_failure(result: Result) -> bool:
-    """Reports whether no enforcer has decided an attempt."""
-    if isinstance(result, httpx.TransportError):
+def lacks_sockets(error: BaseException) -> bool:
+    """Reports whether an attempt has failed because this process can open no more connections."""
+    try:
+        socket.socket().close()  # a failed lookup of a name does not tell its cause
+    except OSError as own:
+        error = own
+    return _is_shortage(error)
+
+
+def _is_shortage(error: BaseException | None) -> bool:
+    if error is None:
+        return False
+    if isinstance(error, OSError) and error.errno in SHORTAGES:
         return True
-    return result.status_code >= 500 and "outcome" not in body_of(result)
+    causes = getattr(error, "exceptions", [error.__cause__ or error.__context__])
+    return any(_is_shortage(cause) for cause in causes)
 
 
 def describe(result: Result) -> str:

@@ -1,13 +1,15 @@
 """Checks and reservations: when to ask again, and when to fail open."""
 
+import json
 import math
 import re
+import time
 from collections.abc import Mapping
 from typing import Any
 
 import httpx
 
-from ._call import Call, Pool, Result, body_of, describe, parse_duration
+from ._call import Call, Pool, Result, body_of, describe, lacks_sockets, parse_duration, plain_mapping
 from ._errors import DeniedError, RejectedError, UnavailableError, UnknownDomainError
 from ._types import Decision, Request
 
@@ -34,6 +36,8 @@ class Decide(Call):
     ) -> None:
         if not 0 <= wait < math.inf:
             raise ValueError(f"wait is {wait}: pass a number of seconds, or 0")
+        if not isinstance(cost, int):
+            raise TypeError(f"cost is {cost!r}: pass an int")
         self.fields = dict(request or {})
         for name in self.fields.keys() & {"cost", "wait", "timeout"}:
             raise ValueError(f"the request has the field {name}: use the arguments of the call instead")
@@ -42,21 +46,38 @@ class Decide(Call):
         self.cost = cost
         self.waits = wait > 0
         self.answer: Mapping[str, Any] = {}
-        self._fails_open = not self.waits if fail_open is None else fail_open
+        self._fails_open = (not self.waits and cost >= 0) if fail_open is None else fail_open
         self._expires_after = expires_after
         self._failures = 0
+        self._sent_at = 0.0
+
+    def identity(self) -> str:
+        """Returns a text that is the same for calls which certainly wait in the same queues."""
+        return json.dumps([self.domain, self.fields, self._expires_after], default=plain_mapping)
 
     def request(self) -> httpx.Request:
+        self._sent_at = time.monotonic()
         body = {**self.fields, "cost": self.cost}
-        wait = 0.0
         if self.waits:
-            wait = min(self.time_left(), LONGEST_WAIT)
-            body["wait"] = f"{wait:.3f}s"
+            self.attempt_wait = min(self.time_left(), LONGEST_WAIT)
+            body["wait"] = f"{self.attempt_wait:.3f}s"
         if self._expires_after is None:
-            return self.pool.request("check", self.domain, body, wait)
+            return self.pool.request("check", self.domain, body, self.attempt_wait)
         body["timeout"] = f"{self._expires_after:.3f}s"
         body["keepEstimate"] = True  # the work may have been done, although its worker has crashed
-        return self.pool.request("reserve", self.domain, body, wait)
+        return self.pool.request("reserve", self.domain, body, self.attempt_wait)
+
+    def _is_own_fault(self, result: Result) -> bool:
+        """Reports whether the latest attempt has failed because this process is overloaded.
+
+        That is no outage, and the clients of this process can cause it. So it never fails open.
+        """
+        if isinstance(result, httpx.ConnectError | httpx.ConnectTimeout):
+            return lacks_sockets(result)
+        if isinstance(result, httpx.Response | httpx.TimeoutException):
+            return False
+        # Only a stalled process overlooks both timeouts. The enforcer has then hung up on it.
+        return time.monotonic() - self._sent_at > 2 * self.pool.timeout + self.attempt_wait
 
     def read(self, result: Result) -> float | None:
         if isinstance(result, httpx.TransportError):
@@ -64,6 +85,8 @@ class Decide(Call):
             return self._failed(result, may_be_charged=was_sent)
         answer = body_of(result)
         status = result.status_code
+        if "outcome" in answer:
+            self.pool.failures_in_a_row = 0
         if status == 200 and "outcome" in answer:
             self._admitted(result, answer)
             return None
@@ -111,7 +134,13 @@ class Decide(Call):
         self._failures += 1
         may_repeat = not may_be_charged and (self.waits or self._failures < MAX_FAILURES)
         pause = self.backoff() if may_repeat else None
-        if pause is None:
+        if self._is_own_fault(result):
+            problem = "this process is stalled, or has too many open files"
+            if pause is None or not self.waits:
+                raise UnavailableError(f"{problem}: {describe(result)}", 503, {"retry-after": "1"})
+            self.pool.warn_rarely(problem, describe(result))
+        elif pause is None:
+            self.pool.failures_in_a_row += 1
             self.give_up(describe(result))
         elif self._failures >= MAX_FAILURES:
             self.pool.warn_rarely("no enforcer answers, so waiting calls keep trying", describe(result))

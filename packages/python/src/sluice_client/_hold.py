@@ -12,6 +12,8 @@ from ._decide import Decide
 RENEWALS_PER_LIFETIME = 3  # so that there is time for retries
 SETTLE_PATIENCE = 10.0  # seconds; a pool replaces a crashed enforcer sooner
 
+USAGE_FIELDS = ["input", "cachedInput", "cacheWrite", "output", "model"]
+
 
 class Reservation:
     """The state of a hold. Its id is empty if the request has passed without a decision."""
@@ -66,7 +68,9 @@ class Hold:
         if reservation.ended:
             raise RuntimeError("the hold is settled: call report inside the with block")
         if cost is not None and (not isinstance(cost, int) or cost < 0):
-            raise ValueError(f"cost is {cost!r}: pass a whole number from 0")
+            raise ValueError(f"cost is {cost!r}: pass an int from 0")
+        for name in (usage or {}).keys() - USAGE_FIELDS:
+            raise ValueError(f"usage has the field {name!r}: use {', '.join(USAGE_FIELDS)}")
         fields = {"cost": cost, "costs": costs, "usage": usage, "response": response}
         if usage is not None or response is not None:  # a cost expression may read the request too
             fields["request"] = reservation.call.fields
@@ -108,20 +112,23 @@ class Settle(Call):
     def __init__(self, reservation: Reservation) -> None:
         super().__init__(reservation.call.pool, SETTLE_PATIENCE)
         self._reservation = reservation
-        self._body = reservation.settlement
+        self._cost = {"cost": reservation.settlement["cost"]}
+        if self._cost["cost"] == 0 and "slotTimeout" in reservation.call.answer:
+            self._cost["cancel"] = True  # 0 alone would return only the slots
+        self._body = reservation.settlement | self._cost
 
     def request(self) -> httpx.Request:
         return self.pool.request("settle", self._reservation.id, self._body)
 
     def read(self, result: Result) -> float | None:
-        call = self._reservation.call
+        domain = self._reservation.call.domain
         status = 503 if isinstance(result, httpx.TransportError) else result.status_code
         pause = self.backoff() if status >= 500 else None
         if status == 200 or pause is not None:
             return pause
-        log.warning("cannot settle a hold of %r, so its estimate counts: %s", call.domain, describe(result))
-        estimate = {"cost": call.cost}
-        if status == 400 and self._body != estimate:  # the report is invalid, but the slots must return
-            self._body = estimate
+        if status == 400 and self._body != self._cost:  # the slots must return
+            log.warning("a report for %r is invalid, so only the cost counts: %s", domain, describe(result))
+            self._body = self._cost
             return 0
+        log.warning("cannot settle a hold of %r, so its estimate counts: %s", domain, describe(result))
         return None

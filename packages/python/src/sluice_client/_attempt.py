@@ -1,0 +1,53 @@
+"""One attempt under asyncio, with a timeout that a blocked event loop cannot trigger."""
+
+import asyncio
+
+import httpx
+
+from ._call import Call, Result
+
+# The timeout passes in this many steps. A blocked loop uses up only one of them, however long it is blocked.
+# With one timer, slow code of the application would look like an outage, and calls would fail open.
+STEPS = 50
+
+
+async def attempt(transport: httpx.AsyncHTTPTransport, call: Call) -> Result:
+    """Sends the next request of a call."""
+    sent = asyncio.Event()
+
+    async def trace(event: str, _: object) -> None:
+        if event.endswith("send_request_headers.started"):
+            sent.set()
+
+    request = call.request()
+    request.extensions = {"trace": trace}  # in place of the timeouts of httpx
+    exchange = asyncio.create_task(_exchange(transport, request))
+    try:
+        await _wait_in_steps(exchange, call.pool.timeout)
+        if sent.is_set() and call.attempt_wait > 0:
+            await asyncio.wait([exchange], timeout=call.attempt_wait)
+            await _wait_in_steps(exchange, call.pool.timeout)
+    finally:
+        while exchange.cancel():  # anyio can swallow a cancellation while it connects
+            await asyncio.wait([exchange], timeout=call.pool.timeout / STEPS)
+    if not exchange.cancelled():
+        return exchange.result()
+    if sent.is_set():
+        return httpx.ReadTimeout("timed out")
+    return httpx.ConnectTimeout("timed out")
+
+
+async def _wait_in_steps(exchange: asyncio.Task[Result], seconds: float) -> None:
+    for _ in range(STEPS):
+        if exchange.done():
+            return
+        await asyncio.wait([exchange], timeout=seconds / STEPS)
+
+
+async def _exchange(transport: httpx.AsyncHTTPTransport, request: httpx.Request) -> Result:
+    try:
+        response = await transport.handle_async_request(request)
+        await response.aread()
+    except httpx.TransportError as error:
+        return error
+    return response
