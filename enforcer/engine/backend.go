@@ -45,7 +45,8 @@ type backend interface {
 	// add appends the charge of s.matched[i] to the backend's list, and returns its position.
 	add(s *scratch, i int) int32
 
-	// take charges the request. If it denies or is pending, it leaves nothing to undo.
+	// take charges the request. If it denies or is pending, it leaves nothing to undo. If a later backend is pending, take is
+	// called again without an undo, and must not charge twice.
 	take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome
 
 	// undo reverts an admitted take, because a later backend has denied the request.

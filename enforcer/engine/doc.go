@@ -23,12 +23,15 @@
 // this node's line for a bucket that each node counts itself. For a slot or an Exact bucket, it waits in the queue of the
 // owner, which package hold keeps. Whenever it is woken, it begins again at step 1, and its Turn remembers how far it has come.
 //
+// A request does not wait if a limit without a queue would deny it anyway. It queues for Exact tokens only after their bucket
+// has denied it. If another request takes its tokens after its turn, it may wait again.
+//
 // # Reservations
 //
 // Reserve decides a request whose cost or end is not known yet. The Reservation then has any of these kinds of hold:
 //
 //	kind           for                                  kept by         if it expires             a later settlement
-//	token hold     all its limits without records       package hold    its tokens return (1)     changes nothing
+//	token hold     its limits without records           package hold    its tokens return (1)     changes nothing
 //	response hold  one such limit with a response cost  package hold    its tokens stay charged   changes nothing
 //	ticket         one limit with records               package record  its tokens return (1, 2)  counts (3)
 //	bill           billed usage that no counter keeps   package record  as a ticket               as a ticket
@@ -38,12 +41,14 @@
 //	(2) They also stay charged if the limit has a response cost. A ResponseHold then describes the ticket.
 //	(3) Up to record.SettleTime after the reservation.
 //
+// Some charges are final, and get no hold: those with sharing Local, and those whose cost comes from the limit or a descriptor.
+//
 // Each hold is open at first, and a renewal moves its deadline. It is settled by the first settlement, which replaces the
 // estimate by the real cost, or returns the slot. At its deadline, an open hold expires. Only a ticket or a bill can still go
-// from expired to settled.
+// from expired to settled. Without one, a late settlement of tokens gets call.ErrHoldExpired, and later call.ErrHoldUnknown.
 //
 // A settlement may arrive at any node. There call.Update uses AskHold for what package hold keeps: the hold's owner ends it, and
-// corrects the counters. It uses SettleTicket for the rest, which adds a receipt to the record, and needs no owner.
+// corrects the counters. It uses SettleTicket for the rest, which adds a receipt to the record, and waits until a second node has it.
 // If a limit loses its records, its open tickets become token holds, see moved.go.
 //
 // # Locks
