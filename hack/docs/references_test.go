@@ -146,7 +146,7 @@ func read(t *testing.T, name string) string {
 
 func TestTheIndexListsEachPage(t *testing.T) {
 	index := read(t, "docs/README.md")
-	for _, pattern := range []string{"*.md", "switch/*.md", "reference/*.md"} {
+	for _, pattern := range []string{"*.md", "tutorials/*.md", "switch/*.md", "reference/*.md"} {
 		pages, err := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("found no page for %s: %v", pattern, err)
