@@ -147,7 +147,6 @@ func (t *trial) repeatsPass() error {
 	return errors.Join(t.expect(http.StatusOK, oncePath, h), t.expect(http.StatusTooManyRequests, oncePath, h))
 }
 
-// trustedHops acts as a proxy, which appends the address of its client to what that client sends.
 // ownQuota raises a quota by one in each step.
 func (t *trial) ownQuota() error {
 	for _, header := range []http.Header{t.header(), t.header("X-Quota", "2"), t.header("X-Plan", "pro")} {
@@ -158,6 +157,7 @@ func (t *trial) ownQuota() error {
 	return nil
 }
 
+// trustedHops acts as a proxy, which appends the address of its client to what that client sends.
 func (t *trial) trustedHops() error {
 	return errors.Join(
 		t.expect(http.StatusOK, addressPath, t.header("X-Forwarded-For", "192.0.2.1")),

@@ -51,7 +51,7 @@ var table = []row{
 	}},
 	{"a cost can read the response, and a client that leaves before it still pays", (*trial).responseCost, [columns]string{
 		"no: it never sees the response", yes, "no: it never sees the response", "the caller settles with the cost", yes,
-		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
+		yes, "the cost reads [the gRPC status](clients.md#costs-from-the-response)",
 	}},
 	{"a denied gRPC call gets `RESOURCE_EXHAUSTED`", (*trial).grpcStatus, [columns]string{
 		"Envoy decides: set `rate_limited_as_resource_exhausted`", yes, "the proxy decides", "the caller decides", yes, yes, yes,
