@@ -127,7 +127,8 @@ func lessLeft(a, b *request.Verdict) bool {
 	return ahi < bhi || ahi == bhi && alo < blo
 }
 
-// nameRefusedRefund makes a refused refund the reason of a denial, because no later attempt can succeed.
+// nameRefusedRefund makes ans say that a refund was refused, if an enforced limit has refused one. That overrides any other
+// reason for the denial, because no retry can succeed.
 func (s *decision) nameRefusedRefund(ans *request.Answer) {
 	for i, r := range s.counters {
 		if q := s.matched[i].Quota; r.kind == ruleset.RefusedRefund && !q.Shadow {

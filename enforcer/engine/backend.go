@@ -89,7 +89,7 @@ type standing struct {
 	vetoed  bool
 }
 
-// after returns the standing for the next backend.
+// after adds the outcome of one backend to the standing, so that later backends know of any denial or veto so far.
 func (so standing) after(o outcome) standing {
 	return standing{allowed: so.allowed && o != outcomeDenied, vetoed: so.vetoed || o == outcomeVetoed}
 }

@@ -75,8 +75,8 @@ func (b *backendSet) tokenParamsLocked(now limit.Instant, id estimate.ID, ref ac
 	return params
 }
 
-// keepOwn reports to the storage a change of a counter that package lease or record keeps, so that it survives a restart. It
-// skips a counter whose record is stored anyway. Tokens is the change, and used the client's usage at all nodes after it.
+// keepOwn passes a change of an Exact or recorded counter to storage, so that it survives a restart. It does nothing if the
+// counter's record is stored anyway. tokens is the change, and used is the client's resulting usage across all nodes.
 func (b *backendSet) keepOwn(key limit.Key, ref account.Ref, rule *record.Rule, tokens, used limit.Amount, why cause) {
 	if rule == nil || !b.savesRecords {
 		b.store.KeepOwn(key, ref, tokens, used, why == causeReset)

@@ -125,7 +125,8 @@ func (b exactBackend) undo(now limit.Instant, s *scratch) {
 	}
 }
 
-// refund refunds the admitted charges of the enforced limits, and with shadow also those of the others.
+// refund undoes a request's admitted Exact charges, except for costs that are already incurred. It includes shadow limits only
+// if shadow is set.
 func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
 	for i := range s.exact {
 		if x := &s.exact[i]; x.Outcome == lease.Admitted && !x.exempt && !x.incurred() && (shadow || !x.shadow) {

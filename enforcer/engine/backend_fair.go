@@ -65,9 +65,9 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(admits)
 }
 
-// prepare replaces the costs of clients that share a rate by their prices, and makes the store deny those
-// for which the total bucket has no room. The store cannot deny a limit with charge: Always in this way, so
-// for such a limit prepare exempts the others, and returns blocked.
+// prepare converts the costs of FairShare charges to prices, set so that the store denies a charge if the total bucket lacks
+// tokens. That does not work with charge: Always. If such an enforced limit lacks tokens, prepare treats the request as
+// already denied, so that other limits do not charge it, and returns true.
 func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
 	s.findPriced()
 	for i := range s.priced {
@@ -98,7 +98,8 @@ func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *price
 	p.FindRoom(now, bucket[0].Reading.ResetAfter, total[0].Reading.ResetAfter)
 }
 
-// findPriced lists the charges of clients that share a rate.
+// findPriced collects in s.priced the request's charges to FairShare rates in the store, whose costs must be converted to
+// prices.
 func (s *scratch) findPriced() {
 	s.priced = s.priced[:0]
 	for i, r := range s.counters {
@@ -149,7 +150,7 @@ func (s *scratch) onlyTotalsDeny() bool {
 	return denials == 0
 }
 
-// feeCharge returns a charge to the client's bucket that does not count as usage.
+// feeCharge returns a charge that takes fee from a FairShare client's bucket without counting it as usage.
 func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
 	c := account.Charge{Key: p.bucket.Key, Meter: p.bucket.Meter, Work: account.Reserved}
 	c.SetPrice(fee)

@@ -55,7 +55,8 @@ func (b *backendSet) rereadExact(now limit.Instant, x *exactCharge, reading *dec
 	*reading = c.Reading
 }
 
-// isRevocable reports whether a denied request leaves a counter of the store as it was.
+// isRevocable reports whether the store drops charge c if the request is denied. It does, unless the limit has charge: Always
+// and the cost is not a reserved estimate.
 func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
 	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
 }

@@ -133,7 +133,8 @@ func (b *backendSet) probeSlot(now limit.Instant, a hold.Ask, w lease.Waiter) ho
 	return b.holds.Do(now, a, w)
 }
 
-// onUnreachable returns what a limit does without the owner.
+// onUnreachable returns how to decide on a slot whose owner cannot be reached. That is the limit's setting. If the limit has
+// none, a fail-open node in a minority partition admits the request.
 func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
 	if b.failOpen && c.meter.OnUnreachableUnset && b.holds.protocols.view.Minority {
 		return policy.Admit
@@ -157,7 +158,8 @@ func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) 
 	return result
 }
 
-// write writes the result of the charge. Free is also true if the request has returned its slot.
+// write fills in the result of a slot's match: whether the limit admits the request, and how many slots are left. free means
+// that a slot was available, even if the request has since given it back.
 func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	r := &s.results[c.match]
 	r.admits = free

@@ -41,8 +41,8 @@ func accountOf(rules *ruleset.Rules, name policy.Name, key []string) (Account, b
 	return Account{rules: rules, charge: c, byKey: rules.Snapshot.Limit(name)}, true
 }
 
-// chargeOfAccount returns the counter and the rate that apply to an account. If only a request could tell the rate, and the
-// account was looked up by key, it uses the client's last rate, as far as this node knows.
+// chargeOfAccount returns the counter and the rate of an account. An account that was looked up by key has no request to
+// compute a per-client rate from, so it gets the client's last known rate.
 func (e *Engine) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 	if a.byKey != nil && a.byKey.DependsOnRequest() {
 		match.LastKnown(a.byKey, &a.charge, e.records.LatestRule(now, a.charge.Key))

@@ -25,8 +25,8 @@ func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 	}
 }
 
-// checkBan notes whether the client of a counter is banned, and reports that. A ban refuses no refund, and a cost that is
-// already incurred still counts.
+// checkBan reports whether the client of a match is banned, and stores the ban's remaining time in r. Refunds are exempt from
+// bans. A banned client's counter is charged only for a cost that is already incurred.
 func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *matchResult) bool {
 	ban := s.rules.Bans[m.Limit]
 	if ban == nil || !r.kind.CountsTokens() || m.Cost < 0 {

@@ -29,7 +29,7 @@ const (
 // meterSelection says whether a change affects the counters of a meter.
 type meterSelection func(limit uint64, variant uint16) bool
 
-// gained selects the meters that have records only under the second rules.
+// gained selects the meters that begin to have records when the rules change: they have records in to, but not in from.
 func gained(from, to *ruleset.Rules) meterSelection {
 	return func(id uint64, variant uint16) bool { return to.Records(id, variant) && !from.Records(id, variant) }
 }

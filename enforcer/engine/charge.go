@@ -15,7 +15,8 @@ type charge struct {
 	billDay uint8 // the start day of the client's billing period, or 0 for the limit's own
 }
 
-// chargeOf returns the charge of a match. An unlimited client has no counter, so its charge is on its bill.
+// chargeOf returns the tokens that a match charges, and where they count: in the client's counter, or on the bill of an
+// unlimited client, which has no counter.
 func (s *scratch) chargeOf(m *match.Charge) charge {
 	if m.Unlimited {
 		return billCharge(m)

@@ -46,7 +46,7 @@ type Keeping struct {
 	Lent limit.Amount // tokens leased to other nodes, if By is this node; Look does not include them
 }
 
-// Kept returns the owner of a client's counter.
+// Kept returns which node owns a client's Exact counter and, if that is this node, how many tokens it has leased out.
 func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keeping) {
 	rules := e.meters.rules()
 	if c, ok := rules.Client(name, key); ok {

@@ -23,7 +23,7 @@ func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
 	return all
 }
 
-// Limits returns the IDs of the limits whose tokens are in the hold, without those of the tickets.
+// Limits returns the IDs of the limits that the reservation's token hold covers. Tickets and response holds are not included.
 func (r *Reservation) Limits() (ids []uint64) {
 	for i := range r.grant.parts {
 		ids = append(ids, r.grant.parts[i].Counter.Limit)

@@ -64,9 +64,9 @@ func (c counters) Reset(limit.Instant) {
 	c.store.Reset()
 }
 
-// ref returns the meter of a counter that a peer has sent a message about. It creates the meter
-// of a limit that the peer's caller sent. It returns false if this node does not share the
-// counter, because the policies of two nodes may differ for a moment.
+// ref returns the meter of a counter named in a peer's message. For a limit that a caller sent in a request, it creates the
+// meter if necessary. It returns false if this node does not share the counter by gossip, which can happen while the policies
+// of two nodes differ.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
 	if now < c.upgrade.quietUntil {
 		if rule := c.RecordRule(id, variant); rule != nil && !rule.Exact {

@@ -118,7 +118,8 @@ func (f *dayFollower) dropDisputed(rows *table.Table) (disagreement error) {
 	return disagreement
 }
 
-// describe says that the client of the selected row has two days. It names the client only if that is no secret.
+// describe returns the error for a client whose rows have conflicting start days. The error names the client only if the limit
+// has keyVisibility: Plain.
 func (f *dayFollower) describe(key string, day, other uint8) error {
 	who := "a client"
 	q := f.limit.Quota

@@ -226,7 +226,8 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	return allowed
 }
 
-// meter returns how a match is decided, the meter that counts its usage, and the rule for its record.
+// meter looks up the meter of a match, its kind (which selects the backend), and its record rule, which is nil without
+// records.
 func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge) (account.Ref, ruleset.Kind, *record.Rule) {
 	switch {
 	case m.Deny:

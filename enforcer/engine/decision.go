@@ -92,7 +92,7 @@ type matchResult struct {
 // noRef is the meter of a match whose usage is not counted.
 const noRef = ^account.Ref(0)
 
-// init prepares a new decision.
+// init points the slices of a new decision at its built-in buffers, so that a request with few limits does not allocate.
 func (s *decision) init() {
 	s.matched = s.buffers.matched[:0]
 	s.results = s.buffers.results[:0]
@@ -106,8 +106,8 @@ func (s *decision) reset() {
 	s.firsts.indexed = 0
 }
 
-// domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
-// this domain. The domain of a route is only for front ends that know routes.
+// domainOf returns the limits of the request's domain, and caches them in s. It returns nil if no policy has that domain, or
+// if the domain is attached to routes and the request's front end does not know routes.
 func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.Domain {
 	if s.rules == rules && s.domain != nil && s.domain.Name == req.Domain && !s.domain.Attached() {
 		return s.domain
@@ -126,10 +126,12 @@ func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.
 // reserves reports whether the request reserves tokens.
 func (s *decision) reserves() bool { return s.work == account.Reserved }
 
-// reservesFor reports whether the counter of a match takes its charge only if the request is admitted, even with charge: Always.
+// reservesFor reports whether the cost of a match is reserved in advance, rather than already incurred. A denied request does
+// not pay such a cost, even with charge: Always.
 func (s *decision) reservesFor(m *match.Charge) bool { return s.reserves() || m.ResponseCost }
 
-// counters yields the position and the result of the first match of each counter.
+// counters iterates over the request's distinct counters. Several matches may share a counter, so it yields the index and the
+// result of only the first one.
 func (s *decision) counters(yield func(int, *matchResult) bool) {
 	for i := range s.results {
 		if r := &s.results[i]; int(r.first) == i && !yield(i, r) {

@@ -196,7 +196,7 @@ func orNothing(f func()) func() {
 // exactKeys returns the maximum number of counters with exact sharing.
 func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 
-// Room returns the plan by which namespaces and limits share the tables of this node.
+// Room returns the memory quotas of this node: how many counters, records and holds each namespace and limit may have.
 func (e *Engine) Room() *memquota.Plan { return e.memory }
 
 // MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return

@@ -45,7 +45,8 @@ func (t Tallies) Total(id hitcount.ID) uint64 {
 	return t.e.hitCounts.Total(id)
 }
 
-// wakeForHitsLocked asks for a Tick when the first call arrives after an idle time.
+// wakeForHitsLocked asks the driver for a Tick if calls have just begun to wait for hit counts. hadWaiters says whether any
+// were waiting before.
 func (e *Engine) wakeForHitsLocked(now limit.Instant, hadWaiters bool) {
 	if !hadWaiters && e.hitCounts.HasWaiters(now) {
 		e.requestTick()

@@ -99,7 +99,8 @@ func (e *Engine) holdStatsLocked(records *record.Stats) HoldStats {
 	return HoldStats{Open: open + records.OpenHolds, Expired: expired + records.ExpiredHolds, Refused: e.refusedHolds.Load()}
 }
 
-// keepReservation gives a hold to its owner. Without an answer, this node keeps it until the owner has it.
+// keepReservation asks the owner to store a new hold. If the owner is unreachable or does not answer, this node stores the
+// hold itself, and hands it over later. The result is hold.Full if there is no memory for the hold.
 func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.holds.open(now)
 	defer e.holds.close()
@@ -156,7 +157,8 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	return false, e.checkRoom(now, r)
 }
 
-// beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
+// beginReservation copies the settings of a reservation into s, so that the next decision takes slots and reserves tokens as r
+// asks. Call endReservation before reusing s for another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.hold = r.Hold
 	s.slotTimeout = r.SlotTimeout
@@ -182,7 +184,8 @@ func (s *scratch) endReservation() {
 	s.expected = nil
 }
 
-// reserveMatches decides a reservation to which limits apply. It returns what to keep of each charge.
+// reserveMatches decides a reservation whose limits have been matched. The plans say for each match whether its charge is
+// final, or an estimate that a settlement will replace. They are nil if the request needs no holds.
 func (e *Engine) reserveMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
 	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r)

@@ -17,7 +17,7 @@ type lockedHolds struct {
 	requestTick, requestFlush func()
 }
 
-// open takes the lock, and starts the protocol.
+// open takes the lock for using package hold, and starts that protocol on first use. Call close afterwards.
 func (h *lockedHolds) open(now limit.Instant) {
 	h.Lock()
 	h.protocols.start(now, hold.Version)

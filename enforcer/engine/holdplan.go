@@ -26,7 +26,8 @@ type holdPlanner struct {
 	plans []holdPlan // by position in decision.matched
 }
 
-// plan decides which charges a settlement will replace. It asks the backends for a ticket where such a counter has a record.
+// plan marks in h.plans the charges that are estimates, which a settlement will replace. If such a charge goes to a record and
+// the reservation wants tickets, plan also sets the result's hold, so that the backend issues a ticket.
 func (h *holdPlanner) plan(now limit.Instant, s *scratch) {
 	r := h.reservation
 	h.plans = make([]holdPlan, len(s.matched))
@@ -84,7 +85,8 @@ func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	}
 }
 
-// noteCharges notes in a reservation what its admitted request has taken.
+// noteCharges marks a reservation as admitted, and stores in r.grant what is needed to settle or undo it: its tickets,
+// response holds, reserved tokens, final charges and slots.
 func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request, r *Reservation, plans []holdPlan) {
 	r.state = reservationAdmitted
 	r.grant.limit = s.firstLimit()
@@ -137,8 +139,8 @@ func (s *scratch) firstLimit() uint64 {
 	return 0
 }
 
-// sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.
-// Otherwise such costs are final, because a settlement has only one number.
+// sharesOneCost reports whether every descriptor sets a cost, and all these costs are equal. Only then can a settlement, which
+// has a single number, replace them. Otherwise descriptor costs are final.
 func sharesOneCost(req *request.Request) bool {
 	return !slices.ContainsFunc(req.Descriptors, func(d request.Descriptor) bool {
 		return !d.HasCost || d.Cost != req.Descriptors[0].Cost

@@ -106,8 +106,8 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 	return record.NewRule(current.Limit, current.Variant, *params, m != nil && m.Sharing == policy.Exact), e.store.Local(ref)
 }
 
-// MergeLevel gives a counter without a record a stored level, if that is lower. It is safe to repeat, at any node. While
-// the node is in a minority, the owner of an Exact counter does not get it.
+// MergeLevel restores a counter without a record from storage: the counter takes level l if l has fewer tokens left. It is
+// safe to repeat, at any node. In a minority partition, the level of an Exact counter does not reach its owner.
 func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -54,8 +54,8 @@ func (t *meterTable) recordRule(id uint64, variant uint16) *record.Rule {
 	return rules.RuleOf(id, variant)
 }
 
-// setMetersLocked gives the store the meters of the policies and those of callers. It returns the
-// Refs of the former.
+// setMetersLocked replaces the policies' meters in the store, and returns their Refs. It keeps the meters of limits that
+// callers have sent in requests.
 func (t *meterTable) setMetersLocked(now limit.Instant, policies []account.Meter) []account.Ref {
 	all := append(policies[:len(policies):len(policies)], t.callers.meters...)
 	return t.store.SetMeters(now, all)[:len(policies)]

@@ -55,7 +55,8 @@ func (o *callerMeters) clear() {
 	o.refs = nil
 }
 
-// rule returns the rule for the records of a long rate.
+// rule returns the record rule for a long limit that a caller sent in a request, or nil if its rate is invalid. Rules are
+// cached.
 func (o *callerMeters) rule(r callerrate.Rate) *record.Rule {
 	o.mu.RLock()
 	rule := o.current[r]

@@ -66,5 +66,6 @@ type LimitIndex = ruleset.Index
 // IndexedLimit is a limit in a LimitIndex.
 type IndexedLimit = ruleset.IndexedLimit
 
-// LimitIndex returns the index of the policies in force. It is built when a settlement first needs it.
+// LimitIndex returns a lookup table of the limits in the current policies. A settlement uses it to find the limits that its
+// holds and its named costs refer to. The table is built on first use.
 func (e *Engine) LimitIndex() *LimitIndex { return e.index.Of(e.meters.rules()) }

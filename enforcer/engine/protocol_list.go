@@ -82,7 +82,7 @@ func (ps *protocolList) start(now limit.Instant, version byte) {
 	}
 }
 
-// setView passes a view to the running protocols, unless they have it.
+// setView passes a new view of the pool to all running protocols. It does nothing if v is already the current view.
 func (ps *protocolList) setView(now limit.Instant, v *pool.View) {
 	if v == ps.view {
 		return

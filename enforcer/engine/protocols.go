@@ -14,8 +14,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// registerProtocols lists the protocols. Released versions never change their meaning. Records come before leases,
-// which read them.
+// registerProtocols registers each protocol under its version, the first byte of its frames. A released version must never
+// change its meaning. Protocols are called in this order, so records come before leases, which read them.
 func (e *Engine) registerProtocols() {
 	e.protocols.register(e.gossip.PoolView(),
 		listedProtocol{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
@@ -86,7 +86,7 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
 }
 
-// carry returns the Outbox for the protocols, which finds a way around broken links.
+// carry wraps out in an Outbox that relays a frame through another node if the direct link to its receiver is broken.
 func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 	e.carrier = gossip.Carrier{Node: e.gossip, Now: now, Out: out}
 	return &e.carrier

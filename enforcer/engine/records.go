@@ -71,7 +71,8 @@ func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries 
 	return e.records.MergeStored(now, entries)
 }
 
-// NoteStoredRecords says that the pool has all records that its database has under a hash seed, see record.Node.Lacking.
+// NoteStoredRecords tells the node that the pool has read all of the database's records for a hash seed, so the counts of long
+// limits are known again (see record.Node.Lacking). It does nothing if the pool now uses another seed.
 func (e *Engine) NoteStoredRecords(seed match.Seed) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -106,8 +107,8 @@ type Name = names.Name
 // names before the database has them.
 const minNames = 100_000
 
-// Names returns the names of the clients of limits with keyVisibility: Plain. A database and the host of a guest take
-// them from there. It returns nil without Options.KeepNames.
+// Names returns the table of readable client names for limits with keyVisibility: Plain, or nil without Options.KeepNames. The
+// names are collected there to be sent to the database, or from a guest to its host.
 func (e *Engine) Names() *names.Table {
 	if e.noteName == nil {
 		return nil
@@ -165,7 +166,8 @@ func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []by
 	return e.records.Restore(now, entries)
 }
 
-// acceptRecordsLocked prepares for entries from outside the pool, unless it cannot use them.
+// acceptRecordsLocked checks that the pool can use entries from a database or a backup, and starts the record protocol. It
+// fails in a mixed pool, or if the entries have another hash seed.
 func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	switch {
 	case e.upgrade.mixed:

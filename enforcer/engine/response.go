@@ -58,9 +58,8 @@ func (s *scratch) awaitsResponse(m *match.Charge) bool {
 	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.BillRule(m) != nil)
 }
 
-// estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
-//
-// The estimate is at most what the client has left. So one token is enough to be admitted.
+// estimateResponseCosts sets the cost of each match that depends on the response to an estimate, and reports whether there was
+// such a match. The estimate is capped at what the client has left, so a client with one token is still admitted.
 func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
 	for i := range s.matched {
 		if m := &s.matched[i]; s.awaitsResponse(m) {
@@ -115,8 +114,8 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 // retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.
 const retryWhileHeld = limit.Second
 
-// shortenRetries lowers the wait of the limits that deny only because of open holds. It does so for response costs, and for a
-// reservation whose caller is willing to wait.
+// shortenRetries lowers RetryAfter to retryWhileHeld for limits that deny only because of open holds, whose settlements may
+// free tokens long before the refill does. It applies to response costs, and to reservations whose caller is willing to wait.
 func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]

@@ -45,8 +45,8 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	}
 }
 
-// setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
-// that count prices, or nil without any.
+// setCapacitiesLocked configures the FairShare limits of a snapshot: shared slots in package hold, and rates that count prices
+// in package fair. It returns the capacities of those rates by limit ID, or nil if there are none.
 func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
 	rates := map[uint64]*fair.Rule{}
 	slots := map[uint64]*fair.Rule{}
@@ -67,7 +67,8 @@ func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capaci
 	return capacities
 }
 
-// setQueuesLocked passes the limits with a queue to the parts that keep it.
+// setQueuesLocked applies the queue settings of a snapshot. This node's table of waiting requests gets all of them. Package
+// hold gets those of limits on slots and of Exact buckets, because their requests wait at the counter's owner.
 func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 	atOwners := map[uint64]hold.QueueRule{}
 	for i := range s.Meters {
@@ -86,7 +87,8 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 	e.holds.SetQueues(now, atOwners)
 }
 
-// slotQueueOf returns the rule for the queue of a limit on requests in flight, without the numbers of slots.
+// slotQueueOf returns the queue settings of a limit on requests in flight. The caller fills in Most, the slots of each
+// variant.
 func slotQueueOf(s *policy.Snapshot, m *policy.Meter) hold.QueueRule {
 	rule := hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
 	if m.Shadow != nil {

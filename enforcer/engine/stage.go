@@ -48,7 +48,8 @@ func (e *Engine) ReadsBodies(domain string) bool {
 	return d != nil && d.ReadsBodies()
 }
 
-// Second returns the Stage of the second reservation. First is the answer to the first one.
+// Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer given at the
+// headers, whose verdicts carry over. expected is the model usage predicted for the request, if known.
 func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
 	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
 		return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
@@ -120,10 +121,10 @@ func (st *Stage) inSecond(m *match.Charge) bool {
 	return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 }
 
-// lastTokens returns how many tokens to ask the owner of a counter for, if fewer are left than the request expects. If the
-// counter refills, two rules keep parallel requests from each getting a few:
-//   - It asks for at least what refills until the owner learns of another node's reserveRest.
-//   - It asks for no more than in an earlier attempt, or the refill would always be ahead of its lease.
+// lastTokens returns how many tokens to ask an Exact counter's owner for, when fewer are left than the request is expected to
+// cost. That is left, with two adjustments. A retry asks for no more than an earlier attempt, or its lease would never catch
+// up with the refill. And a counter that refills is asked for at least the refill of lease.Patience. Otherwise parallel
+// requests could each pass with a few new tokens before the owner learns the full estimate of the first, see reserveRest.
 func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) limit.Amount {
 	if earlier, ok := st.asked[key]; ok {
 		left = min(left, earlier)

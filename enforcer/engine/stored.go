@@ -69,10 +69,9 @@ func (e *Engine) PoolSince() limit.Instant {
 	return max(e.protocols.since, e.protocols.changedAt)
 }
 
-// ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
-// their number for the present parameters of the limit. With onlyLocal, ChargeAgain does nothing if the
-// pool shares the counter: a pool that went on has its tokens. With Options.KeepRecords, it also does nothing
-// for a counter with a record.
+// ChargeAgain restores usage from before a restart of this node. The function tokens computes the amount to charge under the
+// limit's current parameters. Set onlyLocal if the pool kept running: shared counters still have the usage, and are skipped.
+// With Options.KeepRecords, counters with a record are skipped too.
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -89,8 +88,8 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	}
 }
 
-// IsLocal reports whether the counters of a meter are private to this node. The meter may be of an earlier policy.
-// It stays for programs that store counts themselves.
+// IsLocal reports whether a counter is private to this node, rather than shared with the pool. id may come from an earlier
+// policy. The method is kept for programs that store counts themselves.
 func (e *Engine) IsLocal(id estimate.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -60,7 +60,8 @@ func (u *upgradeProgress) see(now limit.Instant, v *pool.View) {
 	}
 }
 
-// staysMixed reports whether the pool has to count as the earlier release does.
+// staysMixed reports whether the pool must go on counting without records: a node of a release without them is reachable, or
+// the time to switch to records has not come yet.
 func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
 	return u.reachable || u.mixed && now < u.cutOverAt
 }
@@ -90,7 +91,8 @@ func (u *upgradeProgress) followPeer(now limit.Instant, hasBans bool) (begins bo
 	return !hasBans
 }
 
-// viewOfRecords returns the nodes that share records. In a mixed pool, records stay at their writers unless a limit has a ban.
+// viewOfRecords returns the view to pass to package record, normally v. In a mixed pool, the view has no peers, so records are
+// not shared. But if a limit has a ban, the view keeps the peers that understand records, so that bans reach them.
 func (u *upgradeProgress) viewOfRecords(v *pool.View, hasBans bool) *pool.View {
 	if !u.mixed {
 		return v

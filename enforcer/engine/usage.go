@@ -65,7 +65,8 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 // The usage of a long limit is billed from its counters. But an unlimited client has none, and the counter of a short
 // override forgets its usage. Their usage is recorded in entries that only bill, see record.Rule.ForBills.
 
-// bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
+// bill adds the cost of a match to its client's bill, if the cost was charged. It skips an estimate, which is billed through
+// its ticket. admitted is the outcome of the whole request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
 	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
 	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
@@ -74,7 +75,7 @@ func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchRe
 	}
 }
 
-// billsUnlimited reports whether a match bills the cost of an unlimited client.
+// billsUnlimited reports whether match i is for an unlimited client whose usage is still billed. It is false for a refund.
 func (s *scratch) billsUnlimited(i int) bool {
 	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
 }
@@ -100,8 +101,8 @@ func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans 
 	}
 }
 
-// limitFor returns a limit as front ends should see it. They read the bodies of an unlimited client only for its bill,
-// and must not deny it if that fails. So it gets a copy in mode Shadow.
+// limitFor returns l, or for an unlimited client a copy of l in mode Shadow. Front ends read such a client's bodies only to
+// bill it, and the mode keeps them from denying the request if a body is unreadable.
 func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
 	if !m.Unlimited {
 		return l

@@ -64,9 +64,9 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 	return atThisNode // nodes of an earlier release would get no tokens from an owner with a queue
 }
 
-// awaitTurn lets a request with a Turn wait. If the outcome is pending, w is woken when the request should come again. Admitted
-// means that its turn has come at all limits. After a denial, it is decided like a request that cannot wait: gather its
-// matches again, with s.refusals.
+// awaitTurn moves a request through the queues of its limits. The outcome is admitted once its turn has come at all of them,
+// and pending while it waits; w is then woken for the next attempt. If the outcome is denied, the caller must gather the
+// matches again, which applies s.refusals, and decide the request without queueing.
 func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
 	if turn.Stage == queueing.Refused {
@@ -114,8 +114,9 @@ func (q *queues) hasPlace(s *scratch) bool {
 	return false
 }
 
-// checkLimits finds out whether waiting can help a request, and charges nothing. The outcome is denied if a limit without a
-// queue denies, or a bucket that cannot be checked. Otherwise an outage would fill the line of a client within its rate.
+// checkLimits finds out, without charging, whether waiting can help a request. The outcome is denied if a limit without a
+// queue denies it. The same goes for a bucket that cannot be checked, so that an outage does not fill the queue with requests
+// that are within their rate.
 func (q *queues) checkLimits(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
 	pending := q.probeRates(now, s, w)

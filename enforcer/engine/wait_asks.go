@@ -34,7 +34,8 @@ func askOfStop(stop *queueing.Stop) hold.Ask {
 	return a
 }
 
-// askAtStop asks the owner of a match for its slot or its tokens. The request may wait for some time.
+// askAtStop asks the owner for the slot or the tokens of match i. wait is the longest time that the request may spend in the
+// owner's queue.
 func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queueing.Stop, wait limit.Span, w lease.Waiter) hold.Result {
 	b.holds.open(now)
 	defer b.holds.close()
@@ -59,7 +60,8 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 	return slots.askLocked(now, &c, holdWaiter(w))
 }
 
-// leaveStop gives up the place of a request at a stop, or what it has got there.
+// leaveStop cancels a request's wait at one owner. That frees its place in the queue, or the slot or tokens that it has been
+// given.
 func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
 	b.holds.Lock()
 	defer b.holds.close()

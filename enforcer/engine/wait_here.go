@@ -6,7 +6,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// awaitHere lets a request wait for the buckets that have their lines at this node. It needs the results of checkLimits.
+// awaitHere makes a request wait for each bucket whose queue is at this node rather than at an owner. It returns at the first
+// one that does not admit the request. Call checkLimits first.
 func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	for i := range s.counters {
 		if q.placeOf(s, i) != atThisNode {
@@ -19,8 +20,8 @@ func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	return outcomeAdmitted
 }
 
-// awaitTokens puts a request into the line of a bucket that denies it, or has a line. If the request cannot wait there, it
-// must not take the tokens that others are waiting for.
+// awaitTokens queues a request at this node if the bucket of match i lacks tokens, or if other requests already wait for it. A
+// request that cannot join the line is denied even if tokens are left, so that it does not overtake the others.
 func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waiter) outcome {
 	m := &s.matched[i]
 	r := &s.results[i]

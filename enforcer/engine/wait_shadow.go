@@ -4,9 +4,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// judgeShadows refuses a request at each token bucket in mode Shadow that would not have served it in time. Such a bucket
-// is larger than its policy says, and the tokens beyond the burst stand for the queue. It reports whether there is such a
-// bucket: then gather the matches again, with s.refusals.
+// judgeShadows simulates the queues of token buckets in mode Shadow, and adds a refusal for each one at which the request
+// would have waited too long. Such a bucket has extra tokens beyond its burst, whose use stands for queued requests. The
+// result is true if the request has any such bucket; the caller must then gather the matches again to apply s.refusals.
 func (q *queues) judgeShadows(now limit.Instant, s *scratch) (found bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]

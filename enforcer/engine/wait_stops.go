@@ -59,7 +59,7 @@ func rankOf(s *scratch, i int) (rank int) {
 	return rank
 }
 
-// stopAt returns the stop at a position of the plan, without its hold.
+// stopAt builds the Stop for the match at a position in s.stopPlan. It leaves Stop.Hold for the caller to set.
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
@@ -94,7 +94,8 @@ func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outco
 	return q.takeKeptTokens(now, s, w)
 }
 
-// arrive begins the next stop. It returns false if the request cannot wait there.
+// arrive adds the next planned stop to the request's Turn, before its owner is asked. It returns false if the caller cannot
+// wait any longer, or if the limit's queue does not accept the request.
 func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	turn := s.turn
 	position := len(turn.Stops)
@@ -146,7 +147,8 @@ func (q *queues) refuse(now limit.Instant, s *scratch, i int, end queueing.End) 
 	}
 }
 
-// takeKeptTokens charges the tokens that were kept at earlier stops. The backend of slots takes the kept slots.
+// takeKeptTokens collects the tokens that owners have set aside for a request while it waited at other limits. Slots that were
+// set aside are collected later, by slotBackend.
 func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	outcome := outcomeAdmitted
 	for position, i := range s.stopPlan {
@@ -184,7 +186,7 @@ func (q *queues) stopAsking(now limit.Instant, turn *queueing.Turn) {
 	turn.Stops = slices.DeleteFunc(turn.Stops, func(stop queueing.Stop) bool { return !stop.ForSlot })
 }
 
-// leaveStops gives up all that a request has at owners.
+// leaveStops takes a request out of all owners' queues, and gives back the slots and tokens that it was given there.
 func (q *queues) leaveStops(now limit.Instant, turn *queueing.Turn, end queueing.End) {
 	q.table.Depart(now, turn, end)
 	for i := range turn.Stops {

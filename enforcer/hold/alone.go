@@ -46,8 +46,8 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	return true
 }
 
-// settleAlone ends a hold without the owner, and reports whether it could. Any copy of a slot may end it. A
-// reservation corrects counters, so only a node that is sure to have the only copy may.
+// settleAlone ends a hold without the owner, and reports whether it could. Returning a slot twice is harmless, so a copy of
+// the slot is enough. Settling tokens twice would correct the counters twice, so this node must be sure to have the only copy.
 func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
 	r := n.holds[a.Hold]
 	if a.Op != Settle || r == nil || !r.open() {

@@ -44,8 +44,8 @@ type Ask struct {
 	keepsEstimate, leavesNoTrace bool // see KeepEstimate and WithoutMemory
 }
 
-// CouldWait says how long the request of a Take would wait, if its limit were not in mode Shadow. An owner of an earlier
-// release ignores it.
+// CouldWait sets how long a Take at a shadow limit would be allowed to wait if the limit were enforced. The owner uses that to
+// simulate the queue. Owners of earlier releases ignore it.
 func (a *Ask) CouldWait(d limit.Span) { a.couldWait = d }
 
 // KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.

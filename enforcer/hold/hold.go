@@ -233,8 +233,8 @@ func (n *Node) losesPeerIn(v *pool.View) bool {
 	})
 }
 
-// missesNodes reports whether a node may have holds without learning of their end: it is unreachable, or it has gone
-// without a hand-over.
+// missesNodes reports whether this node is in a minority partition, or a peer is unreachable or has left without a hand-over.
+// The missing nodes may still have open copies of holds that end here.
 func (n *Node) missesNodes(oldPeers map[int32]*peer) bool {
 	for number, p := range oldPeers {
 		if p.Owns && n.peers[number] == nil {

@@ -9,8 +9,8 @@ import (
 
 // This file has the owner's side: it performs Asks.
 
-// apply performs an Ask at the owner. The result is Waiting if the owner is new, or if the backup
-// has to confirm a hold first.
+// apply performs an Ask at the hold's owner. The result is Waiting if it cannot answer yet, for example during a takeover, or
+// until the backup has confirmed a new hold.
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	r := n.holds[a.Hold]
 	if a.Op == Settle || r != nil {
@@ -63,8 +63,8 @@ func (r *hold) resultAfterEnd(a *Ask) Result {
 	return Settled
 }
 
-// endInAdvance remembers the return of a slot that the owner does not have. Its Take may be late, or a node
-// that is cut off may have granted it. The slot would then stay in use until its timeout.
+// endInAdvance remembers a Settle for a hold that the owner does not know. The slot may still arrive, by a delayed Take or
+// from a node that granted it while cut off. Without this note, it would then stay in use until its timeout.
 func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 	switch {
 	case a.Op != Settle:
@@ -100,7 +100,7 @@ func (c *canceled) has(now limit.Instant, id ID) bool {
 	return ok && now.Sub(at) < lateTime
 }
 
-// takeSlot counts the slots in use, and takes a free one for Take.
+// takeSlot answers a Take or a Count at the owner. Both get Full if the client has no free slot, but only a Take occupies one.
 func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	late := a.Op == Take && from != self && n.canceled.has(now, a.Hold)
 	switch {
@@ -145,8 +145,8 @@ func (n *Node) granted(r *hold) Result {
 	return Done
 }
 
-// receiveAsk answers the Ask of a peer. Without an answer the peer asks again, and the views will have
-// changed by then.
+// receiveAsk performs a peer's Ask, and sends the answer. It sends nothing if this node is not the owner or cannot answer yet;
+// the peer then asks again.
 func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
 	if !n.owns(a.Hold) {
 		return
@@ -161,7 +161,8 @@ func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
 	}
 }
 
-// answerAsker answers the Ask for a hold that the backup has confirmed.
+// answerAsker tells the node that asked for a hold that it is granted. That answer is delayed until the backup has confirmed
+// the hold.
 func (n *Node) answerAsker(now limit.Instant, r *hold) {
 	if r.number == 0 || !r.open() || !n.owns(r.id) {
 		return

@@ -9,7 +9,8 @@ type owned struct {
 	reservations int            // with tokens
 }
 
-// countSlot adds a slot to those of its counter, or subtracts it.
+// countSlot changes the number of slots in use at r's counter by 1 or -1, and keeps the statistics of counters in use up to
+// date.
 func (n *Node) countSlot(r *hold, by int) {
 	c, existed := n.slots[r.id.Hi]
 	if !existed && len(r.parts) > 0 {
@@ -38,7 +39,7 @@ func (n *Node) countReservation(r *hold, by int) {
 	}
 }
 
-// recountOwned counts again after a change of the owners.
+// recountOwned rebuilds the statistics of the slot counters and reservations that this node owns, after a change of the view.
 func (n *Node) recountOwned() {
 	n.owned = owned{counters: map[uint64]int{}}
 	for hi, c := range n.slots {

@@ -28,8 +28,8 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	clear(n.changes)
 }
 
-// unsavedHolds returns the holds that this node has granted alone, and that no storage has. A guest has no storage at all.
-// These holds must outlast a change of the seed, which is usual while the enforcers of a pool return.
+// unsavedHolds returns the open holds that this node has granted without their owner and has not passed to storage (a guest
+// has none). They must survive a change of the hash seed, which is common when all enforcers of a pool restart.
 func (n *Node) unsavedHolds() []*hold {
 	return slices.DeleteFunc(slices.Clone(n.all), func(r *hold) bool {
 		_, changed := n.changes[r.id]

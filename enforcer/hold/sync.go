@@ -48,8 +48,8 @@ type put struct {
 // keepers returns the owner and the backup of a hold. A number is negative if there is no such node.
 func (n *Node) keepers(id ID) (owner, backup int32) { return n.owners.At(id.partition()) }
 
-// target returns the node that has to get the hold from this one: the backup from the owner, and
-// the owner from all others. Keeps says whether this node keeps the hold.
+// target returns where this node sends a hold: to the backup if this node is the owner, and otherwise to the owner. keeps is
+// true if this node is the owner or the backup.
 func (n *Node) target(id ID) (to int32, keeps bool) {
 	owner, backup := n.keepers(id)
 	if owner == self {

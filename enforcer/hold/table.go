@@ -95,8 +95,8 @@ func newTable() table {
 	}
 }
 
-// store adds a hold, or replaces the content of the one with its ID. It sends the result to the node
-// that needs it. From is a node that has this revision, or self.
+// store inserts or overwrites a hold, updates the counts, and queues the hold for its owner or backup. from is the peer that
+// sent this revision, and so does not need it back, or self for a local change.
 func (n *Node) store(next *hold, from int32) *hold {
 	r := n.holds[next.id]
 	if r == nil {
@@ -147,7 +147,8 @@ func (n *Node) close(r *hold) {
 	}
 }
 
-// count adds an open slot to those in use, or subtracts it.
+// count updates all counts of slots in use when r opens (by is 1) or closes (by is -1), and notifies the limit's queue. It
+// does nothing if r is not a slot.
 func (n *Node) count(r *hold, by int) {
 	if !r.slot {
 		return

@@ -115,7 +115,8 @@ func (n *Node) epochOf(p *peer) uint32 {
 	return p.queueEpoch
 }
 
-// restartWaits begins again after a change of the pool: the askers repeat their Asks at the present owners.
+// restartWaits drops this node's queues after a change of the view, and resends its own queued Asks. All nodes do that, which
+// rebuilds the queues at the current owners.
 func (n *Node) restartWaits(oldPeers map[int32]*peer) {
 	n.dropQueues()
 	for _, number := range slices.Sorted(maps.Keys(oldPeers)) {
@@ -144,7 +145,7 @@ func (n *Node) park(a *pendingAsk, p *peer) {
 	a.parkedIn[a.Number] = a
 }
 
-// unpark repeats Asks, the oldest first.
+// unpark schedules Asks that were waiting in an owner's queue to be sent again, oldest first.
 func (n *Node) unpark(parked map[uint64]*pendingAsk) {
 	for _, a := range slices.SortedFunc(maps.Values(parked), func(a, b *pendingAsk) int {
 		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.Number, b.Number))

@@ -220,7 +220,8 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limi
 	return n.enqueue(now, q, a, from)
 }
 
-// enqueue adds an Ask to the line of its client. If the queue is full, the longest line loses one.
+// enqueue adds an Ask to its client's line, unless it may not wait or would not be served in time. If the queue overflows, an
+// Ask of the longest line is pushed out, which may be the new one.
 func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	if a.Wait == 0 {
 		return Full
@@ -251,8 +252,8 @@ func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	return Queued
 }
 
-// keepsArrivalOrder reports whether each client has its own token bucket. The owner then knows when each turn will come, and
-// refuses the requests at the end of a line.
+// keepsArrivalOrder reports whether a full queue drops the newest Ask of a line rather than the oldest. It does if each client
+// has its own token bucket, because the owner then knows that the earlier Asks will be served in time.
 func (q *queue) keepsArrivalOrder() bool { return !q.hasSlots() && q.order == nil }
 
 func (n *Node) newQueued(now limit.Instant, q *queue, a *Ask, from int32) *queued {
@@ -262,7 +263,8 @@ func (n *Node) newQueued(now limit.Instant, q *queue, a *Ask, from int32) *queue
 	return e
 }
 
-// setStatus changes the status of an Ask, and the sums that depend on it.
+// setStatus changes the status of a queued Ask, and updates how much of its counter is wanted or set aside. Any status other
+// than inLine also takes the Ask out of its line.
 func (n *Node) setStatus(e *queued, to status) {
 	e.supply.count(e, -1)
 	e.status = to
@@ -303,7 +305,8 @@ func (n *Node) endWait(now limit.Instant, id ID) {
 	}
 }
 
-// sweepQueues does the periodic work of the queues.
+// sweepQueues runs once per sweepTime. It measures the usage of shared rates, releases slots and tokens that were set aside
+// but never collected, and lets the fair order forget idle clients.
 func (n *Node) sweepQueues(now limit.Instant) {
 	if now.Sub(n.sweptAt) < sweepTime {
 		return

@@ -102,8 +102,8 @@ func (n *Node) freeSlots(q *queue, client estimate.ID) limit.Amount {
 	return most - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client)
 }
 
-// timeUntil returns when a client's counter has some slots or tokens: 0 if it has them now. Only the end of a request
-// returns a slot, so without a free one the result is limit.Forever.
+// timeUntil returns how long it takes until a client's counter has amount slots or tokens free, or 0 if it has them now.
+// Nobody knows when a slot will be returned, so with too few free slots the result is limit.Forever.
 func (n *Node) timeUntil(now limit.Instant, q *queue, client estimate.ID, amount limit.Amount) limit.Span {
 	switch {
 	case !q.hasSlots():
@@ -196,9 +196,9 @@ func (n *Node) dispatch(now limit.Instant) {
 	n.changed = n.changed[:0]
 }
 
-// doubtSlots marks all open slots after the crash of a node. The owner cannot tell which of them have lost their requests,
-// and those stay in use until they expire. If a lost slot counted as its client's share, the client might get no other one
-// until then. So the order ignores a marked slot until it is renewed.
+// doubtSlots stops counting the open FairShare slots against their clients when the queue picks whom to serve next. It runs
+// when a peer is lost: requests may have died with that peer, and their slots stay in use until they expire, which could
+// starve their clients. The owner cannot tell which slots those are, so each slot counts again only once it is renewed.
 func (n *Node) doubtSlots() {
 	for _, r := range n.expiries {
 		n.setDoubted(r, true)
@@ -238,7 +238,8 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	q.order.Set(now, client.Key, d)
 }
 
-// dispatchCounter calls as many Asks as the counter of a client can serve.
+// dispatchCounter gives waiting Asks their turns for as long as a client's counter has free slots or tokens. For a bucket, it
+// then saves the tokens that the queue still needs, so that other requests cannot take them.
 func (n *Node) dispatchCounter(now limit.Instant, q *queue, client estimate.ID) {
 	key := q.counterOf(client).Key
 	s := q.supplies[key]
@@ -320,7 +321,7 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 	return false
 }
 
-// callServed calls an Ask whose turn has come.
+// callServed tells an asker that its turn has come, and counts its client as served, both in its line and in the fair order.
 func (n *Node) callServed(now limit.Instant, e *queued) {
 	q := e.supply.queue
 	q.lines.Of(e.client().Key).NoteServed()

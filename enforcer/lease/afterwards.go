@@ -46,8 +46,8 @@ func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	n.queueUrgentAsk(sh, h)
 }
 
-// chargeDone charges the cost of work that is done at the owner itself. It reports whether a token
-// was left.
+// chargeDone charges an already incurred cost directly to the ledger, even if too few tokens are left. It reports whether at
+// least one token was left before the charge.
 func (l *ledger) chargeDone(now limit.Instant, cost limit.Amount) bool {
 	l.expireLeases(now)
 	l.usedAt = now
@@ -60,8 +60,9 @@ func (l *ledger) chargeDone(now limit.Instant, cost limit.Amount) bool {
 	return left >= 1
 }
 
-// chargeDebt charges the cost of work that is done to a bucket that all clients share. A queue keeps that bucket empty, so
-// without a debt no cost above its estimate would count. The debt is bounded, because it stops all clients.
+// chargeDebt charges an already incurred cost to a bucket that all clients share, and lets its level go negative. A queue
+// keeps the bucket empty, so costs above their estimates would otherwise be free. Debt blocks all clients, so it is capped at
+// the burst or a minute's refill, whichever is more.
 func (l *ledger) chargeDebt(now limit.Instant, cost limit.Amount) {
 	maxDebt := max(l.params.Burst(), limit.Amount(tokens(refillRate(l.params), limit.Minute)))
 	l.charge(now, min(cost, max(0, l.unleased(now).Add(maxDebt))))

@@ -14,7 +14,7 @@ type demandMeter struct {
 	average  float64       // of earlier stretches, in tokens per second
 }
 
-// count adds a request.
+// count adds a request and its cost to the current measurement of demand.
 func (m *demandMeter) count(now limit.Instant, cost limit.Amount) {
 	m.roll(now)
 	m.requests++

@@ -33,6 +33,7 @@
 // 110 could be admitted.
 //
 // A lease ends after Term (one second), or with the window of the limit. Tokens that are still leased then count as used.
+// For a counter with a record, these lapsed tokens count only until the record shows the real usage, see forgiveLapsed.
 // The lease ends first at the node that holds it: that node counts from when it sent the Ask, the owner from when it
 // received it. No clocks are compared. For a slow client that is far below its limit, a node may get a long lease instead: a
 // few tokens for up to a minute, see long.go.

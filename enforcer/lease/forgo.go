@@ -6,9 +6,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Forgo says that another limit has denied the request of a charge. Call it after Undo, or when the outcome is Pending.
-// If the node has leased some of the last tokens of a slow quota for the request, it returns them to the owner at once.
-// The client would otherwise be denied at other nodes, although it has tokens left.
+// Forgo tells the node that the tokens for c are not needed, because another limit has denied the request. Call it after Undo,
+// or when the outcome is Pending. If they are among the last tokens of a slowly refilling quota, they go back to the owner at
+// once, so that the client can use them at other nodes.
 func (n *Node) Forgo(c *Charge) {
 	if !refillsSlowly(c.Params) {
 		return
@@ -25,7 +25,8 @@ func (n *Node) Forgo(c *Charge) {
 	}
 }
 
-// returnForgone returns the tokens that a Grant has brought for requests that no longer wait.
+// returnForgone completes Forgo for requests that were still waiting for a Grant: it gives their tokens back if the owner is
+// running out.
 func (n *Node) returnForgone(sh *shard, h *holder) {
 	if h.forgone > 0 && (h.held() > 0 || h.attempts == 0) {
 		n.returnLastTokens(sh, h, limit.Amount(h.forgone)*h.leastCost)

@@ -63,8 +63,9 @@ func (l *ledger) busyDenial(now limit.Instant, needed limit.Span) limit.Span {
 	return min(max(needed, prefetchTime(l.params)), l.params.WindowEnd(now).Sub(now))
 }
 
-// keptTokens returns how many of its last tokens the owner grants only to waiting requests. Otherwise a client would be
-// denied while another node has them: by a quota that hardly refills, or by a window that the client nearly fills.
+// keptTokens returns how many tokens the owner saves for waiting requests instead of leasing them in advance, so that a
+// client's last tokens are not stranded at the wrong node. It saves some of a slowly refilling quota, and of a window that is
+// not overloaded.
 func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount {
 	if refillsSlowly(l.params) || l.params.Algorithm() != decide.Bucket && !l.isOverloaded(now, totalDemand) {
 		return lastTokens
@@ -76,8 +77,9 @@ func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount
 // sparingly, because refill does not make up for tokens that sit unused at another node.
 func (l *ledger) isQuota() bool { return l.rule != nil && refillsSlowly(l.params) }
 
-// mostAtOnce returns how many tokens one grant may have for waiting requests, of which the cheapest costs least. If they need
-// more than a quota has left, a single request that can never pass may be the cause. So the node gets half, and asks again.
+// mostAtOnce caps the tokens that one Grant gives to a node's waiting requests, normally at left. If they need more than a
+// quota has left, the cause may be one oversized request that can never pass. The node then gets only half, and has to ask
+// again. least is the cost of the cheapest waiting request.
 func (l *ledger) mostAtOnce(needed, least, left limit.Amount) limit.Amount {
 	if l.isQuota() && needed > left && left/lastTokens > least {
 		return left / 2
@@ -113,9 +115,9 @@ func refillsSlowly(p *decide.Params) bool {
 	return p.Period() > slowPeriod && (p.Algorithm() != decide.Bucket || refillRate(p) < 1)
 }
 
-// prefetch returns how many of the spare tokens a node gets ahead of its requests: the missing
-// ones, but at most its share by demand. While tokens are scarce, it gets its share of the
-// refill since its last Ask. After a long pause that is limited to twice the prefetchTime.
+// prefetch returns how many spare tokens to lease to a node in advance. The node gets what it is missing, up to a share in
+// proportion to its demand. While tokens are scarce, that is a share of the refill since its last Ask, counting at most twice
+// prefetchTime.
 func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance, missing float64, spare limit.Amount, totalDemand float64) limit.Amount {
 	share := float64(spare) * b.demand / totalDemand
 	if l.scarce(now, spare, totalDemand) {
@@ -127,8 +129,8 @@ func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance
 	return whole
 }
 
-// newGrant describes the ledger and a node's balance. Least is the cost of the cheapest request
-// that waits at the node.
+// newGrant builds the answer to an Ask from the node's balance and the counter's level. It leases no tokens itself. The retry
+// time is computed for least, the cost of the cheapest request waiting at that node.
 func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
 	return Grant{
 		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: min(b.expiresAt.Sub(now), Term),
@@ -162,9 +164,8 @@ func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
 // held returns the unused tokens of the node that asks.
 func (a *Ask) held() limit.Amount { return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) }
 
-// refillSuffices reports whether the refill covers the total demand. It also returns true while
-// less than half of the burst is used: then the measured demand may include nodes that the
-// clients have left. A window has no refill before its end.
+// refillSuffices reports whether a token bucket refills fast enough for the total demand. It assumes so while less than half
+// of the burst is used, because the demand may include nodes that no longer get requests. It is always false for a window.
 func (l *ledger) refillSuffices(now limit.Instant, totalDemand float64) bool {
 	return l.params.Algorithm() == decide.Bucket && (totalDemand <= refillRate(l.params) || l.hasPlenty(now))
 }

@@ -133,7 +133,7 @@ func (n *Node) rescanLedgers() {
 	}
 }
 
-// finishHandovers ends the state leaving for partitions whose new owner has all ledgers.
+// finishHandovers moves partitions from the state "leaving" to "foreign" once their new owner has acknowledged all ledgers.
 func (n *Node) finishHandovers(now limit.Instant, v *view) {
 	if len(n.handovers) == 0 || !n.rescan.done || now < n.nextHandover {
 		return
@@ -224,8 +224,8 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	}
 }
 
-// latest returns the version of a ledger with more tokens. Between equal ones, it is the one with more used
-// tokens, because leased tokens become used ones.
+// latest picks the version of a ledger that is presumably newer: the one with the larger sum of used and leased tokens. On a
+// tie, more used tokens win, because leased tokens turn into used ones.
 func latest(a, b summary) summary {
 	switch x, y := a.used.Add(a.leased), b.used.Add(b.leased); {
 	case x > y, x == y && a.used > b.used:

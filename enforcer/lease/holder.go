@@ -250,9 +250,9 @@ func (h *holder) reportDue(poolSize limit.Amount) bool {
 	return !h.long && unreported > h.params.Burst()/(reportFraction*poolSize)
 }
 
-// registerWith starts a new generation of the lease if the owner has changed. The node keeps
-// the tokens that it holds. A generation also ends before its counts become too large for a
-// frame, before the owner may forget it, and when unanswered standalone tokens no longer count: its counts cannot fall.
+// registerWith starts a new generation of the lease if necessary, which resets its cumulative counts but keeps its unused
+// tokens. That is necessary when the owner has changed or may soon forget the lease, or when the counts grow too large for a
+// frame. It is also the only way to lower a count, when unacknowledged standalone usage has expired.
 func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomic.Uint32) {
 	if s := h.standalone; s != nil && s.reported > s.stillCounting(now) {
 		s.reported = s.stillCounting(now)

@@ -159,7 +159,8 @@ func (l *ledger) expireLeases(now limit.Instant) {
 	}
 }
 
-// settle ends the lease of up to n tokens that a node may have used, and returns their number.
+// settle moves up to n tokens of a node's balance from leased to settled, and returns how many it moved. It does not charge
+// them.
 func (l *ledger) settle(b *balance, n uint64) limit.Amount {
 	n = min(n, uint64(b.leased()))
 	b.settled += n
@@ -325,8 +326,8 @@ func (l *ledger) chargeMissing(now limit.Instant, s summary) {
 	l.lapse(now, max(0, s.used.Add(s.leased)-known.used.Add(known.leased)))
 }
 
-// rescale changes the parameters of the limit. Mostly they are equal and come from a newer
-// snapshot of the policies. The ledger then releases the old snapshot.
+// rescale converts the ledger to the parameters p. It switches to p even if the values are equal, so that the old policy
+// snapshot can be garbage collected.
 func (l *ledger) rescale(now limit.Instant, p *decide.Params) {
 	if *l.params != *p {
 		l.expireLeases(now)

@@ -128,7 +128,8 @@ func (h *holder) endLong(now limit.Instant) {
 	h.expiresAt = min(h.expiresAt, now)
 }
 
-// returnLongLeases ends the long leases of a shard that are old, or that belong to an earlier view.
+// returnLongLeases queues Asks that give back the long leases of a shard that are about to expire, or were granted in an
+// earlier view.
 func (n *Node) returnLongLeases(now limit.Instant, v *view, sh *shard) {
 	for i := 0; i < longReturns && len(sh.long) > 0; i++ {
 		next := sh.long[0]

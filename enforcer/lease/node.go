@@ -208,8 +208,8 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	return next
 }
 
-// round does the work that no request waits for. It runs at most once per Interval, so that
-// each frame has many entries.
+// round does the background work: it sends due Asks, ledgers and Claims, advances hand-overs, and sweeps. It runs at most once
+// per Interval, so that messages share frames. It returns the time until the next round.
 func (n *Node) round(now limit.Instant, v *view, out Outbox) (next limit.Span) {
 	n.nextRound = now.Add(Interval)
 	n.findSilentOwners(now, v)

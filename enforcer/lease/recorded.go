@@ -143,8 +143,8 @@ func (v *view) reachesAll() bool {
 	return limit.Amount(len(v.sorted)+1) >= v.poolSize
 }
 
-// needsBackup reports whether the backup needs a copy of the ledger. With a record, it needs none for tokens that
-// waiting requests use at once: their cells reach a new owner before it grants.
+// needsBackup reports whether the ledger must be copied to the backup. A counter with a record needs that only if tokens were
+// leased in advance. Other tokens are used at once, so a new owner learns of them from the record.
 func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
 
 // lapse charges tokens that a node may or may not have used, such as those of a lease that ended without a report. For a
@@ -159,8 +159,8 @@ func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 	}
 }
 
-// recordReport adds what an Ask has reported to the record. Refunds are made here, because only the owner knows
-// how much is used. A node that does not record yet has sent no cells.
+// recordReport writes the refunds that an Ask reports into the counter's record; only the owner knows how much can be
+// refunded. It writes the used tokens too if the sender does not use records yet, and so has not written them to its own cell.
 func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded limit.Amount) {
 	if l.rule == nil {
 		if a.Recorded {
@@ -189,7 +189,8 @@ func (n *Node) deferRefund(now limit.Instant, l *ledger, rest limit.Amount) limi
 	return tokens
 }
 
-// record writes an admitted charge into this node's cell. A refund from a lease goes to the owner instead.
+// record writes a charge that was admitted or already incurred into the counter's record, if there is one. It skips a refund
+// to a lease, which the owner records when the next Ask reports it.
 func (n *Node) record(now limit.Instant, c *Charge) {
 	if c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable) {
 		return
@@ -220,8 +221,8 @@ func (h *holder) hasUnreported() bool {
 	return !h.long && (h.rule != nil || h.params.Slides()) && h.settled > h.reported
 }
 
-// setHolderRule makes a lease begin or cease to use a record. Tokens that the owner may not have charged become
-// part of the record.
+// setHolderRule sets whether a lease counts in a record (rule is not nil). When it starts to, usage that the owner may not
+// have charged yet is written to the record, so that it is not lost.
 func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 	if rule != nil && h.rule == nil {
 		tokens := limit.Amount(h.unconfirmed).Add(h.standalone.owed(now))
@@ -236,8 +237,9 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 	h.rule = rule
 }
 
-// writeAsk adds the next Ask of a holder to the frame for its owner. If the cells do not fit, their tokens stay
-// leased until package record has delivered them.
+// writeAsk adds a holder's next Ask to the frame for the owner, along with this node's undelivered cells of the counter's
+// record. If the cells do not fit, the Ask reports no new usage, so those tokens stay leased until package record delivers the
+// cells.
 func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
 	reported := h.reported
 	a = h.newAsk(now)

@@ -23,10 +23,9 @@ func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.A
 	return s
 }
 
-// firstShare returns the tokens with which a standalone bucket starts: 1/N of those that the owner had when
-// this node last knew. Refill at the owner since then is not included: nodes that reach the owner may have
-// used it. They may use the rest too, and this node may know nothing. So of a long quota it gets only a small
-// part, or one token if it knows that enough were left.
+// firstShare returns the initial tokens of a standalone bucket: 1/N of the owner's last known level, in a pool of N nodes. It
+// adds no refill, and caps the result at blindShare, because other nodes may have used the tokens since. If this node has ever
+// learned the level, the cap is at least one token.
 func (n *Node) firstShare(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) limit.Amount {
 	left, known := n.lastLeft(now, sh, h)
 	share := blindShare(h.params, poolSize)
@@ -50,9 +49,8 @@ func (s *standalone) charge(now limit.Instant, cost limit.Amount) {
 	s.unreported = max(0, s.unreported.Add(cost))
 }
 
-// owed returns the tokens that the owner must charge. These are the unreported tokens that this
-// bucket has not refilled: the rest has been refilled at the owner, too. Nor does it owe tokens
-// that the limit itself would no longer count. A nil bucket owes nothing.
+// owed returns how many tokens admitted standalone still have to be reported to the owner. It leaves out those that have since
+// refilled or expired, as they would have at the owner. s may be nil.
 func (s *standalone) owed(now limit.Instant) limit.Amount {
 	if s == nil {
 		return 0

@@ -93,9 +93,9 @@ func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *memquot
 	return true
 }
 
-// evict removes one ledger of the limits that have to give one up, and reports whether it found one. The ledger
-// with the smallest used part of its burst in a sample goes, or among equal ones the one that was used least
-// recently. Ledgers with leased tokens stay.
+// evict makes room for a new ledger, and reports whether it removed one. The memory quotas say which limits must give one up.
+// From a sample of their ledgers, it picks the one that has used the smallest part of its burst, or on a tie the least
+// recently used. It spares ledgers with leased tokens, unless their limit is deleted.
 func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *memquota.Limit) bool {
 	i := n.ledgerRoom.Victim(now, part, &memquota.Slots{
 		Len: sh.ledgers.slots, Key: k, Sample: evictionSample,

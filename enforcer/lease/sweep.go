@@ -66,7 +66,7 @@ func (h *holder) needsSweep() bool {
 	return h.held() > 0 && !h.long || h.standalone != nil || h.unconfirmed > 0
 }
 
-// trackActive makes each sweep visit a holder with tokens or usage that the owner does not know.
+// trackActive adds a holder to those that every sweep visits, if it may have tokens to return or usage to report.
 func (sh *shard) trackActive(h *holder) {
 	if h.needsSweep() {
 		sh.addActive(h)

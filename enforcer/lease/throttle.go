@@ -18,9 +18,9 @@ type throttle struct {
 	remoteDemandAt limit.Instant
 }
 
-// scarce reports whether the total demand exceeds the refill, and less is left than the refill
-// of one ask interval. Tokens of a window are never rationed. Nor are those of a long limit that refills
-// less than a token in a Term: no node would get the last one.
+// scarce reports whether the owner must ration a bucket's tokens among the nodes: demand exceeds the refill, and the bucket is
+// nearly empty. Windows are never rationed. Nor is a long limit that refills less than one token per Term, because no node's
+// share would reach a whole token.
 func (l *ledger) scarce(now limit.Instant, left limit.Amount, totalDemand float64) bool {
 	if l.rule != nil && tokens(refillRate(l.params), Term) < 1 {
 		return false
@@ -30,8 +30,7 @@ func (l *ledger) scarce(now limit.Instant, left limit.Amount, totalDemand float6
 		float64(left) < min(refilled, float64(l.params.Burst())/plentyFraction)
 }
 
-// refillShare returns the part of the refill, in tokens per second, for a node with some of
-// the total demand.
+// refillShare returns a node's share of the refill rate, in tokens per second, in proportion to its demand.
 func (l *ledger) refillShare(demand, totalDemand float64) float64 {
 	return refillRate(l.params) * demand / totalDemand
 }

@@ -47,10 +47,9 @@ func (n *Node) Level(now limit.Instant, id estimate.ID) (tokens limit.Amount, fu
 	return tokens, tokens >= l.params.Burst()
 }
 
-// Charge takes a cost from a bucket, and reports whether it had the tokens beside those that are set aside.
-//
-// The refill counts from the time at, when the request was already waiting. Otherwise a small bucket would overflow while
-// the request is being called, and lose that much of its rate.
+// Charge takes cost tokens from a bucket for a queued request, and reports whether it could. It leaves aside tokens for other
+// queued requests. The charge is backdated to at. Otherwise a small bucket would sit full, and lose refill, while the request
+// is being told that its turn has come.
 func (n *Node) Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()

@@ -51,8 +51,8 @@ func endsIn(p *decide.Params, now limit.Instant) limit.Span {
 	return 0
 }
 
-// arrived returns a summary as it counts at the node that receives it. If its fixed window has ended meanwhile, so have the
-// leases, and only a debt remains.
+// arrived corrects a received ledger whose fixed window ended while it was in transit. Its usage and leases belong to the old
+// window, so only an overdraft carries over. Any other summary is returned unchanged.
 func (s summary) arrived(p *decide.Params, now limit.Instant) summary {
 	start := p.WindowStart(now)
 	if left := s.past.subWindowLeft; !p.IsFixed() || left == 0 || left > edge(p) || now.Sub(start) > edge(p) {

@@ -181,7 +181,8 @@ func (b *Bodies) prepareFields(limits []*policy.CompiledLimit) {
 // Awaited reports whether the second decision is still to come. B may be nil.
 func (b *Bodies) Awaited() bool { return b != nil && b.awaited }
 
-// KeepsBytes reports whether an admitted body would be damaged if the front end stopped following it now. B may be nil.
+// KeepsBytes reports whether b is holding back part of an admitted body. Those bytes would be lost if the front end stopped
+// passing the body through b now. b may be nil.
 func (b *Bodies) KeepsBytes() bool {
 	return b != nil && b.Model != nil && !b.awaited && b.kind != modelusage.Socket && b.Model.Holding()
 }
@@ -197,8 +198,9 @@ func (b *Bodies) MayRespond() bool {
 	return b.budget != nil && (b.kind == modelusage.Socket || !b.awaited && b.Model.RequestComplete())
 }
 
-// Stop is for a front end that cannot follow the request any longer. It denies a request whose body is still unchecked, and
-// a WebSocket, whose further responses would be free. Shadow limits deny nothing. B may be nil.
+// Stop returns what to do with a request when the front end can no longer pass its bodies through b. It denies a request whose
+// body is still unchecked, and a WebSocket, whose further responses would go uncharged. Shadow limits deny nothing. b may be
+// nil.
 func (b *Bodies) Stop() Action {
 	if !b.Enforces() || !b.ReadsRequest() {
 		return Forward
@@ -344,8 +346,8 @@ func (b *Bodies) endSecond(op *Reserve) {
 	}
 }
 
-// decided records the request. After a denial it returns what the first decision has taken, unless the application has
-// already answered.
+// decided records the final outcome of a request that was waiting for its second decision. After a denial, it gives back the
+// tokens and slots taken at the headers, unless the application has already responded.
 func (b *Bodies) decided() {
 	f := b.first.frontend
 	b.awaited = false

@@ -32,7 +32,8 @@ func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.IsSocket() }
 // IsSocket reports whether the request opens a WebSocket that a limit follows. B may be nil.
 func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket && b.Model != nil }
 
-// unchecked reports whether the rest of the request's body must not pass unread.
+// unchecked reports whether the rest of the request body still has to be intercepted: the second decision is outstanding, a
+// denied body is being discarded, or the scan for an enforced limit's fields is incomplete.
 func (b *Bodies) unchecked() bool {
 	return b.awaited || b.Discards() || b.reader != nil && !b.fields.Complete()
 }
@@ -138,7 +139,8 @@ func (b *Bodies) discard(n int, end bool) Action {
 	return Deny
 }
 
-// Trailers ends a request that has trailers.
+// Trailers tells b that the request body has ended with trailers, and returns what to do next. It denies a form whose last
+// bytes are still held back, because the proxy can no longer forward them.
 func (b *Bodies) Trailers() Action {
 	if len(b.withheld) > 0 && !b.deciding { // the proxy can no longer add to the body
 		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The form has trailers. Send it without them."})

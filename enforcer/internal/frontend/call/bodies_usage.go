@@ -130,7 +130,8 @@ func (s *settleDeferred) Step(now limit.Instant, w Waiter) (pending bool, err er
 	return pending, err
 }
 
-// settle settles the holds whose estimates this node has.
+// settle settles the background response for each hold whose estimate is in this node's copy of the record. The other holds
+// stay in s.holds for another attempt.
 func (s *settleDeferred) settle(now limit.Instant) {
 	s.holds = slices.DeleteFunc(s.holds, func(h engine.ResponseHold) bool { return s.engine.SettleDeferred(now, &h, s.resp) })
 }

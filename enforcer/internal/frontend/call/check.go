@@ -153,8 +153,8 @@ func (c *Check) callerTimeout() limit.Span {
 	return timeout - min(returnTime, timeout/returnDivisor)
 }
 
-// lastWaiter tells the engine how to decide without the owner. A request that has waited for all of
-// lease.Patience is denied. If it could not wait that long, the limit's onUnreachable decides.
+// lastWaiter returns the Waiter for the final attempt, when the owner has not answered. It is nil, which denies the request,
+// after a full wait of lease.Patience. After a shorter wait it is lease.GivesUp, which lets the limit's onUnreachable decide.
 func (c *Check) lastWaiter(now limit.Instant) Waiter {
 	if c.callerTimeout() < lease.Patience || c.watch.remaining(now, lease.Patience) > 0 {
 		return lease.GivesUp{}

@@ -218,7 +218,8 @@ func (x *Exchange) renew(holds Holds, timeout limit.Span, stop *atomic.Bool) {
 	}))
 }
 
-// scheduleRenewal sets the next time of one of the renewals. It reports whether the request is still running.
+// scheduleRenewal resets the timer x.renewals[at] to fire after pause. It returns false, and does nothing, if the Exchange has
+// ended.
 func (x *Exchange) scheduleRenewal(at int, pause time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -101,8 +101,8 @@ func (f *Frontend) beginHolding(req *request.Request, ans *request.Answer, await
 	return f.start(p, &p.op)
 }
 
-// start runs the first step. It returns p if the request is pending, and otherwise its handle. A request
-// with more slots than a handle can have is admitted without them, so the error is not needed.
+// start makes the first attempt to decide a request. It returns p if the request has to wait, and otherwise its handle. It
+// ignores the error, because a request with more slots than fit into a handle is admitted without them.
 func (f *Frontend) start(p *Pending, op Operation) (_ *Pending, handle string) {
 	p.call = Call{Operation: op, Caller: p.op.Request.Caller}
 	if pending, _ := f.Runner.Start(&p.call); pending {

@@ -46,9 +46,9 @@ func SetUnavailable(req *request.Request, ans *request.Answer) {
 	ans.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
 }
 
-// deniesAfter reports whether a failed reservation must deny its request as unavailable. Otherwise a front end may ignore the
-// error, and admit a request with too many holds. Its response cost would not count then, and the limits of a route could
-// disable those of its Gateway.
+// deniesAfter reports whether a reservation that failed with err must deny its request as unavailable, because a front end
+// might ignore the error and admit it. That applies if there is no memory for holds, if a response cost would go uncharged, or
+// if the request has a route, whose limits could otherwise disable those of its Gateway.
 func (r *Reserve) deniesAfter(err error) bool {
 	return errors.Is(err, engine.ErrTooManyHolds) || r.Request.Attached() || r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0
 }

@@ -75,7 +75,7 @@ func (h *ownedHold) askOfPhase() hold.Ask {
 // askNumbers generates the numbers that identify an Update's messages to owners (hold.Ask). It begins at a random value.
 type askNumbers uint64
 
-// next returns a number whose second bit is set. Package hold keeps the others for itself.
+// next returns a new Ask number. It always sets the bit with value 2, to avoid the numbers that package hold reserves.
 func (n *askNumbers) next() uint64 {
 	number := uint64(*n) | 2
 	*n += 4

@@ -15,8 +15,9 @@ type doubtfulTicket struct {
 	ask    hold.Ask // for the owner that would have it
 }
 
-// addTicket adds a ticket to the Update. If its hold may have moved from the record to package hold, the owner there is asked
-// first. If this node has only started too late to rule that out, both places are updated.
+// addTicket adds a ticket to the Update. If the ticket may have become a token hold because its limit lost its records, that
+// hold's owner is asked first. If the ticket is older than this node, which then cannot know, both the owner and the record
+// get the update.
 func (u *Update) addTicket(t *record.Ticket) {
 	id := hold.ID(t.ID())
 	if u.engine.MayHaveMoved(t) {

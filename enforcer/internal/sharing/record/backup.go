@@ -55,7 +55,8 @@ func decodeGroups(b []byte, f func(key limit.Key, in entries, group []byte)) err
 // changes up to that moment have been replicated.
 type Stamps [Parts]uint64
 
-// Stamps returns a mark for all changes that this node has made or merged so far.
+// Stamps returns the latest stamp of each shard. Pass the result to Undelivered to check whether the changes up to now have
+// reached their keepers.
 func (n *Node) Stamps() *Stamps {
 	s := new(Stamps)
 	for i := range n.shards {

@@ -25,7 +25,7 @@ func NewBan(id uint64, length limit.Span) *Rule {
 // banKey returns the key of a counter's ban. It has the same shard and the same keepers.
 func banKey(counter limit.Key) limit.Key { return limit.Key{Hi: counter.Hi, Lo: ^counter.Lo} }
 
-// SetBans says which limits have a ban.
+// SetBans replaces the ban rules of all limits.
 func (n *Node) SetBans(bans Bans) { n.bans.Store(&bans) }
 
 // Banned returns how much longer the client of a counter is banned, or 0. A shorter rule ends a ban early, but a
@@ -130,7 +130,8 @@ func (rs entries) lastUse() (last limit.Instant) {
 	return last
 }
 
-// beginBan bans the client of a counter from an instant on, unless it is banned. It returns the rest of the ban.
+// beginBan starts a ban that runs from since, and sends it to all nodes. It does nothing if the client is already banned, a
+// ban was just lifted, or the new one would be over by now. It returns how much longer the client is banned, or 0.
 func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
 	r := sh.find(banKey(counter))
 	lifted := r != nil && now.Sub(r.entries.resetAt()) < liftedTime

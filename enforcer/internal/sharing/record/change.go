@@ -8,7 +8,8 @@ import (
 
 // This file has the two ways in which a record changes: in a cell of this process, and by entries that arrive.
 
-// ownCell returns the cell to which this process adds usage now. It has room for another hold.
+// ownCell returns the cell to which this process should add new usage or a new hold. It starts a new cell if no current one
+// has the same rule and room for another hold.
 func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *entry {
 	covered := n.cellsBeginAt(r, rule)
 	for i := len(r.entries) - 1; i >= 0 && r.entries[i].end > now; i-- {

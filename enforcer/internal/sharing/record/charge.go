@@ -93,7 +93,7 @@ func (r *record) cold(now limit.Instant, v *view) bool {
 	return v.nodes > 1 && (age < coldTime || age < maxColdTime && !r.answered && !v.owns(r.key))
 }
 
-// Peek sets the result of Take, and changes nothing.
+// Peek is a dry run of Take: it sets c.Admitted and c.Reading from this node's copy of the record, and charges nothing.
 func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.Key, c.Rule), 0) }
 
 // Undo reverts Take, because another limit has denied the request.

@@ -45,8 +45,8 @@ func (c *census) finishRound() {
 	c.current = map[*memquota.Limit]*Count{}
 }
 
-// Counts returns the records with usage, by limit. For a large table it estimates them: it includes those without usage, and
-// takes the owned part from the last round of the sweep.
+// Counts returns the number of records with usage, by limit ID. Above maxCounted records, the numbers are estimates: they
+// include records without usage, and Owned is extrapolated from the last sweep.
 func (n *Node) Counts() map[uint64]Count {
 	if n.Len() <= maxCounted {
 		return n.CountAll()

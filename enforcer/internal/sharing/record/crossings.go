@@ -66,11 +66,9 @@ func (w *Watch) check(r *record, own *OwnRules) {
 	}
 }
 
-// observe is called after each step in the replay of a record, and adds the thresholds that the level l has reached to Found.
-// Refunded is the sum of the refunds that l lacks so far, and is at most 0. Later has the cells still to be replayed.
-//
-// The cells of later uses may have had refunds by then, and do not say when. All of those count, because a notification
-// that is wrong is worse than none for usage that was refunded.
+// observe runs after each step in the replay of a record, and adds the thresholds that level l has reached to w.Found. It
+// first applies the refunds that l lacks: refunded (0 or negative), and those of the cells in later that had begun by then.
+// Cells do not say when a refund was made, and missing a notification for refunded usage is better than sending a wrong one.
 func (w *Watch) observe(l level, refunded limit.Amount, later []use) {
 	p := &l.rule.Params
 	if !p.IsFixed() || !l.rule.IsLong() { // such as an override, or an earlier version of the limit

@@ -35,7 +35,7 @@ type Stored struct {
 	Shared bool
 }
 
-// SetStored tells a node that it has a database, and what the database has.
+// SetStored tells the node how up to date its database is, so that it keeps billed entries in memory until they are stored.
 func (n *Node) SetStored(s *Stored) { n.stored.Store(s) }
 
 // Lacking reports whether the database may have records that no node of the pool has read. A new hash seed has that effect.
@@ -114,8 +114,8 @@ func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
 	return out
 }
 
-// keepChanges keeps the billed changes of a record for TakeChanges, because the record is about to be evicted. It counts
-// the record as unwritten if the database may still lack entries.
+// keepChanges saves the unstored changes of a billed record that is about to be evicted, so that TakeChanges still passes them
+// to the database. If entries may be lost anyway, the owner counts that in Unwritten.
 func (n *Node) keepChanges(sh *shard, r *record) {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() {
@@ -131,7 +131,7 @@ func (n *Node) keepChanges(sh *shard, r *record) {
 	}
 }
 
-// Export appends all entries of the wanted keys in one of the Parts.
+// Export appends to out a database row for each entry in one shard, changed or not, whose key wanted accepts.
 func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	sh := &n.shards[part]
 	sh.mu.Lock()
@@ -240,7 +240,8 @@ func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	return min(max(until, now.Add(-maxOutage)), now).Add(-repairTime)
 }
 
-// noteUnwritten counts a record that is about to lose old entries which the database may lack.
+// noteUnwritten counts a possible loss of billed usage in Unwritten. That applies when the owner has to drop old entries while
+// the database is behind, because the record has grown too large or the outage has lasted too long.
 func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() || !n.view.Load().owns(r.key) {

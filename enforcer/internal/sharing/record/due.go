@@ -8,8 +8,8 @@ import (
 
 // This file decides when changes are sent, and to which nodes.
 
-// schedule plans to send a change of this node. It is urgent if the tokens that other nodes do not know are a
-// large part of those that are left.
+// schedule sets when to send a change that this node has made to a record. The change is urgent if the node is leaving, if all
+// nodes need it, or if the unsent tokens of a Gossip counter are a large part of those left.
 func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
 	v := n.view.Load()
 	r.latest = sh.stamp
@@ -23,7 +23,8 @@ func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tok
 	n.markDirty(sh, r, r.dueAt(now, rule, urgent))
 }
 
-// scheduleMerged plans to pass on entries that have arrived.
+// scheduleMerged sets when to forward newly merged entries to the nodes that need them. Entries from the owner are not
+// forwarded. At the owner, it also adds tokens admitted beyond a Gossip limit to the statistics.
 func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount, from int32) {
 	v := n.view.Load()
 	switch owner, backup := v.table.Owner(r.key); {
@@ -105,7 +106,8 @@ func (rs entries) leastLeft() limit.Amount {
 	return left
 }
 
-// concernsAll reports whether nodes without requests need the record, in case its client comes to them.
+// concernsAll reports whether a Gossip counter has used so much of its burst that every node needs its record, in case the
+// client's next request arrives there.
 func (n *Node) concernsAll(now limit.Instant, r *record) bool {
 	return len(r.entries) > 0 && !r.entries.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
 }

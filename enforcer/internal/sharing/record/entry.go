@@ -93,7 +93,7 @@ func (r *entry) hasRoom() bool {
 	return len(r.openHolds()) < maxHolds && r.version < 1<<31 && max(r.charged, r.refunded) < r.rule.maxCount()/2
 }
 
-// origin returns the earliest time of which the entry may contain usage. A later reset voids it.
+// origin returns the start of the period whose usage the entry covers. A reset after that time cancels the entry.
 func (r *entry) origin() limit.Instant {
 	if r.kind == checkpoint {
 		return r.time

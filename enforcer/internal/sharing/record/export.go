@@ -119,8 +119,8 @@ func (r *entry) rank() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, ^uint64(r.time)), uint64(r.charged))
 }
 
-// expires returns when an entry no longer affects a level. The tokens of a busy bucket wait for those of earlier
-// entries, so an entry lasts at least until a checkpoint has replaced it.
+// expires returns when an entry can no longer affect its counter's level. A busy bucket refills older usage first, so the
+// result leaves enough time for a checkpoint to replace the entry.
 func (r *entry) expires() limit.Instant {
 	p := &r.rule.Params
 	end := max(r.since, r.end, r.rule.refilledAt(r.at))

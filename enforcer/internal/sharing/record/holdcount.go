@@ -29,7 +29,8 @@ func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
 	return admits
 }
 
-// countHold adds open holds of this process, or subtracts them.
+// countHold tracks how many holds this process has open, so that AdmitsHold can enforce the memory quota of the rule's limit.
+// by is positive for new holds, and negative for ended ones.
 func (n *Node) countHold(sh *shard, rule *Rule, by int) {
 	if sh.holds.own == nil {
 		sh.holds.own = map[*memquota.Limit]int{}

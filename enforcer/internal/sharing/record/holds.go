@@ -14,7 +14,7 @@ type Ticket struct {
 	receipt entry // with the estimate in charged, and the deadline in time
 }
 
-// Rule returns the limit of the reservation.
+// Rule returns the rule under which the ticket's tokens were reserved.
 func (t *Ticket) Rule() *Rule { return t.receipt.rule }
 
 // Estimate returns the reserved tokens.
@@ -146,7 +146,8 @@ func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
 	return t
 }
 
-// Release replaces a hold by a cost, if its ticket has never left this process. It does nothing without a ticket.
+// Release settles a hold with cost directly in this process's cell, and clears h.Ticket. Use it only if the ticket was never
+// handed out, so that no other node can settle it. It does nothing if h or its ticket is nil.
 func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 	if h == nil || h.Ticket == nil {
 		return

@@ -56,7 +56,8 @@ type reading struct {
 	validUntil limit.Instant // when the next hold expires
 }
 
-// read computes the level from the entries that began before an instant, which may be limit.Never. Own may be nil.
+// read computes a counter's level from the entries that began earlier than before; pass limit.Never for all entries. own has
+// this pool's rules for Global limits, and may be nil.
 func (rs entries) read(now, before limit.Instant, own *OwnRules) reading {
 	return rs.replay(now, before, own, nil)
 }

@@ -167,7 +167,7 @@ func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	}
 }
 
-// needTick makes the driver call Tick by some time.
+// needTick wakes the driver if its next Tick is planned for later than by.
 func (n *Node) needTick(by limit.Instant) {
 	if int64(by) < n.tickAt.Load() && n.tickAt.Swap(0) != 0 {
 		n.wake()

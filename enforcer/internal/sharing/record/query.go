@@ -58,7 +58,7 @@ type answerParts struct {
 	total     int      // 0 until the last position has arrived
 }
 
-// add notes a part, and reports whether the answer is complete.
+// add notes that one message of a multi-part Answer has arrived, and reports whether all of them have.
 func (a *answerParts) add(position uint64, last bool) (complete bool) {
 	if i, found := slices.BinarySearch(a.positions, position); !found {
 		a.positions = slices.Insert(a.positions, i, position)
@@ -253,7 +253,8 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	return true
 }
 
-// answer answers the Query of a peer.
+// answer replies to a peer's Query. If the Query asks for the record, it sends all entries that the peer can decode, in as
+// many messages as needed. Otherwise it sends an empty Answer as an acknowledgement.
 func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	n.queries.lastAt = now
 	sh := n.shardOf(e.key)

@@ -7,8 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Covers reports whether a limit needs records: it takes more than a minute to refill, or it is a budget. Strict
-// windows need the time of each use, and large amounts need whole numbers. Only records carry these.
+// Covers reports whether a limit needs records: it takes over a minute to refill, has charge: Always, or uses a feature that
+// only records support (a strict window, a very large quota, or its own start day or time zone).
 func Covers(p *decide.Params) bool {
 	return p.Period() > limit.Minute || p.ChargesAlways() || isExtended(p)
 }
@@ -41,7 +41,7 @@ type Rule struct {
 	bills atomic.Pointer[Rule] // see ForBills; few rules need one
 }
 
-// NewRule returns a Rule.
+// NewRule returns the Rule for one variant of limit id, with the rate p. exact says whether the limit has sharing Exact.
 func NewRule(id uint64, variant uint16, p decide.Params, exact bool) *Rule {
 	r := &Rule{Limit: id, Variant: variant, Params: p, Exact: exact}
 	var room [64]byte // with rate.from, a request may need a new Rule
@@ -104,8 +104,9 @@ func (r *Rule) refillOf(at limit.Instant, tokens limit.Amount) limit.Instant {
 	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, tokens))
 }
 
-// mostUsed returns how many tokens count at most. Exact exceeds its burst only if onUnreachable allows it, so the
-// client need not repay the excess. With Gossip, the client repays up to one burst.
+// mostUsed returns the cap on a counter's used tokens, which bounds the overdraft that a client must repay. A Gossip client
+// repays up to one burst. An Exact client repays nothing, because onUnreachable has allowed any excess. Sliding windows and
+// limits with charge: Always have no cap.
 func (r *Rule) mostUsed() limit.Amount {
 	switch {
 	case r.Params.ChargesAlways(), r.Params.Slides():

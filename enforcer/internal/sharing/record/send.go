@@ -77,7 +77,8 @@ func (p *peer) awaitsHandOver() bool {
 	return p.scan.running || slices.ContainsFunc(p.unacked, func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) })
 }
 
-// oldest returns the lowest number of a delivery that is not acknowledged.
+// oldest returns the number of the oldest delivery that the peer has not acknowledged, or the next unused number if there is
+// none.
 func (p *peer) oldest() uint64 {
 	oldest := p.enqueued + 1
 	for _, d := range p.queue {
@@ -91,9 +92,9 @@ func (p *peer) oldest() uint64 {
 	return oldest
 }
 
-// enqueue queues for the peer a record's entries that have changed after a stamp. Asks requests the peer's entries in return.
-// A long queue extends the record's waiting delivery instead of adding one, which bounds its length. The result is valid
-// until the next call. The lock of the record must be held.
+// enqueue queues for the peer the entries of r that have changed since the stamp after. If asks is set, the peer is asked for
+// its entries in return. Once the queue is long, deliveries of the same record are merged to bound its length. The result is
+// valid until the next call. The lock of the record must be held.
 func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
 	at, waits := p.queued[r]
 	if !waits {
@@ -226,7 +227,8 @@ func (n *Node) sendEntries(now limit.Instant, v *view, p *peer, out pool.Outbox)
 	n.scan(now, v, p, out)
 }
 
-// scan goes on with the hand-over to a peer.
+// scan continues a hand-over: it checks up to scanBatch more records, and sends those that the peer needs. It stops early if
+// too many frames are unacknowledged.
 func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	s := &p.scan
 	for budget := scanBatch; s.running && budget > 0 && len(p.unacked) < scanWindow; {

@@ -119,7 +119,8 @@ func (n *Node) MoveBills(now limit.Instant, key limit.Key, old, next *Rule) {
 	n.mark(now, sh, r, next.ForBills())
 }
 
-// mark says with an empty cell that a rule is in force now. It is a new one, because a database sees only when a cell began.
+// mark adds an empty cell to a record to show that rule applies from now on. It cannot reuse a cell, because a database dates
+// a rule by the start of its cell.
 func (n *Node) mark(now limit.Instant, sh *shard, r *record, rule *Rule) {
 	c := n.newCell(now, sh, r, rule)
 	c.add(c.since, 0)

@@ -146,7 +146,8 @@ func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 	return startOf(s.slots[i].checkSecond), s.slots[i].epoch
 }
 
-// atRest reports whether a record can be packed.
+// atRest reports whether a record can be packed: it has entries, is inactive, and is not listed for counting holds or for
+// storage.
 func (r *record) atRest() bool {
 	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
 }
@@ -182,7 +183,7 @@ func (s *store) newRecord() *record {
 	return r
 }
 
-// newActivity returns an empty activity.
+// newActivity returns zeroed state for a record that becomes active. It reuses a spare object if there is one.
 func (s *store) newActivity() *activity {
 	last := len(s.spareActivities) - 1
 	if last < 0 {

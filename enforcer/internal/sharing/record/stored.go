@@ -27,7 +27,7 @@ func (n *Node) AppendChanges(b []byte) []byte {
 	return b
 }
 
-// AppendPart appends all records of one of the Parts.
+// AppendPart encodes all records of one shard, in the form that Load and Restore read, and appends them to b.
 func (n *Node) AppendPart(b []byte, part int) []byte {
 	sh := &n.shards[part]
 	sh.mu.Lock()

@@ -77,8 +77,8 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 	}
 }
 
-// check removes a record that has ended, or else the entries that it no longer needs. It sets the time of the next check. Stable
-// means that the keepers of all records have them.
+// check is the sweep's visit to one record. It deletes the record if it no longer counts, or else compacts it, and schedules
+// the next visit. stable means that all records have reached their keepers, so other nodes may drop their copies.
 func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bool) {
 	endsAt := r.entries.endsAt(now, n.own.Load())
 	r.checkAt = endsAt
@@ -168,7 +168,8 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 }
 
-// replace replaces the entries that began before an instant, and returns their checkpoint.
+// replace folds the entries that began earlier than before into a checkpoint, which it returns, and invalidates the cached
+// level.
 func (n *Node) replace(now limit.Instant, r *record, before limit.Instant) *entry {
 	if r.activity != nil {
 		r.cached.rule = nil

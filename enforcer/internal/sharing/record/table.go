@@ -93,7 +93,7 @@ type shard struct {
 	evicted uint64
 }
 
-// PartOf returns the number of the part that has a key. The Parts are in the order of their keys.
+// PartOf returns the index of the shard that holds a key. Each shard has one range of keys, in ascending order.
 func PartOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
 
 func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[PartOf(k)] }

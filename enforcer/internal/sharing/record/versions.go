@@ -61,15 +61,16 @@ func (f refill) anyDay() refill {
 	return f
 }
 
-// has reports whether this pool may give a client a rule.
+// has reports whether r matches this pool's version of a Global limit. With per-client rates, any quota and start day match.
 func (o *OwnRules) has(r *Rule) bool { return o.codes[r.code] || o.perClient[r.refill().anyDay()] }
 
-// SetOwnRules says which version of the Global limits this pool has.
+// SetOwnRules sets this pool's rules for its Global limits, so that the node can recognize entries that other pools have
+// written under a different version of a limit.
 func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
 
-// keeps reports whether a level stays under its current rule, which may be nil, when it meets an entry with the rule next. It
-// stays if next is another pool's version of the limit, which must not return tokens here. The exception is a higher quota
-// with the same refill: that returns no tokens, so the level follows it.
+// keeps reports whether a replay should keep the rule current (which may be nil) instead of switching to an entry's rule,
+// next. It keeps this pool's rule if next is another pool's version of the limit, because switching could refill tokens early.
+// A version that only has a higher quota cannot do that, so the replay switches to it.
 func (o *OwnRules) keeps(current, next *Rule) bool {
 	if current == nil || current.Params == next.Params || o.has(next) {
 		return false
@@ -118,8 +119,9 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	return counted
 }
 
-// beginOwnCell converts a level to this pool's rule before it counts u, a cell with another pool's version of the limit, if
-// this pool had begun a cell by then. Cells are ordered by their last request, so it looks for that cell in later.
+// beginOwnCell switches a level to this pool's rule before u, a cell under another pool's version of the limit, is counted. It
+// does so if one of this pool's cells began before u's last request. Cells are sorted by their last request, so such a cell
+// may be among those still to be replayed, in later.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
 		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {

@@ -129,8 +129,9 @@ func (n *Node) greetFreshPeers() {
 	}
 }
 
-// greetAgain sends recently joined peers the records that all nodes need, for the partitions that this node has just come to
-// own. While a pool forms, each enforcer may meet a peer in a view in which another one owns a record, so none would send it.
+// greetAgain sends recently joined peers the bans and heavily used Gossip records of the partitions that this node has just
+// taken over. A new peer normally gets them from their owner when the two first meet. But owners change quickly while a pool
+// forms, so each node may have left that to another.
 func (n *Node) greetAgain(now limit.Instant, old, next *view) {
 	for _, p := range n.peers {
 		if p.scan.fresh || now.Sub(p.scan.since) > formingTime {
@@ -196,7 +197,8 @@ func (n *Node) startSync(now limit.Instant) {
 	n.needTick(now)
 }
 
-// sendSync repeats this node's Sync, and answers that of a peer once it has acknowledged its hand-over.
+// sendSync sends or repeats this node's Sync until the peer answers. It also answers the peer's Sync, once both agree on the
+// view and the peer has acknowledged the records handed over to it.
 func (n *Node) sendSync(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	if !p.synced && now >= p.syncAt {
 		p.synced = p.Guest // its answer is not needed, but the Sync tells it to begin recording
