@@ -3,6 +3,8 @@ package expression
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -11,16 +13,9 @@ func TestTheReferenceHasEveryVariableAndFunction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	env, err := newEnvironment()
-	if err != nil {
-		t.Fatal(err)
-	}
-	wanted := append([]string{}, variableNames[1:]...)
-	isCallable := regexp.MustCompile(`^[a-z][\w.]*$`).MatchString // operators have names such as _+_
-	for name, function := range env.Functions() {
-		if isCallable(name) && !function.IsDeclarationDisabled() {
-			wanted = append(wanted, name+"(")
-		}
+	wanted := slices.Clone(variableNames[1:])
+	for function := range strings.FieldsSeq(named) {
+		wanted = append(wanted, function+"(")
 	}
 	for _, name := range wanted {
 		if !regexp.MustCompile(`(?m)^\| [^|]*\b` + regexp.QuoteMeta(name)).Match(page) {
