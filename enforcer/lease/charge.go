@@ -312,7 +312,7 @@ func (c *Charge) needs() limit.Amount {
 	return max(1, c.Cost)
 }
 
-// denyFull denies a request because the store has no space to count it.
+// denyFull denies a request because this node has no room for another counter.
 func (c *Charge) denyFull(sh *shard) {
 	sh.decided.Full++
 	c.Outcome = Denied

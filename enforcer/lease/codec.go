@@ -178,7 +178,8 @@ func (r *reader) entry() (e entry) {
 	return e
 }
 
-// summary reads a ledger. The tokens that expire cannot exceed the used ones.
+// summary decodes the counts of a ledger in a Copy or Handover. It marks the frame as malformed if more tokens expire than are
+// used.
 func (r *reader) summary() summary {
 	s := summary{used: r.amount(), leased: r.amount()}
 	s.past.subWindowLeft = r.span()
@@ -193,7 +194,7 @@ func (r *reader) summary() summary {
 	return s
 }
 
-// ask reads an Ask. A node cannot use or return more than it was granted.
+// ask decodes an Ask. It marks the frame as malformed if the counts are impossible, such as more tokens used than granted.
 func (r *reader) ask() Ask {
 	a := Ask{
 		Life: uint32(r.Uvarint(math.MaxUint32)), Carried: r.Uvarint(uint64(decide.MaxFixedRequests)), Granted: r.count(),
@@ -236,17 +237,17 @@ func (w *writer) finish(seq uint32) []byte {
 	return w.buf
 }
 
-// full reports whether the largest possible entry no longer fits.
+// full reports whether the frame has too little room left for the largest possible message.
 func (w *writer) full() bool { return len(w.buf)+maxEntrySize > wire.MaxPayload }
 
-// beginEntry writes the fields that all entries about one counter begin with.
+// beginEntry starts a message about one counter in the frame, by writing the message's kind and the counter's key.
 func (w *writer) beginEntry(k kind, key limit.Key) {
 	w.entries++
 	w.buf = wire.AppendKey(append(w.buf, byte(k)), key)
 }
 
-// beginNamed starts an entry with its kind and the counter's key, limit and variant. The receiver may not know the counter
-// yet, and needs the limit and variant to look up its rate.
+// beginNamed starts a message with its kind and the counter's key, limit and variant. The peer may not know the counter yet,
+// and needs the limit and variant to look up its rate.
 func (w *writer) beginNamed(k kind, id estimate.ID) {
 	w.beginEntry(k, id.Key)
 	w.buf = binary.BigEndian.AppendUint64(w.buf, id.Limit)
@@ -297,7 +298,8 @@ func (w *writer) ledger(k kind, id estimate.ID, s summary) {
 	}
 }
 
-// claim writes a Claim for up to maxClaimed partitions.
+// claim adds a Claim for up to maxClaimed partitions to the frame. A takeover may need several Claims; chunk is this one's
+// index.
 func (w *writer) claim(epoch uint32, chunk uint16, partitions []uint16) {
 	w.chunk(kindClaim, epoch, chunk)
 	w.buf = append(w.buf, byte(len(partitions)))

@@ -77,9 +77,9 @@ func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount
 // sparingly, because refill does not make up for tokens that sit unused at another node.
 func (l *ledger) isQuota() bool { return l.rule != nil && refillsSlowly(l.params) }
 
-// mostAtOnce caps the tokens that one Grant gives to a node's waiting requests, normally at left. If they need more than a
-// quota has left, the cause may be one oversized request that can never pass. The node then gets only half, and has to ask
-// again. least is the cost of the cheapest waiting request.
+// mostAtOnce returns the most tokens that one Grant may give to a node's waiting requests, normally all that are left. If they
+// need more than a quota has left, the cause may be one oversized request that can never pass. The node then gets only half,
+// and has to ask again. The argument least is the cost of the cheapest waiting request.
 func (l *ledger) mostAtOnce(needed, least, left limit.Amount) limit.Amount {
 	if l.isQuota() && needed > left && left/lastTokens > least {
 		return left / 2
@@ -88,8 +88,8 @@ func (l *ledger) mostAtOnce(needed, least, left limit.Amount) limit.Amount {
 }
 
 // mostAhead returns how many of the spare tokens may be leased to busy nodes before requests need them. Normally that is all
-// but kept, which are saved for waiting requests. A slowly refilling quota leases only a small fraction ahead, and nothing
-// when it is nearly used up, so that its last tokens are not stranded at the wrong node.
+// except those saved for waiting requests (kept). A slowly refilling quota leases only a small fraction ahead, and nothing when
+// it is nearly used up, so that its last tokens are not stranded at the wrong node.
 func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
 	switch {
 	case !l.isQuota():

@@ -17,7 +17,7 @@ type delivery struct {
 	handover bool // at least one of them is a Handover
 }
 
-// acknowledge notes that a frame has arrived.
+// acknowledge handles the peer's acknowledgement of frame number seq, so that the ledgers in that frame are not sent again.
 func (p *peer) acknowledge(now limit.Instant, seq uint32) {
 	if i := slices.IndexFunc(p.unacked, func(d delivery) bool { return d.seq == seq }); i >= 0 {
 		p.backoff.Answered(now, p.unacked[i].sentAt)
@@ -40,7 +40,7 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 	}
 }
 
-// resend queues a ledger, whether it has changed or not.
+// resend schedules a ledger to be sent to its backup or new owner, even if it has not changed.
 func (n *Node) resend(sh *shard, l *ledger) {
 	l.changed = true
 	l.sentAt = 0
@@ -70,7 +70,8 @@ func (n *Node) sendLedgers(now limit.Instant, v *view, out Outbox) {
 	}
 }
 
-// sendLedger sends one ledger, unless no node needs it.
+// sendLedger sends a ledger to its backup, or during a hand-over to its new owner. It returns blocked or notDue if the caller
+// must try again later, and otherwise sent, even if no node needed the ledger.
 func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) progress {
 	partition := ring.Partition(l.id.Key)
 	owner, backup := v.table.At(partition)
@@ -234,7 +235,8 @@ func latest(a, b summary) summary {
 	return b
 }
 
-// startHandover changes the state of a partition to leaving.
+// startHandover marks a partition as "leaving": this node no longer decides on its counters, and has to send their ledgers to
+// the new owner.
 func (n *Node) startHandover(partition uint16) {
 	if !n.leaving.Has(partition) {
 		n.leaving.Add(partition)

@@ -136,8 +136,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	return Pending
 }
 
-// aboveOwnBurst returns the burst at the last Ask minus the burst of the current request, in tokens. It is 0 unless the
-// client's limit has changed in between, for example with its plan. Above 0, the last Grant overstates what is left.
+// aboveOwnBurst returns by how many tokens the client's burst has shrunk since the last Ask, for example after a move to a
+// cheaper subscription. The last Grant then overstates what is left. The number is negative if the burst has grown.
 func (h *holder) aboveOwnBurst() limit.Amount { return h.burst - h.params.Burst() }
 
 // leftInAll returns the tokens at this node and at the owner that the current request may use, as of the last Grant.
@@ -232,7 +232,7 @@ func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 	return h.mustAsk || h.hasUnreported() && (h.held() == 0 || sinceLast >= every) || sinceLast >= every && h.usedAt > h.askedAt || sinceLast >= every/earlyAsks && h.reportDue(poolSize)
 }
 
-// unused reports whether clients have stopped sending requests to this node.
+// unused reports whether this node has had no request for the counter for longer than a grant is meant to last.
 func (h *holder) unused(now limit.Instant) bool {
 	return now.Sub(h.usedAt) > prefetchTime(h.params)+minStretch
 }
@@ -433,12 +433,12 @@ func (h *holder) idle(now limit.Instant) bool {
 		now.Sub(h.usedAt) > holderTTL && now >= h.denyUntil && h.standalone == nil && h.unconfirmed == 0
 }
 
-// stampOf returns an instant as an Ask carries it: in microseconds, which wrap around after
-// 71 minutes.
+// stampOf encodes the send time of an Ask as a 32-bit count of microseconds, which wraps around after 71 minutes. The Grant
+// echoes it, so that the node can tell which Ask was answered.
 func stampOf(t limit.Instant) uint32 { return uint32(limit.Span(t) / microsecond) }
 
-// timeOf returns the instant of a stamp. Stamps are rounded down, so times that count from
-// them end early rather than late.
+// timeOf decodes the send time of an Ask, which its Grant echoes as a 32-bit count of microseconds (see stampOf). The Ask must
+// be less than 71 minutes old. The time is accurate to a microsecond.
 func timeOf(stamp uint32, now limit.Instant) limit.Instant {
 	return now.Add(-limit.Span(stampOf(now)-stamp) * microsecond)
 }

@@ -106,7 +106,8 @@ func (l *ledger) unleased(now limit.Instant) limit.Amount {
 	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased)
 }
 
-// left returns the tokens for requests that are not in the queue. It may be negative.
+// left returns the tokens that a new request can have: those not used, leased or promised to queued requests. It may be
+// negative.
 func (l *ledger) left(now limit.Instant) limit.Amount { return l.unleased(now).Sub(l.promised) }
 
 // leasedState returns the state with the leased tokens counted as used.
@@ -159,8 +160,8 @@ func (l *ledger) expireLeases(now limit.Instant) {
 	}
 }
 
-// settle moves up to n tokens of a node's balance from leased to settled, and returns how many it moved. It does not charge
-// them.
+// settle marks up to n of a node's leased tokens as spent, so that they no longer count as leased, and returns how many it
+// marked. Charging them is up to the caller.
 func (l *ledger) settle(b *balance, n uint64) limit.Amount {
 	n = min(n, uint64(b.leased()))
 	b.settled += n
@@ -253,7 +254,8 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 	return b, used, refunded
 }
 
-// respond returns the grant for an Ask that report has applied.
+// respond renews a node's lease, and returns the Grant that answers its Ask. Call ledger.report first, to apply the Ask's
+// counts.
 func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
 	b.demand = a.Demand

@@ -291,7 +291,8 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	return nil
 }
 
-// receiveEntries handles the entries of a frame, and reports whether to acknowledge it.
+// receiveEntries handles each message in a peer's frame. It returns true if the frame needs an acknowledgement, because it
+// carries a ledger.
 func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) (acknowledge bool) {
 	v := n.view.Load()
 	for i := range f.entries {
@@ -353,7 +354,8 @@ func (n *Node) owesReport() bool {
 	return false
 }
 
-// frameFor returns the unfinished frame for a node, with space for one more entry.
+// frameFor returns the frame being built for a peer, with room for one more message. If the current frame is full, it sends
+// that first.
 func (n *Node) frameFor(p *peer, out Outbox) *writer {
 	if p.frame.entries > 0 && p.frame.full() {
 		n.send(p, out)

@@ -90,8 +90,8 @@ func (n *Node) followPolicy(now limit.Instant, sh *shard, h *holder) (exists boo
 	return true
 }
 
-// sendAsk sends an Ask for one counter, if it is time for one. It returns false if the window to
-// the owner is full.
+// sendAsk sends an Ask to a counter's owner, if one is due. It returns false if the Ask has to wait, because too many are
+// unanswered or it is too soon to retry a silent owner.
 func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRoom bool) {
 	owner, _ := v.table.At(ring.Partition(h.id.Key))
 	p := v.peers[owner]

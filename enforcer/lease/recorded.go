@@ -276,7 +276,8 @@ func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
 	}
 }
 
-// UpdateRules converts the ledgers and leases after the results of Options.Rule have changed.
+// UpdateRules moves the usage of existing ledgers and leases into records if their limits now use records, and updates each
+// lease's rule. Call it whenever a policy change alters what Options.Rule returns.
 func (n *Node) UpdateRules(now limit.Instant) {
 	for i := range n.shards {
 		sh := &n.shards[i]

@@ -37,7 +37,7 @@ type queues struct {
 	unsaved []limit.Key // ledgers for TakeLevels
 }
 
-// hasWork reports whether the next round has to look at the queues.
+// hasWork reports whether a shard has Asks, ledgers or Recalls for the next round to send.
 func (q *queues) hasWork() bool { return len(q.asks)+len(q.copies)+len(q.recalls) > 0 }
 
 // shardOf returns the number of the shard for a counter.
@@ -72,8 +72,8 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 	return l
 }
 
-// full reports whether a shard may not add a value. All shards share the space of
-// Options.MaxKeys, but a shard with less than its equal part may always grow.
+// full reports whether a shard has no room for another counter, given how many the node (total) and the shard (inShard) have.
+// All shards share Options.MaxKeys, but a shard with less than its equal part may always grow.
 func (n *Node) full(total *atomic.Int64, inShard int) bool {
 	return total.Load() >= n.maxKeys && int64(inShard) >= n.maxKeys/shardCount
 }
@@ -197,7 +197,7 @@ func (n *Node) queueCopy(sh *shard, l *ledger) {
 	}
 }
 
-// queueWork notes that a queue of the shard has entries.
+// queueWork marks a shard as having messages to send, and wakes the driver so that the next round sends them.
 func (n *Node) queueWork(sh *shard) {
 	sh.busy.Store(true)
 	n.wakeDriver()

@@ -48,8 +48,9 @@ func (n *Node) sweepShard(now limit.Instant, v *view, sh *shard, whole bool) {
 	sh.ledgers.sweep(whole, slots, func(l *ledger) { n.sweepLedger(now, v, sh, l) })
 }
 
-// sweep calls f for the next few values, continuing where the last call stopped. The argument slots is the number of places
-// to visit. It grows with the values added since, so that cleanup keeps up with a flood. If whole is set, f gets all values.
+// sweep lets f clean up the table a little at a time, continuing where the last call stopped. It visits the given number of
+// table positions, plus some for each value added since, so that cleanup keeps up with a flood. If whole is set, f gets all
+// values.
 func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
 	slots += sweepSlotsPerNew * t.added
 	t.added = 0

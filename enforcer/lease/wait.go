@@ -9,9 +9,9 @@ import (
 // The owner of a token bucket also has its queue, see package hold. The queue takes its tokens from the ledger. All other
 // requests and nodes get only the tokens that the queue does not want. These methods implement hold.Buckets.
 
-// TimeUntil returns how long it takes until a bucket has cost tokens on top of aside, the tokens set aside for other queued
-// requests. The result is 0 if it has them now, and limit.Forever if it never will. While this node cannot decide on the
-// bucket, the result is Interval, so that the caller tries again soon.
+// TimeUntil returns how long a queued request must wait until a bucket can cover its cost, on top of the tokens saved for other
+// queued requests (aside). It returns 0 if the bucket can do so now, and limit.Forever if it never can. While this node cannot
+// decide on the bucket, it returns Interval, so that the caller tries again soon.
 func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Amount) limit.Span {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
@@ -47,9 +47,9 @@ func (n *Node) Level(now limit.Instant, id estimate.ID) (tokens limit.Amount, fu
 	return tokens, tokens >= l.params.Burst()
 }
 
-// Charge takes cost tokens from a bucket for a queued request, and reports whether it could. It leaves aside tokens for other
-// queued requests. The charge is backdated to at. Otherwise a small bucket would sit full, and lose refill, while the request
-// is being told that its turn has come.
+// Charge takes a queued request's cost from a bucket, and reports whether it could. It does not touch the tokens saved for
+// other queued requests (aside). The last argument backdates the charge. Otherwise a small bucket would sit full, and lose
+// refill, while the request is being told that its turn has come.
 func (n *Node) Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()

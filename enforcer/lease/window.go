@@ -30,8 +30,8 @@ func (q *askQueue) add(now limit.Instant) {
 	q.backoff.Sent(now)
 }
 
-// answered removes the Ask sent at askedAt, whose Grant has arrived, and all earlier Asks. askedAt comes from the Grant's
-// stamp, so it is only accurate to a microsecond.
+// answered records the arrival of a Grant: its Ask, and all earlier ones, no longer count as in flight. askedAt is the Ask's
+// send time as echoed in the Grant, so it is only accurate to a microsecond.
 func (q *askQueue) answered(now, askedAt limit.Instant) {
 	q.heardAt = now
 	q.backoff.Answered(now, askedAt)
@@ -73,8 +73,8 @@ const (
 	blocked                 // the same, because a window is full
 )
 
-// drain calls send for the counters of a queue, and returns those that stay queued. To save CPU, it stops once maxBlocked
-// counters have met a full send window. The unvisited counters then come first in the result.
+// drain calls send for each counter that has a message pending, and returns the keys to try again later. To save CPU, it stops
+// once maxBlocked counters have met a full send window. The unvisited keys then come first in the returned slice.
 func drain(queue []limit.Key, send func(limit.Key) progress) []limit.Key {
 	kept := 0
 	skipped := 0

@@ -43,7 +43,8 @@ func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 // arrive in the next. The receiver must then not count the old window's usage in the new one.
 func edge(p *decide.Params) limit.Span { return min(p.Per()/4, Term) }
 
-// endsIn returns the time until a fixed window ends, or 0 if that is not soon.
+// endsIn returns the time left in a fixed window, if the window may end while a ledger is on its way to another node (see
+// edge). Otherwise it returns 0.
 func endsIn(p *decide.Params, now limit.Instant) limit.Span {
 	if end := p.WindowEnd(now); end <= now.Add(edge(p)) {
 		return max(end.Sub(now), microsecond)

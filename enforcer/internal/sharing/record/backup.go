@@ -8,8 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Combine merges the results of AppendPart from several nodes, so that each entry appears once. It orders the records
-// by their keys, and returns their number.
+// Combine merges the records that several nodes have encoded with AppendPart, so that each entry appears once. It returns the
+// merged records, encoded in key order, and how many there are.
 func Combine(copies ...[]byte) (b []byte, records int, err error) {
 	all := map[limit.Key]entries{}
 	for _, c := range copies {
@@ -68,8 +68,8 @@ func (n *Node) Stamps() *Stamps {
 	return s
 }
 
-// Undelivered returns the keys whose records have changes, up to the mark until, that their keepers have not acknowledged
-// yet. It filters keys in place.
+// Undelivered filters keys in place, and returns those whose records have changes that their keepers have not acknowledged yet.
+// The second argument is a snapshot from Node.Stamps; changes made after it need not be acknowledged.
 func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 	return slices.DeleteFunc(keys, func(key limit.Key) bool {
 		delivered := true

@@ -16,7 +16,7 @@ type Bans map[uint64]*Rule
 // quota, so a flood of new clients does not evict them.
 func BanID(id uint64) uint64 { return id ^ 0x62616e5f62616e5f }
 
-// NewBan returns the rule for the bans of a limit. The bounds of their length are those of decide.TokenBucket.
+// NewBan returns the rule under which a limit's bans are recorded. It clamps a ban's length to [decide.MinPer, decide.MaxPer].
 func NewBan(id uint64, length limit.Span) *Rule {
 	p, _ := decide.TokenBucket(1, min(max(length, decide.MinPer), decide.MaxPer), 1)
 	return NewRule(BanID(id), 0, p, false)

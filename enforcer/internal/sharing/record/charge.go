@@ -27,7 +27,7 @@ type Charge struct {
 	taken, onlyBilled limit.Amount
 }
 
-// Incurred reports whether the work is done, so that the cost counts in any case.
+// Incurred reports whether the cost is already incurred, so that it must be charged even if no tokens are left.
 func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
 
 // decide sets Admitted and Reading from the counter's state before the charge. Withheld is the number of tokens that this
@@ -248,7 +248,8 @@ type Balance struct {
 	decide.Reading
 }
 
-// Balance returns the account of a counter by this node's copy of its record. Call Fetch first.
+// Balance returns how many tokens of a counter are used, reserved and left, by this node's copy of its record. Call Fetch first
+// to bring the copy up to date.
 func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	var l, without reading
 	n.inspect(key, func(_ *shard, r *record) {

@@ -69,7 +69,8 @@ func (rs entries) neededUntil(r *entry, early bool) limit.Instant {
 	return until
 }
 
-// compact replaces the entries that began before an instant by a checkpoint, and returns it.
+// compact shrinks a record by folding the entries that began before the given cutoff into one checkpoint. It returns that
+// checkpoint.
 func (rs *entries) compact(now, before limit.Instant, own *OwnRules) *entry {
 	for i := range rs.firstCell() {
 		if c := &(*rs)[i]; c.kind == checkpoint && c.since > before && !rs.hasCells(before, c.since) {

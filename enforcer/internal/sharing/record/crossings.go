@@ -66,9 +66,10 @@ func (w *Watch) check(r *record, own *OwnRules) {
 	}
 }
 
-// observe runs after each step in the replay of a record, and adds the thresholds that level l has reached to w.Found. It
-// first applies the refunds that l lacks: refunded (0 or negative), and those of the cells in later that had begun by then.
-// Cells do not say when a refund was made, and missing a notification for refunded usage is better than sending a wrong one.
+// observe adds the notification thresholds that level l has reached to w.Found. It runs after each step in the replay of a
+// record. It first applies the refunds that l lacks: the argument refunded (0 or negative), and those of cells that had begun
+// by then but are still to be replayed (later). Cells do not say when a refund was made, and missing a notification for
+// refunded usage is better than sending a wrong one.
 func (w *Watch) observe(l level, refunded limit.Amount, later []use) {
 	p := &l.rule.Params
 	if !p.IsFixed() || !l.rule.IsLong() { // such as an override, or an earlier version of the limit

@@ -38,7 +38,8 @@ type Stored struct {
 // SetStored tells the node how up to date its database is, so that it keeps billed entries in memory until they are stored.
 func (n *Node) SetStored(s *Stored) { n.stored.Store(s) }
 
-// Lacking reports whether the database may have records that no node of the pool has read. A new hash seed has that effect.
+// Lacking reports whether the database may have records that no node of the pool has read yet, as after a change of the hash
+// seed.
 func (n *Node) Lacking() bool { return n.lacking.Load() }
 
 // SetLacking notes whether the database may have records that no node of the pool has read yet.
@@ -175,8 +176,8 @@ func (n *Node) MergeStored(now limit.Instant, b []byte) error {
 	})
 }
 
-// keepVoided sets aside the entries that a reset cancels, because the database must still bill them. Call it before merging
-// in, which may be the reset, or an entry from before a known reset. Listed says whether the database may lack the entries.
+// keepVoided sets aside the entries that a reset cancels, because the database must still bill them. Call it before merging an
+// incoming entry, which may be a reset or predate a known one. Set listed if the database may lack the canceled entries.
 func (n *Node) keepVoided(sh *shard, r *record, in *entry, listed bool) {
 	if n.stored.Load() == nil {
 		return

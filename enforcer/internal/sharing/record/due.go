@@ -53,7 +53,8 @@ func (n *Node) concernsOthers(now limit.Instant, r *record, rule *Rule) bool {
 	return r.holding || len(r.copies) > 0 || rule.Exact && n.untoldReaches(now, r, leasedPart)
 }
 
-// dueAt returns when to send a change. The times are on a grid, so that many changes share a frame.
+// dueAt returns when to send a record's change to other nodes. Delayed sends are rounded to common times, so that many changes
+// share a frame.
 func (r *record) dueAt(now limit.Instant, rule *Rule, urgent bool) limit.Instant {
 	delay := min(routineDelay, max(rule.sliceLength(), urgentDelay))
 	switch {
@@ -121,7 +122,8 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 	return n.untoldReaches(now, r, untoldPart) && (r.told != 0 || n.concernsAll(now, r))
 }
 
-// markDirty notes that an active record has something to send, and makes sure that the driver runs by the time at.
+// markDirty notes that an active record has something to send, and makes sure that the driver runs no later than the given
+// time.
 func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
 	sh.refunds = sh.refunds || r.refund != nil
 	if !r.dirty {
@@ -177,7 +179,7 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 	n.lowerDueAt(int64(next))
 }
 
-// queue queues the changes of one record for the nodes that need them.
+// queue works out which peers need a record's latest changes, and schedules a delivery to each of them.
 func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	ownerNumber, backupNumber := v.table.Owner(r.key)
 	owner, backup := n.peer(ownerNumber), n.peer(backupNumber)

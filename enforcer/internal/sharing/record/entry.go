@@ -186,7 +186,8 @@ func (rs entries) find(r *entry) (int, bool) {
 	return lo, lo < len(rs) && rs[lo].compare(r) == 0
 }
 
-// sibling returns the cell (number 0) or a receipt that belongs to the same cell as r, or nil.
+// sibling looks up an entry related to r, a cell or one of its receipts. It returns the cell itself if number is 0, and
+// otherwise the receipt for the cell's hold with that number. It returns nil if there is no such entry.
 func (rs entries) sibling(r *entry, number uint32) *entry {
 	if i, ok := rs.find(&entry{kind: cell, end: r.end, since: r.since, writer: r.writer, number: number}); ok {
 		return &rs[i]
@@ -297,8 +298,8 @@ func (rs *entries) dropAbsorbed(i int) {
 	}
 }
 
-// dropOlderImport removes an earlier import of the same file, whose count has grown since. It returns false
-// if the record has a later one.
+// dropOlderImport keeps a file that is imported twice from counting twice: it removes the cell that an earlier import left in
+// another slice. It returns false if that cell is at least as recent as the incoming one, which the caller must then discard.
 func (rs *entries) dropOlderImport(in *entry) bool {
 	i := slices.IndexFunc(*rs, func(r entry) bool { return r.since == imported && r.writer == in.writer && r.end != in.end })
 	if i >= 0 && (*rs)[i].at >= in.at {

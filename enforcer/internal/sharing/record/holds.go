@@ -162,8 +162,12 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 	h.Ticket = nil
 }
 
-// Settle replaces a hold by its real cost, even after its deadline. Only the first settlement counts. The Query is
-// done when a second node has it. IsNew is false if this node knew a settlement.
+// Settle replaces a hold by its real cost, even after its deadline. If a hold is settled more than once, the earliest call
+// wins, by the clocks of the nodes that were called; on a tie, the higher cost does. But once the hold's writer has folded a
+// cost into its cell, that cost is final.
+//
+// The returned Query is done when a second node has the receipt. isNew is false if this node already knew that the hold was
+// settled.
 func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter) (q *Query, isNew bool) {
 	in := t.receipt
 	in.version = settled
@@ -201,9 +205,9 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in entry, w Waiter
 	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
 }
 
-// absorb makes a settlement final: it replaces the hold in this process's cell by the cost in the receipt in, and drops the
-// receipt. It ignores renewals, and holds of other processes. Tokens is the rough size of the change, which decides how soon
-// it is sent.
+// absorb makes a settlement final: it replaces the hold in this process's cell by the cost from the given receipt, and drops
+// the receipt. It ignores renewals, and holds of other processes. The argument tokens is the rough size of the change, which
+// decides how soon it is sent.
 func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens limit.Amount) {
 	c := r.entries.sibling(in, 0)
 	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
@@ -260,7 +264,8 @@ const (
 	Expired
 )
 
-// StateOf returns the state of a hold by this node's copy of its record. Call Fetch first.
+// StateOf returns whether a hold is open, settled or expired, by this node's copy of its record. Call Fetch first to bring the
+// copy up to date.
 func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 	state := Open
 	deadline := t.receipt.time

@@ -15,7 +15,8 @@ type level struct {
 	at    limit.Instant // of the last entry
 }
 
-// convert changes the rule at an instant. Used tokens stay used, see decide.Rescale.
+// convert switches a level to another rule as of the given time, for example after a quota has changed. Used tokens stay used,
+// see decide.Rescale.
 func (l *level) convert(to *Rule, at limit.Instant) {
 	if l.rule != nil && l.rule != to {
 		l.state = decide.Rescale(l.state, l.changeTime(to, at), &l.rule.Params, &to.Params)
@@ -24,8 +25,8 @@ func (l *level) convert(to *Rule, at limit.Instant) {
 	l.rule = to
 }
 
-// raise merges two levels that describe the same usage: l takes the state of theirs if that has fewer tokens left. It reports
-// whether it did.
+// raise merges another level for the same usage into l, keeping the state with fewer tokens left. It returns true if the other
+// level won.
 func (l *level) raise(theirs level) bool {
 	if l.rule != nil && l.at > theirs.at {
 		theirs.convert(l.rule, l.at)
@@ -56,8 +57,8 @@ type reading struct {
 	validUntil limit.Instant // when the next hold expires
 }
 
-// read computes a counter's level from the entries that began earlier than before; pass limit.Never for all entries. own has
-// this pool's rules for Global limits, and may be nil.
+// read computes a counter's level from the entries that began before the given cutoff; pass limit.Never for all entries. The
+// argument own has this pool's rules for Global limits, and may be nil.
 func (rs entries) read(now, before limit.Instant, own *OwnRules) reading {
 	return rs.replay(now, before, own, nil)
 }
@@ -86,10 +87,10 @@ func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) rea
 	return r
 }
 
-// addCells adds the cells and receipts that began in an interval, in the order of their use.
+// addCells charges to the level the cells and receipts that began in the interval [from, before), in the order of their use.
 //
-// That is the order of their slices, unless the rate has changed: a short slice of the new rate may end before
-// the last slice of the old one.
+// That is the order of their slices, unless the rate has changed: a short slice of the new rate may end before the last slice
+// of the old one.
 func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, w *Watch) {
 	var room [8]use
 	uses := room[:0]
@@ -125,7 +126,8 @@ func (rs entries) haveOneRate() bool {
 	return true
 }
 
-// tokens returns the usage of a cell and its receipts. Receipts also count without their cell.
+// tokens returns the usage of one cell and its receipts; receipts count even if the cell is missing. It includes expired holds
+// that stay charged. If withOpenHolds is set, it also includes the estimates of open holds, and adds those holds to r's totals.
 func (r *reading) tokens(rs entries, withOpenHolds bool) (sum limit.Amount) {
 	for i := range rs {
 		sum = sum.Add(rs[i].net())

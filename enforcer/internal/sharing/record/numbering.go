@@ -14,7 +14,8 @@ type numbered[K comparable, V any] struct {
 	entries int
 }
 
-// use returns the number of a value, and counts one more entry that has it.
+// use returns the small number that stands for a value, such as a rule, in packed entries, and assigns one if necessary. Each
+// call adds a reference, which release drops.
 func (t *numbering[K, V]) use(key K, value V) uint32 {
 	number, ok := t.find(key)
 	if !ok {
@@ -24,7 +25,8 @@ func (t *numbering[K, V]) use(key K, value V) uint32 {
 	return number
 }
 
-// find returns the number of a key. Most shards have only a few rules and writers, and a search is then faster than the map.
+// find returns the number that stands for a rule or writer in packed entries, or false if it has none. Most shards have only a
+// few rules and writers, and a linear search is then faster than the map.
 func (t *numbering[K, V]) find(key K) (number uint32, ok bool) {
 	const few = 8
 	if len(t.items) > few {
@@ -54,7 +56,8 @@ func (t *numbering[K, V]) add(key K, value V) uint32 {
 	return number
 }
 
-// release counts one entry less for a number, and frees the number when no entry has it any more.
+// release drops one packed entry's reference to a numbered value, such as a rule. After the last reference, the number can be
+// reused.
 func (t *numbering[K, V]) release(number uint32) {
 	e := &t.items[number]
 	e.entries--

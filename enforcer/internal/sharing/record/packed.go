@@ -63,7 +63,8 @@ func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 	return place, rule
 }
 
-// compact copies the records that are still packed to new memory, with room for some more bytes.
+// compact reclaims the space of freed records: it copies the remaining ones to a new buffer, and updates their offsets in the
+// given slice. The last argument is the number of extra bytes to leave room for.
 func (p *packedRecords) compact(slots []slot, more int) {
 	size := len(p.bytes) - p.unused + more
 	bytes := make([]byte, 0, size+size/sparePart)
@@ -78,7 +79,8 @@ func (p *packedRecords) compact(slots []slot, more int) {
 	p.unused = 0
 }
 
-// at returns the bytes of a record, with and without its size.
+// at locates the packed record at the given offset. It returns the record's bytes including their length prefix, and an
+// unpacker that starts after the prefix.
 func (p *packedRecords) at(place uint32) (whole []byte, rest unpacker) {
 	size, length := binary.Uvarint(p.bytes[place:])
 	whole = p.bytes[place:][:length+int(size)]
@@ -99,7 +101,7 @@ func (p *packedRecords) free(place uint32) {
 	}
 }
 
-// read decodes the packed record at the offset place into r, and reuses the memory of r's entries.
+// read decodes a packed record into r, reusing the memory of r's entries. The argument place is the record's offset in p.bytes.
 func (p *packedRecords) read(place uint32, r *record) {
 	_, u := p.at(place)
 	count := int(u.uvarint())
@@ -122,7 +124,8 @@ func (p *packedRecords) read(place uint32, r *record) {
 	}
 }
 
-// packEntry appends an entry without its rule and writer. Times are differences, which wrap around if they must.
+// packEntry appends the compact in-memory form of an entry to b, without its rule and writer. To save bytes, it encodes times
+// as differences, starting from the end of the previous entry's slice. The differences may safely overflow.
 func packEntry(b []byte, r *entry, previousEnd limit.Instant) []byte {
 	flags := byte(r.kind) | flagIf(r.own, ownEntry) | flagIf(r.number != 0 || r.time != 0, withNumberAndTime) | flagIf(r.details != nil, withDetails)
 	end := limit.Span(r.end - previousEnd)

@@ -101,8 +101,8 @@ func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 	return n.ask(now, &Query{key: key, purpose: toRead, waiter: w})
 }
 
-// Known reports whether this node, the owner of a key, has all its entries. If not, it gets them, and TakeKnown
-// then lists the key.
+// Known reports whether this node, the owner of a key, has all entries of the key's record. If not, it starts to fetch them
+// from the other enforcers, and TakeKnown returns the key when that is done.
 func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	v := n.view.Load()
 	if v.complete.Has(ring.Partition(key)) {
@@ -275,7 +275,8 @@ func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	}
 }
 
-// receiveAnswer notes a part of an answer. If one is missing, the next attempt gets all parts again.
+// receiveAnswer handles one message of a peer's Answer, and ends the Query if it now has enough complete Answers. If a message
+// is lost, the Query is repeated and the peer sends its whole Answer again.
 func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *message) {
 	q := n.queries.byNumber[e.number]
 	if q != nil && q.key == e.key && !slices.Contains(q.answered, p.Number) && q.addPart(p, e) {
@@ -284,7 +285,8 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *message) {
 	}
 }
 
-// addPart reports whether all parts of a peer's answer have arrived, in any order.
+// addPart notes that one message of a peer's Answer has arrived, and reports whether all of them have. They may arrive in any
+// order.
 func (q *Query) addPart(p *peer, e *message) (complete bool) {
 	if e.position == 0 && e.flag {
 		return true

@@ -99,7 +99,7 @@ func (r *Rule) keptFor() limit.Span {
 // refilledAt returns when a whole burst that was used at an instant no longer counts.
 func (r *Rule) refilledAt(at limit.Instant) limit.Instant { return r.refillOf(at, r.Params.Burst()) }
 
-// refillOf returns when tokens that were used at an instant no longer count.
+// refillOf returns when a full counter would be full again, if the tokens were charged to it at the given time.
 func (r *Rule) refillOf(at limit.Instant, tokens limit.Amount) limit.Instant {
 	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, tokens))
 }

@@ -92,9 +92,9 @@ func (p *peer) oldest() uint64 {
 	return oldest
 }
 
-// enqueue queues for the peer the entries of r that have changed since the stamp after. If asks is set, the peer is asked for
-// its entries in return. Once the queue is long, deliveries of the same record are merged to bound its length. The result is
-// valid until the next call. The lock of the record must be held.
+// enqueue schedules sending the peer the entries of r that have changed since the given stamp. If asks is set, the peer is
+// asked for its entries in return. Once the backlog is long, deliveries of the same record are merged to bound it. The returned
+// pointer to the scheduled delivery is valid until the next call. The lock of the record must be held.
 func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
 	at, waits := p.queued[r]
 	if !waits {
@@ -187,8 +187,8 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 	}
 }
 
-// requeue queues a lost delivery. If the peer is the owner and silent, the backup gets the delivery too. The lock of
-// the record must be held.
+// requeue schedules a record's changes to be sent again after their frame was lost. If the peer is the owner and has stopped
+// answering, they go to the backup too. The lock of the record must be held.
 func (n *Node) requeue(now limit.Instant, sh *shard, p *peer, lost delivery) {
 	if !lost.tracked {
 		lost.record = sh.find(lost.key)
@@ -204,7 +204,8 @@ func (n *Node) requeue(now limit.Instant, sh *shard, p *peer, lost delivery) {
 	}
 }
 
-// sendEntries sends what a peer needs, as far as its window allows. Changes come before a hand-over.
+// sendEntries sends a peer the pending changes of records, and then continues any hand-over to it. It stops when too many
+// frames are unacknowledged.
 func (n *Node) sendEntries(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	sent := 0
 	for ; sent < len(p.queue) && len(p.unacked) < window; sent++ {

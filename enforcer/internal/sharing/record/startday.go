@@ -16,9 +16,9 @@ func (r *Rule) beginsOnAnotherDay(o *Rule) bool {
 	return p.StartDay() != q.StartDay() && p.Calendar() == q.Calendar() && p.Zone() == q.Zone()
 }
 
-// changeTime returns the time at which to convert a level to a rule that was first seen at the time at. If the rule has
-// another start day and a new period has begun since the last use, it is the time of that use, so that old usage stays out of
-// the new period.
+// changeTime returns the time from which a new rule applies to the level. Normally that is the given time or the counter's last
+// use, whichever is later. But if the new rule moves the start day, and one of its periods has begun since the last use, the
+// change is backdated to that use. This keeps old usage out of the new period.
 func (l *level) changeTime(to *Rule, at limit.Instant) limit.Instant {
 	if l.rule.beginsOnAnotherDay(to) && to.Params.WindowStart(at) > l.at {
 		return l.at

@@ -146,8 +146,8 @@ func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 	return startOf(s.slots[i].checkSecond), s.slots[i].epoch
 }
 
-// atRest reports whether a record can be packed: it has entries, is inactive, and is not listed for counting holds or for
-// storage.
+// atRest reports whether a record can be packed to save memory: it has entries, is inactive, and is not waiting to be stored or
+// to have its holds counted.
 func (r *record) atRest() bool {
 	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
 }

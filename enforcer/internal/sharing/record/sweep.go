@@ -168,8 +168,8 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 }
 
-// replace folds the entries that began earlier than before into a checkpoint, which it returns, and invalidates the cached
-// level.
+// replace folds a record's entries that began before the given cutoff into a checkpoint, and invalidates the cached level. It
+// returns the checkpoint.
 func (n *Node) replace(now limit.Instant, r *record, before limit.Instant) *entry {
 	if r.activity != nil {
 		r.cached.rule = nil

@@ -98,7 +98,7 @@ func PartOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
 
 func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[PartOf(k)] }
 
-// with calls f under the lock of a record, if there is one.
+// with calls f with the record of a key, if there is one, under the lock of its shard. f may change the record.
 func (n *Node) with(key limit.Key, f func(*shard, *record)) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -144,7 +144,7 @@ func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *re
 	return sh.add(key, part)
 }
 
-// remove deletes a record. Queues skip it when they get to it.
+// remove deletes a record, and frees its share of the memory quota. Pending work that still points to the record will skip it.
 func (n *Node) remove(sh *shard, r *record) {
 	sh.delete(r)
 	n.count.Add(-1)

@@ -119,9 +119,10 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	return counted
 }
 
-// beginOwnCell switches a level to this pool's rule before u, a cell under another pool's version of the limit, is counted. It
-// does so if one of this pool's cells began before u's last request. Cells are sorted by their last request, so such a cell
-// may be among those still to be replayed, in later.
+// beginOwnCell keeps a replay from adopting another pool's version of a limit while this pool's version was already in use.
+// Call it before counting u, a cell under the other version. If one of this pool's cells began before u's last request, it
+// switches l to that cell's rule. The last argument lists the cells still to be replayed; they end after u, but may have begun
+// earlier.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
 		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {
