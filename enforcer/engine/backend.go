@@ -99,8 +99,9 @@ func (b *backendSet) assign(s *scratch, i int) {
 	s.results[i].index = b.all[s.results[i].kind].add(s, i)
 }
 
-// takeAll charges a request, and writes the results. If an enforced limit denies, no enforced limit is charged. Shadow limits
-// are charged in any case, and so are limits with charge: Always. Allowed is false if a limit without a counter denies.
+// takeAll charges a request through all backends, notes each limit's decision in s.results, and returns whether the request is
+// admitted, denied or pending. If an enforced limit denies, only shadow limits and those with charge: Always are charged. Pass
+// allowed=false if the request is already denied, for example by a ban.
 func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
 	so := standing{allowed: allowed}
 	for k, next := range b.all {
@@ -118,7 +119,8 @@ func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w leas
 	return outcomeOf(so.allowed)
 }
 
-// peekAll writes the results that takeAll would, as far as this node knows, and reports whether the request would be admitted.
+// peekAll is a dry run of takeAll: it notes each limit's decision in s.results, as far as this node knows, and reports whether
+// the request would be admitted.
 func (b *backendSet) peekAll(now limit.Instant, s *scratch, allowed bool) bool {
 	return peekWith(now, s, allowed, b.all[:])
 }
@@ -131,8 +133,8 @@ func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) b
 	return so.allowed
 }
 
-// probeRates finds out which limits on tokens would admit a request, and writes their results without charging them. If the
-// owner of an Exact counter must answer first, it returns true, and w is woken later.
+// probeRates notes in s.results whether each of a request's token limits would admit it, without charging them. If the owner of
+// an Exact counter must answer first, it returns true, and w is woken later.
 func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	waits = (exactBackend{b}).probe(now, s, w)
 	if !waits {
@@ -141,8 +143,8 @@ func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (
 	return waits
 }
 
-// peekRates writes the results of the limits on tokens, as far as this node knows. It charges nothing, and asks no other
-// node.
+// peekRates notes in s.results whether each of a request's token limits would admit it, as far as this node knows. It charges
+// nothing, and asks no other node.
 func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
 	peekWith(now, s, true, b.all[ruleset.Exact:])
 }

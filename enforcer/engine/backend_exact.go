@@ -107,7 +107,8 @@ func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
 	x.exempt = true
 }
 
-// write copies the decision of package lease to the result of the charge's match.
+// write copies the decision on an Exact charge, and its counter's reading, to s.results, from which the request's answer is
+// built.
 func (x *exactCharge) write(s *scratch) {
 	r := &s.results[x.match]
 	r.admits = x.Outcome == lease.Admitted

@@ -176,7 +176,8 @@ func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, w
 	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
 }
 
-// totalCharge returns a charge to the total bucket of a capacity.
+// totalCharge builds a charge of tokens to the total bucket of a FairShare rate. clients is the meter of that rate's per-client
+// buckets.
 func totalCharge(rules *ruleset.Rules, clients *policy.Meter, tokens limit.Amount) account.Charge {
 	id := rules.Snapshot.Meters[clients.TotalMeter].Limit
 	return account.Charge{Key: limit.Key{Hi: id, Lo: id}, Meter: rules.Refs[clients.TotalMeter], Cost: tokens, Work: account.Done}

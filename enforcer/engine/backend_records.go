@@ -34,8 +34,9 @@ func (b recordBackend) peek(now limit.Instant, s *scratch, so standing) outcome 
 	return s.decideRecorded(now, so.allowed, b.records.Peek)
 }
 
-// decideRecorded decides the Gossip limits with records by calling decide, which is record.Node.Take or Peek. If another
-// limit has denied, allowed is false, and enforced limits get a cost of 0, unless the cost is already incurred.
+// decideRecorded decides a request's Gossip limits with records through the given function, record.Node.Take or Peek. The outcome
+// is vetoed if an enforced one denies, and otherwise admitted. Pass allowed=false if another limit has denied: enforced limits
+// then get a cost of 0, unless the cost is already incurred.
 func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(limit.Instant, *record.Charge)) outcome {
 	o := outcomeAdmitted
 	for i := range s.recorded {

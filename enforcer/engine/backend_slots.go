@@ -142,7 +142,8 @@ func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
 	return c.meter.OnUnreachable
 }
 
-// askLocked asks the owner for a slot. Without the owner, onUnreachable decides.
+// askLocked sends a request's Ask about a slot to the owner, and returns the answer, or hold.Waiting until there is one. If the
+// owner is unreachable and the limit's onUnreachable allows it, this node grants the slot itself.
 func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) hold.Result {
 	mode := b.onUnreachable(c)
 	if mode == policy.Deny || c.ask.Op == hold.Settle {

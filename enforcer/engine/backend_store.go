@@ -27,8 +27,8 @@ func (b storeBackend) take(now limit.Instant, s *scratch, so standing, _ lease.W
 	return outcomeOf(b.charge(now, s, so))
 }
 
-// charge applies s.charges to the store, writes the results, and reports whether the store admits the request. If a limit
-// with records has vetoed the request, the store treats it as denied.
+// charge applies s.charges to the store, copies each counter's decision to s.results, and reports whether the store admits the
+// request. If a limit with records has vetoed the request, the store treats it as denied.
 func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 	admits := !so.vetoed
 	switch {
@@ -44,7 +44,8 @@ func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 
 func (storeBackend) undo(limit.Instant, *scratch) {}
 
-// ask writes the results of s.charges, and reports whether the store would admit the request. It charges nothing.
+// ask reports whether the store would admit a request, and writes the decision for each of its counters there to s.results. It
+// charges nothing.
 func (b storeBackend) ask(now limit.Instant, s *scratch, so standing) bool {
 	admits := b.store.Ask(now, s.charges) && !so.vetoed
 	s.readCharges()
@@ -64,8 +65,8 @@ func (b storeBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 
 func (storeBackend) owner(*ruleset.Rules, *match.Charge) limit.NodeID { return "" }
 
-// addCharge appends the charge of a match. It leaves the results of an earlier request in the other
-// fields: the store overwrites them.
+// addCharge adds a match to s.charges, the charges that the store will decide. It reuses an element of an earlier request without
+// clearing its output fields, because the store overwrites them.
 func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 	if len(s.charges) == cap(s.charges) {
 		s.charges = append(s.charges, account.Charge{})
@@ -94,7 +95,8 @@ func (s *scratch) prepareCharges(allowed bool) {
 	}
 }
 
-// readCharges copies the decisions of the store to the results.
+// readCharges copies what the store has decided for each counter (whether it admits, and its reading) from s.charges to
+// s.results, from which the request's answer is built.
 func (s *scratch) readCharges() {
 	for _, r := range s.counters {
 		if r.kind == ruleset.InStore {

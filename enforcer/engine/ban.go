@@ -79,7 +79,7 @@ func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r 
 	return !r.admits && r.reading.RetryAfter != limit.Forever && (r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost))
 }
 
-// paramsOf returns the rate of a result that counts tokens.
+// paramsOf returns the rate and burst under which a match was decided. The match's limit must count tokens, not slots.
 func (e *Engine) paramsOf(r *matchResult) *decide.Params {
 	params, _ := e.store.Rule(r.ref)
 	return params
@@ -104,7 +104,8 @@ func applyBans(s *decision) {
 	}
 }
 
-// showBan makes the reading say that no token is left until the ban ends.
+// showBan changes a banned client's reading to show no tokens left until the ban ends. It does nothing if the client is not
+// banned.
 func showBan(r *matchResult) {
 	if r.banLeft > 0 {
 		r.reading.Remaining = 0

@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// applyRulesLocked replaces the rules in force. It needs the lock of the engine.
+// applyRulesLocked switches the engine to a new rule set, and moves the usage of limits that gain or lose records. Engine.mu must
+// be held.
 func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 	old := e.meters.rules()
 	next.HoldsMovedAt = old.HoldsMovedAt
@@ -37,7 +38,8 @@ func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 	}
 }
 
-// beginRecording moves the counters of some limits into records.
+// beginRecording carries usage from plain counters over to records when limits start to have records. The function begins selects
+// those limits.
 func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.upgrade.changes++
 	e.upgrade.quietUntil = 0
@@ -55,9 +57,9 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.lease.UpdateRules(now)
 }
 
-// endRecording carries usage from records over to plain counters, for the limits that stop having records, which ends
-// selects. One call handles either the Exact limits or the others. A node that is still joining moves only records that it
-// has written to, because it finds the other counters in the pool.
+// endRecording carries usage from records over to plain counters when limits stop having records. The function ends selects those
+// limits. One call handles either the Exact limits or the others. A node that is still joining moves only records that it has
+// written to, because it finds the other counters in the pool.
 func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
 	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
 	joined := e.gossip.Joined()

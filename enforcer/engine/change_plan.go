@@ -34,7 +34,8 @@ func gained(from, to *ruleset.Rules) meterSelection {
 	return func(id uint64, variant uint16) bool { return to.Records(id, variant) && !from.Records(id, variant) }
 }
 
-// planChange returns the steps that replace the old rules by the next ones. Requests are decided meanwhile, so their order matters.
+// planChange returns the steps for switching from one rule set to the next, including moving usage into or out of records. The
+// order of the steps matters, because requests are still decided between them.
 func planChange(old, next *ruleset.Rules) (steps []changeStep) {
 	anyGained := func(from, to *ruleset.Rules) bool { // a deleted limit has no counters to move
 		gains := gained(from, to)

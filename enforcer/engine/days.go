@@ -103,7 +103,8 @@ func (f *dayFollower) findMove(now limit.Instant, key string, row table.Row) {
 	}
 }
 
-// dropDisputed removes the moves that another row of the same client contradicts. It reads the whole table, but days change rarely.
+// dropDisputed cancels the planned change of a client's start day if the client's rows in the lookup table disagree on that day.
+// The error describes one such client. It reads the whole table, which is acceptable because start days rarely change.
 func (f *dayFollower) dropDisputed(rows *table.Table) (disagreement error) {
 	if len(f.moves) == 0 || f.limit.HasRowKey() {
 		return nil

@@ -164,15 +164,15 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	return owners
 }
 
-// peek writes the results of the matches without charging, and reports whether the request would be admitted.
+// peek reports whether a request would be admitted, and notes each limit's decision in s.results. It charges nothing.
 func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 	allowed := e.backends.peekAll(now, s, e.gather(now, s))
 	applyBans(&s.decision)
 	return allowed
 }
 
-// gather gives each match to its backend. It returns false if an enforced limit denies the client without
-// a counter.
+// gather prepares a decision: it resets s.results, and hands each match to the backend that will charge it. It returns false if
+// an enforced limit denies the request regardless of any counter, for example because of a ban.
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	s.reset()
 	for i := range s.matched {
@@ -255,8 +255,8 @@ func (e *Engine) limitRef(m *match.Charge) account.Ref {
 	return noRef
 }
 
-// passQueues lets a request wait at its limits with a queue. If waits is true, it cannot be decided yet. Allowed is false if a
-// queue has refused it.
+// passQueues lets a request wait in the queues of its limits. It returns waits=true if the request cannot be decided yet.
+// Otherwise allowed is false if a queue has refused the request.
 func (e *Engine) passQueues(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
 	defer func() { s.refusals = s.refusals[:0] }()
 	if e.queues.judgeShadows(now, s) {
@@ -289,7 +289,7 @@ func (s *scratch) applyRefusal(i int) {
 	r.banLeft = s.refusals[at].retryAfter
 }
 
-// EndTurn ends the wait of a request that will not be decided again.
+// EndTurn takes a request out of all queues when its caller gives up on it before a decision. end says why the wait ended.
 func (e *Engine) EndTurn(now limit.Instant, t *queueing.Turn, end queueing.End) {
 	e.queues.leave(now, t, end)
 }

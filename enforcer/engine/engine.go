@@ -193,7 +193,7 @@ func orNothing(f func()) func() {
 	return f
 }
 
-// exactKeys returns the maximum number of counters with exact sharing.
+// exactKeys returns how many Exact counters a node may keep, given its maximum number of counters overall.
 func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 
 // Room returns the memory quotas of this node: how many counters, records and holds each namespace and limit may have.

@@ -26,8 +26,9 @@ type holdPlanner struct {
 	plans []holdPlan // by position in decision.matched
 }
 
-// plan marks in h.plans the charges that are estimates, which a settlement will replace. If such a charge goes to a record and
-// the reservation wants tickets, plan also sets the result's hold, so that the backend issues a ticket.
+// plan works out which of a reservation's charges are final, and which are estimates that a settlement will replace, and notes
+// that in h.plans. If the reservation wants tickets, it tells the backends to issue one for each estimate on a counter with a
+// record.
 func (h *holdPlanner) plan(now limit.Instant, s *scratch) {
 	r := h.reservation
 	h.plans = make([]holdPlan, len(s.matched))
@@ -128,7 +129,8 @@ func (s *scratch) takesSlots() bool {
 	return false
 }
 
-// firstLimit returns the ID of the first limit of the request, or else of its domain, or 0.
+// firstLimit returns the ID of the limit whose memory quota pays for a hold that has charged no counter. That is the request's
+// first matched limit if it comes from a policy, or else the first limit of its domain. It returns 0 if there is neither.
 func (s *scratch) firstLimit() uint64 {
 	switch {
 	case len(s.matched) > 0 && s.matched[0].Meter != match.OwnMeter:

@@ -93,7 +93,8 @@ func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
 	return l.changes
 }
 
-// StoredRule returns the present rule for a counter that was stored under an earlier policy, or nil if its limit is gone.
+// StoredRule returns the rate that now applies to a counter loaded from storage, given its limit ID and variant. The rule is nil
+// if the limit is gone or now counts slots. local is true if the counter is private to this node.
 func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -38,10 +38,10 @@ func newMeterTable(store *account.Store, seed match.Seed, mu *sync.Mutex, protoc
 	return t
 }
 
-// rules returns the rules in force.
+// rules returns the current rule set: the policies, meters and hash seed by which requests are decided. It needs no lock.
 func (t *meterTable) rules() *ruleset.Rules { return t.current.Load() }
 
-// publishLocked puts rules in force.
+// publishLocked atomically replaces the rule set (policies, meters and hash seed) that new decisions read.
 func (t *meterTable) publishLocked(rules *ruleset.Rules) { t.current.Store(rules) }
 
 // recordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
@@ -95,7 +95,8 @@ func (t *meterTable) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref acco
 	return counterID(id.Key, best), ref, true
 }
 
-// keepsMore reports whether a has a longer period than b, or the same one with a larger burst.
+// keepsMore reports whether rate a can retain more of a client's usage than rate b: it has a longer period, or the same period
+// and a larger burst.
 func keepsMore(a, b *decide.Params) bool {
 	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
 }

@@ -103,7 +103,8 @@ func (t *meterTable) callerMeter(now limit.Instant, q *request.Quota) (account.R
 	return t.addCallerMeterLocked(now, r)
 }
 
-// addCallerMeterLocked returns the meter of a rate, and creates it if necessary.
+// addCallerMeterLocked returns the meter for a rate that a caller sent in a request, and creates it if necessary. It returns
+// false if the rate is invalid, or if callers have sent too many different rates.
 func (t *meterTable) addCallerMeterLocked(now limit.Instant, r callerrate.Rate) (account.Ref, bool) {
 	o := &t.callers
 	if ref, ok := o.get(r); ok {

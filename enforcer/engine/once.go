@@ -48,7 +48,8 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 	return first
 }
 
-// join makes a match share the charge of the first match on the same counter.
+// join merges the cost of m into s.matched[first], an earlier match with the same counter, so that the counter is charged only
+// once.
 func (s *decision) join(first int, m *match.Charge) {
 	f := &s.matched[first]
 	f.Cost = jointCost(f.Cost, m.Cost)

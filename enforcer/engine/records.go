@@ -155,8 +155,9 @@ func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	return nil
 }
 
-// RestoreRecords merges entries from a backup with a hash seed, see record.Node.Restore. The pool keeps them even if
-// their policies come later.
+// RestoreRecords merges encoded entries from a backup file into the records, and returns how many groups of entries added
+// something new, see record.Node.Restore. seed is the hash seed of their keys. The pool keeps the entries even if their policies
+// arrive later.
 func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []byte) (changed int, err error) {
 	e.mu.Lock() // the seed must not change meanwhile
 	defer e.mu.Unlock()

@@ -145,7 +145,8 @@ func (e *Engine) Report() Report {
 	return r
 }
 
-// SlotClients describes the busiest clients of a limit with a queue, as far as this node owns their slots or tokens.
+// SlotClients lists the clients of a limit with a queue, busiest first. It includes only clients whose counters this node owns.
+// The parameter most caps their number.
 func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []queueing.Client {
 	e.mu.Lock()
 	all := e.holds.Clients(now, limitID)

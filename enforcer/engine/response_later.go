@@ -68,8 +68,9 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	return e.RecordRule(h.LimitID, h.charge.Counter.Variant)
 }
 
-// Defer charges an estimate for a response in the background, outside of the hold, so that any node can find it by the
-// ID of that response. If it returns true, settle the hold with 0.
+// Defer charges an estimate for a response that a model goes on computing in the background. It is recorded under the response's
+// ID, so that any node can settle it later with SettleDeferred. If Defer returns true, settle h with 0; otherwise nothing was
+// charged.
 func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
 	rule := e.records.LastKnown(now, h.Key(), e.deferRule(h))
 	if rule == nil || !e.records.Defer(now, h.Key(), rule, h.nameOf(id), estimate) {

@@ -32,7 +32,8 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.startProtocolsLocked(now, e.meters.rules())
 }
 
-// setRulesLocked chooses the backend of each meter, and puts the rules in force.
+// setRulesLocked makes the engine decide by a new rule set. It first chooses each meter's backend, which depends on whether the
+// pool can use records, and refreshes what the engine derives from the policies.
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	old := e.meters.rules()
 	rules.ChooseBackends(!e.upgrade.mixed)

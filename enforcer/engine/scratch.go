@@ -30,7 +30,8 @@ func newScratch() *scratch {
 	return s
 }
 
-// reset removes all results and charges.
+// reset clears the decisions and the charges for each backend that an earlier request or attempt has left in s. It keeps the
+// matches.
 func (s *scratch) reset() {
 	s.decision.reset()
 	s.charges = s.charges[:0]

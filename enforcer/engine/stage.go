@@ -61,7 +61,8 @@ func sameLimit(a, b *request.Quota) bool {
 	return a.Limit == b.Limit && a.Policy == b.Policy && a.Namespace == b.Namespace
 }
 
-// defers reports whether a second reservation will follow. The Stage may be nil.
+// defers reports whether this is the decision at the headers, and it has postponed some limits until the body arrives. st may be
+// nil.
 func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later) > 0 }
 
 // selectMatches keeps the matches that are decided at this stage, either at the headers or with the body, and reports whether

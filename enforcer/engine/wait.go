@@ -104,7 +104,7 @@ func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	return q.awaitStops(now, s, w)
 }
 
-// hasPlace reports whether a request can wait for any of its limits.
+// hasPlace reports whether any of a request's limits has a queue in which the request may wait.
 func (q *queues) hasPlace(s *scratch) bool {
 	for i := range s.counters {
 		if q.placeOf(s, i) != nowhere {
@@ -250,7 +250,7 @@ func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 	q.leave(now, s.turn, end)
 }
 
-// leave ends the wait of a request that will not be decided again.
+// leave takes a request out of all queues, here and at owners, when its caller gives up on it. end says why the wait ended.
 func (q *queues) leave(now limit.Instant, turn *queueing.Turn, end queueing.End) {
 	q.leaveStops(now, turn, end)
 	q.table.LeaveLine(now, turn, end)

@@ -76,7 +76,8 @@ func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
 	}
 }
 
-// retryAfter returns when the bucket of a match with exact sharing has its tokens, as far as this node knows.
+// retryAfter returns how long it takes until the Exact bucket of match i has enough tokens for the request, as far as this node
+// knows. It returns 0 if there are enough now.
 func (b *backendSet) retryAfter(now limit.Instant, s *scratch, i int) limit.Span {
 	c := s.exact[s.results[i].index].Charge
 	b.lease.Look(now, &c)

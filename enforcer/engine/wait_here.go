@@ -41,7 +41,8 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	return outcomeAdmitted
 }
 
-// refillTime returns the time in which the cost of a match refills. It is above 0, and at most about an hour.
+// refillTime returns how long the bucket of match i takes to refill the tokens that the request costs. The time is above 0, and
+// capped at about an hour.
 func refillTime(s *scratch, i int) limit.Span {
 	m := &s.matched[i]
 	params := &s.meterOf(m).Params

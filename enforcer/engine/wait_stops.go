@@ -34,9 +34,9 @@ func (q *queues) planStops(s *scratch) {
 	}
 }
 
-// onlyStop picks the one match at which a request queues while the pool has an earlier release, whose owners cannot set
-// anything aside while a request waits elsewhere. It prefers the limit that was last found full, and otherwise takes the last
-// one planned.
+// onlyStop returns the index of the one match at which a request may queue while the pool has nodes of an earlier release. Those
+// nodes cannot set anything aside while a request waits elsewhere. It prefers the limit that was last found full, and otherwise
+// takes the last match in s.stopPlan.
 func onlyStop(s *scratch) int {
 	for _, i := range s.stopPlan {
 		if s.matched[i].Limit == s.turn.FullLimit {
@@ -59,14 +59,16 @@ func rankOf(s *scratch, i int) (rank int) {
 	return rank
 }
 
-// stopAt builds the Stop for the match at a position in s.stopPlan. It leaves Stop.Hold for the caller to set.
+// stopAt describes a request's wait at the owner of the match s.stopPlan[position]: for which client, whether for a slot, and
+// whether it is the last wait. The caller must set Stop.Hold.
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
 	return queueing.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
 }
 
-// followsPlan reports whether the stops that a request has made so far are those of its plan.
+// followsPlan reports whether the queues in which a request has waited so far still agree with s.stopPlan, the queues that it
+// must pass now. They can differ if its limits have changed during the wait.
 func followsPlan(s *scratch) bool {
 	made := s.turn.Stops
 	if len(made) > len(s.stopPlan) || s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan) {
@@ -81,7 +83,8 @@ func followsPlan(s *scratch) bool {
 	return true
 }
 
-// awaitStops lets a request wait at one stop after another, and then takes the tokens that were kept for it.
+// awaitStops makes a request wait in the owner's queue of each match in s.stopPlan, in order, and then collects the tokens set
+// aside for it. The outcome is admitted if all of that succeeded, pending while the request waits, and otherwise denied.
 func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	for position := range s.stopPlan {
 		if position == len(s.turn.Stops) && !q.arrive(now, s, w) {
@@ -94,8 +97,8 @@ func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outco
 	return q.takeKeptTokens(now, s, w)
 }
 
-// arrive adds the next planned stop to the request's Turn, before its owner is asked. It returns false if the caller cannot
-// wait any longer, or if the limit's queue does not accept the request.
+// arrive begins a request's wait at the next limit in s.stopPlan, by adding a stop to its Turn. Call it before asking that
+// limit's owner. It returns false if the caller cannot wait any longer, or if the limit's queue does not accept the request.
 func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	turn := s.turn
 	position := len(turn.Stops)
@@ -109,7 +112,9 @@ func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	return true
 }
 
-// awaitStop asks the owner at a position of the plan, unless the request has had its turn there.
+// awaitStop makes a request wait for its turn at one limit, that of the match s.stopPlan[position], in the owner's queue. The
+// outcome is admitted once the turn has come, and pending until then. It is denied if the wait ends without a turn, as after a
+// timeout.
 func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.Waiter) outcome {
 	turn := s.turn
 	i := s.stopPlan[position]
@@ -137,7 +142,8 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 	return outcomeDenied
 }
 
-// refuse makes the limit of a match deny a request that has not had its turn there.
+// refuse ends a request's unsuccessful wait at the limit of match i, and makes that limit deny it, with a time to retry. end is
+// the reason, such as a timeout or a full queue.
 func (q *queues) refuse(now limit.Instant, s *scratch, i int, end queueing.End) {
 	q.table.Depart(now, s.turn, end)
 	if s.results[i].kind == ruleset.InFlight {

@@ -298,7 +298,8 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 	}
 }
 
-// finish stores the result, and wakes the callers.
+// finish completes one of this node's Asks: it saves the answer r and the number of slots in use, and wakes the callers waiting
+// for them.
 func (n *Node) finish(now limit.Instant, a *pendingAsk, r Result, inUse int) {
 	a.leaveWindow()
 	a.result = r

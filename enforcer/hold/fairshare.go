@@ -21,7 +21,8 @@ func clientOf(id ID, parts []Part) (estimate.ID, bool) {
 	return parts[0].Counter, true
 }
 
-// SetCapacities replaces the rules of the capacities, by limit.
+// SetCapacities sets how each FairShare limit divides its slots among clients. The map is keyed by limit ID, and replaces the
+// previous one.
 func (n *Node) SetCapacities(rules map[uint64]*fair.Rule) { n.capacities = rules }
 
 func (n *Node) sharesOf(limitID uint64) *fair.Slots {

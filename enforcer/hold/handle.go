@@ -17,7 +17,7 @@ type Handle struct {
 	Slots []uint64 // the first halves of their IDs; the second half is that of ID
 }
 
-// IDs returns the holds.
+// IDs returns the IDs of all holds that the handle names: the reservation's own ID, followed by those of its slots.
 func (h Handle) IDs() []ID {
 	all := []ID{h.ID}
 	for _, hi := range h.Slots {

@@ -39,7 +39,8 @@ func (n *Node) vacate(r *hold) {
 	n.occupied -= int(r.weight)
 }
 
-// mayGrant reports whether there is room for a new hold. Otherwise it counts a refusal.
+// mayGrant reports whether the memory quotas allow the hold that an Ask would create. If not, it counts a refusal for the hold's
+// limit.
 func (n *Node) mayGrant(now limit.Instant, a *Ask) bool {
 	part, ok := n.makeRoom(now, a.Hold, a.Parts, a.Terms, n.maxHolds)
 	if !ok {

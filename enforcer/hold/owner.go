@@ -116,7 +116,8 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	return n.grant(now, a, from)
 }
 
-// grant adds a new hold, unless its limit has no room.
+// grant creates the hold that an Ask requests, at its owner. It returns Full if the limit's memory quota has no room, Waiting if
+// the backup still has to confirm the hold, and otherwise Done.
 func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 	if !n.mayGrant(now, a) {
 		return Full

@@ -50,7 +50,7 @@ func (n *Node) recountOwned() {
 	}
 }
 
-// CountersByLimit returns the number of counters with slots in use whose owner is this node.
+// CountersByLimit returns, for each limit ID, how many of the counters that this node owns have slots in use.
 func (n *Node) CountersByLimit() map[uint64]int { return maps.Clone(n.owned.counters) }
 
 // Counters calls f with the ID of the limit, once for each counter that this node owns and that has slots in use.

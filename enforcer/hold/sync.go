@@ -68,9 +68,9 @@ func (n *Node) retarget(r *hold, to int32) {
 	}
 }
 
-// sync queues a hold for sending, from the owner to the backup or from any other node to the owner, unless the receiver has
-// its latest revision. Once the receiver has it, a node that is neither owner nor backup deletes its copy. In a minority
-// partition nothing is queued or deleted.
+// sync schedules a hold to be sent, from the owner to the backup or from any other node to the owner, unless the receiver has its
+// latest revision. Once the receiver has it, a node that is neither owner nor backup deletes its copy. In a minority partition
+// nothing is scheduled or deleted.
 func (n *Node) sync(r *hold, prio priority) {
 	to, keeps := n.target(r.id)
 	n.retarget(r, to)
@@ -108,8 +108,9 @@ func (n *Node) setMoving(r *hold, moving bool) {
 	r.moving = moving
 }
 
-// resync queues the holds after a change of the view. An acknowledgement is valid only while the keepers stay
-// the same. Otherwise two nodes that leave together could each delete a hold because the other had it.
+// resync schedules holds to be sent to their owners and backups after a change of the view. It discards a hold's acknowledgement
+// if its keepers have changed, or if all is set. Otherwise two nodes that leave together could each delete a hold because the
+// other had it.
 func (n *Node) resync(old *ring.Table, all bool) {
 	for _, p := range n.sorted {
 		p.outbound = outbound{}
@@ -127,7 +128,8 @@ func (n *Node) resync(old *ring.Table, all bool) {
 	}
 }
 
-// sendPuts repeats lost Puts, and fills the window of a peer.
+// sendPuts sends a peer the holds that it still needs, most urgent first, with at most putWindow awaiting acknowledgement. It
+// resends those that were not acknowledged in time.
 func (n *Node) sendPuts(now limit.Instant, p *peer) {
 	timeout := p.backoff.Timeout(now, resendAfter)
 	for ; len(p.inFlight) > 0; p.inFlight = p.inFlight[1:] {
@@ -178,7 +180,8 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	}
 }
 
-// hold converts a decoded Put to a hold. A Put carries the time left instead of a deadline, and that time counts from at.
+// hold converts a decoded Put message to a hold. A Put carries the time left, which is added to the given instant to get the
+// deadline.
 func (e *entry) hold(at limit.Instant) *hold {
 	return &hold{
 		id: e.id, slot: e.slot, parts: e.parts, terms: e.terms, revision: e.revision, endedBy: e.endedBy,

@@ -95,8 +95,9 @@ func newTable() table {
 	}
 }
 
-// store inserts or overwrites a hold, updates the counts, and queues the hold for its owner or backup. from is the peer that
-// sent this revision, and so does not need it back, or self for a local change.
+// store inserts or overwrites this node's copy of a hold, and returns that copy. It updates the counts of slots and memory, and
+// schedules the hold to be sent to its owner or backup. from is the peer that sent this revision, and so does not need it back,
+// or self for a local change.
 func (n *Node) store(next *hold, from int32) *hold {
 	r := n.holds[next.id]
 	if r == nil {
@@ -226,7 +227,8 @@ func (n *Node) expire(now limit.Instant) {
 	}
 }
 
-// forgetEnded removes the holds that ended long ago, and the oldest ones above the bound.
+// forgetEnded frees the memory of ended holds once they are no longer needed to recognize late messages. If more than maxHolds
+// have ended, it removes the oldest early.
 func (n *Node) forgetEnded(now limit.Instant) {
 	for ; len(n.ended) > 0; n.ended = n.ended[1:] {
 		switch r := n.ended[0]; {

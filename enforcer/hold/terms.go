@@ -31,7 +31,7 @@ func mark(kind, value uint64) Part {
 	return Part{Counter: estimate.ID{Key: limit.Key{Hi: value, Lo: kind}}}
 }
 
-// marks returns the number of terms that are set.
+// marks returns how many placeholder Parts it takes to encode t in a frame or file: one for each field that is set.
 func (t Terms) marks() int {
 	return int(bit(t.Limit != 0) + bit(t.StaysCharged) + bit(t.fromQueue))
 }

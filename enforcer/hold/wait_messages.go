@@ -36,7 +36,8 @@ type waits struct {
 	polling  bool // the last Poll has no answer yet
 }
 
-// call tells an asker to ask again: its turn has come, or it has lost its place.
+// call tells the node that sent a queued Ask to send it again, to collect the answer. The Ask's status becomes why, which says
+// whether its turn has come or it has lost its place.
 func (n *Node) call(now limit.Instant, e *queued, why status) {
 	n.setStatus(e, why)
 	e.calledAt = now
@@ -162,7 +163,8 @@ func (n *Node) askAgain(a *pendingAsk) {
 	n.asks.relist(a)
 }
 
-// receiveTurn repeats an Ask that its owner has called. It returns false if the Ask no longer waits.
+// receiveTurn handles an owner's Turn message by scheduling the queued Ask with the given number to be sent again. It returns
+// false if that Ask no longer waits.
 func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	a := n.asks.byNumber[number]
 	if a == nil || a.result != Waiting {
@@ -174,7 +176,8 @@ func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	return true
 }
 
-// receiveQueued handles the answer to an Ask that has to wait, or with the number 0 the answer to a Poll.
+// receiveQueued handles an owner's Queued message, which answers an Ask or a Poll. It stops resending an Ask that now has a place
+// in the queue. If the message has a new epoch, the owner has forgotten this node's waiting Asks, so they are sent again.
 func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
 	if e.epoch > p.heard {
 		p.heard = e.epoch

@@ -80,7 +80,7 @@ type queues struct {
 	sweptAt    limit.Instant
 }
 
-// SetQueues replaces the rules of the limits whose Asks may wait. Call it after SetCapacities.
+// SetQueues replaces the queue settings of all limits, keyed by limit ID. Call it after SetCapacities.
 func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 	n.queueRules = rules
 	for _, id := range slices.Sorted(maps.Keys(n.byLimit)) {
@@ -220,8 +220,8 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limi
 	return n.enqueue(now, q, a, from)
 }
 
-// enqueue adds an Ask to its client's line, unless it may not wait or would not be served in time. If the queue overflows, an
-// Ask of the longest line is pushed out, which may be the new one.
+// enqueue adds an Ask to its client's line, and returns Queued. It returns Full if the Ask may not wait, and PushedOut if it
+// would not be served in time. If the queue overflows, an Ask of the longest line is pushed out, which may be the new one.
 func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	if a.Wait == 0 {
 		return Full
@@ -275,7 +275,7 @@ func (n *Node) setStatus(e *queued, to status) {
 	n.noteClient(e.client())
 }
 
-// dequeue forgets an Ask.
+// dequeue removes an Ask from its queue at the owner, and releases any slot or tokens set aside for it.
 func (n *Node) dequeue(e *queued) {
 	n.setStatus(e, gone)
 	delete(n.byHold, e.ask.Hold)

@@ -149,7 +149,8 @@ func (n *Node) noteSlot(r *hold) {
 	}
 }
 
-// noteEnd tells the queue of a slot how long its request has taken.
+// noteEnd tells a limit's queue how long the slot r was in use, when the slot ends. The queue needs that to serve clients fairly,
+// or in mode Shadow to estimate waiting times.
 func (n *Node) noteEnd(now limit.Instant, r *hold) {
 	if len(n.byLimit) == 0 || !r.slot || len(r.parts) == 0 {
 		return
@@ -164,7 +165,8 @@ func (n *Node) noteEnd(now limit.Instant, r *hold) {
 	}
 }
 
-// noteRefills makes the next dispatch look at the buckets whose tokens are due.
+// noteRefills marks the buckets that should by now have refilled enough for a queued Ask, so that the next dispatch gives that
+// Ask its turn.
 func (n *Node) noteRefills(now limit.Instant) {
 	for s := n.refills.First(); s != nil && s.refillAt <= now; s = n.refills.First() {
 		n.refills.Drop(s)
@@ -172,7 +174,8 @@ func (n *Node) noteRefills(now limit.Instant) {
 	}
 }
 
-// nextRefill returns when the next tokens are due, or limit.Never.
+// nextRefill returns the earliest time at which a bucket will have refilled enough to serve a queued Ask, or limit.Never if none
+// waits for that.
 func (n *Node) nextRefill() limit.Instant {
 	if s := n.refills.First(); s != nil {
 		return s.refillAt

@@ -90,7 +90,8 @@ func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
 	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
 }
 
-// noteAnswer tells the engine if a request has waited long for an owner that did answer.
+// noteAnswer tells the engine if an owner was slow to answer this request, so that later requests wait longer before giving up on
+// owners.
 func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 	if !pending && c.watch.remaining(now, c.turn.Waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
 		c.Engine.NoteSlowAnswer(now)

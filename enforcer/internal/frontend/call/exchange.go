@@ -144,7 +144,7 @@ func (f *Frontend) holdsOf(op *Reserve) *Exchange {
 	return x
 }
 
-// attach adds the holds of the second decision.
+// attach makes x responsible for the holds taken when the request's body was decided, so that they are renewed until x ends.
 func (x *Exchange) attach(second *Exchange) {
 	x.second = second
 	second.KeepAlive(x.stop)

@@ -96,7 +96,8 @@ func appendResponses(b []byte, responses []engine.ResponseHold, tickets []record
 	return b
 }
 
-// parseSigned returns the holds of a handle whose signature is right. B must not be empty.
+// parseSigned decodes the tickets and response holds in b, the signed part of a handle, and returns them with the handle's other
+// holds. The caller must have verified the signature, and b must not be empty.
 func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
 	rest, hasResponses := bytes.CutPrefix(b[1:], responseMark)
 	r := wire.NewReader(rest)

@@ -30,8 +30,8 @@ func (u *Update) addTicket(t *record.Ticket) {
 	u.tickets = append(u.tickets, t)
 }
 
-// locate sends the update to the owners in package hold to which the holds of tickets may have moved. Tickets whose holds
-// have not moved are added to u.tickets, to be updated in their records. It returns true while an answer is missing.
+// locate finds out which tickets have become token holds, by sending the settlement or renewal to the nodes that would own those
+// holds. The other tickets are added to u.tickets, to be updated in their records. It returns true while an answer is missing.
 func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
 	for _, d := range u.toNotify {
 		u.engine.NotifyMovedHold(now, d.ticket, d.ask)
@@ -53,7 +53,8 @@ func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
 	return u.mustWait()
 }
 
-// stepTickets settles or renews the tickets that are in their records. A renewal first gets the records, to see that the holds are open.
+// stepTickets settles or renews the Update's tickets in their records, and returns true while another node still has to answer. A
+// renewal first fetches the records, and fails if a ticket is already settled or expired.
 func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err error) {
 	if u.queries == nil {
 		if err := u.startTickets(now, w); err != nil {
