@@ -104,9 +104,9 @@ func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits 
 	}
 }
 
-// stricter reports whether v is more important to the client than old. A verdict that denied
-// comes first, and a real denial before a limit that could not be checked. Of two equal ones, the
-// longer wait comes first. Otherwise the verdict with the smaller part of its quota left does.
+// stricter reports whether v matters more to the client than old. A denial outranks an admission. Next, a limit that was
+// checked outranks one that was unavailable. Remaining ties go to the denial with the longer wait, or to the admission with the
+// smaller fraction of its quota left.
 func stricter(v, old *request.Verdict) bool {
 	switch {
 	case v.Denied != old.Denied:

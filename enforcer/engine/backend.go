@@ -120,7 +120,7 @@ func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w leas
 }
 
 // peekAll is a dry run of takeAll: it notes each limit's decision in s.results, as far as this node knows, and reports whether
-// the request would be admitted.
+// the request would be admitted. Pass allowed=false if the request is already denied.
 func (b *backendSet) peekAll(now limit.Instant, s *scratch, allowed bool) bool {
 	return peekWith(now, s, allowed, b.all[:])
 }

@@ -47,7 +47,8 @@ func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account
 	b.all[k].adjust(now, c, tokens, why)
 }
 
-// correctLocked charges the difference between the real cost and the reserved one.
+// correctLocked charges or refunds the difference between a hold's real cost and its estimate. A refund is capped by
+// decide.Params.Refundable. Nothing changes if the limit is gone.
 func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
 	id, ref, ok := b.meters.currentMeterLocked(c.Counter)
 	if !ok {

@@ -65,9 +65,9 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(admits)
 }
 
-// prepare converts the costs of FairShare charges to prices, set so that the store denies a charge if the total bucket lacks
-// tokens. That does not work with charge: Always. If such an enforced limit lacks tokens, prepare treats the request as
-// already denied, so that other limits do not charge it, and returns true.
+// prepare converts the costs of FairShare charges to prices. If a total bucket lacks tokens, it picks a price that the store
+// will deny. That does not work for an enforced limit with charge: Always, so in that case prepare treats the request as denied
+// (see prepareCharges) and returns true. Pass allowed=false if the request is already denied.
 func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
 	s.findPriced()
 	for i := range s.priced {
@@ -119,9 +119,9 @@ func (s *scratch) findPriced() {
 	}
 }
 
-// verdict marks a match as denied if the total bucket lacks tokens, which the store does not check, and sums up the decision
-// for package fair. Admitted is the outcome of the request, and othersAdmit means that nothing but total buckets has denied
-// it.
+// verdict returns the decision on a FairShare charge for package fair. It also marks the match as denied if the total bucket
+// lacks tokens, which the store does not check. Set admitted if the whole request was admitted, and othersAdmit if nothing but
+// total buckets denied the request.
 func (p *pricedCharge) verdict(admitted, othersAdmit bool) fair.Verdict {
 	p.result.admits = p.result.admits && !p.NoRoom()
 	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: admitted, OthersAdmit: othersAdmit}

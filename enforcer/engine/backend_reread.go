@@ -11,8 +11,8 @@ import (
 // A limit that admits a request has the reading after its cost. If another limit then denies the request, that cost is
 // not charged. These functions read such counters again, so that the answer has what is really left.
 
-// reread reads again the counters that had admitted a request which another limit then denied. Their first readings include a
-// cost that was not charged after all, so the answer would show too little left.
+// reread refreshes the readings of counters that admitted a request before another limit denied it. Their first readings
+// include a cost that was not charged after all, so the answer would show too little left.
 func (b *backendSet) reread(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]

@@ -82,8 +82,8 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 	c.SetCost(m.Cost)
 }
 
-// prepareCharges adapts the charges to the decisions of the other backends. If one has denied, enforced
-// limits get a cost of 0, except those with charge: Always for a cost that is already incurred.
+// prepareCharges keeps the store from charging a denied request: if allowed is false, it sets the costs in s.charges to 0.
+// Shadow limits keep their costs, and so do limits with charge: Always whose cost is already incurred.
 func (s *scratch) prepareCharges(allowed bool) {
 	for i, r := range s.counters {
 		if allowed || r.kind != ruleset.InStore {
@@ -193,9 +193,10 @@ func (s *scratch) countCallsOnce() {
 	s.countElsewhere(true, counted|byStore)
 }
 
-// countElsewhere picks, for each group of limits, one match outside the store to count the request in the usage statistics,
-// and clears the Group of the others. It considers only the matches that admitted, or only those that denied. Counted has a
-// bit for each group that already counts the request; the result adds the new ones.
+// countElsewhere picks one match outside the store for each group of limits, to count the request in the usage statistics. It
+// clears the Group of later matches in that group. If admitted is true, it considers only matches that admitted the request or
+// whose cost is already incurred; otherwise, only the rest. The bit set counted has the groups that already count the request,
+// and is returned with the new groups added.
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	for i, r := range s.counters {
 		m := &s.matched[i]

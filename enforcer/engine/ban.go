@@ -43,7 +43,8 @@ func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *ma
 	return true
 }
 
-// beginBans bans the client of each limit that a decided request has used up, or found used up.
+// beginBans bans the client at each limit that has a ban configured and is used up after a decision. Set allowed if the whole
+// request was admitted, so that beginBans can tell which limits were charged.
 func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -70,8 +71,9 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 	}
 }
 
-// looksUsedUp reports whether a decision should begin a ban, for a limit that has no records because the pool has a node of
-// an earlier release. Such a counter cannot tell open holds from usage, so a denial counts even if holds have caused it.
+// looksUsedUp reports whether to ban a client at a limit that has no records because the pool is mixed. If charged is true, a
+// final charge must have emptied a counter in the store. Otherwise the limit must have denied the request (for Exact limits,
+// see provesUsedUp). Without records, open holds look like usage, so they can cause a ban too.
 func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r *matchResult, charged bool) bool {
 	if charged {
 		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)

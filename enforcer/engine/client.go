@@ -8,10 +8,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// Look returns how a client of a limit is counted, and the reading of its counter. It changes
-// nothing. Key has the values that identify the client. If the charge has Deny or Unlimited,
-// there is no counter. Look returns false if the limit does not exist, or has a key with another
-// number of values.
+// Look returns a client's match for the named limit, and the reading of its counter, without charging anything. The values in
+// key identify the client. The reading is empty if the match has Deny or Unlimited set. Look returns false if the limit does
+// not exist, or if key has the wrong number of values.
 func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.Charge, decide.Reading, bool) {
 	rules := e.meters.rules()
 	a, ok := accountOf(rules, name, key)
@@ -58,9 +57,9 @@ func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keep
 	return k
 }
 
-// Fill resets a client: it refills its counter, and lifts its ban. It returns how the client is counted, or false if the
-// limit does not exist or the key does not fit it. In a pool, all nodes have to do this. Tokens that the client uses
-// meanwhile may be refunded too.
+// Fill refills a client's counter and lifts the client's ban. It returns the client's match for the named limit, or false if
+// the limit does not exist or key has the wrong number of values. Call Fill on every node of the pool. Tokens that the client
+// uses in the meantime may be refunded too.
 func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -14,7 +14,7 @@ type Estimates struct {
 	Reason EstimateReason
 }
 
-// EstimatedCosts counts the response costs that this node has settled without knowing them.
+// EstimatedCosts returns how often this node has settled a response cost with an estimate, by limit and reason.
 func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
 	all := map[Estimates]uint64{}
 	for of, n := range e.costs.Estimates() {
@@ -31,8 +31,8 @@ func (r *Reservation) Limits() (ids []uint64) {
 	return ids
 }
 
-// ObserveCost adds the real cost of a hold to each limit's average cost, which is the estimate for later requests of unknown
-// cost. The owner of a hold does that by itself, but a guest owns none.
+// ObserveCost adds a hold's real cost to the average cost of each given limit. The average is the estimate for later requests
+// of unknown cost. Guests need this call, because normally the hold's owner updates the average, and a guest owns no holds.
 func (e *Engine) ObserveCost(limits []uint64, cost limit.Amount) {
 	for _, id := range limits {
 		e.costs.Observe(id, cost)

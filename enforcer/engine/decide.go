@@ -49,7 +49,8 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 	return waits
 }
 
-// match finds the limits of a request, and reports whether there are any.
+// match finds the limits that apply to a request, stores them in s.matched, and reports whether there are any. If the request
+// has conflicting headers or a value that a limit cannot read, match writes a denial to ans and returns false.
 func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch) bool {
 	domain := s.domainOf(e.meters.rules(), req)
 	if domain == nil {
@@ -104,9 +105,8 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 	return e.decide(now, s, allowed, ans, w)
 }
 
-// decide charges the gathered matches through their backends, updates queues, bans and statistics, and fills in ans. It
-// returns true if the request must wait and try again. Allowed is false if the request is already denied, for example by a
-// ban.
+// decide charges the gathered matches through their backends, updates queues, bans and statistics, and fills in ans. It returns
+// true if the request must wait and try again. Pass allowed=false if the request is already denied, for example by a ban.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
 	outcome := e.backends.takeAll(now, s, allowed, w)
 	if outcome == outcomePending {

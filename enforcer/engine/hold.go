@@ -64,7 +64,7 @@ func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 	return ErrTooManyHolds
 }
 
-// undoAll returns all that an admitted reservation has taken.
+// undoAll gives back all tokens and slots that an admitted reservation has taken, including its final charges.
 func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	for i := range r.grant.tickets {
 		e.SettleTicket(now, &r.grant.tickets[i], 0, nil)

@@ -65,8 +65,8 @@ func (s *scratch) chargesTokens(i int) bool {
 	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.CountsTokens()
 }
 
-// dropHolds ends the holds of a denied request. Only shadow limits still have some. Their tokens stay charged, except for
-// a response cost: there will be no response.
+// dropHolds ends the holds that shadow limits have taken for a denied request. The tokens stay charged, except that estimates
+// of response costs are refunded, because there will be no response.
 func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	for i, p := range plans {
 		m := &s.matched[i]

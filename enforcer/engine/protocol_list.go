@@ -31,7 +31,7 @@ type protocolList struct {
 	malformed, strange uint64 // dropped frames
 }
 
-// register lists the protocols, in the order in which they get each call.
+// register sets the initial view and the list of protocols. The protocols are always called in the given order.
 func (ps *protocolList) register(view *pool.View, all ...listedProtocol) {
 	ps.view = view
 	ps.all = all

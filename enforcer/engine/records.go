@@ -16,16 +16,16 @@ import (
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
 func (e *Engine) Records() *record.Node { return e.records }
 
-// Recording reports whether long limits have records. They have none while a node of an earlier release is in
-// the pool. Changes grows whenever a limit begins to have records.
+// Recording reports whether long limits have records, which is true except in a mixed pool. The second result increases
+// whenever a limit starts using records.
 func (e *Engine) Recording() (recording bool, changes uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return !e.upgrade.mixed, e.upgrade.changes
 }
 
-// SettleTicket replaces the estimate of a ticket by the real cost. Only the first settlement counts. The Query is done when a
-// second node has it. Check MayHaveMoved first.
+// SettleTicket replaces a ticket's estimate with the real cost. Only the first settlement counts. The returned Query is done
+// when a second node has the receipt. Check MayHaveMoved first.
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
@@ -48,8 +48,8 @@ func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
 	return e.meters.recordRule(id, variant)
 }
 
-// RateNamed decodes the quota of a limit that a caller sent in a request from the limit's ID and variant, which encode it. It
-// returns false for any other limit.
+// RateNamed returns the quota encoded in a limit's ID and variant. Only limits that callers send in requests are encoded this
+// way. RateNamed returns false for all others.
 func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 	r, ok := callerrate.ByID(id, variant)
 	if !ok {
@@ -60,8 +60,8 @@ func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 	return request.Quota{Requests: p.Requests(), Burst: p.Burst(), Per: p.Per(), Calendar: p.Calendar().String()}, err == nil
 }
 
-// MergeStoredRecords merges encoded entries from a database into the records. Seed is the hash seed of their keys. It returns
-// ErrMixedPool or ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
+// MergeStoredRecords merges encoded entries from a database into the records. Their keys were hashed with seed. The call
+// returns ErrMixedPool or ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
 func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

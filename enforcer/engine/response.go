@@ -44,7 +44,7 @@ func (h *ResponseHold) formula() costs.Formula {
 	return costs.Formula{Limit: h.Limit, Descriptor: h.Descriptor}
 }
 
-// ReadsRequest reports whether the cost reads the request too.
+// ReadsRequest reports whether the hold's cost depends on the request as well as the response.
 func (h *ResponseHold) ReadsRequest() bool { return h.formula().ReadsRequest() }
 
 // ResponseHolds returns the holds of the limits with a response cost.
@@ -140,7 +140,8 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 	}
 }
 
-// noteResponseHold notes the hold of a match with a response cost. Ticket is nil if the limit has no records.
+// noteResponseHold adds a ResponseHold to r for a match with a response cost. The hold uses the ticket's ID, or a new ID if
+// ticket is nil.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}

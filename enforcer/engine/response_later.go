@@ -25,8 +25,8 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 	e.requestFlush()
 }
 
-// UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
-// count if the limit has records.
+// UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. If the limit has records,
+// open holds do not count, and a ban counts as a used-up quota. The result is always false for shadow limits and bills.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	rules := e.meters.rules()
 	key := h.charge.Counter.Key

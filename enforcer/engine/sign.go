@@ -12,7 +12,7 @@ import (
 // signatureSize is the number of bytes of a signature.
 const signatureSize = 12
 
-// Sign appends a signature that all nodes of the pool can verify, for as long as it has the same hash seed.
+// Sign returns b with a signature appended. Any node of the pool can verify the signature until the hash seed changes.
 func (e *Engine) Sign(b []byte) []byte {
 	seed := e.meters.rules().Seed
 	mac := hmac.New(sha256.New, seed[:])

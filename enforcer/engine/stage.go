@@ -38,7 +38,8 @@ type Stage struct {
 	asked map[limit.Key]limit.Amount // the tokens that earlier attempts have asked each counter's owner for
 }
 
-// ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
+// ReadsBodies reports whether any limit of the domain needs the request body. If so, callers with access to the body should use
+// a Stage.
 func (e *Engine) ReadsBodies(domain string) bool {
 	s := e.meters.rules().Snapshot
 	if s == nil || s.BodyReaders == nil {

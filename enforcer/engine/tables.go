@@ -10,10 +10,10 @@ import (
 // retryWithoutTable is when a client should try again if a table is missing.
 const retryWithoutTable = limit.Second
 
-// decideWithoutTable handles the matches whose lookup table this node has not loaded. An Exact limit with onUnreachable:
-// LocalShare denies as unavailable once this node's share, which all clients use together, is used up. Admits checks that
-// share: it is lease.Node.TakeShare, or HasShare for a dry run. Other matches are billed by the client's last known start
-// day.
+// decideWithoutTable handles the matches whose lookup table this node has not loaded. For an Exact limit with onUnreachable:
+// LocalShare, it calls admits to check this node's share, which all clients use together. If the share is used up, the match is
+// denied as unavailable. Other matches are billed by the client's last known start day. For admits, pass lease.Node.TakeShare,
+// or HasShare for a dry run.
 func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(limit.Instant, *lease.Charge) bool) {
 	for i := range s.matched {
 		m := &s.matched[i]

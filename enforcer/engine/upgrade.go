@@ -79,8 +79,9 @@ func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 // moved to the records, so late messages about the old counters are outdated.
 func (u *upgradeProgress) ignoreLateGossip(now limit.Instant) { u.quietUntil = now.Add(cutOverDelay) }
 
-// followPeer notes that a peer sends records, and reports whether this node should begin to record at once. It does not
-// while it still reaches an earlier release.
+// followPeer handles a peer that sends records to a node in a mixed pool, and reports whether to start recording at once. If
+// hasBans is set, the peer may only be sharing bans, so followPeer schedules the switch within cutOverDelay and returns false.
+// It does nothing while a node of a release without records is reachable.
 func (u *upgradeProgress) followPeer(now limit.Instant, hasBans bool) (begins bool) {
 	if !u.mixed || u.reachable {
 		return false

@@ -52,7 +52,8 @@ func (s *scratch) counterKey(m *match.Charge, r *matchResult) limit.Key {
 // A refund is a negative cost in a request. Settlements, expired holds, resets and the rollback of a denied
 // request return tokens too, but the backends do that by themselves, so no limit refuses them.
 
-// countRefund counts the decision on a match with a negative cost. Admitted is the decision on the request.
+// countRefund adds a granted or refused refund (a match with a negative cost) to its limit's statistics. Set admitted if the
+// whole request was admitted. Otherwise a refund counts as granted only for a shadow limit or an already incurred cost.
 func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 	switch {
 	case r.kind == ruleset.RefusedRefund:
@@ -80,8 +81,8 @@ func (s *scratch) billsUnlimited(i int) bool {
 	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
 }
 
-// noteBills notes in an admitted reservation its billed usage that no counter keeps. An estimate gets its own ticket, which
-// is settled like that of a counter. A final charge is noted only if the reservation may still be undone.
+// noteBills adds to an admitted reservation the usage that is billed but not kept by any counter. Each estimate gets its own
+// ticket. If undoable is set, final charges are saved too, so that they can be refunded.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
 		m := &s.matched[i]
