@@ -48,8 +48,8 @@ type Ask struct {
 // simulate the queue. Owners of earlier releases ignore it.
 func (a *Ask) CouldWait(d limit.Span) { a.couldWait = d }
 
-// KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.
-// An owner of an earlier release charges Cost instead, which is right for a limit that counts requests.
+// KeepEstimate returns a Settle that ends a hold and leaves the reserved tokens charged. The caller must set Ask.Hold and
+// Ask.Number. An owner running an earlier release charges 1 token instead, which is right for a limit that counts requests.
 func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, keepsEstimate: true} }
 
 // WithoutMemory returns a copy of a Settle or Renew that leaves no trace at an owner without the hold. So the owner still accepts

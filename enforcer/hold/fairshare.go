@@ -32,7 +32,8 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 	return n.shares[limitID]
 }
 
-// admits reports whether a slot is free for an Ask.
+// admits reports whether an Ask can take a slot now, without exceeding the limit or overtaking a queue. For a FairShare
+// limit, the clients' shares decide. A denial by the queue or the shares is remembered for unavailableTo.
 func (n *Node) admits(a Ask) bool {
 	if len(n.byLimit) > 0 && len(a.Parts) > 0 {
 		client := a.Parts[0].Counter

@@ -21,7 +21,7 @@ const self = pool.Self
 // ID identifies a hold.
 type ID limit.Key
 
-// Slot returns the ID of a slot of a counter. Number is what the caller identifies the slot by.
+// Slot returns the ID of one of a counter's slots. The caller chooses number to tell the slots apart.
 func Slot(counter limit.Key, number uint64) ID { return ID{Hi: counter.Hi, Lo: number} }
 
 func (id ID) partition() uint16 { return ring.Partition(limit.Key(id)) }
@@ -156,7 +156,7 @@ func (n *Node) forget() {
 	n.dropQueues()
 }
 
-// SetPool replaces the view of the pool. Name is that of this node.
+// SetPool replaces the view of the pool with p, in which name is the local node.
 func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
 	n.SetView(now, p.View(name))
 }

@@ -45,8 +45,8 @@ func (r *hold) needsStoring(now limit.Instant) bool {
 	return r.open() || r.endsAt.Sub(now) > endedTime
 }
 
-// Restore adds a hold, or its end, after a restart of the whole pool. Age is the time since TakeChanges. The owner gets
-// the hold, perhaps from several nodes. If its time is over, the owner ends it.
+// Restore loads an open or ended hold after a restart of the whole pool. Pass a value from TakeChanges, and the time since
+// that call as age. The owner gets the hold, perhaps from several nodes, and ends it if it has expired.
 //
 // The file may be older than the settlement, and no other node may remember that. So the tokens of a restored hold
 // stay charged if it expires, unless it already has MaxParts parts and terms, so that Terms.StaysCharged does not fit.

@@ -18,7 +18,8 @@ const waitRevision, keepRevision = 6, 10
 // during a rolling upgrade. It is safe for concurrent use.
 func (n *Node) AllKeep() bool { return !n.hasOlderPeer.Load() }
 
-// needsKeepRevision reports whether an older owner would reject or misread an Ask.
+// needsKeepRevision reports whether an Ask is a Count that may wait, or wants tokens from a queue. An owner with an older
+// protocol revision would reject or misread such an Ask.
 func (a *Ask) needsKeepRevision() bool {
 	return a.Op == Count && a.Wait > 0 || a.Terms.fromQueue
 }
@@ -50,8 +51,8 @@ func (n *Node) call(now limit.Instant, e *queued, why status) {
 	}
 }
 
-// repeatCalls repeats the lost Turns for a peer. If it does not answer, its Asks lose their places. So a node that has
-// crashed keeps slots or tokens idle only for callTime, and gets none.
+// repeatCalls resends the Turns that a peer has not answered. If a Turn is still unanswered after callTime, all the peer's
+// Asks lose their places, so that a crashed node cannot tie up slots or tokens.
 func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
 	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
@@ -130,7 +131,7 @@ func (n *Node) restartWaits(oldPeers map[int32]*peer) {
 	}
 }
 
-// park stops repeating an Ask that is in the queue of its owner. The peer is nil if that is this node.
+// park stops resending an Ask that is waiting in the queue of the owner p. Pass nil for p if this node is the owner.
 func (n *Node) park(a *pendingAsk, p *peer) {
 	in := &n.asks.parked
 	if p != nil {
@@ -163,8 +164,8 @@ func (n *Node) askAgain(a *pendingAsk) {
 	n.asks.relist(a)
 }
 
-// receiveTurn handles an owner's Turn message by scheduling the queued Ask with the given number to be sent again. It returns
-// false if that Ask no longer waits.
+// receiveTurn handles an owner's Turn by scheduling the Ask with the given number to be sent again. If round differs from the
+// Ask's round, the Turn is stale and has no effect. The result is false only if the Ask is no longer waiting.
 func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	a := n.asks.byNumber[number]
 	if a == nil || a.result != Waiting {

@@ -211,8 +211,8 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 	}
 }
 
-// lastLeft returns how many tokens the owner had left when this node last knew. That is the
-// whole burst if it never knew, or if the window has ended since.
+// lastLeft returns a counter's last known level, based on its record, a local ledger, or a Grant from the current window. If
+// none of them gives a level, it returns the whole burst and false.
 func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amount, known bool) {
 	left = h.params.Burst()
 	l := sh.ledgers.find(h.id.Key)
@@ -263,8 +263,8 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 	n.queueCopy(sh, l)
 }
 
-// Look returns what Take would decide now. It charges nothing and does not ask the owner, so
-// the result for a counter of another node is the last known one.
+// Look sets c.Outcome and c.Reading to what Take would decide now, but charges nothing. If another node owns the counter,
+// Look uses the last known level instead of asking the owner.
 func (n *Node) Look(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()

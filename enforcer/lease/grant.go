@@ -100,8 +100,8 @@ func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
 	return max(0, spare/aheadFraction-l.leased)
 }
 
-// isOverloaded reports whether a client wants far more than its window has. The demand alone does not show that, because
-// a few requests that arrive together make it very high.
+// isOverloaded reports whether demand far exceeds the limit's rate, and at least half of the burst is used. Demand alone
+// would be misleading, because it spikes when a few requests arrive together.
 func (l *ledger) isOverloaded(now limit.Instant, totalDemand float64) bool {
 	return totalDemand >= overload*refillRate(l.params) && !l.hasPlenty(now)
 }
@@ -139,9 +139,8 @@ func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least lim
 	}
 }
 
-// retryAfter returns when a denied request should come again. If the leased tokens would
-// suffice, that is after Term at the latest: by then they may be back, even if the refill takes
-// hours.
+// retryAfter returns how long a denied request should wait before retrying, at least minDenial. If the return of leased
+// tokens would cover the cost, the wait is at most Term: they may be back by then, even if the refill takes hours.
 func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
 	params := l.params.ChargeWhenAdmitted() // a reservation needs all its tokens
 	retry := params.RetryAfter(l.visibleState(now), now, cost)

@@ -175,7 +175,8 @@ func (n *Node) incompleteHandovers(v *view) map[int32]bool {
 	return incomplete
 }
 
-// receiveLedger stores a ledger from its owner (Copy), or from its previous owner (Handover).
+// receiveLedger stores or merges a ledger from its owner (Copy) or previous owner (Handover). It ignores the ledger if the
+// frame number seq shows that a later version has arrived from the same peer. A Handover for another owner is forwarded.
 func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32, e *entry) {
 	params, rule := n.rateOf(now, e.id, nil)
 	partition := ring.Partition(e.id.Key)

@@ -163,9 +163,9 @@ func (h *holder) followBurst() {
 // decide.MaxFixedRequests.
 func refund(cost limit.Amount) uint64 { return uint64(-max(cost, -decide.MaxFixedRequests)) }
 
-// undo refunds a charge that take admitted in a generation of the lease. Tokens that were
-// reported to the owner stay used: its refill may have replaced them already, so a refund
-// would admit them twice.
+// undo reverses a charge or refund that take admitted in the given generation of the lease. It does nothing if the generation
+// has changed. Tokens already reported to the owner stay used: refill may have replaced them, so refunding them would admit
+// them twice.
 func (h *holder) undo(now limit.Instant, generation uint32, cost limit.Amount) {
 	switch {
 	case generation != h.generation:
@@ -394,8 +394,8 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	h.wake()
 }
 
-// receiveFull denies for a while, because the owner has no space for the counter. The owner has
-// not registered the lease, so the next Ask reports the same counts again.
+// receiveFull handles a Grant from an owner that has no room for the counter. It wakes the waiting requests, and starts a
+// denial that lasts for g.Deny. The owner has not registered the lease, so the next Ask reports the same counts again.
 func (h *holder) receiveFull(now limit.Instant, g *Grant) {
 	h.reportStandalone(now)
 	h.standalone = nil
@@ -406,7 +406,9 @@ func (h *holder) receiveFull(now limit.Instant, g *Grant) {
 	h.wake()
 }
 
-// reading returns what a client learns about the counter.
+// reading returns the remaining tokens and the reset and retry times to report to a client, based on the last Grant. A
+// negative cost adds its refund to the remaining tokens. If denied is set, only tokens held at this node count as remaining,
+// and a cost above the burst gets the retry time limit.Forever.
 func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) decide.Reading {
 	left := h.leftInAll().Sub(min(0, cost)) // the owner has not got a refund yet
 	r := decide.Reading{Remaining: min(left, h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}

@@ -63,8 +63,9 @@ func (n *Node) recordedShare(now limit.Instant, v *view, l *ledger, a *Ask) limi
 	return min(calls, maxLongCalls) * cost
 }
 
-// wantsLong reports whether a node asks for long leases of the counter of a charge. A settlement may use up a limit at
-// once, so a reservation always needs the owner's latest count.
+// wantsLong reports whether to ask for a long lease of c's counter, which must have a record and a long period. Sliding
+// windows and limits with ChargeAlways do not qualify. Nor do reservations: they need the owner's latest count, because one
+// settlement may use up the limit.
 func (c *Charge) wantsLong() bool {
 	p := c.Params
 	return c.Rule != nil && c.Hold == nil && !c.Reserve && !p.ChargesAlways() && !p.Slides() && p.Period() > maxLongRefill
@@ -95,8 +96,9 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	g.Term = term
 }
 
-// acceptsLong reports whether this node has room for another long lease, and whether the lease fits the limit: the
-// owner may still have a higher one. Otherwise the lease lasts for Term.
+// acceptsLong reports whether this node can accept g as a long lease, instead of one that lasts for Term. The node must have
+// room for another long lease, and the spare tokens must be a small fraction of the burst. They can exceed that fraction if
+// the owner still uses an older, higher limit.
 func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
 	ahead := limit.Amount(excess(g.Granted, h.settled+h.returned)).Sub(h.waitingCost)
 	return ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)

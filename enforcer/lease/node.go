@@ -322,9 +322,8 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 	return acknowledge
 }
 
-// Prompt reports whether requests may be waiting for frames that are under way. The driver
-// then handles each frame at once, and otherwise reads frames together that arrive within 1
-// ms.
+// Prompt reports whether requests may be waiting for frames in flight. If so, the driver handles each frame at once.
+// Otherwise it batches the frames that arrive within 1 ms.
 func (n *Node) Prompt(now limit.Instant) bool { return now.Sub(n.lastWait) < promptTime }
 
 // Left reports whether a node that leaves the pool has handed over all its ledgers, and returned the

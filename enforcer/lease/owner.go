@@ -177,9 +177,9 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 	return state == awaited || state == owned && !n.knows(now, id.Key, n.ruleOf(id))
 }
 
-// answerAsk applies an Ask to the ledger. Ok is false if there is no answer: this node does not
-// own the counter or does not know the limit yet, the Ask is outdated, or it needs recalled tokens. The
-// sender repeats it.
+// answerAsk applies an Ask to the ledger, and returns the Grant to send. It returns false if this node does not own the
+// counter or does not know the limit yet, or if the Ask is outdated or must wait for recalled tokens. The sender then gets no
+// answer, and asks again.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
 	params, rule := n.rateOf(now, id, a)
 	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent

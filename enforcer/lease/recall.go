@@ -56,7 +56,8 @@ func (l *ledger) runsShort(now limit.Instant, a *Ask) bool {
 	return float64(a.Want)+tokens(a.Demand+l.totalDemand(now), prefetchTime(l.params)) > float64(l.left(now))/plentyFraction
 }
 
-// awaitRecall makes a request at the owner wait if it lacks tokens that long leases may have. It reports whether it did.
+// awaitRecall recalls long leases if a request at the owner needs more tokens than are left. It reports whether the request
+// now waits for the recall, with the outcome Pending. The request never waits if w is nil or GivesUp.
 func (n *Node) awaitRecall(now limit.Instant, sh *shard, l *ledger, c *Charge, w Waiter) bool {
 	if c.Cost < 0 || c.isDone() || c.Cost > l.params.Burst() || c.needs() <= l.left(now) {
 		return false
@@ -113,8 +114,8 @@ func (n *Node) sendRecall(now limit.Instant, v *view, l *ledger, r *recall, out 
 	return open
 }
 
-// receiveRecall returns the tokens of a counter to its owner. A node that has forgotten the lease begins a new
-// generation, so that the owner ends the old one.
+// receiveRecall answers a Recall with an Ask that gives the unused tokens back, unless requests are waiting here. If this
+// node has forgotten the lease, the Ask starts a new generation, so that the owner ends the old one.
 func (n *Node) receiveRecall(now limit.Instant, p *peer, e *entry, out Outbox) {
 	sh := n.shardOf(e.id.Key)
 	sh.mu.Lock()

@@ -179,8 +179,8 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 	n.readRecord(now, l)
 }
 
-// deferRefund keeps the part of a refund for which the record has no usage yet, and returns how much it has kept. Another node
-// may have just used its leased tokens, and the refund has overtaken its report.
+// deferRefund postpones rest, the part of a refund that exceeds the recorded usage. It returns the amount postponed, which is
+// capped at the leased tokens. Another node may have used those tokens, and its report may arrive after the refund.
 func (n *Node) deferRefund(now limit.Instant, l *ledger, rest limit.Amount) limit.Amount {
 	tokens := min(rest, l.leased)
 	if tokens > 0 {
@@ -331,8 +331,8 @@ func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 }
 
 // Refresh discards the owner's last denial and level for a counter, so that a request without tokens asks again. Call it
-// after changing the counter's record directly, as a settlement or a reset does. It also reports used tokens at once: their
-// cell is on its way to the owner, which would count them as both recorded and leased.
+// after changing the counter's record directly, as a settlement or a reset does. Refresh also reports used tokens at once.
+// Otherwise the owner would count them as both recorded and leased when their cell arrives.
 func (n *Node) Refresh(k limit.Key) {
 	sh := n.shardOf(k)
 	sh.mu.Lock()

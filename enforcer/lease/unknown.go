@@ -18,8 +18,8 @@ func (n *Node) lacksRecord(rule *record.Rule) bool {
 	return rule != nil && n.records.Lacking() && rule.IsLong()
 }
 
-// denyUnknown denies a request of a limit with ChargeAlways while the count is unknown, unless OnUnreachable is Admit or the
-// charge is Done. It does not set Unavailable: the cost has been charged, and the caller would send it again.
+// denyUnknown denies a request of a limit with ChargeAlways while the count is unknown, unless OnUnreachable is Admit or
+// c.Done is set. It does not set Unavailable, because the caller would then resend a cost that has already been charged.
 func (c *Charge) denyUnknown() {
 	if c.OnUnreachable != Admit && !c.Done {
 		c.Outcome = Denied

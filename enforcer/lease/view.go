@@ -183,8 +183,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 }
 
-// assignPartitions determines the state of each partition in the next view, and which ledgers
-// to send because their owner or backup has changed. It returns the partitions to take over.
+// assignPartitions determines the state of each partition in the next view, and which ledgers to send because their owner or
+// backup has changed. It returns the partitions to take over. If fromZero is set, a new hash seed has reset all counters, so
+// this node owns its new partitions at once, without a takeover.
 func (n *Node) assignPartitions(old, next *view, fromZero bool) (toAwait []uint16) {
 	if next.table == old.table && !next.minority && !old.minority && len(n.handovers)+len(n.takeover.partitions) == 0 {
 		next.owned = old.owned

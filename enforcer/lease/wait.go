@@ -30,8 +30,8 @@ func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Am
 	return max(1, l.params.RetryAfter(l.params.Debit(l.leasedState(now), now, aside), now, cost))
 }
 
-// Level returns the tokens of a bucket that no node has leased, and whether it is full. It returns 0
-// if this node does not decide on the bucket.
+// Level returns how many tokens of a bucket are neither used nor leased, and whether the bucket is full. It returns 0 and
+// false unless this node owns the bucket and knows its count.
 func (n *Node) Level(now limit.Instant, id estimate.ID) (tokens limit.Amount, full bool) {
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
