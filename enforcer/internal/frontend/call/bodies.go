@@ -178,7 +178,7 @@ func (b *Bodies) prepareFields(limits []*policy.CompiledLimit) {
 	}
 }
 
-// Awaited reports whether the second decision is still to come. B may be nil.
+// Awaited reports whether the second decision is still to come. b may be nil.
 func (b *Bodies) Awaited() bool { return b != nil && b.awaited }
 
 // KeepsBytes reports whether b is holding back part of an admitted body. Those bytes would be lost if the front end stopped
@@ -187,7 +187,7 @@ func (b *Bodies) KeepsBytes() bool {
 	return b != nil && b.Model != nil && !b.awaited && b.kind != modelusage.Socket && b.Model.Holding()
 }
 
-// Enforces reports whether an enforced limit depends on the rest of the bodies. B may be nil.
+// Enforces reports whether a limit that is not in mode Shadow still needs to read the request or response body. b may be nil.
 func (b *Bodies) Enforces() bool {
 	return b != nil && (b.budget != nil || b.unchecked() && b.later != nil)
 }
@@ -230,7 +230,7 @@ func (b *Bodies) refuse(q *request.Quota, why *request.Refusal) {
 	b.deny(request.Verdict{Quota: q, RetryAfter: limit.Forever}, why)
 }
 
-// deny denies the request without asking the engine. The Refusal may be nil.
+// deny denies the request with verdict v, without asking the engine. The reason, why, may be nil.
 func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	waited := b.ans.Waited
 	wasAdmitted := !b.awaited && !b.isDenied()
@@ -256,9 +256,11 @@ func (b *Bodies) noteCallID() {
 	}
 }
 
-// BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
+// BeginResponse reads the response headers, and returns what to do next. If changesBody is true, the front end must remove
+// Content-Length.
 //
-// An application may answer a request whose body never ends. Unless it has failed, the limits decide by what has arrived.
+// An application may respond before the request body ends. If the second decision is still outstanding and status is below 500,
+// next is Decide: the limits then use the part of the body that has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
 	b.responded = true
 	switch {
@@ -273,8 +275,8 @@ func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody 
 	return b.Model != nil && b.Model.BeginResponse(status, headers), next
 }
 
-// Response reads the next chunk of the response for a model's usage, and returns the bytes to forward, and whether they
-// differ from the chunk. Next is Forward, or Deny if a WebSocket must be closed.
+// Response reads the next chunk of the response for a model's usage, and returns the bytes to forward, and whether they differ
+// from the chunk. The result next is Forward, or Deny if a WebSocket must be closed.
 func (b *Bodies) Response(chunk []byte, end bool) (out []byte, changed bool, next Action) {
 	switch {
 	case b.Model == nil:

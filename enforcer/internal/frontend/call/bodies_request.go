@@ -17,7 +17,8 @@ const maxHeldBody = 16 << 10
 // Smaller: more clients see a broken connection instead of the denial.
 const maxDiscarded = 32 << 20
 
-// canHold reports whether a proxy can buffer a whole request until the second decision. Length is its Content-Length, or -1.
+// canHold reports whether a proxy can buffer a whole request until the second decision. The argument length is its
+// Content-Length, or -1.
 func canHold(length int64, headers request.Lookup) bool {
 	// With Expect, the client may be waiting for the application. With Upgrade, Envoy never sees the end of the body.
 	return length > 0 && length <= maxHeldBody && request.Find(headers, "expect") == "" && request.Find(headers, "upgrade") == ""
@@ -29,7 +30,7 @@ func (b *Bodies) HoldsRequest() bool { return b.awaited && b.held }
 // ReadsRequest reports whether the body of the request must pass through Request.
 func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.IsSocket() }
 
-// IsSocket reports whether the request opens a WebSocket that a limit follows. B may be nil.
+// IsSocket reports whether the request opens a WebSocket that a limit follows. b may be nil.
 func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket && b.Model != nil }
 
 // unchecked reports whether the rest of the request body still has to be intercepted: the second decision is outstanding, a
@@ -39,7 +40,7 @@ func (b *Bodies) unchecked() bool {
 }
 
 // AsksForUsage reports whether the front end must set Accept-Encoding: identity, because compression would hide the usage.
-// Without the header, a server may choose any encoding. Shadow limits change no request. B may be nil.
+// Without the header, a server may choose any encoding. Shadow limits change no request. b may be nil.
 func (b *Bodies) AsksForUsage() bool { return b != nil && b.budget != nil }
 
 // RemovedHeaders returns the request headers that the front end must remove, so that the usage can be requested and read.
@@ -48,8 +49,8 @@ func (b *Bodies) RemovedHeaders() []string {
 	return slices.DeleteFunc(b.Model.RequestHeaders(), func(name string) bool { return b.held && name == "content-length" })
 }
 
-// NewLength returns the Content-Length of the request after its body was rewritten. Changed is true if the front end must set
-// that header: the length differs, and the proxy is still buffering the request.
+// NewLength returns the Content-Length of the request after its body was rewritten. The result changed is true if the front end
+// must set that header: the length differs, and the proxy is still buffering the request.
 func (b *Bodies) NewLength() (length int64, changed bool) {
 	return lengthOf(b.req) + b.added, b.HoldsRequest() && b.added != 0
 }
@@ -81,9 +82,10 @@ func (b *Bodies) checkHeaders() Action {
 	}
 }
 
-// Request reads the next chunk of the request, and returns what to forward. Out is valid until the next call.
+// Request reads a chunk of the request body; set end for the last one. It returns the bytes to forward, which are valid until
+// the next call, and whether they differ from the chunk.
 //
-// The decision is due as soon as the limits have their values, or the application could act on the request.
+// The action is Decide as soon as the limits have their values, or the application could act on the request.
 func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next Action) {
 	if b.left > 0 {
 		b.left = max(0, b.left-int64(len(chunk)))
@@ -119,8 +121,8 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 	return out, changed, Forward
 }
 
-// Discards reports whether a denial must wait for the end of the request, because many clients read no answer before
-// they have sent all of it. Until then the front end forwards nothing, not even the part that was kept back. B may be nil.
+// Discards reports whether a denial must wait for the end of the request, because many clients read no answer before they have
+// sent all of it. Until then the front end forwards nothing, not even the part that was kept back. b may be nil.
 func (b *Bodies) Discards() bool { return b != nil && b.toDiscard > 0 }
 
 func (b *Bodies) beginDiscarding() {
@@ -180,8 +182,8 @@ func (b *Bodies) withhold(chunk []byte) (out []byte, changed bool) {
 	return out, true
 }
 
-// ReadParts reads a chunk that the proxy has in several buffers. Read is Bodies.Request or Bodies.Response. If it changes any
-// part, changed is true, and out replaces the whole chunk.
+// ReadParts passes each buffer of a chunk to read, which is Bodies.Request or Bodies.Response, and stops at a denial. Set end
+// for the body's last chunk. If read changes any buffer, changed is true, and out replaces the whole chunk.
 func ReadParts(read func([]byte, bool) ([]byte, bool, Action), parts [][]byte, end bool) (out []byte, changed bool, next Action) {
 	for i := 0; i < len(parts) && next != Deny; i++ {
 		part, changes, action := read(parts[i], end && i == len(parts)-1)

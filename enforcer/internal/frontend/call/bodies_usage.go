@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Describe adds the usage to a response that has ended. Call it once, before Exchange.End.
+// Describe sets resp.Usage to the model's usage after the response has ended. It also charges usage that the request's holds do
+// not cover, such as that of an earlier background response. Call it once, before Exchange.End.
 func (b *Bodies) Describe(resp *request.Response) {
 	if b == nil || b.Model == nil {
 		return

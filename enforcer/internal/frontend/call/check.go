@@ -72,8 +72,8 @@ func (c *Check) start(now limit.Instant) *queueing.Turn {
 	return &c.turn
 }
 
-// endTurn runs at the end of each step. Once the request is decided, it notes in the answer how long the request was queued,
-// and frees its place in a queue. Such a place is left only if the limit was deleted meanwhile.
+// endTurn frees a decided request's place in a queue, and sets Answer.Waited. It does nothing if pending is true. A decided
+// request still has a place only if its limit was deleted during the wait.
 func (c *Check) endTurn(now limit.Instant, pending bool) {
 	if !pending && c.turn.MaxWait > 0 {
 		c.Engine.EndTurn(now, &c.turn, queueing.Served)

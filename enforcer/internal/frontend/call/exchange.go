@@ -159,12 +159,13 @@ func (x *Exchange) Bodies() *Bodies {
 	return x.bodies
 }
 
-// HasEnforcedSlot reports whether the request has a slot of a limit that is not in mode Shadow. X may be nil.
+// HasEnforcedSlot reports whether the request has a slot of a limit that is not in mode Shadow. x may be nil.
 func (x *Exchange) HasEnforcedSlot() bool {
 	return x != nil && (x.enforcedSlot || x.second.HasEnforcedSlot())
 }
 
-// Needs returns the parts of the response that End reads. Before a second decision, it returns all that End may read.
+// Needs returns the parts of the response that the front end must collect for End. While the decision on the request body is
+// outstanding, the result also covers the limits that may apply then.
 func (x *Exchange) Needs() request.Needs {
 	all := x.holds.Needs()
 	if x.second != nil {
@@ -190,7 +191,7 @@ func union(a, b request.Needs) request.Needs {
 // ReadsRequest reports whether the request must stay valid until End.
 func (x *Exchange) ReadsRequest() bool { return x.bodies != nil || x.holds.ReadsRequest() }
 
-// KeepAlive renews the holds until the Exchange ends, or until stop is set. Stop may be nil.
+// KeepAlive renews the holds until the Exchange ends, or until stop is set. The argument stop may be nil.
 func (x *Exchange) KeepAlive(stop *atomic.Bool) {
 	x.stop = stop
 	slots, tokens := x.holds.split() // slots may need many more renewals
@@ -245,9 +246,8 @@ func (x *Exchange) stopRenewing() (wasRunning bool) {
 // End does not wait for other enforcers, and keeps no reference to the response. Only the first call has an effect.
 func (x *Exchange) End(resp *request.Response) { x.EndWithCost(-1, x.req, resp) }
 
-// EndWithCost returns the slots and settles the response costs like End, for a proxy that may have reserved other tokens too.
-// Cost replaces those tokens, even if it is 0. A negative cost means that it is unknown, and leaves them charged. The request
-// may be nil unless ReadsRequest is true.
+// EndWithCost is like End, but also settles the tokens reserved for limits without a response cost. They are replaced by cost:
+// 0 refunds them, and a negative value leaves them charged. req may be nil unless ReadsRequest is true.
 func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.Response) {
 	if !x.stopRenewing() {
 		return
@@ -273,9 +273,9 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 	}
 }
 
-// NewEnd returns the Update that settles a finished request at the node that made its holds. Limits with a response cost
-// compute it from req and resp. The others get cost, or keep their estimate if cost is negative. Random identifies the call,
-// so that it takes effect only once.
+// NewEnd returns the Update that settles a finished request at the node that made its holds. Response costs are computed from
+// req and resp. Other holds are settled with cost, or keep their estimate if cost is negative. The argument random identifies
+// the call, so that it takes effect only once.
 func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Request, resp *request.Response, random uint64) *Update {
 	common := keepEstimate
 	if cost >= 0 {

@@ -131,7 +131,7 @@ func (f *Frontend) end(p *Pending) (handle string) {
 	return handle
 }
 
-// ReturnSlots returns the slots and estimates of a handle that has not reached its caller. It does not wait for other
+// ReturnSlots frees the slots and refunds the estimates of a handle that never reached its caller. It does not wait for other
 // enforcers.
 func (f *Frontend) ReturnSlots(handle string) {
 	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {
@@ -154,8 +154,8 @@ func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (de
 	return true
 }
 
-// Reserve decides a request, and keeps its charges for a timeout. It returns the handle of the hold,
-// or "" if the request is denied or abandoned.
+// Reserve decides a request, and reserves its tokens for the given timeout. It returns the handle with which to settle them, or
+// "" if the request is denied or abandoned.
 func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout time.Duration) (handle string, err error) {
 	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(timeout)}
 	err = f.Runner.Run(req.Caller, op)

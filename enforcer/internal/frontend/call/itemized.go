@@ -69,9 +69,9 @@ type itemizer struct {
 	lostLimit bool   // the limit of a hold has been deleted, so its name is unknown
 }
 
-// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so it uses the policies
-// in force. Random identifies the call, so that it takes effect only once. The errors are ErrInvalidSettlement and those of
-// ParseHandle.
+// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so it uses the policies in
+// force. The argument random identifies the call, so that it takes effect only once. The errors are ErrInvalidSettlement and
+// those of ParseHandle.
 func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.Settlement, random uint64) (*Update, error) {
 	holds, err := ParseHandle(now, e, handle)
 	if err != nil {

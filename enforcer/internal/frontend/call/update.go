@@ -66,8 +66,8 @@ type ownCosts map[hold.ID]limit.Amount
 const keepEstimate limit.Amount = -1
 
 // NewSettle returns the Update that settles holds with the cost that a caller has sent. A cost of 0 refunds the reserved
-// tokens, unless there are slots too: callers send 0 just to return a slot, so the estimate then stays. Random identifies the
-// call, so that it takes effect only once.
+// tokens, unless there are slots too: callers send 0 just to return a slot, so the estimate then stays. The argument random
+// identifies the call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
 	return newSettle(e, holds, holds.callerCost(cost), nil, random)
 }
@@ -88,8 +88,8 @@ func (h Holds) callerCost(cost limit.Amount) limit.Amount {
 // realCost clamps a cost to the range that a settlement accepts. A cost of 0 refunds all reserved tokens.
 func realCost(cost limit.Amount) limit.Amount { return min(max(0, cost), decide.MaxFixedRequests) }
 
-// NewRenew returns an Update that makes holds last for a timeout from now. Random identifies the call, so that it takes
-// effect only once.
+// NewRenew returns an Update that makes holds last for a timeout from now. The argument random identifies the call, so that it
+// takes effect only once.
 func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) *Update {
 	return newUpdate(e, holds, terms{op: hold.Renew, timeout: timeout}, random)
 }

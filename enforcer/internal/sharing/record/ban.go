@@ -28,8 +28,8 @@ func banKey(counter limit.Key) limit.Key { return limit.Key{Hi: counter.Hi, Lo: 
 // SetBans replaces the ban rules of all limits.
 func (n *Node) SetBans(bans Bans) { n.bans.Store(&bans) }
 
-// Banned returns how much longer the client of a counter is banned, or 0. A shorter rule ends a ban early, but a
-// longer one does not extend it.
+// Banned returns how much longer the client of a counter is banned, or 0. Shortening the limit's ban length also shortens a
+// running ban, but increasing the length does not extend one.
 func (n *Node) Banned(now limit.Instant, counter limit.Key, ban *Rule) limit.Span {
 	sh := n.shardOf(counter)
 	sh.mu.Lock()
@@ -61,8 +61,8 @@ func (n *Node) banLeft(now limit.Instant, r *record, ban *Rule) limit.Span {
 	return max(0, l.rule.Params.IdleAt(l.state).Sub(now)-shortened)
 }
 
-// BanIfUsedUp begins a ban if this node's copy of a record has fewer than cost tokens left. Open holds do not count,
-// because their cost may still be 0. It returns the rest of the ban, or 0.
+// BanIfUsedUp bans a client if this node's copy of its record has fewer than cost tokens left, and returns the ban's remaining
+// time. Otherwise it returns 0. Open holds do not count as usage, because their cost may still be 0.
 func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule, cost limit.Amount) (left limit.Span) {
 	n.with(counter, func(sh *shard, r *record) {
 		if n.usedUp(now, r, rule, cost) {
@@ -90,7 +90,7 @@ func (n *Node) LiftBan(now limit.Instant, counter limit.Key, ban *Rule) {
 	n.Reset(now, banKey(counter), ban)
 }
 
-// usedUp reports whether a record has fewer than cost tokens left, even if its open holds all return.
+// usedUp reports whether a record would have fewer than cost tokens left even if all its open holds were refunded.
 func (n *Node) usedUp(now limit.Instant, r *record, rule *Rule, cost limit.Amount) bool {
 	lacks := func(l reading) bool {
 		l.convert(rule, now)

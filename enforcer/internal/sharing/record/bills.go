@@ -39,7 +39,8 @@ func (r *Rule) withVariant(variant uint16) *Rule {
 	return NewRule(r.Limit, variant, r.Params, r.Exact)
 }
 
-// Bill adds tokens to the bill of a counter, or subtracts them. It does nothing for a rule that is not billed.
+// Bill adds tokens to a client's bill without counting them against the limit. Negative tokens are a refund. It does nothing
+// unless the limit is long.
 func (n *Node) Bill(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
 	if tokens == 0 || !rule.IsLong() {
 		return

@@ -42,8 +42,8 @@ func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 	return &r.entries[i]
 }
 
-// changed stamps an entry that this process has just changed, and schedules it to be sent and stored. Tokens is the rough
-// size of the change: a change that is large compared with the tokens left is sent sooner.
+// changed stamps an entry that this process has just changed, and schedules it to be sent and stored. The argument tokens is
+// the rough size of the change: a change that is large compared with the tokens left is sent sooner.
 func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, tokens limit.Amount) {
 	sh.activate(r)
 	sh.stamp++
@@ -82,8 +82,8 @@ func (sh *shard) trackHolds(r *record, changed *entry) {
 	}
 }
 
-// merge adds entries to a record, schedules the new ones to be sent and stored, and reports whether any were new. From is
-// their source: the number of a peer, self or database.
+// merge adds entries to a record, schedules the new ones to be sent and stored, and reports whether any were new. The argument
+// from is their source: the number of a peer, self or database.
 func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from int32) (changed bool) {
 	sum := limit.Amount(0)
 	for i := range in {

@@ -30,8 +30,8 @@ type Charge struct {
 // Incurred reports whether the cost is already incurred, so that it must be charged even if no tokens are left.
 func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
 
-// decide sets Admitted and Reading from the counter's state before the charge. Withheld is the number of tokens that this
-// node must leave to other nodes, whose usage it does not know yet.
+// decide sets c.Admitted and c.Reading from the counter's state before the charge. The argument withheld is the number of
+// tokens to leave for other nodes, whose usage is not known yet.
 func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64) {
 	p := &c.Rule.Params
 	if c.Reserve && p.ChargesAlways() {
@@ -53,7 +53,8 @@ func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64
 	}
 }
 
-// Take decides a charge by this node's copy of the record, and charges it.
+// Take decides c by this node's copy of the record, and sets c.Admitted and c.Reading. It charges the cost if c is admitted or
+// the cost is already incurred. If c.Hold is set, an admitted cost above 0 becomes a hold.
 func (n *Node) Take(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.Key)
 	sh.mu.Lock()
@@ -114,8 +115,8 @@ func (n *Node) Look(now limit.Instant, key limit.Key, rule *Rule) (s decide.Stat
 	return s
 }
 
-// Add charges tokens in any case, or refunds them. A refund is at most what the counter has used: pass the rest to
-// Bill. Add returns the state afterwards, and the tokens that it has charged.
+// Add charges tokens without checking the limit, and returns the new state and the amount charged. Negative tokens are a
+// refund, capped at what the counter has used; pass any excess to Bill.
 func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) (decide.State, limit.Amount) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -152,7 +153,7 @@ func (n *Node) refundable(now limit.Instant, r *record, rule *Rule) limit.Amount
 	return rule.Params.Used(l.state, now).Add(rule.Params.Aside(l.state, now))
 }
 
-// Revert undoes a call of Add, as if the request had never come. Tokens is the amount that Add returned.
+// Revert undoes a call of Add, as if the request had never come. The argument tokens is the amount that Add returned.
 func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
 	if tokens == 0 {
 		return

@@ -113,8 +113,8 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 }
 
 // appendGroup encodes a key and as many of its entries as fit into one frame, and appends this group to b. It skips entries
-// that wanted rejects; a nil wanted accepts all. The group may be empty. Rest has the entries that are left for the next
-// group.
+// that wanted rejects; a nil wanted accepts all. The group may be empty. The result rest has the entries that are left for the
+// next group.
 func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) (_ []byte, rest entries) {
 	start := len(b)
 	b = append(wire.AppendKey(b, key), 0)

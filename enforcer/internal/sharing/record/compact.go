@@ -27,8 +27,9 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 	return end
 }
 
-// horizon returns the time before which a checkpoint may replace all entries. It is 0 if no entry is that old.
-// Complete means that this node has all entries, apart from the last few seconds.
+// horizon returns the cutoff for a checkpoint: entries that began earlier may be replaced. It returns 0 if none is old enough.
+// Set complete if this node has all but the last few seconds of entries; a crowded record is then compacted sooner. Above
+// maxEntries, the cutoff covers the older half regardless of age.
 func (rs entries) horizon(now limit.Instant, complete bool) (before limit.Instant) {
 	cells := rs[rs.firstCell():].withoutBills()
 	if len(cells) > maxEntries {
@@ -53,8 +54,8 @@ func (rs entries) horizon(now limit.Instant, complete bool) (before limit.Instan
 	return before
 }
 
-// neededUntil returns how long an entry must stay before a checkpoint may replace it, because late usage or a settlement may
-// still change it. Early shortens the wait for late usage, for a record that has too many entries.
+// neededUntil returns the earliest time at which a checkpoint may replace r. Until then, late usage or a settlement may change
+// r. Set early to shorten the wait for late usage when a record has too many entries.
 func (rs entries) neededUntil(r *entry, early bool) limit.Instant {
 	kept := r.rule.keptFor()
 	until := r.end.Add(kept)

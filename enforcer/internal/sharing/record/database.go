@@ -157,7 +157,7 @@ func (s *Partitions) Has(k limit.Key) bool {
 	return s[ring.Partition(k)/8]>>(ring.Partition(k)%8)&1 != 0
 }
 
-// Owned returns the partitions that a node owns by its table.
+// Owned returns the partitions that table t assigns to this node.
 func Owned(t *ring.Table) *Partitions {
 	s := new(Partitions)
 	for p := range ring.Partitions {
@@ -254,7 +254,7 @@ func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	}
 }
 
-// Unwritten returns how often a record has lost entries that the database may lack.
+// Unwritten returns how many times this node has dropped entries that may not have been written to the database.
 func (n *Node) Unwritten() (count uint64) {
 	for i := range n.shards {
 		sh := &n.shards[i]

@@ -88,7 +88,7 @@ func (r *entry) absorbed(number uint32) bool { return number <= r.version && r.h
 
 func (r *entry) net() limit.Amount { return r.charged.Sub(r.refunded) }
 
-// hasRoom reports whether a cell can take another hold, and the real costs of all its holds.
+// hasRoom reports whether a cell can take another hold. Its totals must also be low enough to add the real costs later.
 func (r *entry) hasRoom() bool {
 	return len(r.openHolds()) < maxHolds && r.version < 1<<31 && max(r.charged, r.refunded) < r.rule.maxCount()/2
 }

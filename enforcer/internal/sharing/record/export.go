@@ -30,7 +30,7 @@ func (a *RowID) Compare(b *RowID) int {
 // CompareKeys orders keys like their binary form.
 func CompareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
-// LastKeyOf returns the highest key of one of the Parts.
+// LastKeyOf returns the highest possible key in the shard with the given index.
 func LastKeyOf(part int) limit.Key {
 	return limit.Key{Hi: uint64(part+1)<<(64-partBits) - 1, Lo: math.MaxUint64}
 }

@@ -63,8 +63,8 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 	sh.holds.countedAt = now
 }
 
-// countHoldsOf adds the open and the newly expired holds of one record to the counts for memory quotas and statistics. Owned
-// says whether this node owns the record. It reports whether any hold is still open.
+// countHoldsOf reports whether r has an open hold, and counts this process's open holds against their memory quota. Set owned
+// if this node owns r: all open and newly expired holds are then added to the statistics.
 func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool) (holding bool) {
 	for c, h := range r.entries.unsettled {
 		open := now < h.deadline

@@ -98,7 +98,8 @@ func newTicket(key limit.Key, c *entry, h *hold, reservedAt limit.Instant) *Tick
 	}}
 }
 
-// Grow raises the estimate of a hold whose ticket has not left this process yet, even beyond the tokens that are left.
+// Grow raises a hold's estimate to the given amount, even if too few tokens are left. Call it only before the ticket is handed
+// out.
 func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
 	n.with(t.Key, func(sh *shard, r *record) {
 		c := r.entries.sibling(&t.receipt, 0)

@@ -148,7 +148,7 @@ func (r *reading) tokens(rs entries, withOpenHolds bool) (sum limit.Amount) {
 	return sum
 }
 
-// deadline returns when a hold of a cell expires. Open is false if the hold is settled.
+// deadline returns when a hold of a cell expires. The result open is false if the hold is settled.
 func (rs entries) deadline(c *entry, h *hold) (deadline limit.Instant, open bool) {
 	if len(rs) == 1 {
 		return h.deadline, true

@@ -31,7 +31,7 @@ func (n *Node) MarkOrigin(id limit.Key) limit.Key {
 	return id
 }
 
-// IsForeign reports whether a reservation is from another pool, and has a limit that the pools do not share.
+// IsForeign reports whether another pool made reservation id, and any of the tickets is for a limit that is not Global here.
 func (n *Node) IsForeign(id limit.Key, tickets []Ticket) bool {
 	origin := n.origin()
 	own := n.own.Load()

@@ -17,7 +17,8 @@ func (r *record) usualPause(now limit.Instant) limit.Span {
 	return min(now.Sub(startOf(r.paceSecond))/2, longestPause)
 }
 
-// endPause updates the average time between a client's requests, for a request at this node or another.
+// endPause notes that a request, at this node or another, has ended the client's pause between requests. It updates the average
+// pause that UsualPause reports.
 func (r *record) endPause(now limit.Instant) {
 	r.paceSecond = secondOf(now.Add(-r.usualPause(now)))
 }

@@ -26,7 +26,8 @@ func (r *Rule) Like(o *Rule) *Rule {
 	return r.With(o.Params.Requests(), o.Params.StartDay())
 }
 
-// LatestRule returns the rule of a counter's last request, by this node's copy of its record. It returns nil without one.
+// LatestRule returns the rule of a counter's last request, or nil if this node knows of none. Unlike RuleInUse, it does so even
+// if the usage no longer counts.
 func (n *Node) LatestRule(now limit.Instant, key limit.Key) (rule *Rule) {
 	n.inspect(key, func(_ *shard, r *record) { rule = n.read(now, r).rule })
 	return rule

@@ -96,7 +96,7 @@ type queries struct {
 	known    []limit.Key   // for TakeKnown
 }
 
-// Fetch gets the entries of a counter from all enforcers. W is woken when the Query has ended.
+// Fetch gets the entries of a counter from all enforcers. w is woken when the Query has ended.
 func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 	return n.ask(now, &Query{key: key, purpose: toRead, waiter: w})
 }
@@ -122,8 +122,8 @@ func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	return r.fetched == v.epoch
 }
 
-// Confirmed reports whether all reachable nodes have sent their entries of a counter since an instant, and in this
-// view. If not, it asks them.
+// Confirmed reports whether all reachable nodes have answered a query for a counter's entries. The query must have begun in the
+// current view, no earlier than since. If there is no such query, or it has failed, Confirmed starts one.
 func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since limit.Instant) bool {
 	sh := n.shardOf(key)
 	v := n.view.Load()

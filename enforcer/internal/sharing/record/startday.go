@@ -26,8 +26,8 @@ func (l *level) changeTime(to *Rule, at limit.Instant) limit.Instant {
 	return max(l.at, at)
 }
 
-// firstRequest returns the time from which the rule of uses[0] applies. Cells are ordered by their last request, so one
-// further on may have begun earlier with the same windows. Overlooking it would let the usage expire with the old rule's
+// firstRequest returns when the rule of uses[0] took effect: normally, when that cell began. If the rule changes the windows of
+// l, it returns the earliest start of any cell with the new windows. Otherwise that cell's usage could expire with the old
 // window.
 func (l *level) firstRequest(uses []use) limit.Instant {
 	u := uses[0]
@@ -61,8 +61,9 @@ func (l *level) noteHiddenUses(uses []use) {
 // begin, so it learns that much later that the first day is back. Smaller: more cells for a client that alternates.
 const hiddenTime = limit.Minute
 
-// hides reports whether new usage needs a new cell in place of c, because a later cell has another start day. A database
-// takes the client's start day from the cell that began last, so it would not see that the day of c applies again.
+// hides reports whether a later cell with another start day hides c from the database, which takes the start day from the
+// newest cell. New usage then needs a new cell. It returns false until c is older than hiddenTime or the later cell's window
+// has ended.
 func (rs entries) hides(now limit.Instant, c *entry) bool {
 	if c.rule.Params.Calendar() == 0 {
 		return false
@@ -92,8 +93,8 @@ func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
 	return rule
 }
 
-// MoveStartDay records that a client's periods begin on another day. With changesNow, the old day has applied until now.
-// Otherwise the time of the change is unknown, and it counts from the client's last use.
+// MoveStartDay records a client's new start day. The change applies from now if changesNow is set, and otherwise from the
+// client's last use. It does nothing if the client has no record.
 func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, day int, changesNow bool) {
 	n.with(key, func(sh *shard, r *record) {
 		old := n.read(now, r).rule

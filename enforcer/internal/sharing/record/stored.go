@@ -11,7 +11,8 @@ import (
 // This file has what storage and backups need. The results of AppendChanges and AppendPart may be joined, and
 // loaded in any order and any number of times. Their keys are valid for one hash seed.
 
-// AppendChanges appends the entries that have changed since its last call. It needs Options.Saves.
+// AppendChanges encodes the entries that have changed since the previous call, and appends them to b. Options.Saves must be
+// set.
 func (n *Node) AppendChanges(b []byte) []byte {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -86,8 +87,8 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 	})
 }
 
-// Import adds a count from a file of format 1, which has the tokens that one enforcer's clients had used at some
-// time. File identifies the file. Importing a count again replaces it if it is newer, and otherwise changes nothing.
+// Import adds a count from a file of format 1: the tokens that a client had used at one enforcer by the given time. If a key is
+// imported twice with the same file ID, only the newer count is kept.
 func (n *Node) Import(now limit.Instant, key limit.Key, rule *Rule, file uint64, at limit.Instant, tokens limit.Amount) {
 	at = max(at, imported)
 	c := entry{

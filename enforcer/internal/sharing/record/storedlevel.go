@@ -66,7 +66,7 @@ func (l *Level) Apply(c *LevelChange) {
 	}
 }
 
-// Lower takes the State of o if that has fewer tokens left.
+// Lower lowers l.State to match o if o has fewer tokens left. If l is empty or older than o, l first adopts o's rule and time.
 func (l *Level) Lower(o *Level) {
 	if l.Rule == nil || o.At > l.At {
 		l.advance(o.Rule, o.At, 0)
@@ -77,8 +77,8 @@ func (l *Level) Lower(o *Level) {
 	l.State = mine.state
 }
 
-// advance moves a Level forward to now, and converts it to a rule. Used is the client's usage at all enforcers, or 0 if
-// unknown. It decides how much of a bucket's refill goes to the Unshared tokens.
+// advance moves l forward to now, and converts it to rule. The argument used is the client's usage at all enforcers, or 0 if
+// unknown. The higher that usage, the less of a bucket's refill goes to l.Unshared.
 func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	now = max(now, l.At)
 	if l.Rule != nil {
@@ -102,9 +102,9 @@ func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
 	return left
 }
 
-// unsharedAt estimates how many of the tokens in l.Unshared still count for a client that keeps sending requests. Used is its
-// usage at all enforcers by now, or 0: a bucket refills the tokens of each enforcer in proportion. The tokens of a sliding
-// window are taken to be evenly spread.
+// unsharedAt estimates how many tokens of l.Unshared still count now, for a client that keeps sending requests. The argument
+// used is the client's usage at all enforcers, or 0 if unknown: a bucket's refill is split among enforcers by their usage. A
+// sliding window's tokens are assumed to be evenly spread.
 func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
 	p := &l.Rule.Params
 	periods := float64(now.Sub(l.At)) / float64(p.Per())

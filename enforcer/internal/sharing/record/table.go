@@ -129,7 +129,7 @@ func (n *Node) ifActive(key limit.Key, f func(*shard, *record)) {
 	}
 }
 
-// open returns the record of a key, and creates it if necessary. A full table evicts another one.
+// open returns the record of a key, and creates it if necessary. If the table is full, open first tries to evict other records.
 func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := sh.find(key)
 	if r != nil {
@@ -204,7 +204,7 @@ func (n *Node) usedPart(now limit.Instant, r *record) float64 {
 	return float64(l.rule.Params.Used(l.state, now)) / float64(l.rule.Params.Burst())
 }
 
-// quiet reports whether other nodes have acknowledged all that they need from a record.
+// quiet reports whether a record has no unsent changes, unacknowledged deliveries or pending refund.
 func (r *record) quiet() bool {
 	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
 }
@@ -270,7 +270,7 @@ func (n *Node) readFor(now limit.Instant, r *record, rule *Rule) reading {
 	return n.read(now, r)
 }
 
-// stateUnder returns the state of a record under a rule, and changes nothing. R may be nil.
+// stateUnder returns the state of a record under a rule, and changes nothing. r may be nil.
 func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State {
 	if r == nil {
 		return decide.State{}

@@ -38,7 +38,7 @@ func (v *view) keeps(k limit.Key) bool {
 	return owner == self || backup == self
 }
 
-// SetView implements pool.Protocol. While the pool has nodes without records, pass pool.Alone.
+// SetView implements pool.Protocol. Pass pool.Alone while any node runs a release that does not support records.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
 	old := n.view.Load()
