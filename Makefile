@@ -274,7 +274,7 @@ cost: build ## Measure the CPU, traffic and latency of real enforcers (8 minutes
 	@exec bin/local/bench cost --check $(BENCH)
 
 .PHONY: bench-clients
-bench-clients: build ## Measure the CPU and memory of a monthly quota with up to a million clients, beside the last release (40 minutes); BENCH=--help lists the flags
+bench-clients: build ## Measure the CPU and memory of a monthly quota with up to a million clients, beside the last release (about an hour); BENCH=--help lists the flags
 	go build -o bin/local/bench ./hack/bench
 	@exec bin/local/bench clients --check --rounds 3 $(BENCH)
 
