@@ -44,6 +44,7 @@ var named = map[string]frontEnds{
 	"cookbook/certificates.yaml":         application,
 	"cookbook/consecutive-failures.yaml": application,
 	"cookbook/query-points.yaml":         application,
+	"cookbook/vendor.yaml":               application,
 }
 
 func TestNoSampleGetsAWarningBehindItsFrontEnd(t *testing.T) {

@@ -11,7 +11,7 @@ tests:
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-body}
   - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: ""}}
-    expect: {status: 429, limit: by-body}
+    expect: {status: 429, limit: by-body, emptyKey: true}
   - request: {method: POST, claims: {org: acme}, path: /v1beta/interactions, json: {model: gemini-2.5-pro}}
     expect: {status: 429, limit: by-body}
   # A dated name belongs to its family.

@@ -24,7 +24,7 @@ func TestPanics(t *testing.T) {
 	var all sync.WaitGroup
 	all.Go(panics.Func(func() { panic("second") }))
 	all.Wait()
-	if len(got) != 1 || !strings.Contains(got[0].Error(), "panic: second") || !strings.Contains(got[0].Error(), "guard_test.go") {
+	if len(got) != 1 || !strings.Contains(got[0].Error(), "panic: second") || !strings.Contains(got[0].Error(), "panics_test.go") {
 		t.Errorf("OnPanic got %v, want the panic with its stack", got)
 	}
 	panics.Func(func() {})()
