@@ -17,7 +17,7 @@ func TestCheck(t *testing.T) {
 		"if n++; n > 1 {}":                     hiddenStep,
 		"switch s.done = true; {}":             hiddenStep,
 		"for send(); busy; send() {}":          hiddenStep,
-		"got, want := f(), 1": "",
+		"got, want := f(), 1":                  "",
 		"a, b := f()":                          "",
 		"h[i], h[j] = h[j], h[i]":              "",
 		"a, b = b, a%b":                        "",
