@@ -23,7 +23,8 @@ import (
 // and returns nil. Streams of ext_proc with a slot can delay that by Options.DrainTime.
 func (e *Enforcer) Run(ctx context.Context) error {
 	a := e.Addresses()
-	e.logEvent("starting", "node", e.opts.Node, "version", e.opts.Version, "rls", a.RLS, "http", a.HTTP, "gossip", a.Gossip, "admin", a.Admin)
+	e.logEvent("starting", "denial_log", e.opts.DenialLog > 0, "node", e.opts.Node, "version", e.opts.Version,
+		"rls", a.RLS, "http", a.HTTP, "gossip", a.Gossip, "admin", a.Admin)
 
 	if e.membership == nil { // without peers there is nothing to wait for
 		e.engine.SetView(e.clock.Now(), gossip.View{Expected: 1})

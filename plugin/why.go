@@ -188,6 +188,9 @@ func (c Why) missingLogs(r *whyResult, zone *time.Location) (gaps []string) {
 		gaps = append(gaps, fmt.Sprintf("the logs have lines only %s: add those of other days and of earlier pods, or check --at",
 			between(logs.Began, logs.Ended, zone)))
 	}
+	if !c.To.IsZero() {
+		from = from.Add(-denial.Interval) // Gaps lets a log begin that much later
+	}
 	for _, gap := range logs.Gaps(from, to, func(t time.Time) string { return t.In(zone).Format(momentLayout) }) {
 		gaps = append(gaps, accesslog.Printable(gap))
 	}

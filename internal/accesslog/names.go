@@ -65,7 +65,7 @@ var usualNames = []struct {
 	value, endings string
 	needed         bool // the example has the value even without a guess
 }{
-	{"time", "starttimestamp starttime requestcreationtime requesttimestamp requeststart requestedat requesttimeepoch timeiso8601 timelocal ^timestamp timestamp ^time ^ts datetime ^date", true},
+	{"time", "starttimestamp starttime startutc requestcreationtime requesttimestamp requeststart requestedat requesttimeepoch timeiso8601 timelocal ^timestamp timestamp ^time ^ts datetime ^date", true},
 	{"client", "clientip remoteaddr remoteaddress remoteip sourceip clientaddress ^ip ^client", true},
 	{"request", "^request", false},
 	{"method", "method ^verb", false},

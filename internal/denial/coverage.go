@@ -36,6 +36,8 @@ type Coverage struct {
 
 	sources       map[Source]*sourceLog
 	starts, stops map[event]bool
+	silent        map[event]bool         // the starts without a log of denials
+	lineTimes     map[string][]time.Time // by enforcer
 
 	expected int               // the largest size that the pool should have had
 	views    map[string][]view // by the address of the enforcer that has logged them
@@ -68,7 +70,7 @@ type nodeLog struct {
 func NewCoverage() *Coverage {
 	return &Coverage{
 		sources: map[Source]*sourceLog{}, starts: map[event]bool{}, stops: map[event]bool{},
-		views: map[string][]view{}, unnamed: map[string]bool{},
+		views: map[string][]view{}, unnamed: map[string]bool{}, silent: map[event]bool{}, lineTimes: map[string][]time.Time{},
 	}
 }
 
@@ -90,6 +92,9 @@ func (c *Coverage) Add(from Source, e Entry) {
 	case e.Message == Message:
 	case e.Message == starting && node != "":
 		c.starts[event{node, e.Time.UTC()}] = true
+		if e.Fields["denial_log"] == "false" {
+			c.silent[event{node, e.Time.UTC()}] = true
+		}
 	case e.Message == stopped:
 		c.stops[event{node, e.Time.UTC()}] = true
 	case e.Message == poolChanged:
@@ -105,6 +110,9 @@ func (c *Coverage) Add(from Source, e Entry) {
 		c.sources[from] = &sourceLog{nodes: map[string]*nodeLog{}}
 	}
 	c.sources[from].add(node, e.Time)
+	if node != "" {
+		c.lineTimes[node] = append(c.lineTimes[node], e.Time)
+	}
 }
 
 func (s *sourceLog) add(node string, at time.Time) {
@@ -136,13 +144,19 @@ func earlier(a, b time.Time) time.Time {
 // Gaps returns a sentence for each sign that the logs lack lines between two times. Show formats a time.
 func (c *Coverage) Gaps(from, to time.Time, show func(time.Time) string) (gaps []string) {
 	began := c.beginnings()
-	departures := c.departures()
-	absent := c.absentMembers(from, to, departures)
-	for _, node := range absent {
-		gaps = append(gaps, node+" was in the pool, but has no line in the logs: add its log")
-	}
+	arrivals, departures := c.changes()
 	stops := inOrder(c.stops)
 	crashes := slices.DeleteFunc(departures, func(e event) bool { return slices.ContainsFunc(stops, e.isSameEnd) })
+	ends := slices.Concat(stops, crashes)
+	absent := c.absentMembers(from, to, arrivals, ends)
+	for _, node := range absent {
+		gaps = append(gaps, node+" was in the pool at a time for which the logs have none of its lines: add that log")
+	}
+	for _, start := range inOrder(c.silent) {
+		if start.at.Before(to) && c.runAround(start, ends).before.After(from) {
+			gaps = append(gaps, fmt.Sprintf("%s ran without the log of denials from %s, so its denials are unknown", start.node, show(start.at)))
+		}
+	}
 	for _, e := range crashes {
 		if e.at.After(from) && e.at.Before(to.Add(noticeTime)) && !slices.Contains(absent, e.node) {
 			gaps = append(gaps, fmt.Sprintf("%s left the pool at %s, but its log has no stop: add its later lines, unless it crashed and lost its last %v",
@@ -154,7 +168,7 @@ func (c *Coverage) Gaps(from, to time.Time, show func(time.Time) string) (gaps [
 	}
 	started := map[string]bool{}
 	for start := range c.starts {
-		started[start.node] = true
+		started[start.node] = started[start.node] || !c.hasLinesBefore(start)
 	}
 	for _, node := range slices.Sorted(maps.Keys(began)) {
 		if began[node].After(from.Add(Interval)) && !started[node] {
@@ -224,12 +238,7 @@ func inOrder(events map[event]bool) []event {
 }
 
 func (c *Coverage) hasLinesBefore(e event) bool {
-	for _, s := range c.sources {
-		if n := s.nodes[e.node]; n != nil && n.began.Before(e.at) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.lineTimes[e.node], e.at.After)
 }
 
 // cutExports reports the files that have just as many lines as a tool prints by default.

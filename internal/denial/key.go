@@ -18,12 +18,12 @@ const searchable = `(request|source|route|jwt|descriptor)(\.\w+)*(\[['"][^'"]*['
 
 var isSearchable = regexp.MustCompile(`^\s*(` + searchable + `|sha256\(` + searchable + `\))\s*$`).MatchString
 
-// hashesCredentials matches a key that may include a password, which the user who searches does not know.
-var hashesCredentials = regexp.MustCompile(`(?i)sha256\(.*authorization`).MatchString
+// hasUnknownParts matches a key with more than the user who searches can know: a password, or the other items of a list.
+var hasUnknownParts = regexp.MustCompile(`(?i)sha256\(.*authorization|headers\[.(x-forwarded-for|forwarded|cookie).\]`).MatchString
 
 // IsComputed reports whether the expression of a key changes the client's value in a way that a search cannot repeat.
 func IsComputed(expression string) bool {
-	return !isSearchable(expression) || hashesCredentials(expression)
+	return !isSearchable(expression) || hasUnknownParts(expression)
 }
 
 // wanted is a part of the key in a Question.

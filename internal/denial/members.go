@@ -14,6 +14,9 @@ import (
 // noticeTime is the longest time between the end of an enforcer and the line in which another one misses it.
 const noticeTime = time.Minute
 
+// clockDifference is by how much the clocks of two enforcers may differ.
+const clockDifference = time.Second
+
 // memberStates are the names of the states in text, in the order of their numbers in JSON.
 var memberStates = []string{"Alive", "Leaving", "Unreachable"}
 
@@ -52,28 +55,34 @@ func membersAsText(members []any) string {
 	return text.String()
 }
 
-// departures returns when enforcers have left the views of others, in order. Each departure is there once, at its first report.
-func (c *Coverage) departures() (first []event) {
-	all := map[event]bool{}
+// changes returns when enforcers have entered and left the views of others, in order. Each departure is there once, at its first
+// report. The arrivals omit enforcers whose lines have no names.
+func (c *Coverage) changes() (arrivals, departures []event) {
+	entered := map[event]bool{}
+	left := map[event]bool{}
 	for _, views := range c.views {
 		slices.SortStableFunc(views, func(a, b view) int { return a.at.Compare(b.at) })
-		for i, next := range views[1:] {
-			if next.running == nil { // its enforcer may have restarted
-				continue
-			}
-			for node := range views[i].running {
-				if next.running[node] == "" {
-					all[event{node, next.at}] = true
+		var last view
+		for _, v := range views {
+			for node, address := range v.running {
+				if last.running[node] == "" && !c.unnamed[address] {
+					entered[event{node, v.at}] = true
 				}
 			}
+			for node := range last.running {
+				if v.running != nil && v.running[node] == "" { // an enforcer that lists nobody may have restarted
+					left[event{node, v.at}] = true
+				}
+			}
+			last = v
 		}
 	}
-	for _, e := range inOrder(all) {
-		if !slices.ContainsFunc(first, e.isSameEnd) {
-			first = append(first, e)
+	for _, e := range inOrder(left) {
+		if !slices.ContainsFunc(departures, e.isSameEnd) {
+			departures = append(departures, e)
 		}
 	}
-	return first
+	return inOrder(entered), departures
 }
 
 // isSameEnd reports whether a stop or another departure may describe the same end of an enforcer as e.
@@ -81,24 +90,39 @@ func (e event) isSameEnd(other event) bool {
 	return (other.node == e.node || other.node == "") && other.at.Sub(e.at).Abs() < noticeTime
 }
 
-// absentMembers returns the enforcers that were in the pool between two times, but have no line in the logs.
-func (c *Coverage) absentMembers(from, to time.Time, departures []event) []string {
-	logged := c.beginnings()
-	lastSeen := map[string]time.Time{}
-	for _, views := range c.views {
-		for _, v := range views {
-			for node, address := range v.running {
-				hasLog := !logged[node].IsZero() || c.unnamed[address]
-				if !hasLog && v.at.Before(to) && v.at.After(lastSeen[node]) {
-					lastSeen[node] = v.at
-				}
-			}
+// run is the life of one process of an enforcer. A pod of a StatefulSet keeps its name over many runs.
+type run struct{ after, before time.Time }
+
+// runAround returns the run in which an event lies. Ends has the stops and crashes.
+func (c *Coverage) runAround(e event, ends []event) run {
+	r := run{before: e.at.AddDate(100, 0, 0)}
+	for _, end := range ends {
+		switch {
+		case end.node != e.node:
+		case end.at.After(e.at):
+			r.before = earlier(r.before, end.at.Add(time.Nanosecond)) // the line of a stop belongs to its run
+		case end.at.After(r.after):
+			r.after = end.at
 		}
 	}
-	for _, e := range departures {
-		if e.at.Before(from) && e.at.Add(noticeTime).After(lastSeen[e.node]) {
-			delete(lastSeen, e.node)
+	for start := range c.starts {
+		if start.node == e.node && start.at.After(e.at.Add(clockDifference)) {
+			r.before = earlier(r.before, start.at)
 		}
 	}
-	return slices.Sorted(maps.Keys(lastSeen))
+	return r
+}
+
+func (r run) contains(t time.Time) bool { return t.After(r.after) && t.Before(r.before) }
+
+// absentMembers returns the enforcers that were in the pool between two times, in a run of which the logs have no line.
+func (c *Coverage) absentMembers(from, to time.Time, arrivals, ends []event) []string {
+	absent := map[string]bool{}
+	for _, e := range arrivals {
+		r := c.runAround(e, ends)
+		if e.at.Before(to) && r.before.After(from) && !slices.ContainsFunc(c.lineTimes[e.node], r.contains) {
+			absent[e.node] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(absent))
 }

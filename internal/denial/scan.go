@@ -42,6 +42,7 @@ var (
 
 var (
 	errUnknown = errors.New("it is cut, or is not one entry of the log as text, JSON or CSV")
+	errPaged   = errors.New("the export says that it has more results: export all of them")
 	errBroken  = errors.New("its JSON is cut or invalid")
 )
 
@@ -189,6 +190,9 @@ func (s *Scanner) object(object map[string]any, outerTime string, wrappers int) 
 		s.entry(message, fields, wrappers)
 		return
 	}
+	if hasMorePages(object, fields) {
+		s.damage = errPaged
+	}
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		if !isOfARequest(name) {
 			s.value(object[name], fields["time"], wrappers)
@@ -196,6 +200,16 @@ func (s *Scanner) object(object map[string]any, outerTime string, wrappers int) 
 			s.recognized = true
 		}
 	}
+}
+
+// hasMorePages reports whether a wrapper has a token for the next page, or counts more hits than it lists.
+func hasMorePages(object map[string]any, fields map[string]string) bool {
+	hits, hasHits := object["hits"].([]any)
+	total, _ := object["total"].(map[string]any)
+	if count, ok := total["value"].(json.Number); ok && hasHits {
+		return count.String() != strconv.Itoa(len(hits)) || total["relation"] == "gte"
+	}
+	return cmp.Or(fields["NextToken"], fields["nextToken"], fields["nextPageToken"]) != ""
 }
 
 // messageOf returns the message of an object that is an entry, or "". Collectors rename and move the field msg.

@@ -84,6 +84,7 @@ func TestIsComputed(t *testing.T) {
 		"request.path.split('/')[2]":               true,
 		"sha256(jwt['sub']).upperAscii()":          true,
 		"sha256(request.headers['authorization'])": true,
+		"request.headers['x-forwarded-for']":       true,
 		"row['account']":                           true,
 	} {
 		if got := IsComputed(expression); got != want {

@@ -44,11 +44,7 @@ func setAsideHeavy(clients []*client, o *Options) (ordinary []*client, heavy hea
 	if browsers == 0 || o.SpareScripts {
 		return clients, heavy
 	}
-	floor := int64(minHeavy)
-	if len(o.When) > 0 {
-		floor = minHeavyWithCondition
-	}
-	most := max(floor, heavyFactor*heavy.browserPeak)
+	most := o.heavyAbove(heavy.browserPeak)
 	ordinary = slices.DeleteFunc(slices.Clone(clients), func(c *client) bool { return c.peaks[hour] > most })
 	heavy.count = len(clients) - len(ordinary)
 	heavy.spared = o.Untouched == 100 || browsers < min(minToCompare, heavy.count)
@@ -70,4 +66,35 @@ func (h heavyClients) warnings(clients int, untouched float64) []replay.Warning 
 	return []replay.Warning{{Kind: HeavyScripts, Message: fmt.Sprintf(
 		"%d of %d clients sent over %d times as many requests in an hour as the busiest browser, which sent %d. %s",
 		h.count, clients, heavyFactor, h.browserPeak, advice)}}
+}
+
+// heavyAbove returns the requests in an hour above which a client is far busier than one with the given peak.
+func (o *Options) heavyAbove(peak int64) int64 {
+	if len(o.When) > 0 {
+		return max(minHeavyWithCondition, heavyFactor*peak)
+	}
+	return max(minHeavy, heavyFactor*peak)
+}
+
+// busyBrowsers warns if browsers far above the typical one decide the limits. Nothing in the log tells them from scripts.
+func busyBrowsers(clients []*client, o *Options) []replay.Warning {
+	var peaks []int64
+	for _, c := range clients {
+		if c.kind == Browser {
+			peaks = append(peaks, c.peaks[hour])
+		}
+	}
+	if len(peaks) < minToCompare || o.Headroom == 0 {
+		return nil
+	}
+	slices.Sort(peaks)
+	typical := peaks[len(peaks)/2]
+	most := o.heavyAbove(typical)
+	ordinary, _ := slices.BinarySearch(peaks, most+1)
+	if ordinary == len(peaks) {
+		return nil
+	}
+	return []replay.Warning{{Kind: HeavyScripts, Message: fmt.Sprintf(
+		"%d browsers sent over %d requests in an hour, and the typical one %d. The limits leave room for them. "+
+			"If they are attackers, add --headroom 0 and lower --untouched.", len(peaks)-ordinary, most, typical)}}
 }

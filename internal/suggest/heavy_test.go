@@ -29,6 +29,15 @@ func impostors() string {
 	return log.String() + logins(30, 0, "")
 }
 
+// guesses returns the logins of scripts with the agent of a browser.
+func guesses(counts ...int) string {
+	var log strings.Builder
+	for i, count := range counts {
+		log.WriteString(visit(1000+i, chrome, 0, time.Hour, count, "/login"))
+	}
+	return log.String()
+}
+
 func TestScriptsFarAboveEveryBrowserAreNotSpared(t *testing.T) {
 	for _, c := range []struct {
 		name, log string
@@ -41,6 +50,8 @@ func TestScriptsFarAboveEveryBrowserAreNotSpared(t *testing.T) {
 		{"the majority", logins(30, 60, "curl/8"), false, 6, "60 of 90 clients"},
 		{"with the agent of a browser", logins(30, 60, chrome), false, 6, "60 of 90 clients"},
 		{"with that agent, and no gap to the users", impostors(), false, 6, "30 of 60 clients"},
+		{"slow, and on a site without files", logins(30, 0, "") + guesses(100, 100, 100), false, 6, "3 of 33 clients"},
+		{"without any sign", logins(30, 0, "") + guesses(20, 100, 100, 100), false, 200, "3 browsers sent over"},
 		{"customers", logins(30, 60, "curl/8"), true, 300, ""},
 		{"an API with a stray browser", logins(1, 60, "curl/8"), false, 300, "lower --untouched"},
 	} {

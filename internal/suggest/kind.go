@@ -126,7 +126,7 @@ func (c *client) apparentKind(hasAgents bool) Kind {
 // classify sets the kind of each client. Any scraper can send the agent of a browser, so each apparent browser is
 // compared with the others. The result is whether paths could tell them apart. They cannot if most browsers load no
 // static files, as with a CDN or an API.
-func classify(clients []*client, hasAgents bool) (byPaths bool) {
+func classify(clients []*client, hasAgents, hasCondition bool) (byPaths bool) {
 	var browsers []*client
 	var judged, loading int
 	for _, c := range clients {
@@ -148,20 +148,24 @@ func classify(clients []*client, hasAgents bool) (byPaths bool) {
 			c.kind = Suspect
 		}
 	}
-	markDisguised(browsers)
+	markDisguised(browsers, hasCondition)
 	markOutliers(slices.DeleteFunc(browsers, func(c *client) bool { return c.kind != Browser }))
 	return byPaths
 }
 
-// markDisguised makes suspects of a whole group that is far busier than all other browsers, and loads no static files.
-// Such a group would hide from markOutliers, because it raises the percentile.
-func markDisguised(browsers []*client) {
+// markDisguised makes suspects of a whole group that is far busier than all other browsers, unless it loads static
+// files at a human pace. Such a group would hide from markOutliers, because it raises the percentile.
+func markDisguised(browsers []*client, hasCondition bool) {
+	floor := int64(heavyFactor * minToJudge)
+	if hasCondition {
+		floor = minHeavyWithCondition
+	}
 	slices.SortFunc(browsers, func(a, b *client) int { return cmp.Compare(a.peaks[hour], b.peaks[hour]) })
 	aboveGap := false
 	for i := minToCompare; i < len(browsers); i++ {
 		c := browsers[i]
-		aboveGap = aboveGap || c.peaks[hour] > heavyFactor*max(minToJudge, browsers[i-1].peaks[hour])
-		if aboveGap && !c.loadsFiles() {
+		aboveGap = aboveGap || c.peaks[hour] > max(floor, heavyFactor*browsers[i-1].peaks[hour])
+		if aboveGap && (!c.loadsFiles() || c.peaks[hour] > minHeavy) {
 			c.kind = Suspect
 		}
 	}

@@ -213,7 +213,7 @@ func (m *measurement) coveredPeriods() (n int) {
 // result chooses the limits, and reads the log again to count what they deny.
 func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Result, error) {
 	o := m.options
-	byPaths := classify(m.clients, m.observer.sawAgent)
+	byPaths := classify(m.clients, m.observer.sawAgent, len(o.When) > 0)
 	m.visitors.markImpostors(m.clients)
 	sorted := sortedPeaks(m.clients)
 	covered := m.coveredPeriods()
@@ -252,7 +252,7 @@ func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Resul
 	if o.HideKeys {
 		r.hideKeys()
 	}
-	r.Warnings = slices.Insert(m.warnings(r), 0, heavy.warnings(r.Clients, o.Untouched)...)
+	r.Warnings = slices.Concat(heavy.warnings(r.Clients, o.Untouched), busyBrowsers(m.clients, o), m.warnings(r))
 	r.Assumptions = m.assumptions(r, &b, byPaths)
 	r.Hint = staticHint(r)
 	r.YAML = r.heading() + m.hopsComment() + o.domainComment() + o.manifest(limits)
