@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// answer fills in ans with a verdict for each matched limit, and with the outcome of the whole request.
+// answer fills in ans with a verdict for each matched limit, and with the outcome of the whole request. admitted says whether
+// the request as a whole may pass.
 func (s *decision) answer(admitted bool, ans *request.Answer) {
 	applied := s.applied(ans)
 	for i := range applied {
@@ -34,8 +35,8 @@ func (s *decision) applied(ans *request.Answer) []request.Verdict {
 	return ans.Applied
 }
 
-// summarize sets the outcome of ans, and picks from ans.Applied the strictest verdict for the request and for each
-// descriptor. It ignores shadow limits.
+// summarize completes ans from the verdicts of its limits, ignoring shadow limits. It picks the strictest verdict for the
+// request and for each descriptor. If an enforced limit applies, it also marks the request as admitted or denied.
 func (s *decision) summarize(admitted bool, ans *request.Answer) {
 	strictest := (*request.Verdict)(nil)
 	ofAll := (*request.Verdict)(nil)
@@ -88,7 +89,8 @@ func copyVerdict(to, v *request.Verdict) {
 	to.RetryAfter = v.RetryAfter
 }
 
-// setVerdict fills in v from the reading of a counter.
+// setVerdict fills in v, one limit's part of an answer, from the reading of its counter. admits says whether that limit admits
+// the request.
 func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
 	v.Quota = q
 	v.Denied = !admits

@@ -89,7 +89,8 @@ type standing struct {
 	vetoed  bool
 }
 
-// after adds the outcome of one backend to the standing, so that later backends know of any denial or veto so far.
+// after returns so updated with one backend's outcome, so that the remaining backends know whether the request is already
+// denied.
 func (so standing) after(o outcome) standing {
 	return standing{allowed: so.allowed && o != outcomeDenied, vetoed: so.vetoed || o == outcomeVetoed}
 }
@@ -119,8 +120,8 @@ func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w leas
 	return outcomeOf(so.allowed)
 }
 
-// peekAll is a dry run of takeAll: it notes each limit's decision in s.results, as far as this node knows, and reports whether
-// the request would be admitted. Pass allowed=false if the request is already denied.
+// peekAll checks a request against all backends without charging it. It notes each limit's decision in s.results, as far as
+// this node knows, and reports whether the request would be admitted. Pass allowed=false if the request is already denied.
 func (b *backendSet) peekAll(now limit.Instant, s *scratch, allowed bool) bool {
 	return peekWith(now, s, allowed, b.all[:])
 }
@@ -149,7 +150,7 @@ func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
 	peekWith(now, s, true, b.all[ruleset.Exact:])
 }
 
-// ownerOf returns the only node that knows the count of a match, or "" if there is none.
+// ownerOf returns the node that keeps the exact count of a match's counter, or "" if no single node does.
 func (b *backendSet) ownerOf(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
 	if m.Deny || m.Unlimited || m.Meter == match.OwnMeter {
 		return ""

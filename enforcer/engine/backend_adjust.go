@@ -47,8 +47,8 @@ func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account
 	b.all[k].adjust(now, c, tokens, why)
 }
 
-// correctLocked charges or refunds the difference between a hold's real cost and its estimate. A refund is capped by
-// decide.Params.Refundable. Nothing changes if the limit is gone.
+// correctLocked charges or refunds the difference between a hold's real cost and its estimate. A refund is reduced if the
+// reserved tokens have refilled or expired in the meantime. Nothing changes if the limit is gone.
 func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
 	id, ref, ok := b.meters.currentMeterLocked(c.Counter)
 	if !ok {
@@ -62,8 +62,8 @@ func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
 	}
 }
 
-// tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
-// returns the rate of the capacity.
+// tokenParamsLocked returns the rate and burst of a counter, measured in tokens. A FairShare client's bucket counts prices
+// instead of tokens, so for such a bucket it returns the rate of the shared capacity.
 func (b *backendSet) tokenParamsLocked(now limit.Instant, id estimate.ID, ref account.Ref) *decide.Params {
 	rules := b.meters.rules()
 	if rule := b.records.LastKnown(now, id.Key, rules.RuleOf(id.Limit, id.Variant)); rule != nil {

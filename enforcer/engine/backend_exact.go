@@ -20,7 +20,8 @@ type exactCharge struct {
 	exempt bool // it has taken no tokens: another limit denies, or they come from a queue
 }
 
-// incurred reports whether the cost is already incurred. It counts in any case, and cannot be undone.
+// incurred reports whether the charge is for work that is already done (charge: Always). Such a cost counts even if the
+// request is denied, and cannot be undone.
 func (x *exactCharge) incurred() bool { return x.Cost > 0 && !x.Reserve && x.Params.ChargesAlways() }
 
 // leaseCharge builds the request to package lease for a cost on a client's Exact counter. The rule is nil if the limit has no

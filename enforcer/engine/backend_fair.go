@@ -65,9 +65,11 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(admits)
 }
 
-// prepare converts the costs of FairShare charges to prices. If a total bucket lacks tokens, it picks a price that the store
-// will deny. That does not work for an enforced limit with charge: Always, so in that case prepare treats the request as denied
-// (see prepareCharges) and returns true. Pass allowed=false if the request is already denied.
+// prepare gets a request's charges ready for the store, converting FairShare costs to prices. Pass allowed=false if the
+// request is already denied.
+//
+// If a total bucket lacks tokens, prepare picks a price that the store will deny. That does not work for an enforced limit
+// with charge: Always. In that case it returns true, and zeroes the costs that a denied request does not pay.
 func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
 	s.findPriced()
 	for i := range s.priced {
@@ -133,8 +135,8 @@ func (s *scratch) releaseClaims() {
 	}
 }
 
-// onlyTotalsDeny reports whether the store has denied no enforced charge, except for lack of room in a total
-// bucket.
+// onlyTotalsDeny reports whether the store would have admitted the request if the total buckets of its FairShare limits had
+// enough tokens.
 func (s *scratch) onlyTotalsDeny() bool {
 	denials := 0
 	for i := range s.charges {
@@ -157,9 +159,9 @@ func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
 	return c
 }
 
-// adjust implements backend. A settlement of a FairShare rate changes the client's bucket by the price of the tokens, and the
-// total bucket by the tokens. Other causes change only the given counter: restored counts are prices already, the total
-// bucket is restored separately, and a reset refills only the client's bucket.
+// adjust charges, refunds or resets a counter in the store outside of a request. A settlement of a FairShare rate changes the
+// client's bucket by the price of the tokens, and the total bucket by the tokens. Other causes change only the given counter:
+// restored counts are prices already, the total bucket is restored separately, and a reset refills only the client's bucket.
 func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
 	rules := b.meters.rules()
 	capacity := rules.Capacities[c.Limit]

@@ -34,9 +34,9 @@ func (b recordBackend) peek(now limit.Instant, s *scratch, so standing) outcome 
 	return s.decideRecorded(now, so.allowed, b.records.Peek)
 }
 
-// decideRecorded decides a request's Gossip limits with records through the given function, record.Node.Take or Peek. The outcome
-// is vetoed if an enforced one denies, and otherwise admitted. Pass allowed=false if another limit has denied: enforced limits
-// then get a cost of 0, unless the cost is already incurred.
+// decideRecorded decides a request's Gossip limits with records through the given function, record.Node.Take or Peek. It
+// returns outcomeVetoed if an enforced one denies: the request fails, but the store still checks its own limits. Pass
+// allowed=false if another limit has denied: enforced limits then get a cost of 0, unless the cost is already incurred.
 func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(limit.Instant, *record.Charge)) outcome {
 	o := outcomeAdmitted
 	for i := range s.recorded {

@@ -73,7 +73,7 @@ func (s *scratch) describePriced(m *match.Charge, r *matchResult) {
 	}
 }
 
-// readStore returns the reading of a charge's counter.
+// readStore returns what the counter of c has left in the store and when it refills, without charging it.
 func (b *backendSet) readStore(now limit.Instant, c *account.Charge) decide.Reading {
 	read := [1]account.Charge{{Key: c.Key, Meter: c.Meter}}
 	b.store.Ask(now, read[:])

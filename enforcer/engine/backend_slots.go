@@ -28,8 +28,9 @@ type slotCharge struct {
 	shadow bool
 }
 
-// add implements backend. A request takes a slot only if the slot can be returned later: the request is a reservation, or the
-// limit derives an ID for the slot from it. Other requests only ask whether a slot is free.
+// add prepares the Ask for match i, a limit on requests in flight, and returns its index in s.slots. A request takes a slot
+// only if the slot can be returned later: the request is a reservation, or the limit derives an ID for the slot from it. Other
+// requests only ask whether a slot is free.
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	meter := &s.rules.Snapshot.Meters[m.Meter]
@@ -79,7 +80,8 @@ func readAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask 
 	return a
 }
 
-// take implements backend. A pending request keeps the slots that it has: its next attempt repeats the same Asks.
+// take asks the owners for a request's slots, and gives them all back if the request is denied. While an answer is missing,
+// the outcome is pending. The request then keeps the slots that it has, because its next attempt repeats the same Asks.
 func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
 	if len(s.slots) == 0 {
 		return outcomeAdmitted
@@ -207,7 +209,8 @@ func (b slotBackend) peek(_ limit.Instant, s *scratch, _ standing) outcome {
 	return outcomeOf(admits)
 }
 
-// adjust implements backend. Slots have no tokens, so only a reset has an effect. The lock of the engine must be held.
+// adjust frees a client's slots when its counter is reset. It ignores other causes, because slots have no tokens. The lock of
+// the engine must be held.
 func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why cause) {
 	if why == causeReset {
 		b.holds.ReturnSlots(now, c.Key)

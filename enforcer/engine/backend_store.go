@@ -27,8 +27,9 @@ func (b storeBackend) take(now limit.Instant, s *scratch, so standing, _ lease.W
 	return outcomeOf(b.charge(now, s, so))
 }
 
-// charge applies s.charges to the store, copies each counter's decision to s.results, and reports whether the store admits the
-// request. If a limit with records has vetoed the request, the store treats it as denied.
+// charge decides and charges a request's counters in the store, and reports whether they admit it. Each counter's decision
+// goes to s.results. If a Gossip limit with records has already denied the request, charge returns false. The counters are
+// still checked, so that the answer names every limit that lacks tokens.
 func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 	admits := !so.vetoed
 	switch {
@@ -173,9 +174,9 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 	return true
 }
 
-// countCallsOnce makes the usage statistics count a request once for each group (the limits of one policy and mode), although
-// several backends decide it. It picks the match that counts: the first denial outside the store, or else a charge in the
-// store, or else the first admission. The store picks among its own charges.
+// countCallsOnce keeps the usage statistics from counting a request twice when several backends decide limits of the same
+// policy and mode. Only one of those limits counts the request. In order of preference, that is one that denied it outside the
+// store, one in the store, or one that admitted it elsewhere.
 func (s *scratch) countCallsOnce() {
 	if len(s.charges) == len(s.matched) {
 		return
@@ -193,10 +194,9 @@ func (s *scratch) countCallsOnce() {
 	s.countElsewhere(true, counted|byStore)
 }
 
-// countElsewhere picks one match outside the store for each group of limits, to count the request in the usage statistics. It
-// clears the Group of later matches in that group. If admitted is true, it considers only matches that admitted the request or
-// whose cost is already incurred; otherwise, only the rest. The bit set counted has the groups that already count the request,
-// and is returned with the new groups added.
+// countElsewhere chooses which limits outside the store count a request in the usage statistics: at most one per policy and
+// mode. With admitted set, it chooses among the limits that admitted the request or charged it anyway, and otherwise among the
+// rest. counted has a bit for each policy and mode that is already covered, and is returned with the new bits added.
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -214,5 +214,6 @@ func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	return counted
 }
 
-// bitOf returns the bit for a group of limits in a bit set. Groups are numbered from 1; 0 means no group, and has no bit.
+// bitOf returns the bit that stands for a limit group (the limits of one policy and mode) in a bit set. Groups are numbered
+// from 1. For the number 0, which means no group, it returns 0.
 func bitOf(number uint8) uint64 { return 1 << (number - 1) }

@@ -71,9 +71,9 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 	}
 }
 
-// looksUsedUp reports whether to ban a client at a limit that has no records because the pool is mixed. If charged is true, a
-// final charge must have emptied a counter in the store. Otherwise the limit must have denied the request (for Exact limits,
-// see provesUsedUp). Without records, open holds look like usage, so they can cause a ban too.
+// looksUsedUp reports whether to ban a client in a mixed pool, where there is no record to check. charged says whether the
+// limit has charged the request. If so, a cost that is not an estimate must have emptied a counter in the store. If not, the
+// limit must have denied the request for lack of tokens. Open holds look like usage here, so they can cause a ban too.
 func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r *matchResult, charged bool) bool {
 	if charged {
 		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)
@@ -95,7 +95,8 @@ func provesUsedUp(now limit.Instant, p *decide.Params, r *matchResult, cost limi
 	return r.reading.RetryAfter > lease.Term || p.Per() <= lease.Term || p.RetryAfter(empty, now, cost) <= lease.Term
 }
 
-// applyBans denies the matches that checkBan has found banned. Call it after the backends.
+// applyBans makes each limit that has banned the client deny the request, whatever its counter has left. Call it after the
+// backends have decided, because it overrides their results.
 func applyBans(s *decision) {
 	for _, r := range s.counters {
 		if r.banLeft > 0 {

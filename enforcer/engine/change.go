@@ -57,9 +57,9 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.lease.UpdateRules(now)
 }
 
-// endRecording carries usage from records over to plain counters when limits stop having records. The function ends selects those
-// limits. One call handles either the Exact limits or the others. A node that is still joining moves only records that it has
-// written to, because it finds the other counters in the pool.
+// endRecording carries usage from records over to plain counters when limits stop having records. The function ends selects
+// those limits. If exact is set, it handles only the Exact limits, and otherwise only the others. A node that is still joining
+// moves only records that it has written to, because it finds the other counters in the pool.
 func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
 	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
 	joined := e.gossip.Joined()
@@ -87,7 +87,7 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 }
 
 // moveHolds turns the open tickets of limits that stop having records into token holds, so that they can still be settled. It
-// charges nothing, because endRecording has already carried their estimates over.
+// charges nothing, because their estimates have already moved to the new counters with the other usage.
 func (e *Engine) moveHolds(now limit.Instant, ends meterSelection) {
 	for _, h := range e.records.OwnedHolds(now, !e.gossip.Joined()) {
 		rule := h.Ticket.Rule()

@@ -12,29 +12,33 @@ import (
 // counters gives the gossip protocol access to the store. Engine.mu must be held.
 type counters struct{ *Engine }
 
-// Changed implements gossip.Counters.
+// Changed calls f for up to max shared counters that have had requests since the last call. If f returns false, the counter
+// stops being shared.
 func (c counters) Changed(now limit.Instant, max int, f func(*estimate.Counter) bool) {
 	c.store.Changed(now, max, f)
 }
 
-// Sweep implements gossip.Counters.
+// Sweep visits the next max shared counters, continuing where it last stopped. It calls f for those that are due for a check,
+// or for each one if all is set. If f returns false, the counter stops being shared.
 func (c counters) Sweep(now limit.Instant, max int, all bool, f func(*estimate.Counter) bool) {
 	c.store.Sweep(now, max, all, f)
 }
 
-// Shared implements gossip.Counters.
+// Shared returns how many counters this node is sharing by gossip.
 func (c counters) Shared() int { return c.store.Shared() }
 
-// With implements gossip.Counters.
+// With starts sharing a counter by gossip, and calls f for it. If create is set, it creates a missing counter. It returns
+// false, without calling f, if this node lacks the counter or does not share its limit.
 func (c counters) With(now limit.Instant, id estimate.ID, create bool, f func(*estimate.Counter)) bool {
 	ref, ok := c.ref(now, id.Limit, id.Variant)
 	return ok && c.store.With(now, id.Key, ref, create, f)
 }
 
-// Flush implements gossip.Counters.
+// Flush starts sharing the counters whose usage peers may not know yet. It examines up to max counters per call, and returns
+// true once it has examined them all.
 func (c counters) Flush(now limit.Instant, max int) bool { return c.store.Flush(now, max) }
 
-// Rule implements gossip.Counters.
+// Rule returns the rate and the gossip settings for one variant of limit id, or false if this node does not share it.
 func (c counters) Rule(now limit.Instant, id uint64, variant uint16) (*decide.Params, *estimate.Rule, bool) {
 	ref, ok := c.ref(now, id, variant)
 	if !ok {
@@ -44,14 +48,16 @@ func (c counters) Rule(now limit.Instant, id uint64, variant uint16) (*decide.Pa
 	return params, rule, true
 }
 
-// SetPool implements gossip.Counters.
+// SetPool tells the store how many nodes share its counters, including this one.
 func (c counters) SetPool(nodes int) { c.store.SetPool(nodes, gossip.Delay) }
 
-// Leave implements gossip.Counters.
+// Leave tells the store that this node is about to stop. From then on, every token used here is reported to the pool, so that
+// no usage is lost with the node.
 func (c counters) Leave() { c.store.Leave() }
 
-// Reset implements gossip.Counters. Concurrent requests may still charge keys of the old seed.
-// Their counters expire like any other.
+// Reset switches to the pool's new hash seed, and deletes the counters in the store. If the seed's value has changed, it
+// deletes the records and client names too. Concurrent requests may still charge keys of the old seed. Their counters expire
+// like any other.
 func (c counters) Reset(limit.Instant) {
 	next := *c.meters.rules()
 	if next.Seed != c.gossip.Seed().Value { // otherwise the keys stay the same
@@ -82,7 +88,7 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 	return 0, false
 }
 
-// params returns the parameters of a meter, or nil if this node does not share it. mu must be
+// params returns the rate and burst for one variant of limit id, or nil if this node does not share it. Engine.mu must be
 // held.
 func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.Params {
 	params, _, _ := c.Rule(now, id, variant)

@@ -76,8 +76,8 @@ func (f *dayFollower) enter(key string, row table.Row) (counter limit.Key, ok bo
 	return match.ForClient(f.limit, f.rules.Seed, client).Key, true
 }
 
-// day returns the start day for the table row last passed to enter. Pass variant 0 for the limit's own rate, or the number of
-// an override.
+// day returns the start day for the current table row, which enter selects. Pass variant 0 for the limit's own rate, or the
+// number of an override.
 func (f *dayFollower) day(variant uint16) uint8 {
 	day, _ := f.days[variant].Day(&f.in) // requests get the same day, and report the error
 	return uint8(day)

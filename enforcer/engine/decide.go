@@ -28,8 +28,9 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 	return e.DecideInTurn(now, req, ans, nil, w)
 }
 
-// DecideInTurn is DecideOrWait for a request that may also wait its turn. Pass the same Turn in each attempt, or nil if the
-// request must not wait. If you give it up before it is decided, call EndTurn.
+// DecideInTurn decides a request that may wait in the queues of its limits. It returns true while the request waits for its
+// turn or for another node, and wakes w for the next attempt. Pass the same Turn in each attempt, or nil if the request must
+// not wait. If you give it up before it is decided, call EndTurn.
 func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, w lease.Waiter) (waits bool) {
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
@@ -84,7 +85,8 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	return len(s.matched) > 0
 }
 
-// decideMatches chooses the path of every decision. The planner is nil unless the request gets holds or slots.
+// decideMatches decides a request whose limits have been matched, and fills in ans. It returns true if the request must wait
+// and try again. The planner is nil unless the request gets holds or slots.
 //
 // The two fast paths are for requests whose counters are all in the store. All other requests first wait their turn, if they
 // have to, and then ask each backend.

@@ -59,7 +59,8 @@ type refusal struct {
 	retryAfter limit.Span
 }
 
-// refuse notes that the queue of match i has turned the request away, so that the next gather makes this limit deny it.
+// refuse notes that the queue of match i has turned the request away, so that this limit denies it when the request is
+// decided.
 func (s *decision) refuse(i int, retryAfter limit.Span) {
 	s.refusals = append(s.refusals, refusal{i, retryAfter})
 }
@@ -99,7 +100,8 @@ func (s *decision) init() {
 	s.groups = s.buffers.groups[:0]
 }
 
-// reset forgets what an earlier request or attempt has found out about the matches.
+// reset clears the per-limit results, so that s can be reused for another request or another attempt. It keeps the list of
+// matched limits.
 func (s *decision) reset() {
 	s.results = s.results[:0]
 	s.groups = s.groups[:0]
@@ -123,7 +125,7 @@ func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.
 	return s.domain
 }
 
-// reserves reports whether the request reserves tokens.
+// reserves reports whether the request's costs are estimates that a settlement will replace.
 func (s *decision) reserves() bool { return s.work == account.Reserved }
 
 // reservesFor reports whether the cost of a match is reserved in advance, rather than already incurred. A denied request does
@@ -167,8 +169,8 @@ func (s *decision) countsAfterDenial(m *match.Charge) bool {
 // bits of a uint64. More are extremely rare.
 const maxGroups = 64
 
-// numberOf maps a group (the limits of one policy and mode) to a small number within this request, from 1 to maxGroups, so
-// that it fits into a bit set. It returns 0, which counts for no group, for group 0 and when the numbers run out.
+// numberOf gives a limit group (the limits of one policy and mode) a small number within this request, so that it fits into a
+// bit set. Numbers start at 1. It returns 0, meaning no group, for group 0 and when the numbers run out.
 func (s *decision) numberOf(group int32) uint8 {
 	if group == 0 {
 		return 0

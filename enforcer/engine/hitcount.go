@@ -9,7 +9,8 @@ import (
 // Tallies counts as envoyproxy/ratelimit does, apart from the policies. It is safe for concurrent use.
 type Tallies struct{ e *Engine }
 
-// Tallies returns the hit counts of an engine with Options.Tallies.
+// Tallies gives access to the hit counts, which emulate the counters of envoyproxy/ratelimit. The engine must have been
+// created with Options.Tallies.
 func (e *Engine) Tallies() Tallies { return Tallies{e} }
 
 // Key hashes the parts that identify a hit count, and the length of its window, into its key.

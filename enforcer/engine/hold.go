@@ -64,7 +64,8 @@ func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 	return ErrTooManyHolds
 }
 
-// undoAll gives back all tokens and slots that an admitted reservation has taken, including its final charges.
+// undoAll gives back all tokens and slots that an admitted reservation has taken, including charges that no settlement would
+// change.
 func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	for i := range r.grant.tickets {
 		e.SettleTicket(now, &r.grant.tickets[i], 0, nil)
@@ -246,7 +247,8 @@ func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Resu
 	return result
 }
 
-// correctAllLocked corrects the counters of holds that have ended.
+// correctAllLocked charges or refunds the difference between estimate and real cost for each hold that has just ended. It also
+// adds the real costs to their limits' averages.
 func (e *Engine) correctAllLocked(now limit.Instant) {
 	for _, c := range e.holds.TakeCorrections() {
 		if c.Cost > 0 {

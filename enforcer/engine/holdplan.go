@@ -59,7 +59,8 @@ func (h *holdPlanner) plan(now limit.Instant, s *scratch) {
 	}
 }
 
-// chargesTokens reports whether a match charges tokens to the counter of a limit in the snapshot.
+// chargesTokens reports whether match i charges tokens to a counter of a policy's limit. It is false for refunds, slots and
+// limits that the caller sent.
 func (s *scratch) chargesTokens(i int) bool {
 	m := &s.matched[i]
 	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.CountsTokens()
@@ -142,7 +143,7 @@ func (s *scratch) firstLimit() uint64 {
 }
 
 // sharesOneCost reports whether every descriptor sets a cost, and all these costs are equal. Only then can a settlement, which
-// has a single number, replace them. Otherwise descriptor costs are final.
+// has a single number, replace them. Otherwise the descriptors' costs stay charged as they are.
 func sharesOneCost(req *request.Request) bool {
 	return !slices.ContainsFunc(req.Descriptors, func(d request.Descriptor) bool {
 		return !d.HasCost || d.Cost != req.Descriptors[0].Cost

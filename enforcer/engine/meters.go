@@ -44,8 +44,8 @@ func (t *meterTable) rules() *ruleset.Rules { return t.current.Load() }
 // publishLocked atomically replaces the rule set (policies, meters and hash seed) that new decisions read.
 func (t *meterTable) publishLocked(rules *ruleset.Rules) { t.current.Store(rules) }
 
-// recordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
-// if the limit has no records now.
+// recordRule returns the rule for the records of one variant of limit id. It returns nil if there is no such variant, or if
+// the limit has no records now.
 func (t *meterTable) recordRule(id uint64, variant uint16) *record.Rule {
 	rules := t.rules()
 	if r, sent := callerrate.ByID(id, variant); sent && rules.Records(id, variant) {

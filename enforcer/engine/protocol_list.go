@@ -37,14 +37,16 @@ func (ps *protocolList) register(view *pool.View, all ...listedProtocol) {
 	ps.all = all
 }
 
-// showView passes a view to one protocol, if it is running.
+// showView passes a view of the pool to a single protocol, if it is running. version identifies the protocol: it is the first
+// byte of its frames.
 func (ps *protocolList) showView(now limit.Instant, version byte, v *pool.View) {
 	if p := ps.find(version); p.running {
 		p.SetView(now, v)
 	}
 }
 
-// find returns the protocol whose frames begin with a byte. It returns nil for gossip and unknown versions.
+// find returns the protocol whose frames begin with the byte version. It returns nil for an unknown byte, and for gossip,
+// which is not in the list.
 func (ps *protocolList) find(version byte) *listedProtocol {
 	for i := range ps.all {
 		if ps.all[i].version == version {
@@ -62,10 +64,12 @@ func (ps *protocolList) of(frame []byte) *listedProtocol {
 	return ps.find(frame[0])
 }
 
-// isRunning reports whether a protocol has been started.
+// isRunning reports whether a protocol, such as that for leases or holds, has been started on this node. version identifies
+// the protocol: it is the first byte of its frames, such as hold.Version.
 func (ps *protocolList) isRunning(version byte) bool { return ps.find(version).running }
 
-// start starts a protocol, unless it is running.
+// start gives a protocol the current view, and includes it in all further ticks. It does nothing if the protocol is running.
+// version identifies the protocol: it is the first byte of its frames.
 func (ps *protocolList) start(now limit.Instant, version byte) {
 	p := ps.find(version)
 	if p.running {

@@ -103,8 +103,8 @@ func (e *Engine) Minority() bool {
 // for an owner that crashes just then. Smaller: requests are refused during large hand-overs.
 const handOverTime = 3 * limit.Second
 
-// HandingOver reports whether the pool has just changed, so that keys or records are on their way to
-// their owners. A request should then wait longer than lease.Patience.
+// HandingOver reports whether the pool has just changed, so that keys or records are on their way to their owners. A request
+// should then wait longer than usual for an owner's answer.
 func (e *Engine) HandingOver(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -115,14 +115,15 @@ func (e *Engine) HandingOver(now limit.Instant) bool {
 // of a full enforcer.
 const busyTime = 30 * limit.Second
 
-// NoteSlowAnswer records that an owner has answered a request slowly.
+// NoteSlowAnswer records that an owner was slow to answer, so that requests wait longer for owners for a while.
 func (e *Engine) NoteSlowAnswer(now limit.Instant) { e.busyUntil.Store(int64(now.Add(busyTime))) }
 
-// OwnersAreBusy reports whether NoteSlowAnswer was called recently. A request should then wait longer than lease.Patience.
+// OwnersAreBusy reports whether an owner has recently been slow to answer. A request should then wait longer than usual before
+// giving up on an owner.
 func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.busyUntil.Load() }
 
-// Flush sends the messages that requests wait for. A driver calls it after Receive, when there is
-// no other frame, and after Hurry. Tick sends them too.
+// Flush sends the messages that requests wait for. A driver calls it once it has passed all available frames to Receive, and
+// whenever the callback Options.Hurry asks for it. Tick sends them too.
 func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -42,8 +42,8 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	return q
 }
 
-// RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
-// if the limit has no records now.
+// RecordRule returns the rule for the records of one variant of limit id. It returns nil if there is no such variant, or if
+// the limit has no records now.
 func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
 	return e.meters.recordRule(id, variant)
 }
@@ -141,8 +141,8 @@ func (e *Engine) Members() Members {
 	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table(), MovingRecords: e.records.HandingOver()}
 }
 
-// AdoptSeed makes the pool use the hash seed of a backup, see gossip.Node.AdoptSeed. If the seed is new, all nodes
-// delete their counters, records and holds.
+// AdoptSeed makes the pool use the hash seed of a backup file, so that the keys in that file match their clients again. If the
+// seed is new, all nodes delete their counters, records and holds.
 func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -155,9 +155,9 @@ func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	return nil
 }
 
-// RestoreRecords merges encoded entries from a backup file into the records, and returns how many groups of entries added
-// something new, see record.Node.Restore. seed is the hash seed of their keys. The pool keeps the entries even if their policies
-// arrive later.
+// RestoreRecords merges encoded entries from a backup file into the records, and returns how many records gained something
+// new. A large record may count more than once. seed is the hash seed of their keys. The pool keeps the entries even if their
+// policies arrive later.
 func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []byte) (changed int, err error) {
 	e.mu.Lock() // the seed must not change meanwhile
 	defer e.mu.Unlock()

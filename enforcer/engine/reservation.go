@@ -74,7 +74,7 @@ func (r *Reservation) HasHold() bool {
 	return !r.SlotsOnly && (len(r.grant.parts) > 0 || len(r.grant.tickets)+len(r.grant.responses) == 0)
 }
 
-// Tickets returns the holds of counters with a record, see WantsTickets.
+// Tickets returns what is needed to settle the reservation's holds in records. There are none unless WantsTickets was set.
 func (r *Reservation) Tickets() []record.Ticket { return r.grant.tickets }
 
 // ask returns the message that creates the reservation's token hold at its owner.

@@ -114,8 +114,8 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 // retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.
 const retryWhileHeld = limit.Second
 
-// shortenRetries lowers RetryAfter to retryWhileHeld for limits that deny only because of open holds, whose settlements may
-// free tokens long before the refill does. It applies to response costs, and to reservations whose caller is willing to wait.
+// shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free
+// tokens long before the refill does. It applies to response costs, and to reservations whose caller is willing to wait.
 func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]

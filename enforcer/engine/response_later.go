@@ -80,8 +80,9 @@ func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate l
 	return true
 }
 
-// SettleDeferred replaces the estimate of Defer by the cost of a stored response. Only the first call in the pool counts.
-// If it returns false, this node lacks the estimate: fetch the record, and try once more.
+// SettleDeferred replaces the estimate charged for a model's background response by its real cost, once a later request has
+// fetched that response. Only the first call in the pool counts. If it returns false, this node lacks the estimate: fetch the
+// record, and try once more.
 func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *request.Response) (done bool) {
 	if e.deferRule(h) == nil {
 		return true

@@ -123,7 +123,8 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 	e.updateViewLocked(now)
 }
 
-// updateViewLocked passes the present view to the protocols.
+// updateViewLocked passes gossip's current view of the pool to the other protocols. It also stops or starts using records when
+// nodes of a release without them have come or gone.
 func (e *Engine) updateViewLocked(now limit.Instant) {
 	v := e.gossip.PoolView()
 	if v != e.protocols.view {

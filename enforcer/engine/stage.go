@@ -125,8 +125,8 @@ func (st *Stage) inSecond(m *match.Charge) bool {
 
 // lastTokens returns how many tokens to ask an Exact counter's owner for, when fewer are left than the request is expected to
 // cost. That is left, with two adjustments. A retry asks for no more than an earlier attempt, or its lease would never catch
-// up with the refill. And a counter that refills is asked for at least the refill of lease.Patience. Otherwise parallel
-// requests could each pass with a few new tokens before the owner learns the full estimate of the first, see reserveRest.
+// up with the refill. And a counter that refills is asked for at least what refills while a request waits for an owner.
+// Otherwise parallel requests could each pass with a few new tokens before the owner learns the full estimate of the first.
 func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) limit.Amount {
 	if earlier, ok := st.asked[key]; ok {
 		left = min(left, earlier)

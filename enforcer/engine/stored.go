@@ -29,8 +29,8 @@ func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
 	return e.gossip.Seed(), e.clears
 }
 
-// KeepSeed tells the node that it has stored usage under its hash seed, which another seed would make useless. It then
-// refuses a younger seed, unless that is established, see EstablishSeed. Call it before the first SetView.
+// KeepSeed tells the node that it has stored usage under its hash seed, which another seed would make useless. It then refuses
+// a younger seed, unless a pool has stored usage under that seed for a long time. Call it before the first SetView.
 func (e *Engine) KeepSeed() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -97,15 +97,16 @@ func (e *Engine) IsLocal(id estimate.ID) bool {
 	return ok && e.store.Local(ref)
 }
 
-// TakeHolds calls f for the holds that have changed since its last call, see hold.Node.TakeChanges. It needs
-// Options.KeepOwn.
+// TakeHolds calls f for each hold that has changed since the last call, so that the caller can store it. value is the encoded
+// hold, or nil if it should be deleted from storage. It needs Options.KeepOwn.
 func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.holds.TakeChanges(now, f)
 }
 
-// RestoreHold adds a hold after a restart of the whole pool, see hold.Node.Restore.
+// RestoreHold loads a stored hold after a restart of the whole pool. value comes from TakeHolds, and age is the time since
+// that call.
 func (e *Engine) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
 	e.holds.open(now)
 	defer e.holds.close()

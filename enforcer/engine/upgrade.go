@@ -66,8 +66,7 @@ func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
 	return u.reachable || u.mixed && now < u.cutOverAt
 }
 
-// prepare reports whether the pool will begin to use records within cutOverDelay, and whether that answer has changed since
-// the last call.
+// prepare reports whether a mixed pool is about to switch to records, and whether that answer has changed since the last call.
 func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 	near = u.mixed && u.cutOverAt.Sub(now) <= cutOverDelay
 	changed = near != u.preparing
@@ -75,13 +74,13 @@ func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
 	return near, changed
 }
 
-// ignoreLateGossip makes the node ignore, for cutOverDelay, gossip about limits that have just got records. Their usage has
-// moved to the records, so late messages about the old counters are outdated.
+// ignoreLateGossip makes the node briefly ignore gossip about limits that have just got records. Their usage has moved to the
+// records, so late messages about the old counters are outdated.
 func (u *upgradeProgress) ignoreLateGossip(now limit.Instant) { u.quietUntil = now.Add(cutOverDelay) }
 
 // followPeer handles a peer that sends records to a node in a mixed pool, and reports whether to start recording at once. If
-// hasBans is set, the peer may only be sharing bans, so followPeer schedules the switch within cutOverDelay and returns false.
-// It does nothing while a node of a release without records is reachable.
+// hasBans is set, the peer may only be sharing bans, so followPeer schedules the switch after the usual delay, and returns
+// false. It does nothing while a node of a release without records is reachable.
 func (u *upgradeProgress) followPeer(now limit.Instant, hasBans bool) (begins bool) {
 	if !u.mixed || u.reachable {
 		return false

@@ -13,7 +13,7 @@ import (
 // see policy.CompiledLimit.Group.
 
 // countUsage adds a decided request to the usage statistics and the bills. The store counts the usage of its own counters, so
-// this counts that of the other backends.
+// this counts that of the other backends. admitted is the outcome of the whole request.
 func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -81,8 +81,9 @@ func (s *scratch) billsUnlimited(i int) bool {
 	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
 }
 
-// noteBills adds to an admitted reservation the usage that is billed but not kept by any counter. Each estimate gets its own
-// ticket. If undoable is set, final charges are saved too, so that they can be refunded.
+// noteBills lets an admitted reservation correct its client's bill later, for usage that no counter keeps, such as an
+// unlimited client's. It bills each estimate, and adds a ticket to r with which to settle it. If undoable is set, it also
+// lists the other billed costs in r, so that they can be refunded if the reservation is canceled.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
 		m := &s.matched[i]

@@ -43,7 +43,7 @@ func hasQueue(s *scratch, m *match.Charge) bool {
 	return meter != nil && meter.Waits
 }
 
-// placeOf returns where a request can wait for the limit of a match.
+// placeOf returns where a request can queue for the limit of match i: at the counter's owner, at this node, or nowhere.
 func (q *queues) placeOf(s *scratch, i int) waitPlace {
 	m := &s.matched[i]
 	kind := s.results[i].kind
@@ -65,8 +65,8 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 }
 
 // awaitTurn moves a request through the queues of its limits. The outcome is admitted once its turn has come at all of them,
-// and pending while it waits; w is then woken for the next attempt. If the outcome is denied, the caller must gather the
-// matches again, which applies s.refusals, and decide the request without queueing.
+// and pending while it waits; w is then woken for the next attempt. If the outcome is denied, the caller must decide the
+// request without queueing. It must call gather again first, so that a limit whose queue refused the request denies it.
 func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
 	if turn.Stage == queueing.Refused {
@@ -227,7 +227,7 @@ func (q *queues) chargesAlways(r *matchResult) bool {
 }
 
 // end takes a decided request out of all queues, and notes for their statistics how its wait has ended, or that it could not
-// wait.
+// wait. Unless the request was admitted, it gives back the slots and tokens that it got in the queues.
 func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 	end := queueing.Served
 	for i, r := range s.counters {

@@ -7,7 +7,7 @@ import (
 )
 
 // awaitHere makes a request wait for each bucket whose queue is at this node rather than at an owner. It returns at the first
-// one that does not admit the request. Call checkLimits first.
+// one that does not admit the request. Call checkLimits first, which finds out which buckets lack tokens.
 func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	for i := range s.counters {
 		if q.placeOf(s, i) != atThisNode {

@@ -6,7 +6,8 @@ import (
 
 // judgeShadows simulates the queues of token buckets in mode Shadow, and adds a refusal for each one at which the request
 // would have waited too long. Such a bucket has extra tokens beyond its burst, whose use stands for queued requests. The
-// result is true if the request has any such bucket; the caller must then gather the matches again to apply s.refusals.
+// result is true if the request has any such bucket; the caller must then gather the matches again so that the refusals take
+// effect.
 func (q *queues) judgeShadows(now limit.Instant, s *scratch) (found bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]

@@ -11,9 +11,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// planStops lists in s.stopPlan the matches for which a request must queue at an owner. All requests use the same order, so
-// no two can block each other. It marks the matches whose tokens come from such a queue, so that their backend does not
-// charge them again.
+// planStops works out at which of its limits a request must queue at the owner, and saves that list in s.stopPlan. All
+// requests use the same order, so no two can block each other. It marks the matches whose tokens come from such a queue, so
+// that their backend does not charge them again.
 func (q *queues) planStops(s *scratch) {
 	s.stopPlan = s.stopPlan[:0]
 	for i, r := range s.counters {
@@ -34,9 +34,9 @@ func (q *queues) planStops(s *scratch) {
 	}
 }
 
-// onlyStop returns the index of the one match at which a request may queue while the pool has nodes of an earlier release. Those
-// nodes cannot set anything aside while a request waits elsewhere. It prefers the limit that was last found full, and otherwise
-// takes the last match in s.stopPlan.
+// onlyStop returns the index of the one match at which a request may queue while the pool has nodes of an earlier release.
+// Those nodes cannot set anything aside while a request waits elsewhere. It prefers the limit that was last found full, and
+// otherwise takes the last one at which the request would have queued.
 func onlyStop(s *scratch) int {
 	for _, i := range s.stopPlan {
 		if s.matched[i].Limit == s.turn.FullLimit {
@@ -59,16 +59,16 @@ func rankOf(s *scratch, i int) (rank int) {
 	return rank
 }
 
-// stopAt describes a request's wait at the owner of the match s.stopPlan[position]: for which client, whether for a slot, and
-// whether it is the last wait. The caller must set Stop.Hold.
+// stopAt describes one of a request's waits at an owner: for which client, whether for a slot, and whether it is the last
+// wait. position is the index among the queues that the request must pass. The caller must set Stop.Hold.
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
 	return queueing.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
 }
 
-// followsPlan reports whether the queues in which a request has waited so far still agree with s.stopPlan, the queues that it
-// must pass now. They can differ if its limits have changed during the wait.
+// followsPlan reports whether the queues in which a request has waited so far still agree with those that it must pass now.
+// They can differ if its limits have changed during the wait.
 func followsPlan(s *scratch) bool {
 	made := s.turn.Stops
 	if len(made) > len(s.stopPlan) || s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan) {
@@ -83,7 +83,7 @@ func followsPlan(s *scratch) bool {
 	return true
 }
 
-// awaitStops makes a request wait in the owner's queue of each match in s.stopPlan, in order, and then collects the tokens set
+// awaitStops makes a request wait in each owner's queue that it must pass, one after another, and then collects the tokens set
 // aside for it. The outcome is admitted if all of that succeeded, pending while the request waits, and otherwise denied.
 func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	for position := range s.stopPlan {
@@ -97,8 +97,9 @@ func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outco
 	return q.takeKeptTokens(now, s, w)
 }
 
-// arrive begins a request's wait at the next limit in s.stopPlan, by adding a stop to its Turn. Call it before asking that
-// limit's owner. It returns false if the caller cannot wait any longer, or if the limit's queue does not accept the request.
+// arrive begins a request's wait at the next limit whose queue it must pass, by adding a stop to its Turn. Call it before
+// asking that limit's owner. It returns false if the caller cannot wait any longer, or if the limit's queue does not accept
+// the request.
 func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	turn := s.turn
 	position := len(turn.Stops)
@@ -112,9 +113,9 @@ func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	return true
 }
 
-// awaitStop makes a request wait for its turn at one limit, that of the match s.stopPlan[position], in the owner's queue. The
-// outcome is admitted once the turn has come, and pending until then. It is denied if the wait ends without a turn, as after a
-// timeout.
+// awaitStop makes a request wait for its turn in one owner's queue. position is the index among the queues that the request
+// must pass. The outcome is admitted once the turn has come, and pending until then. It is denied if the wait ends without a
+// turn, as after a timeout.
 func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.Waiter) outcome {
 	turn := s.turn
 	i := s.stopPlan[position]
@@ -154,7 +155,7 @@ func (q *queues) refuse(now limit.Instant, s *scratch, i int, end queueing.End) 
 }
 
 // takeKeptTokens collects the tokens that owners have set aside for a request while it waited at other limits. Slots that were
-// set aside are collected later, by slotBackend.
+// set aside are collected later, when the request is decided.
 func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	outcome := outcomeAdmitted
 	for position, i := range s.stopPlan {

@@ -5,8 +5,8 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // This file has what a node does without the owner. It keeps such holds itself, and passes them on when it
 // reaches the owner again.
 
-// Unreachable reports whether it is useless to wait for the owner of a hold: the hold has no owner, this node is in
-// a minority, or the owner has been silent for silentAfter.
+// Unreachable reports whether it is useless to wait for the owner of a hold. That is so if there is no owner, the owner has
+// stopped answering, or this node is in a minority partition.
 func (n *Node) Unreachable(now limit.Instant, id ID) bool {
 	owner, _ := n.keepers(id)
 	p := n.peers[owner]
@@ -20,8 +20,9 @@ func (n *Node) withoutOwner(id ID) bool {
 	return n.minority || owner < 0
 }
 
-// HasShare reports whether a slot is free for a Take or Count, if this node may grant only its share: 1/N of
-// the slots in a pool of N nodes, and at least one. It also counts the slots that it has copies of.
+// HasShare reports whether this node may grant the slot that a asks for while the owner is unreachable. In a pool of N nodes,
+// each may grant 1/N of the slots on its own, and at least one. The limit must also have a free slot, counting all slots that
+// this node knows to be in use.
 func (n *Node) HasShare(a Ask) bool {
 	if r := n.holds[a.Hold]; a.Op == Take && r != nil && r.open() {
 		return true
@@ -29,7 +30,8 @@ func (n *Node) HasShare(a Ask) bool {
 	return limit.Amount(n.alone[a.Hold.Hi]) < max(1, a.Most/n.poolSize) && n.admits(a)
 }
 
-// GrantAlone makes the hold of a Reserve or Take without the owner. It returns false if its limit has no room.
+// GrantAlone creates the hold that a asks for at this node, when the owner cannot be reached. The owner gets the hold later.
+// It returns false if the limit's memory quota has no room.
 func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too

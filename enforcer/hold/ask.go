@@ -106,8 +106,8 @@ type asks struct {
 	parked map[uint64]*pendingAsk // in the queues of this node
 }
 
-// relist ends the parking of an Ask, if any, and puts the Ask back on the list of those to send or clean up. Parked Asks are
-// kept off that list because thousands may be waiting.
+// relist puts an Ask back on the list of those to send or clean up. Asks are kept off that list while they wait in an owner's
+// queue, because there may be thousands.
 func (s *asks) relist(a *pendingAsk) {
 	delete(a.parkedIn, a.Number)
 	a.parkedIn = nil

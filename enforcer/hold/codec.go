@@ -193,7 +193,8 @@ func (r *reader) entry() (e entry) {
 	return e
 }
 
-// newHeader returns the first bytes of each frame of a node.
+// newHeader returns the bytes with which each of this node's frames begins. incarnation identifies this start of the node, and
+// seedTag its hash seed, so that peers can reject frames of another start or seed.
 func newHeader(incarnation uint64, seedTag uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{Version}, incarnation), seedTag)
 }

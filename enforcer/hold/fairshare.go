@@ -32,8 +32,9 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 	return n.shares[limitID]
 }
 
-// admits reports whether an Ask can take a slot now, without exceeding the limit or overtaking a queue. For a FairShare
-// limit, the clients' shares decide. A denial by the queue or the shares is remembered for unavailableTo.
+// admits reports whether an Ask can take a slot now, without exceeding the limit or overtaking a queue. For a FairShare limit,
+// the clients' shares decide. A denial by the queue or the shares is remembered, so that the answer can report all slots as in
+// use.
 func (n *Node) admits(a Ask) bool {
 	if len(n.byLimit) > 0 && len(a.Parts) > 0 {
 		client := a.Parts[0].Counter
@@ -77,7 +78,7 @@ func (n *Node) expireShares(now limit.Instant) {
 	maps.DeleteFunc(n.shares, func(_ uint64, s *fair.Slots) bool { return !s.Expire(now) })
 }
 
-// Statuses calls f for each capacity that this node owns.
+// Statuses calls f with the limit ID, usage and shares of each FairShare capacity that this node owns.
 func (n *Node) Statuses(f func(limit uint64, s fair.Status)) {
 	for id, rule := range n.capacities {
 		if n.owns(ID(Capacity(id))) {

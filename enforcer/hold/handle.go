@@ -35,7 +35,7 @@ func (h Handle) String() string {
 	return text
 }
 
-// ParseHandle parses the result of Handle.String.
+// ParseHandle decodes the hexadecimal text by which a caller names its holds, as written by Handle.String.
 func ParseHandle(text string) (Handle, error) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) < 16 || len(b)%8 != 0 || len(b) > 16+8*MaxSlots {

@@ -147,7 +147,7 @@ func New(o Options) *Node {
 	return n
 }
 
-// forget removes all holds.
+// forget drops all holds, shares and queues, without correcting any counter.
 func (n *Node) forget() {
 	n.memory.Clear()
 	n.table = newTable()
@@ -269,7 +269,7 @@ func (n *Node) Len() int { return len(n.holds) }
 // also true if no node can take them.
 func (n *Node) Left() bool { return n.minority || n.asks.open == 0 && !n.sending() }
 
-// sending reports whether a peer still needs holds.
+// sending reports whether any hold still has to be sent to a peer, or acknowledged by one.
 func (n *Node) sending() bool {
 	return slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.drained() })
 }

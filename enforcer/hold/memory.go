@@ -10,7 +10,8 @@ import (
 // partsPerHold is the number of parts that take as much memory as the rest of a hold.
 const partsPerHold = 8
 
-// weightOf returns how much a hold counts toward Options.MaxHolds: 1, and 1 more for every partsPerHold parts or terms.
+// weightOf returns how much a hold counts toward the memory limit, Options.MaxHolds. A small hold counts as 1, and one that
+// charges many counters as more.
 func weightOf(parts []Part, terms Terms) int { return 1 + (len(parts)+terms.marks())/partsPerHold }
 
 // memoryOf returns the memory quota that a hold counts toward: that of its first part's limit, or without parts that of

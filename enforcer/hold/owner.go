@@ -10,7 +10,7 @@ import (
 // This file has the owner's side: it performs Asks.
 
 // apply performs an Ask at the hold's owner. The result is Waiting if it cannot answer yet, for example during a takeover, or
-// until the backup has confirmed a new hold.
+// until the backup has confirmed a new hold. from is the asker's node number.
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	r := n.holds[a.Hold]
 	if a.Op == Settle || r != nil {
@@ -64,7 +64,8 @@ func (r *hold) resultAfterEnd(a *Ask) Result {
 }
 
 // endInAdvance remembers a Settle for a hold that the owner does not know. The slot may still arrive, by a delayed Take or
-// from a node that granted it while cut off. Without this note, it would then stay in use until its timeout.
+// from a node that granted it while cut off. Without this note, it would then stay in use until its timeout. from is the
+// asker's node number.
 func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 	switch {
 	case a.Op != Settle:
@@ -101,6 +102,7 @@ func (c *canceled) has(now limit.Instant, id ID) bool {
 }
 
 // takeSlot answers a Take or a Count at the owner. Both get Full if the client has no free slot, but only a Take occupies one.
+// from is the asker's node number.
 func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	late := a.Op == Take && from != self && n.canceled.has(now, a.Hold)
 	switch {
@@ -116,8 +118,8 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	return n.grant(now, a, from)
 }
 
-// grant creates the hold that an Ask requests, at its owner. It returns Full if the limit's memory quota has no room, Waiting if
-// the backup still has to confirm the hold, and otherwise Done.
+// grant creates the hold that an Ask requests, at its owner. It returns Full if the limit's memory quota has no room, Waiting
+// if the backup still has to confirm the hold, and otherwise Done. from is the asker's node number.
 func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 	if !n.mayGrant(now, a) {
 		return Full
@@ -128,7 +130,7 @@ func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 	return n.granted(n.store(r, self))
 }
 
-// newHold returns the open hold of a Reserve or Take.
+// newHold builds the hold that an Ask for tokens or a slot requests. It does not store the hold.
 func (n *Node) newHold(now limit.Instant, a *Ask) *hold {
 	r := &hold{id: a.Hold, slot: a.Op == Take, parts: a.Parts, terms: a.Terms, revision: 1, endsAt: now.Add(a.Timeout), since: now}
 	if old := n.holds[a.Hold]; old != nil {

@@ -44,7 +44,7 @@ func (n *Node) mayMeetGuests(now limit.Instant) bool {
 	return n.hadGuests && now.Sub(n.apartAt) < rejoinTime
 }
 
-// forgetSearches forgets the searches for missing holds that began more than askTime ago.
+// forgetSearches forgets the searches for missing holds that are so old that their askers have given up.
 func (n *Node) forgetSearches(now limit.Instant) {
 	maps.DeleteFunc(n.searches, func(_ uint64, began limit.Instant) bool { return now.Sub(began) > askTime })
 }

@@ -38,18 +38,17 @@ func (n *Node) unsavedHolds() []*hold {
 	})
 }
 
-// needsStoring reports whether a hold belongs in storage. An open hold does. An ended hold does only while a node that
-// missed the end could bring it back as open. Only such a hold is remembered for longer than endedTime, which is how to
-// recognize it.
+// needsStoring reports whether a hold belongs in storage. An open hold does. An ended hold does only while a node that missed
+// the end could bring it back as open. Only such a hold is remembered for longer than usual, which is how to recognize it.
 func (r *hold) needsStoring(now limit.Instant) bool {
 	return r.open() || r.endsAt.Sub(now) > endedTime
 }
 
-// Restore loads an open or ended hold after a restart of the whole pool. Pass a value from TakeChanges, and the time since
-// that call as age. The owner gets the hold, perhaps from several nodes, and ends it if it has expired.
+// Restore loads a stored hold after a restart of the whole pool, and passes it on to its owner. value comes from TakeChanges,
+// and age is the time since that call. Several nodes may restore the same hold.
 //
-// The file may be older than the settlement, and no other node may remember that. So the tokens of a restored hold
-// stay charged if it expires, unless it already has MaxParts parts and terms, so that Terms.StaysCharged does not fit.
+// If a restored hold expires, its tokens stay charged, because it may have been settled after it was stored. The exception is
+// a hold of the maximum size (MaxParts), which has no room for that flag, and so expires as it would have without the restart.
 func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 	in := reader{wire.NewReader(value)}
 	e := in.entry()

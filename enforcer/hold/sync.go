@@ -45,7 +45,7 @@ type put struct {
 	at       limit.Instant
 }
 
-// keepers returns the owner and the backup of a hold. A number is negative if there is no such node.
+// keepers returns the node numbers of the owner and the backup of a hold. A number is negative if there is no such node.
 func (n *Node) keepers(id ID) (owner, backup int32) { return n.owners.At(id.partition()) }
 
 // target returns where this node sends a hold: to the backup if this node is the owner, and otherwise to the owner. keeps is
@@ -128,8 +128,8 @@ func (n *Node) resync(old *ring.Table, all bool) {
 	}
 }
 
-// sendPuts sends a peer the holds that it still needs, most urgent first, with at most putWindow awaiting acknowledgement. It
-// resends those that were not acknowledged in time.
+// sendPuts sends a peer the holds that it still needs, most urgent first, with only a limited number awaiting acknowledgement.
+// It resends those that were not acknowledged in time.
 func (n *Node) sendPuts(now limit.Instant, p *peer) {
 	timeout := p.backoff.Timeout(now, resendAfter)
 	for ; len(p.inFlight) > 0; p.inFlight = p.inFlight[1:] {
@@ -189,7 +189,8 @@ func (e *entry) hold(at limit.Instant) *hold {
 	}
 }
 
-// merge stores a hold unless this node has a newer one. It returns false if there is no room for it.
+// merge stores a hold unless this node has a newer one. It returns false if there is no room for it. from is the number of the
+// node that sent the hold, or self.
 func (n *Node) merge(now limit.Instant, next *hold, from int32) bool {
 	r := n.holds[next.id]
 	if next.open() && (r == nil || !r.open()) && !n.mayKeep(now, next) {

@@ -227,8 +227,8 @@ func (n *Node) expire(now limit.Instant) {
 	}
 }
 
-// forgetEnded frees the memory of ended holds once they are no longer needed to recognize late messages. If more than maxHolds
-// have ended, it removes the oldest early.
+// forgetEnded frees the memory of ended holds once they are no longer needed to recognize late messages. If too many have
+// ended, it removes the oldest early.
 func (n *Node) forgetEnded(now limit.Instant) {
 	for ; len(n.ended) > 0; n.ended = n.ended[1:] {
 		switch r := n.ended[0]; {
@@ -253,14 +253,14 @@ func (h expiryHeap) Swap(i, j int) {
 	h[j].heapIndex = j
 }
 
-// Push implements heap.Interface.
+// Push appends a hold for container/heap, and notes its index, so that it can be removed before it expires.
 func (h *expiryHeap) Push(x any) {
 	r := x.(*hold)
 	r.heapIndex = len(*h)
 	*h = append(*h, r)
 }
 
-// Pop implements heap.Interface.
+// Pop removes and returns the last hold, for container/heap.
 func (h *expiryHeap) Pop() any {
 	end := len(*h) - 1
 	last := (*h)[end]

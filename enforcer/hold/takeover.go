@@ -82,8 +82,8 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 	}
 }
 
-// finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline. Peers of protocol
-// revision 0 cannot confirm, so the node gives them settleTime to hand over their holds.
+// finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline. Peers of protocol revision
+// 0 cannot confirm, so the node gives them a fixed time to hand over their holds.
 func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {

@@ -74,7 +74,8 @@ func (t *Terms) cutMarks(parts []Part) []Part {
 // Deprecated: set Terms.StaysCharged.
 func StaysCharged() Part { return mark(staysChargedMark, 0) }
 
-// OfLimit returns the only Part of a reservation that has charged nothing.
+// OfLimit returns a placeholder Part for a reservation that has charged nothing, so that its hold counts toward the memory
+// quota of limit id.
 //
 // Deprecated: set Terms.Limit.
 func OfLimit(id uint64) Part { return mark(limitMark, id) }

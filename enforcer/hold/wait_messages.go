@@ -51,8 +51,8 @@ func (n *Node) call(now limit.Instant, e *queued, why status) {
 	}
 }
 
-// repeatCalls resends the Turns that a peer has not answered. If a Turn is still unanswered after callTime, all the peer's
-// Asks lose their places, so that a crashed node cannot tie up slots or tokens.
+// repeatCalls resends the Turns that a peer has not answered. If a Turn stays unanswered for too long, all the peer's Asks
+// lose their places, so that a crashed node cannot tie up slots or tokens.
 func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
 	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
@@ -98,7 +98,8 @@ func (n *Node) dropQueues() {
 	}
 }
 
-// beginEpoch sends a peer a new epoch, so that it repeats its Asks. The answer to its next Poll has that epoch too.
+// beginEpoch tells a peer that this node has forgotten the peer's queued Asks, so that it sends them again. The signal is a
+// new epoch number. If the message is lost, the peer learns that number from its next Poll.
 func (n *Node) beginEpoch(p *peer) {
 	p.calls = nil
 	if p.queueEpoch > 0 {

@@ -105,7 +105,7 @@ func (r *QueueRule) hasSlots() bool { return r.Most != nil }
 // capacityOf returns the capacity that the clients of a queue share, or nil.
 func (n *Node) capacityOf(q *queue) *fair.Rule { return cmp.Or(q.SharedRate, n.capacities[q.limit]) }
 
-// queueOf returns the queue of a limit, or nil if it has none.
+// queueOf returns the queue of limit id, and creates it on first use. It returns nil if the limit has no queue configured.
 func (n *Node) queueOf(id uint64) *queue {
 	if q := n.byLimit[id]; q != nil {
 		return q
@@ -123,8 +123,8 @@ func (n *Node) queueOf(id uint64) *queue {
 	return q
 }
 
-// concernsQueue reports whether an Ask must go through the queue of its limit: it may wait, it collects a slot that the
-// queue has kept for it, or it wants tokens that the queue charges.
+// concernsQueue reports whether an Ask must go through the queue of its limit. It must if it may wait, collects a slot that
+// the queue has kept for it, or wants tokens that the queue charges.
 func (n *Node) concernsQueue(a *Ask) bool {
 	if len(a.Parts) == 0 {
 		return false
@@ -149,7 +149,7 @@ func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 }
 
 // applyInQueue performs an Ask that must go through the queue of its limit, at the owner. The result is Queued while the Ask
-// waits for its turn, and Waiting if the owner cannot answer yet.
+// waits for its turn, and Waiting if the owner cannot answer yet. from is the asker's node number.
 func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 	r := n.holds[a.Hold]
 	q := n.queueOf(a.Parts[0].Counter.Limit)
@@ -168,8 +168,9 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 	return Full
 }
 
-// advance handles each arrival of an Ask at its queue. A new Ask is served if nothing is ahead of it, and otherwise joins
-// its client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place.
+// advance handles each arrival of an Ask at its queue. A new Ask is served if nothing is ahead of it, and otherwise joins its
+// client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place. from
+// is the asker's node number.
 func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	e := n.byHold[a.Hold]
 	switch {
@@ -199,7 +200,7 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 
 // serve grants an Ask its slot or tokens, or for a Count sets them aside. If they are not available, the Ask goes to its
 // client's line. That can happen even after its turn has come: the limit may have shrunk, or a node may have granted slots
-// alone. since is when the Ask began to wait at this node.
+// alone. from is the asker's node number, and since is when the Ask began to wait at this node.
 func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
 	client := a.Parts[0].Counter
 	amount := q.amountOf(a)
@@ -222,6 +223,7 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limi
 
 // enqueue adds an Ask to its client's line, and returns Queued. It returns Full if the Ask may not wait, and PushedOut if it
 // would not be served in time. If the queue overflows, an Ask of the longest line is pushed out, which may be the new one.
+// from is the asker's node number.
 func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	if a.Wait == 0 {
 		return Full
@@ -305,8 +307,8 @@ func (n *Node) endWait(now limit.Instant, id ID) {
 	}
 }
 
-// sweepQueues runs once per sweepTime. It measures the usage of shared rates, releases slots and tokens that were set aside
-// but never collected, and lets the fair order forget idle clients.
+// sweepQueues does the periodic upkeep of the queues, if it is due. It measures the usage of shared rates, releases slots and
+// tokens that were set aside but never collected, and lets the fair order forget idle clients.
 func (n *Node) sweepQueues(now limit.Instant) {
 	if now.Sub(n.sweptAt) < sweepTime {
 		return
@@ -328,8 +330,8 @@ func (n *Node) sweepQueues(now limit.Instant) {
 	}
 }
 
-// expireKept releases the slots and tokens that were kept for requests waiting at another limit, if keepTime has passed or
-// the asker is unreachable.
+// expireKept releases the slots and tokens that were kept for requests waiting at another limit, if they have not been
+// collected in time or the asker is unreachable.
 func (n *Node) expireKept(now limit.Instant, q *queue) {
 	for _, e := range q.keeping {
 		asker := n.peers[e.asker]

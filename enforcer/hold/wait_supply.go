@@ -28,7 +28,7 @@ type Buckets interface {
 	Spent(key limit.Key) limit.Amount
 }
 
-// SetBuckets connects the queues of token buckets with their tokens. Call it before SetQueues.
+// SetBuckets sets the token buckets from which queued requests get their tokens. Call it before SetQueues.
 func (n *Node) SetBuckets(b Buckets) { n.buckets = b }
 
 // supply is a counter for which Asks wait: the slots or the bucket of one client, or the capacity of all.
@@ -114,8 +114,8 @@ func (n *Node) timeUntil(now limit.Instant, q *queue, client estimate.ID, amount
 	return 0
 }
 
-// isContended reports whether serving a new request of a client would overtake the queue: Asks are in line for the same
-// counter, or all its unused slots are set aside for earlier Asks.
+// isContended reports whether serving a new request of a client would overtake the queue. It would if Asks are in line for the
+// same counter, or all its unused slots are set aside for earlier Asks.
 func (n *Node) isContended(q *queue, client estimate.ID) bool {
 	s := q.supplies[q.counterOf(client).Key]
 	return s != nil && (s.wanted > 0 || s.aside > 0 && q.hasSlots() && n.freeSlots(q, client) <= 0)
@@ -324,7 +324,8 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 	return false
 }
 
-// callServed tells an asker that its turn has come, and counts its client as served, both in its line and in the fair order.
+// callServed gives a queued request its turn: it tells the request's node to collect the slot or tokens. It also notes that
+// the client has been served, which affects whom the queue picks next.
 func (n *Node) callServed(now limit.Instant, e *queued) {
 	q := e.supply.queue
 	q.lines.Of(e.client().Key).NoteServed()

@@ -13,7 +13,7 @@ import (
 //   - A node charges a cost without waiting. It reports the cost as owed, and the owner charges
 //     all of it, even if that causes an overdraft.
 
-// isDone reports whether the cost is already incurred, so that Take must charge it even if no tokens are left.
+// isDone reports whether the cost is for work that is already done, so that Take must charge it even if no tokens are left.
 func (c *Charge) isDone() bool {
 	return c.Cost > 0 && !c.Reserve && (c.Done || c.Params.ChargesAlways())
 }

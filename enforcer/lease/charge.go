@@ -179,7 +179,8 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 	return true
 }
 
-// takeStandalone decides without the owner, as OnUnreachable says.
+// takeStandalone decides a request without the counter's owner. Depending on c.OnUnreachable, it denies the request, admits
+// it, or checks it against this node's equal share of the limit.
 func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge, poolSize limit.Amount) {
 	h.usedAt = now
 	if c.OnUnreachable == Deny {
@@ -233,7 +234,8 @@ func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amo
 	return left, known
 }
 
-// takeFromLedger decides about a counter that this node owns.
+// takeFromLedger decides and charges a request for a counter that this node owns, so no lease is needed. If long leases have
+// to be recalled first, the outcome is Pending, and w is woken later.
 func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	l := n.ledger(now, sh, c.ID, c.Params, c.Rule)
 	if l == nil {

@@ -231,7 +231,7 @@ func (w *writer) begin(incarnation uint64, seedTag uint32, acks []uint32) {
 	}
 }
 
-// finish writes the number of the frame into its header, and returns the frame.
+// finish writes the sequence number seq into the frame's header, and returns the bytes to send.
 func (w *writer) finish(seq uint32) []byte {
 	binary.BigEndian.PutUint32(w.buf[seqOffset:], seq)
 	return w.buf
@@ -298,8 +298,8 @@ func (w *writer) ledger(k kind, id estimate.ID, s summary) {
 	}
 }
 
-// claim adds a Claim for up to maxClaimed partitions to the frame. A takeover may need several Claims; chunk is this one's
-// index.
+// claim adds a Claim to the frame, by which this node announces that it now owns the given partitions. epoch identifies the
+// takeover. A takeover may need several Claims; chunk is this one's index.
 func (w *writer) claim(epoch uint32, chunk uint16, partitions []uint16) {
 	w.chunk(kindClaim, epoch, chunk)
 	w.buf = append(w.buf, byte(len(partitions)))

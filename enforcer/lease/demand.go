@@ -36,7 +36,7 @@ func (m *demandMeter) roll(now limit.Instant) {
 }
 
 // rate returns the estimated demand in tokens per second. While there is no average yet, it uses the unfinished measurement,
-// but returns 0 until that has stretchRequests requests.
+// but returns 0 until that has enough requests to be meaningful.
 func (m *demandMeter) rate(now limit.Instant) float64 {
 	m.roll(now)
 	if m.average == 0 && m.requests >= stretchRequests {

@@ -25,8 +25,8 @@ func (n *Node) Forgo(c *Charge) {
 	}
 }
 
-// returnForgone completes Forgo for requests that were still waiting for a Grant: it gives their tokens back if the owner is
-// running out.
+// returnForgone handles tokens that were granted for requests that another limit denied while they waited. If the owner is
+// nearly out of tokens, they go back at once, so that the client can use them at other nodes.
 func (n *Node) returnForgone(sh *shard, h *holder) {
 	if h.forgone > 0 && (h.held() > 0 || h.attempts == 0) {
 		n.returnLastTokens(sh, h, limit.Amount(h.forgone)*h.leastCost)

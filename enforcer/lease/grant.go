@@ -51,8 +51,8 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	return g
 }
 
-// busyDenial returns how long a busy node should deny requests itself while tokens are scarce, instead of making them wait
-// for the owner. The argument needed is the time until its waiting requests can be served, or 0.
+// busyDenial returns how long a busy node should deny requests itself while demand exceeds the tokens left, instead of making
+// them wait for the owner. The argument needed is the time until its waiting requests can be served, or 0.
 //
 // A short window gets only a brief denial, which each further Grant can extend: a burst makes any client look busy, and the
 // window may soon admit all its requests. No denial outlasts the window.
@@ -65,7 +65,7 @@ func (l *ledger) busyDenial(now limit.Instant, needed limit.Span) limit.Span {
 
 // keptTokens returns how many tokens the owner saves for waiting requests instead of leasing them in advance, so that a
 // client's last tokens are not stranded at the wrong node. It saves some of a slowly refilling quota, and of a window that is
-// not overloaded.
+// not overloaded. totalDemand is that of all nodes, in tokens per second.
 func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount {
 	if refillsSlowly(l.params) || l.params.Algorithm() != decide.Bucket && !l.isOverloaded(now, totalDemand) {
 		return lastTokens
@@ -100,8 +100,8 @@ func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
 	return max(0, spare/aheadFraction-l.leased)
 }
 
-// isOverloaded reports whether demand far exceeds the limit's rate, and at least half of the burst is used. Demand alone
-// would be misleading, because it spikes when a few requests arrive together.
+// isOverloaded reports whether the demand of all nodes, in tokens per second, far exceeds the limit's rate, and at least half
+// of the burst is used. Demand alone would be misleading, because it spikes when a few requests arrive together.
 func (l *ledger) isOverloaded(now limit.Instant, totalDemand float64) bool {
 	return totalDemand >= overload*refillRate(l.params) && !l.hasPlenty(now)
 }
@@ -115,9 +115,9 @@ func refillsSlowly(p *decide.Params) bool {
 	return p.Period() > slowPeriod && (p.Algorithm() != decide.Bucket || refillRate(p) < 1)
 }
 
-// prefetch returns how many spare tokens to lease to a node in advance. The node gets what it is missing, up to a share in
-// proportion to its demand. While tokens are scarce, that is a share of the refill since its last Ask, counting at most twice
-// prefetchTime.
+// prefetch returns how many spare tokens to lease to a node before its requests need them. missing is how many more the node
+// is expected to need. It gets at most a share of the spare tokens, in proportion to its part of totalDemand. If the bucket is
+// nearly empty and must be rationed, it gets a share of the recent refill instead.
 func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance, missing float64, spare limit.Amount, totalDemand float64) limit.Amount {
 	share := float64(spare) * b.demand / totalDemand
 	if l.scarce(now, spare, totalDemand) {
@@ -130,7 +130,8 @@ func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance
 }
 
 // newGrant builds the answer to an Ask from the node's balance and the counter's level. It leases no tokens itself. The retry
-// time is computed for least, the cost of the cheapest request waiting at that node.
+// time is computed for least, the cost of the cheapest request waiting at that node. stamp is the Ask's send time, which the
+// Grant echoes.
 func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
 	return Grant{
 		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: min(b.expiresAt.Sub(now), Term),
@@ -139,8 +140,8 @@ func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least lim
 	}
 }
 
-// retryAfter returns how long a denied request should wait before retrying, at least minDenial. If the return of leased
-// tokens would cover the cost, the wait is at most Term: they may be back by then, even if the refill takes hours.
+// retryAfter returns how long a denied request should wait before retrying, which is never 0. If the return of leased tokens
+// would cover the cost, the wait is at most Term: they may be back by then, even if the refill takes hours.
 func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
 	params := l.params.ChargeWhenAdmitted() // a reservation needs all its tokens
 	retry := params.RetryAfter(l.visibleState(now), now, cost)
@@ -160,7 +161,7 @@ func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
 	return a.held() + inFlight
 }
 
-// held returns the unused tokens of the node that asks.
+// held returns how many leased tokens the sender of the Ask has neither used nor returned.
 func (a *Ask) held() limit.Amount { return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) }
 
 // refillSuffices reports whether a token bucket refills fast enough for the total demand. It assumes so while less than half

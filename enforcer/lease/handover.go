@@ -109,7 +109,7 @@ type rescan struct {
 }
 
 // rescanLedgers continues the search for ledgers whose owner or backup has changed, and queues them for sending. One call
-// checks up to shardCount batches of rescanBatch places, and unlocks the shard after each, so that requests can go on.
+// checks a limited number of batches, and unlocks the shard after each, so that requests can go on.
 func (n *Node) rescanLedgers() {
 	r := &n.rescan
 	for range shardCount {

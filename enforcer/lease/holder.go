@@ -21,7 +21,7 @@ type Waiter interface {
 // only the owner could decide, OnUnreachable does.
 type GivesUp struct{}
 
-// Wake implements Waiter.
+// Wake does nothing, because a request that gives up is not waiting.
 func (GivesUp) Wake() {}
 
 // holder is the lease of one counter at a node that does not own it.
@@ -82,7 +82,7 @@ type holder struct {
 	standalone *standalone // nil while the owner can be reached
 }
 
-// held returns the tokens that the node may use.
+// held returns how many leased tokens this node has neither used nor returned.
 func (h *holder) held() limit.Amount {
 	return limit.Amount(h.granted - h.settled - h.returned)
 }
@@ -191,7 +191,7 @@ func (h *holder) mayGetLess(cost limit.Amount) bool {
 	return isCheaper && needed <= h.left.Add(h.held())
 }
 
-// wait adds a request that waits for the owner's answer.
+// wait registers a request that lacks leased tokens. The next Ask includes its cost, and the owner's answer wakes w.
 func (h *holder) wait(w Waiter, cost limit.Amount) {
 	if len(h.waiters) == 0 || cost < h.leastCost {
 		h.leastCost = max(1, cost) // a request with cost 0 is admitted if a token is left
@@ -207,7 +207,7 @@ func (h *holder) giveUp(cost limit.Amount) {
 	h.waitingCost = max(0, h.waitingCost-max(1, cost))
 }
 
-// wake wakes all waiting requests.
+// wake tells all requests that wait for the owner's answer to try again, and forgets them.
 func (h *holder) wake() {
 	for i, w := range h.waiters {
 		w.Wake()
@@ -217,7 +217,8 @@ func (h *holder) wake() {
 	h.waitingCost = 0
 }
 
-// shouldAsk reports whether it is time for an Ask.
+// shouldAsk reports whether it is time to send the owner an Ask: to get tokens, to report usage, or to repeat an unanswered
+// one.
 func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 	sinceLast := now.Sub(h.askedAt)
 	switch {
@@ -252,7 +253,8 @@ func (h *holder) reportDue(poolSize limit.Amount) bool {
 
 // registerWith starts a new generation of the lease if necessary, which resets its cumulative counts but keeps its unused
 // tokens. That is necessary when the owner has changed or may soon forget the lease, or when the counts grow too large for a
-// frame. It is also the only way to lower a count, when unacknowledged standalone usage has expired.
+// frame. It is also the only way to lower a count, when unacknowledged standalone usage has expired. owner is the node number
+// of the current owner, and generations supplies the new generation's number.
 func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomic.Uint32) {
 	if s := h.standalone; s != nil && s.reported > s.stillCounting(now) {
 		s.reported = s.stillCounting(now)
@@ -427,8 +429,8 @@ func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) deci
 	return r
 }
 
-// idle reports whether the holder can be forgotten: it holds nothing, the owner knows all
-// counts, and no request came for holderTTL.
+// idle reports whether the holder can be forgotten: it holds nothing, the owner knows all counts, and there has been no recent
+// request.
 func (h *holder) idle(now limit.Instant) bool {
 	h.expire(now)
 	return h.held() == 0 && !h.mustAsk && h.attempts == 0 && len(h.waiters) == 0 && !h.long &&
@@ -439,8 +441,8 @@ func (h *holder) idle(now limit.Instant) bool {
 // echoes it, so that the node can tell which Ask was answered.
 func stampOf(t limit.Instant) uint32 { return uint32(limit.Span(t) / microsecond) }
 
-// timeOf decodes the send time of an Ask, which its Grant echoes as a 32-bit count of microseconds (see stampOf). The Ask must
-// be less than 71 minutes old. The time is accurate to a microsecond.
+// timeOf decodes the send time of an Ask, which its Grant echoes as a 32-bit count of microseconds. The Ask must be less than
+// 71 minutes old. The time is accurate to a microsecond.
 func timeOf(stamp uint32, now limit.Instant) limit.Instant {
 	return now.Add(-limit.Span(stampOf(now)-stamp) * microsecond)
 }

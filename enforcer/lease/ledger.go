@@ -137,7 +137,7 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 	return true
 }
 
-// charge charges used tokens. A negative cost refunds them.
+// charge counts cost tokens as used, without checking the limit. A negative cost refunds them.
 func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	if cost != 0 {
 		l.state = l.params.Move(l.state, now, cost)
@@ -170,7 +170,7 @@ func (l *ledger) settle(b *balance, n uint64) limit.Amount {
 	return limit.Amount(n)
 }
 
-// balance returns the balance of a node, or nil.
+// balance returns the owner's account of what it has leased to the node with the given number, or nil if there is none.
 func (l *ledger) balance(node int32) *balance {
 	for i := range l.balances {
 		if l.balances[i].node == node {
@@ -230,8 +230,8 @@ func (l *ledger) release(node int32, n uint64) uint64 {
 	return n
 }
 
-// report applies the counts of an Ask. It returns the node's balance, and the newly used and refunded tokens. The
-// balance is nil for an Ask of an older generation of the lease.
+// report updates the ledger with the tokens that a node's Ask reports as used, returned or refunded. It returns the node's
+// balance, and the newly used and refunded tokens. The balance is nil for an Ask of an older generation of the lease.
 func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used, refunded limit.Amount) {
 	l.expireLeases(now)
 	b = l.balance(node)
@@ -308,8 +308,9 @@ func (l *ledger) restore(now limit.Instant, s summary) {
 	l.lapsed = decide.State{}
 }
 
-// activate turns a copy into the ledger of the owner. From now on the leases of the
-// previous owner expire.
+// activate makes this node's copy of a ledger the authoritative one, after the node has become the counter's owner. Leases
+// never expire in a copy, so it gives those of the previous owner a deadline, at most Term from now. It does nothing if the
+// ledger is not a copy.
 func (l *ledger) activate(now limit.Instant) {
 	if !l.isCopy {
 		return
@@ -338,8 +339,7 @@ func (l *ledger) rescale(now limit.Instant, p *decide.Params) {
 	l.params = p
 }
 
-// idle reports whether the ledger can be forgotten: it equals a new one, and was not used for
-// its ttl.
+// idle reports whether the ledger can be forgotten: it equals a new one, and has been unused for long enough.
 func (l *ledger) idle(now limit.Instant) bool {
 	l.expireLeases(now)
 	state := l.state
@@ -349,8 +349,8 @@ func (l *ledger) idle(now limit.Instant) bool {
 	return l.leased == 0 && l.params.IdleAt(state) <= now && now.Sub(l.usedAt) > l.ttl()
 }
 
-// ttl returns how long an unused ledger is kept. A ledger that other nodes have leased from stays longer, and longest after
-// a refund: while a node may repeat an Ask, the owner needs its earlier counts to tell what is new.
+// ttl returns how long an unused ledger is kept. A ledger that other nodes have leased from stays longer, and longest after a
+// refund. While a node may repeat an Ask, the owner needs its earlier counts to tell what is new.
 func (l *ledger) ttl() limit.Span {
 	switch {
 	case slices.ContainsFunc(l.balances, func(b balance) bool { return b.refunded > 0 }):

@@ -50,8 +50,8 @@ type Grant struct {
 	Reset   limit.Span   // until the counter is in its initial state
 }
 
-// fullGrant returns the answer of an owner whose table has no room for the counter: no new tokens, and a denial for
-// Patience. It reports burst as the tokens left, as for any new client. Pass 0 to say that the limit has been deleted.
+// fullGrant returns the answer of an owner whose table has no room for the counter: no new tokens, and a brief denial. It
+// reports burst as the tokens left, as for any new client. Pass 0 to say that the limit has been deleted.
 func fullGrant(a *Ask, burst limit.Amount) Grant {
 	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: burst}
 }

@@ -233,7 +233,8 @@ func (n *Node) round(now limit.Instant, v *view, out Outbox) (next limit.Span) {
 	return Idle
 }
 
-// busy reports whether there is work for the next round.
+// busy reports whether background work is left, such as messages to send or a hand-over to finish, so that Tick must run again
+// soon.
 func (n *Node) busy(v *view) bool {
 	for i := range n.shards {
 		if n.shards[i].busy.Load() {
@@ -244,9 +245,9 @@ func (n *Node) busy(v *view) bool {
 		slices.ContainsFunc(v.sorted, func(p *peer) bool { return len(p.unacked) > 0 })
 }
 
-// Flush sends the messages that requests wait for: Asks of this node, and answers to other
-// nodes. The driver calls it after Hurry, and after it has passed all available frames to
-// Receive. So messages that are ready at the same time share a frame, and none of them waits.
+// Flush sends the messages that requests wait for: Asks of this node, and answers to other nodes. The driver calls it when the
+// callback Options.Hurry asks for it, and after it has passed all available frames to Receive. So messages that are ready at
+// the same time share a frame, and none of them waits.
 func (n *Node) Flush(now limit.Instant, out Outbox) {
 	v := n.view.Load()
 	for set := n.urgentShards.Swap(0); set != 0; set &= set - 1 {

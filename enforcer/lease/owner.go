@@ -127,7 +127,8 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 	return true
 }
 
-// findSilentOwners marks owners that have not answered for silentAfter.
+// findSilentOwners marks the peers that have left Asks unanswered for too long. Requests for their counters are then decided
+// standalone.
 func (n *Node) findSilentOwners(now limit.Instant, v *view) {
 	n.stats.Silent = 0
 	for _, p := range v.sorted {
@@ -179,7 +180,7 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 
 // answerAsk applies an Ask to the ledger, and returns the Grant to send. It returns false if this node does not own the
 // counter or does not know the limit yet, or if the Ask is outdated or must wait for recalled tokens. The sender then gets no
-// answer, and asks again.
+// answer, and asks again. from is the sender's node number.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
 	params, rule := n.rateOf(now, id, a)
 	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent

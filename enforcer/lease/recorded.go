@@ -121,7 +121,8 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 }
 
 // forgiveLapsed stops counting the tokens of leases that ended without a report, once the record shows what was really used.
-// That needs all nodes to be reachable and to have sent their cells, and lapseTime to have passed.
+// That needs all nodes to be reachable and to have sent their cells. It also waits a while after the lease has ended, in case
+// its node is cut off and that has not been noticed yet.
 func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
 	l.expireLeases(now)
 	if l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
@@ -148,7 +149,7 @@ func (v *view) reachesAll() bool {
 func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
 
 // lapse charges tokens that a node may or may not have used, such as those of a lease that ended without a report. For a
-// counter with a record the charge is provisional: forgiveLapsed removes it when the real usage is known.
+// counter with a record the charge is provisional: it is removed when the real usage is known.
 func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 	l.charge(now, tokens)
 	if l.rule != nil && tokens > 0 {
@@ -214,9 +215,9 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 	}
 }
 
-// hasUnreported reports whether the node has used tokens that it should report promptly. With a record, the Ask brings the
-// owner the cell that counts them. In a sliding window, tokens count from their report, so a late report makes them expire
-// late. Long leases are exempt: they report when they end.
+// hasUnreported reports whether this node has used leased tokens that the owner needs to hear about soon. That matters in two
+// cases. For a counter with a record, the report also updates the owner's record. For a sliding window, a late report would
+// make the tokens expire late. The result is false for a long lease, which reports only when it ends.
 func (h *holder) hasUnreported() bool {
 	return !h.long && (h.rule != nil || h.params.Slides()) && h.settled > h.reported
 }
@@ -237,9 +238,9 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 	h.rule = rule
 }
 
-// writeAsk adds a holder's next Ask to the frame for the owner, along with this node's undelivered cells of the counter's
-// record. If the cells do not fit, the Ask reports no new usage, so those tokens stay leased until package record delivers the
-// cells.
+// writeAsk adds a holder's next Ask to the frame for the owner, along with the cells of the counter's record that the owner
+// has not acknowledged. If the cells do not fit, the Ask reports no new usage, so those tokens stay leased until package
+// record delivers the cells.
 func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
 	reported := h.reported
 	a = h.newAsk(now)

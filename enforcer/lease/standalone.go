@@ -16,16 +16,17 @@ type standalone struct {
 	reported   limit.Amount // in an Ask that the owner has not answered
 }
 
-// newStandalone returns the bucket for a node in a pool of poolSize nodes, with some tokens in it.
+// newStandalone returns the bucket by which a node decides while it cannot reach the owner. The bucket has 1/poolSize of the
+// rate p, and starts with the given tokens.
 func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.Amount) *standalone {
 	s := &standalone{params: p.Part(poolSize), limit: p}
 	s.state = s.params.Debit(decide.State{}, now, s.params.Burst()-min(s.params.Burst(), tokens))
 	return s
 }
 
-// firstShare returns the initial tokens of a standalone bucket: 1/N of the owner's last known level, in a pool of N nodes. It
-// adds no refill, and caps the result at blindShare, because other nodes may have used the tokens since. If this node has ever
-// learned the level, the cap is at least one token.
+// firstShare returns how many tokens this node starts with when it has to decide without the counter's owner. That is its
+// equal part of the last known level, but capped, because other nodes may have used those tokens since. The cap is its part of
+// a minute's refill or of 1 % of the burst, whichever is more. If the level is known, the cap is at least one token.
 func (n *Node) firstShare(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) limit.Amount {
 	left, known := n.lastLeft(now, sh, h)
 	share := blindShare(h.params, poolSize)
@@ -43,7 +44,8 @@ func blindShare(p *decide.Params, poolSize limit.Amount) limit.Amount {
 	return max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(p), maxShareTime)+.5, float64(burst)))) / poolSize
 }
 
-// charge charges tokens. A negative cost refunds them.
+// charge counts tokens that were admitted without the owner, and remembers them for a later report. A negative cost refunds
+// them.
 func (s *standalone) charge(now limit.Instant, cost limit.Amount) {
 	s.state, s.whole = s.params.Move(s.state, now, cost), s.limit.Move(s.whole, now, cost)
 	s.unreported = max(0, s.unreported.Add(cost))

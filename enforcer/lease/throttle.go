@@ -35,8 +35,9 @@ func (l *ledger) refillShare(demand, totalDemand float64) float64 {
 	return refillRate(l.params) * demand / totalDemand
 }
 
-// allowsLocal reports whether a request at the owner itself may take cost tokens, and counts them if they are rationed.
-// While tokens are scarce, such requests get only their share of the refill, so that they do not starve other nodes.
+// allowsLocal reports whether a request at the owner itself may take cost tokens, and counts them if they are rationed. While
+// the bucket is nearly empty and demand exceeds the refill, such requests get only their share of the refill, so that they do
+// not starve other nodes.
 func (l *ledger) allowsLocal(now limit.Instant, left, cost limit.Amount) bool {
 	f := &l.throttle
 	localDemand := l.localDemand.rate(now)

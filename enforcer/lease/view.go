@@ -75,7 +75,8 @@ type view struct {
 	poolSize limit.Amount // expected number of nodes, at least 1
 }
 
-// ownership returns the state of a partition.
+// ownership returns this node's role for a partition of the keys. The node owns it, is waiting to take it over (awaited), is
+// handing it over (leaving), or none of these (foreign).
 func (n *Node) ownership(v *view, partition uint16) ownership {
 	switch owner, _ := v.table.At(partition); {
 	case v.owned.Has(partition):

@@ -74,7 +74,7 @@ const (
 )
 
 // drain calls send for each counter that has a message pending, and returns the keys to try again later. To save CPU, it stops
-// once maxBlocked counters have met a full send window. The unvisited keys then come first in the returned slice.
+// once too many counters have met a full send window. The unvisited keys then come first in the returned slice.
 func drain(queue []limit.Key, send func(limit.Key) progress) []limit.Key {
 	kept := 0
 	skipped := 0

@@ -29,8 +29,9 @@ const (
 	microsecond = limit.Millisecond / 1000
 )
 
-// setAside encodes the used tokens that a counter has set aside since its limit was lowered, or returns 0 if there are none.
-// The result is not a duration: frames have no field for these tokens, so they travel in windowState.subWindowLeft.
+// setAside encodes the used tokens that no longer fit a counter since its limit was lowered, but count again if it is raised.
+// It returns 0 if there are none. The result is not a duration: frames have no field for these tokens, so they travel in
+// windowState.subWindowLeft.
 func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 	code := p.AsideCode(s, now)
 	if code == 0 {
@@ -43,8 +44,8 @@ func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 // arrive in the next. The receiver must then not count the old window's usage in the new one.
 func edge(p *decide.Params) limit.Span { return min(p.Per()/4, Term) }
 
-// endsIn returns the time left in a fixed window, if the window may end while a ledger is on its way to another node (see
-// edge). Otherwise it returns 0.
+// endsIn returns the time left in a fixed window, if the window may end while a ledger is on its way to another node.
+// Otherwise it returns 0.
 func endsIn(p *decide.Params, now limit.Instant) limit.Span {
 	if end := p.WindowEnd(now); end <= now.Add(edge(p)) {
 		return max(end.Sub(now), microsecond)

@@ -32,7 +32,8 @@ type Balance struct {
 	watch   stopwatch
 }
 
-// Step implements Operation. Only the Waiter of the first step is woken.
+// Step fetches the accounts' records and slot counts from other enforcers, and fills in b.Result once all have arrived. It
+// returns ErrNoBalance if a count cannot be determined. Only the Waiter of the first step is woken.
 func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	if !b.watch.running {
 		b.watch.start(now)
@@ -74,20 +75,21 @@ func (b *Balance) fetchSlots(now limit.Instant, w Waiter) hold.Result {
 	return all
 }
 
-// Timeout implements Operation.
+// Timeout returns how much longer to wait for the counts of other enforcers.
 func (b *Balance) Timeout(now limit.Instant) limit.Span { return b.watch.remaining(now, updateTimeout) }
 
-// Expire implements Operation.
+// Expire stops waiting for other enforcers. It fills in b.Result if all counts have arrived, and otherwise returns
+// ErrNoBalance.
 func (b *Balance) Expire(now limit.Instant) error {
 	_, err := b.Step(now, nil)
 	return err
 }
 
-// Cancel implements Operation. There is nothing to undo.
+// Cancel does nothing, because reading a balance leaves nothing to undo.
 func (*Balance) Cancel(limit.Instant) {}
 
-// Balances returns the balances of the limits that apply to a request. It charges nothing, and records no call. Its
-// errors are ErrUnknownDomain, ErrNoBalance, errNoTable and ErrCallerLeft.
+// Balances returns the balances of the limits that apply to a request. It charges nothing, and records no call. It fails with
+// ErrUnknownDomain, ErrNoBalance or ErrCallerLeft, or if a lookup table is not loaded.
 func (f *Frontend) Balances(req *request.Request) ([]request.Balance, error) {
 	accounts, known, lacksTable := f.Engine.AccountsAt(f.Runner.now(), req)
 	if !known {

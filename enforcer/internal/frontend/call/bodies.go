@@ -276,7 +276,7 @@ func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody 
 }
 
 // Response reads the next chunk of the response for a model's usage, and returns the bytes to forward, and whether they differ
-// from the chunk. The result next is Forward, or Deny if a WebSocket must be closed.
+// from the chunk. The result next is Forward, or Deny if a WebSocket must be closed. Set end for the last chunk.
 func (b *Bodies) Response(chunk []byte, end bool) (out []byte, changed bool, next Action) {
 	switch {
 	case b.Model == nil:

@@ -27,14 +27,15 @@ func canHold(length int64, headers request.Lookup) bool {
 // HoldsRequest reports whether the proxy must keep the headers and the body until the second decision.
 func (b *Bodies) HoldsRequest() bool { return b.awaited && b.held }
 
-// ReadsRequest reports whether the body of the request must pass through Request.
+// ReadsRequest reports whether the front end must keep passing the request body to Bodies.Request, because it is not fully
+// checked yet or belongs to a WebSocket.
 func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.IsSocket() }
 
-// IsSocket reports whether the request opens a WebSocket that a limit follows. b may be nil.
+// IsSocket reports whether the request opens a WebSocket whose messages a limit reads for a model's usage. b may be nil.
 func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket && b.Model != nil }
 
-// unchecked reports whether the rest of the request body still has to be intercepted: the second decision is outstanding, a
-// denied body is being discarded, or the scan for an enforced limit's fields is incomplete.
+// unchecked reports whether the rest of the request body still has to be intercepted. It does while the second decision is
+// outstanding, a denied body is being discarded, or the scan for an enforced limit's fields is incomplete.
 func (b *Bodies) unchecked() bool {
 	return b.awaited || b.Discards() || b.reader != nil && !b.fields.Complete()
 }
@@ -152,7 +153,8 @@ func (b *Bodies) Trailers() Action {
 	return next
 }
 
-// readFields scans a chunk of the request for the fields that limits read, and reports whether the second decision is due.
+// readFields scans a chunk of the request for the fields that limits read, and reports whether the second decision is due. Set
+// end for the last chunk.
 func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
 	b.fields.Write(chunk)
 	if end {

@@ -60,7 +60,8 @@ func (b *Bodies) noteUnread() {
 	}
 }
 
-// charge charges one of the responses on a WebSocket.
+// charge charges the usage of one model response on a WebSocket to each limit that reads usage. The holds stay open for
+// further responses.
 func (b *Bodies) charge(resp *request.Response) {
 	f := b.first.frontend
 	for _, h := range b.usageHolds() {
@@ -116,7 +117,8 @@ type settleDeferred struct {
 	watch   stopwatch
 }
 
-// Step implements Operation.
+// Step replaces the estimates of a background response by its real cost. If this node lacks an estimate, it fetches the record
+// from other enforcers, and is pending until they answer.
 func (s *settleDeferred) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	if !s.watch.running {
 		s.watch.start(now)
@@ -137,16 +139,16 @@ func (s *settleDeferred) settle(now limit.Instant) {
 	s.holds = slices.DeleteFunc(s.holds, func(h engine.ResponseHold) bool { return s.engine.SettleDeferred(now, &h, s.resp) })
 }
 
-// Timeout implements Operation.
+// Timeout returns how much longer to wait for the records of other enforcers.
 func (s *settleDeferred) Timeout(now limit.Instant) limit.Span {
 	return s.watch.remaining(now, updateTimeout)
 }
 
-// Expire implements Operation.
+// Expire stops waiting for records, and settles the estimates that have arrived. The others stay charged.
 func (s *settleDeferred) Expire(now limit.Instant) error {
 	_, err := s.Step(now, nil)
 	return err
 }
 
-// Cancel implements Operation. There is nothing to undo.
+// Cancel does nothing, because there is nothing to undo.
 func (*settleDeferred) Cancel(limit.Instant) {}

@@ -47,7 +47,8 @@ func (c *Check) timing() Timing {
 	return Timing{Began: c.watch.began, Peers: max(0, c.stepped.Sub(c.watch.began)-c.turn.Waited)}
 }
 
-// Step implements Operation.
+// Step tries to decide the request, and fills in c.Answer. It is pending while the request waits for an owner or in a queue; w
+// is then woken for the next step. The error is always nil.
 func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	pending = c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), w)
 	c.noteAnswer(now, pending)
@@ -90,17 +91,17 @@ func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
 	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
 }
 
-// noteAnswer tells the engine if an owner was slow to answer this request, so that later requests wait longer before giving up on
-// owners.
+// noteAnswer tells the engine if an owner was slow to answer this request, so that later requests wait longer before giving up
+// on owners. It does nothing while the request is pending.
 func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 	if !pending && c.watch.remaining(now, c.turn.Waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
 		c.Engine.NoteSlowAnswer(now)
 	}
 }
 
-// Timeout implements Operation. A request waits for lease.Patience. While the pool hands over counters,
-// it keeps waiting in steps of that length, up to handOverTimeout, and while owners are busy up to
-// busyTimeout. The time in which it waits its turn comes on top. It never waits beyond its caller's deadline.
+// Timeout returns how much longer the request may wait. An owner normally gets lease.Patience to answer. That is extended step
+// by step, up to a maximum, while the pool hands over counters or owners are busy. Time spent in queues comes on top. The
+// request never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if c.turn.Waits() {
 		return max(c.turn.Left(now), c.remaining(now, lease.Patience))
@@ -122,14 +123,14 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 	return min(c.remaining(now, max(0, longest)), lease.Patience)
 }
 
-// Expire implements Operation.
+// Expire decides the request now, without waiting any longer for owners or for its turn. It always returns nil.
 func (c *Check) Expire(now limit.Instant) error {
 	c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), c.lastWaiter(now))
 	c.endTurn(now, false)
 	return nil
 }
 
-// Cancel implements Operation. The outcome is request.Abandoned.
+// Cancel takes a request whose caller has left out of any queue, and sets its outcome to request.Abandoned.
 func (c *Check) Cancel(now limit.Instant) {
 	c.watch.start(now) // the caller may have left before the first step
 	c.stepped = now
@@ -154,7 +155,7 @@ func (c *Check) callerTimeout() limit.Span {
 	return timeout - min(returnTime, timeout/returnDivisor)
 }
 
-// lastWaiter returns the Waiter for the final attempt, when the owner has not answered. It is nil, which denies the request,
+// lastWaiter returns the Waiter for the last attempt, when the owner has not answered. It is nil, which denies the request,
 // after a full wait of lease.Patience. After a shorter wait it is lease.GivesUp, which lets the limit's onUnreachable decide.
 func (c *Check) lastWaiter(now limit.Instant) Waiter {
 	if c.callerTimeout() < lease.Patience || c.watch.remaining(now, lease.Patience) > 0 {

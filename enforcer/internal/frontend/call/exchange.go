@@ -50,8 +50,8 @@ type Exchange struct {
 	ended    bool
 }
 
-// Open decides a request like Decide, for a front end that sees the response. The request also takes slots, and reserves
-// an estimate of each response cost. Its other costs are final.
+// Open decides a request like Decide, for a front end that sees the response. The request also takes slots, and reserves an
+// estimate of each response cost. Its other costs are charged at once, and are not settled later.
 //
 // If the request has nothing to end, Open returns nil, and does not allocate memory. Otherwise the Exchange is renewed until
 // End, and req must stay valid until then. So must ans, if the Exchange has Bodies.
@@ -188,7 +188,7 @@ func union(a, b request.Needs) request.Needs {
 	return request.Needs{Headers: a.Headers || b.Headers, Trailers: a.Trailers || b.Trailers, Usage: cmp.Or(a.Usage, b.Usage), End: a.End || b.End}
 }
 
-// ReadsRequest reports whether the request must stay valid until End.
+// ReadsRequest reports whether a limit will read the request again, so that the front end must keep it valid until End.
 func (x *Exchange) ReadsRequest() bool { return x.bodies != nil || x.holds.ReadsRequest() }
 
 // KeepAlive renews the holds until the Exchange ends, or until stop is set. The argument stop may be nil.
@@ -219,8 +219,8 @@ func (x *Exchange) renew(holds Holds, timeout limit.Span, stop *atomic.Bool) {
 	}))
 }
 
-// scheduleRenewal resets the timer x.renewals[at] to fire after pause. It returns false, and does nothing, if the Exchange has
-// ended.
+// scheduleRenewal schedules the next renewal of some of the holds after pause. at is the index of their timer. It returns
+// false, and does nothing, if the Exchange has ended.
 func (x *Exchange) scheduleRenewal(at int, pause time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

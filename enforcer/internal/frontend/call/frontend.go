@@ -56,15 +56,16 @@ const slotTimeout = 5 * limit.Second
 
 var pendingPool = sync.Pool{New: func() any { return new(Pending) }}
 
-// Decide decides a request. If another enforcer owns a counter, Decide waits for its answer, see
-// Check. It does not allocate memory.
+// Decide decides a request. If another enforcer owns a counter, Decide waits for its answer until a timeout. It does not
+// allocate memory.
 func (f *Frontend) Decide(req *request.Request, ans *request.Answer) {
 	if p := f.Begin(req, ans); p != nil {
 		f.Finish(p)
 	}
 }
 
-// Begin is the part of Decide that does not wait for other enforcers. It returns nil if the request is decided.
+// Begin starts to decide a request without waiting for other enforcers. It returns nil if the request is decided. Otherwise
+// pass the result to Finish.
 func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
 	if f.decideDirectly(req, ans) {
 		return nil
@@ -139,7 +140,8 @@ func (f *Frontend) ReturnSlots(handle string) {
 	}
 }
 
-// decideDirectly decides a request without an Operation, unless some limit may have to wait.
+// decideDirectly is the fast path for policies that never make a request wait: it calls the engine, and records the decision.
+// It returns false, and decides nothing, if any limit may need to wait or the caller has left.
 func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (decided bool) {
 	if f.Engine.MayWait() {
 		return false

@@ -25,13 +25,14 @@ type hitWaiter struct {
 	next     Waiter
 }
 
-// Wake implements Waiter.
+// Wake notes that the owners of the hit counts have answered, and wakes the waiting call.
 func (w *hitWaiter) Wake() {
 	w.answered.Store(true)
 	w.next.Wake()
 }
 
-// Step implements Operation. Only the Waiter of the first step is woken.
+// Step counts the call's hits the first time, and is then pending until their owners have answered. Only the Waiter of the
+// first step is woken.
 func (t *CountHits) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	if t.watch.running {
 		return !t.waiter.answered.Load(), nil
@@ -42,16 +43,16 @@ func (t *CountHits) Step(now limit.Instant, w Waiter) (pending bool, err error) 
 	return t.Tallies.Begin(now, &t.Call), nil
 }
 
-// Timeout implements Operation.
+// Timeout returns how much longer to wait for the owners of the hit counts.
 func (t *CountHits) Timeout(now limit.Instant) limit.Span {
 	return t.watch.remaining(now, hitcount.Patience)
 }
 
-// Expire implements Operation. Hits without an answer are counted at this node.
+// Expire stops waiting for the owners. Hits without an answer are counted at this node.
 func (t *CountHits) Expire(limit.Instant) error {
 	t.Tallies.Finish(&t.Call)
 	return nil
 }
 
-// Cancel implements Operation. Hits that were already sent stay counted.
+// Cancel ends a call whose caller has left. Hits that were already sent stay counted.
 func (t *CountHits) Cancel(limit.Instant) { t.Tallies.Finish(&t.Call) }

@@ -63,7 +63,8 @@ func (h Holds) split() (slots, tokens Holds) {
 	return Holds{slots: h.slots}, Holds{tokens: h.tokens, tickets: h.tickets}
 }
 
-// handleOf returns the handle of a granted reservation.
+// handleOf encodes the holds of a granted reservation as the text that its caller sends back to settle them. Tickets and
+// response holds are signed, so that the caller cannot change them.
 func handleOf(e *engine.Engine, r *engine.Reservation) string {
 	tickets := r.Tickets()
 	responses := r.ResponseHolds()

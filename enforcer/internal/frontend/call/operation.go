@@ -55,7 +55,7 @@ type stopwatch struct {
 	running bool
 }
 
-// start does nothing if the stopwatch is already running.
+// start begins measuring at now, unless the stopwatch is already running.
 func (s *stopwatch) start(now limit.Instant) {
 	if !s.running {
 		s.began = now

@@ -2,8 +2,8 @@ package call
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
-// Renew renews the holds once, and returns the time until the next renewal is due. It replaces KeepAlive in virtual time,
-// and does not wait for other enforcers.
+// Renew renews the holds once, and returns the time until the next renewal is due. Simulations call it instead of KeepAlive,
+// which needs real timers. It does not wait for other enforcers.
 func (x *Exchange) Renew() (pause limit.Span) {
 	pause = limit.Forever
 	if x.second != nil {

@@ -23,7 +23,8 @@ type Reserve struct {
 	waited limit.Span
 }
 
-// Step implements Operation.
+// Step tries to decide the request, and to take its slots and reserve its tokens. It is pending while the request waits for an
+// owner or in a queue; w is then woken for the next step. It returns an error if there is no room for the holds.
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.Reservation.Turn = r.start(now)
 	r.Reservation.WantsTickets = true
@@ -47,20 +48,20 @@ func SetUnavailable(req *request.Request, ans *request.Answer) {
 }
 
 // deniesAfter reports whether a reservation that failed with err must deny its request as unavailable, because a front end
-// might ignore the error and admit it. That applies if there is no memory for holds, if a response cost would go uncharged, or
-// if the request has a route, whose limits could otherwise disable those of its Gateway.
+// might ignore the error and admit it. That applies if there is no memory for holds, or if a response cost would go uncharged.
+// It also applies to a request with a route, whose limits could otherwise disable those of its Gateway.
 func (r *Reserve) deniesAfter(err error) bool {
 	return errors.Is(err, engine.ErrTooManyHolds) || r.Request.Attached() || r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0
 }
 
-// Expire implements Operation.
+// Expire decides the reservation now, without waiting any longer for owners or for its turn.
 func (r *Reserve) Expire(now limit.Instant) error {
 	_, err := r.Step(now, r.lastWaiter(now))
 	return err
 }
 
-// Cancel implements Operation. An owner may already have granted a slot or tokens, and only a
-// decision finds them. So Cancel decides a pending request, and returns whatever it got.
+// Cancel undoes a reservation whose caller has left. An owner may already have granted a slot or tokens, and only a decision
+// finds them. So Cancel decides a pending request, and gives back whatever it got.
 func (r *Reserve) Cancel(now limit.Instant) {
 	r.leave(now)
 	if r.watch.running {

@@ -119,7 +119,7 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 }
 
 // admit decides whether a pending call may go on waiting. It cancels a queued call if the enforcer is draining, and expires
-// any other call if maxWaiting calls already wait.
+// any other call if too many calls already wait.
 func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err error) {
 	c.runner = r
 	queued := c.waitsItsTurn()
@@ -161,7 +161,7 @@ func (r *Runner) Run(caller request.Caller, op Operation) error {
 	return r.Wait(&c)
 }
 
-// Start is the part of Run that does not wait for other enforcers. If the call is pending, pass it to Wait.
+// Start makes the first attempt at a call, without waiting for other enforcers. If the call is pending, pass it to Wait.
 func (r *Runner) Start(c *Call) (pending bool, err error) {
 	r.Yield()
 	w := r.waiters.Get().(*waiter)
@@ -218,7 +218,7 @@ func (w *waiter) clear() {
 	}
 }
 
-// Wake implements Waiter.
+// Wake signals the goroutine that waits for the call to try again. It never blocks.
 func (w *waiter) Wake() {
 	select {
 	case w.woken <- struct{}{}:

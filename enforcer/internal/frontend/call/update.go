@@ -125,7 +125,8 @@ func (u *Update) deferCosts(now limit.Instant, holds []engine.ResponseHold, id s
 	}
 }
 
-// Step implements Operation.
+// Step sends the settlement or renewal for each hold, and collects the answers. It is pending while another node still has to
+// answer; w is then woken for the next step.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
 	pending = u.locate(now, w)
@@ -144,10 +145,11 @@ func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	return false, cmp.Or(err, u.errorOfOwners())
 }
 
-// Timeout implements Operation.
+// Timeout returns how much longer to wait for other nodes to confirm the settlement or renewal.
 func (u *Update) Timeout(now limit.Instant) limit.Span { return u.watch.remaining(now, updateTimeout) }
 
-// Expire implements Operation. The engine keeps trying, so the update may still take effect.
+// Expire stops waiting, and returns an error if the update has failed or is unconfirmed. The engine keeps trying, so the
+// update may still take effect.
 func (u *Update) Expire(now limit.Instant) error {
 	_, err := u.Step(now, nil)
 	return err
@@ -160,8 +162,7 @@ func (u *Update) Send(now limit.Instant) { _ = u.Expire(now) }
 // each ticket, whether the hold is still in its record or has moved to package hold.
 func (u *Update) mustWait() bool { return len(u.toLocate) > 0 }
 
-// Cancel implements Operation. The update is still sent, because the cost is real even if the
-// caller has left.
+// Cancel stops waiting for the result. The update is still sent, because the cost is real even if the caller has left.
 func (u *Update) Cancel(now limit.Instant) { u.Send(now) }
 
 func errorOf(op hold.Op, result hold.Result) error {

@@ -30,8 +30,8 @@ func Combine(copies ...[]byte) (b []byte, records int, err error) {
 	return b, len(all), nil
 }
 
-// Split calls f for each group in encoded records. A group is some entries of one record, and is valid input for Restore by
-// itself. A large record has several groups.
+// Split calls f for each piece of the encoded records in b. A piece, or group, has entries of one record, and is valid input
+// for Restore by itself. A large record has several pieces.
 func Split(b []byte, f func(key limit.Key, group []byte)) error {
 	return decodeGroups(b, func(key limit.Key, _ entries, group []byte) { f(key, group) })
 }

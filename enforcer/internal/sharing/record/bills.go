@@ -95,7 +95,8 @@ func (rs entries) withoutBills() entries {
 }
 
 // dropBills frees the entries that count only for the bill, which no checkpoint replaces. It removes those of a time slice
-// once they cannot change and the database has them. Above maxBills, it removes the older half in any case.
+// once they cannot change and the database has them. If there are too many, it removes the older half in any case, so usage
+// that is not stored yet may go unbilled.
 func (n *Node) dropBills(now limit.Instant, r *record) {
 	if !slices.ContainsFunc(r.entries, onlyBills) {
 		return

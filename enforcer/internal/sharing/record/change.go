@@ -24,7 +24,7 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 }
 
 // cellsBeginAt returns the earliest start time that a cell may have to take new usage. An older cell is covered by a reset or
-// a checkpoint, or was closed by CloseCells, so tokens added to it might not count.
+// a checkpoint, or was closed when a limit began to have records, so tokens added to it might not count.
 func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
 	if rule.OnlyBills() {
 		return r.entries.resetAt()
@@ -125,8 +125,8 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 	return changed
 }
 
-// correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell
-// no longer adds to the level.
+// correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell no longer
+// adds to the level. c is that cell, and from is the number of the peer that sent it.
 func (n *Node) correctWriter(sh *shard, r *record, c *entry, from int32) {
 	if p := n.peer(from); p != nil && p.writer == c.writer {
 		p.enqueue(sh, r, 0, false)

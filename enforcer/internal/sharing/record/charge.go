@@ -27,7 +27,7 @@ type Charge struct {
 	taken, onlyBilled limit.Amount
 }
 
-// Incurred reports whether the cost is already incurred, so that it must be charged even if no tokens are left.
+// Incurred reports whether the cost is for work that is already done, so that it must be charged even if no tokens are left.
 func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
 
 // decide sets c.Admitted and c.Reading from the counter's state before the charge. The argument withheld is the number of
@@ -94,10 +94,11 @@ func (r *record) cold(now limit.Instant, v *view) bool {
 	return v.nodes > 1 && (age < coldTime || age < maxColdTime && !r.answered && !v.owns(r.key))
 }
 
-// Peek is a dry run of Take: it sets c.Admitted and c.Reading from this node's copy of the record, and charges nothing.
+// Peek checks whether c would be admitted. It sets c.Admitted and c.Reading from this node's copy of the record, and charges
+// nothing.
 func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.Key, c.Rule), 0) }
 
-// Undo reverts Take, because another limit has denied the request.
+// Undo reverts the charge, hold or refund that Take made for c, because another limit has denied the request.
 func (n *Node) Undo(now limit.Instant, c *Charge) {
 	n.Release(now, c.Hold, 0)
 	n.Revert(now, c.Key, c.Rule, c.taken)
@@ -143,7 +144,8 @@ func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens l
 }
 
 // refundable returns the most tokens that a refund may give back: those that the counter has used. Open holds do not count,
-// because a refund of their tokens would outlast them, and pay for later requests. The record must come from Node.use.
+// because a refund of their tokens would outlast them, and pay for later requests. The record must come from Node.use, which
+// updates its cached level.
 func (n *Node) refundable(now limit.Instant, r *record, rule *Rule) limit.Amount {
 	l := r.cached
 	if l.validUntil != limit.Never {
@@ -187,12 +189,14 @@ func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount)
 }
 
 // DeferRefund remembers a refund that exceeds the usage known here, because another node may just have charged those tokens.
-// The refund is applied if that usage arrives within refundTime. The caller must already have subtracted it with Bill.
+// The refund is applied if that usage arrives soon, and is dropped otherwise. The caller must already have subtracted it from
+// the client's bill.
 func (n *Node) DeferRefund(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
 	n.ifActive(key, func(_ *shard, r *record) { r.deferRefund(now, rule, tokens) })
 }
 
-// CancelRefund takes tokens off the refund that DeferRefund has left pending, for a request that is being undone.
+// CancelRefund reduces a refund that is still waiting for other nodes' usage to arrive, because the request that made it is
+// being undone.
 func (n *Node) CancelRefund(key limit.Key, tokens limit.Amount) {
 	n.ifActive(key, func(_ *shard, r *record) {
 		if r.refund != nil {

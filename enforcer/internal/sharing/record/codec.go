@@ -134,7 +134,8 @@ func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) 
 	return b, nil
 }
 
-// appendGroups appends all wanted entries, in as many groups as they need.
+// appendGroups encodes the entries of a record, and appends them to b, split into groups that each fit into a frame. It skips
+// entries that wanted rejects; a nil wanted accepts all.
 func appendGroups(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) []byte {
 	for len(rs) > 0 {
 		start := len(b)

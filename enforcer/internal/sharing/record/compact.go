@@ -28,8 +28,8 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 }
 
 // horizon returns the cutoff for a checkpoint: entries that began earlier may be replaced. It returns 0 if none is old enough.
-// Set complete if this node has all but the last few seconds of entries; a crowded record is then compacted sooner. Above
-// maxEntries, the cutoff covers the older half regardless of age.
+// Set complete if this node has all but the last few seconds of entries; a record with many entries is then compacted sooner.
+// If a record exceeds the maximum size, the cutoff covers the older half regardless of age.
 func (rs entries) horizon(now limit.Instant, complete bool) (before limit.Instant) {
 	cells := rs[rs.firstCell():].withoutBills()
 	if len(cells) > maxEntries {

@@ -20,8 +20,8 @@ type census struct {
 	last    atomic.Pointer[map[*memquota.Limit]*Count]
 }
 
-// add counts the record at a position of a shard for the sweep's current pass. It only samples a large limit, because finding
-// the owner of each record would be most of the sweep's work.
+// add counts one record toward the per-limit statistics of the sweep's current pass. slot is the record's index in the shard.
+// A limit with very many records is only sampled, because finding each record's owner would be most of the sweep's work.
 func (c *census) add(v *view, sh *shard, slot int) {
 	const sampleFrom, samplePart = 100_000, 16
 	part := sh.memoryAt(slot)
@@ -45,8 +45,8 @@ func (c *census) finishRound() {
 	c.current = map[*memquota.Limit]*Count{}
 }
 
-// Counts returns the number of records with usage, by limit ID. Above maxCounted records, the numbers are estimates: they
-// include records without usage, and Owned is extrapolated from the last sweep.
+// Counts returns the number of records with usage, by limit ID. For a large table, the numbers are estimates: they include
+// records without usage, and Owned is extrapolated from the last sweep.
 func (n *Node) Counts() map[uint64]Count {
 	if n.Len() <= maxCounted {
 		return n.CountAll()

@@ -39,7 +39,8 @@ type Watch struct {
 	first    int // in Found
 }
 
-// FindCrossings checks the wanted records of one shard, and adds each usage threshold that they have reached to w.Found.
+// FindCrossings checks the wanted records of shard number part, and adds each usage threshold that they have reached to
+// w.Found.
 func (n *Node) FindCrossings(w *Watch, part int, wanted func(limit.Key) bool) {
 	if len(w.Thresholds) == 0 {
 		return
@@ -66,10 +67,11 @@ func (w *Watch) check(r *record, own *OwnRules) {
 	}
 }
 
-// observe adds the notification thresholds that level l has reached to w.Found. It runs after each step in the replay of a
-// record. It first applies the refunds that l lacks: the argument refunded (0 or negative), and those of cells that had begun
-// by then but are still to be replayed (later). Cells do not say when a refund was made, and missing a notification for
-// refunded usage is better than sending a wrong one.
+// observe adds the notification thresholds that level l has reached to w.Found. It runs after each entry while a record's
+// level is computed.
+//
+// It first subtracts the refunds that l lacks: refunded (0 or negative), and those in any of the remaining cells (later) that
+// had already begun. Cells do not say when a refund was made, and missing a notification is better than sending a wrong one.
 func (w *Watch) observe(l level, refunded limit.Amount, later []use) {
 	p := &l.rule.Params
 	if !p.IsFixed() || !l.rule.IsLong() { // such as an override, or an earlier version of the limit

@@ -75,9 +75,9 @@ func (n *Node) listChange(sh *shard, r *record) {
 	}
 }
 
-// TakeChanges appends the entries of one shard that have changed since the last call, as rows for the database. It omits
-// entries that came from the database or from the record's owner. So both the writer of an entry and the owner store it, in
-// case one of them fails. It also adds to w the usage thresholds reached by the changed records that this node owns.
+// TakeChanges appends the entries of shard number part that have changed since the last call, as rows for the database. It
+// omits entries that came from the database or from the record's owner. So both the writer of an entry and the owner store it,
+// in case one of them fails. It also adds to w the usage thresholds reached by the changed records that this node owns.
 func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh := &n.shards[part]
 	v := n.view.Load()
@@ -104,8 +104,9 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	return out
 }
 
-// appendUnexported appends the entries of a record that have changed since the last TakeChanges. It omits those that came
-// from the database, or from another node that owns the record and so stores them itself.
+// appendUnexported appends the entries of a record that have changed since the last TakeChanges. It omits those that came from
+// the database, or from another node that owns the record and so stores them itself. owner is the node number of the record's
+// owner.
 func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
 	for i := range r.entries {
 		if c := &r.entries[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
@@ -116,7 +117,7 @@ func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
 }
 
 // keepChanges saves the unstored changes of a billed record that is about to be evicted, so that TakeChanges still passes them
-// to the database. If entries may be lost anyway, the owner counts that in Unwritten.
+// to the database. If entries may be lost anyway, the owner counts a possible loss of billed usage.
 func (n *Node) keepChanges(sh *shard, r *record) {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() {
@@ -132,7 +133,7 @@ func (n *Node) keepChanges(sh *shard, r *record) {
 	}
 }
 
-// Export appends to out a database row for each entry in one shard, changed or not, whose key wanted accepts.
+// Export appends to out a database row for each entry in shard number part, changed or not, whose key wanted accepts.
 func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	sh := &n.shards[part]
 	sh.mu.Lock()
@@ -227,8 +228,8 @@ func (rs entries) billed() bool {
 }
 
 // storedUntil returns the time to use in place of now when deciding whether the entries of a record are old enough to go. It
-// lags for a billed record: the database must get the entries before a checkpoint replaces them, and the checkpoint must wait
-// for the entries of other pools, or it would hide them.
+// lags for a billed record, because the database must get the entries before a checkpoint replaces them. The checkpoint must
+// also wait for the entries of other pools, or it would hide them.
 func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() || len(r.entries) > maxUnstoredEntries {
@@ -241,8 +242,8 @@ func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	return min(max(until, now.Add(-maxOutage)), now).Add(-repairTime)
 }
 
-// noteUnwritten counts a possible loss of billed usage in Unwritten. That applies when the owner has to drop old entries while
-// the database is behind, because the record has grown too large or the outage has lasted too long.
+// noteUnwritten counts a possible loss of billed usage for the statistics. That applies when the owner has to drop old entries
+// while the database is behind, because the record has grown too large or the outage has lasted too long.
 func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	s := n.stored.Load()
 	if s == nil || !r.entries.billed() || !n.view.Load().owns(r.key) {

@@ -24,7 +24,8 @@ func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tok
 }
 
 // scheduleMerged sets when to forward newly merged entries to the nodes that need them. Entries from the owner are not
-// forwarded. At the owner, it also adds tokens admitted beyond a Gossip limit to the statistics.
+// forwarded. At the owner, it also adds tokens admitted beyond a Gossip limit to the statistics. tokens is the rough size of
+// the change, and from is its source: a peer's number, self or database.
 func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount, from int32) {
 	v := n.view.Load()
 	switch owner, backup := v.table.Owner(r.key); {
@@ -47,14 +48,14 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 	}
 }
 
-// concernsOthers reports whether the owner must act on a change although the backup already has it: other nodes may need the
-// settlement of a hold, or the level has moved enough to make leases outdated.
+// concernsOthers reports whether the owner must act on a change although the backup already has it. It must if other nodes may
+// need the settlement of a hold, or the level has moved enough to make leases outdated.
 func (n *Node) concernsOthers(now limit.Instant, r *record, rule *Rule) bool {
 	return r.holding || len(r.copies) > 0 || rule.Exact && n.untoldReaches(now, r, leasedPart)
 }
 
 // dueAt returns when to send a record's change to other nodes. Delayed sends are rounded to common times, so that many changes
-// share a frame.
+// share a frame. An urgent change goes out at once, unless the record was just sent.
 func (r *record) dueAt(now limit.Instant, rule *Rule, urgent bool) limit.Instant {
 	delay := min(routineDelay, max(rule.sliceLength(), urgentDelay))
 	switch {
@@ -74,7 +75,8 @@ func nextMultiple(after limit.Instant, of limit.Span) limit.Instant {
 	return after.Add(of - limit.Span(after)%of)
 }
 
-// left returns the tokens that are left, at least 0.
+// left returns how many tokens a counter has left by this node's copy of its record. It returns 0 for an overdrawn counter or
+// an empty record.
 func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 	l := n.read(now, r)
 	if l.rule == nil {
@@ -179,7 +181,7 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 	n.lowerDueAt(int64(next))
 }
 
-// queue works out which peers need a record's latest changes, and schedules a delivery to each of them.
+// queue works out which peers need a record's latest changes, and schedules sending them to each.
 func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	ownerNumber, backupNumber := v.table.Owner(r.key)
 	owner, backup := n.peer(ownerNumber), n.peer(backupNumber)
@@ -221,8 +223,8 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 }
 
-// tellLeases reports an Exact counter to package lease, through TakeKnown, once it has changed by 1/leasedPart of the tokens
-// left. Its leases are then based on an outdated level.
+// tellLeases flags an Exact counter for package lease once it has changed by a large part of the tokens left, because its
+// leases are then based on an outdated level. TakeKnown returns the flagged keys.
 func (n *Node) tellLeases(now limit.Instant, r *record) {
 	if len(r.entries) > 0 && r.entries.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
 		r.untold = 0

@@ -74,7 +74,7 @@ func (r *entry) openHolds() []hold {
 	return r.holds
 }
 
-// hold returns an open hold of a cell, or nil.
+// hold returns the hold with the given number in cell r, or nil if the cell does not list it.
 func (r *entry) hold(number uint32) *hold {
 	holds := r.openHolds()
 	if i, ok := slices.BinarySearchFunc(holds, number, func(h hold, n uint32) int { return cmp.Compare(h.number, n) }); ok {
@@ -83,7 +83,8 @@ func (r *entry) hold(number uint32) *hold {
 	return nil
 }
 
-// absorbed reports whether a cell already contains the real cost of a hold.
+// absorbed reports whether cell r has already replaced the hold with the given number by its real cost, so that the hold's
+// receipt is no longer needed.
 func (r *entry) absorbed(number uint32) bool { return number <= r.version && r.hold(number) == nil }
 
 func (r *entry) net() limit.Amount { return r.charged.Sub(r.refunded) }
@@ -203,7 +204,8 @@ func (rs entries) resetAt() limit.Instant {
 	return 0
 }
 
-// firstCell returns the position after the reset and the checkpoints.
+// firstCell returns the index at which the cells and receipts begin, or len(rs) if there are none. The reset and the
+// checkpoints are sorted before them.
 func (rs entries) firstCell() (i int) {
 	for i < len(rs) && rs[i].kind < cell {
 		i++

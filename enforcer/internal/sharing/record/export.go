@@ -68,7 +68,7 @@ type OpenHold struct {
 	Kept   limit.Amount // stays charged if it is never settled
 }
 
-// AppendData appends the Data of a Row in the form that Load and MergeStored take.
+// AppendData appends a database row's key and encoded entry (Row.Data) to b, in the format that Load and MergeStored read.
 func AppendData(b []byte, key limit.Key, data []byte) []byte {
 	return append(wire.AppendKey(b, key), data...)
 }

@@ -114,7 +114,8 @@ func (f *frame) decode(d *decoder, b []byte) error {
 	return nil
 }
 
-// Receive implements pool.Protocol.
+// Receive handles a frame from the peer at the address from: it merges the entries, answers queries, and notes
+// acknowledgements. It returns an error, and ignores the frame, if that is malformed or does not come from a current peer.
 func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Outbox) error {
 	f := &n.received
 	p := n.byAddr[from]

@@ -41,7 +41,7 @@ func (t *Ticket) Lapsed(now limit.Instant) bool {
 // AppendTicket appends the binary form of a ticket.
 func AppendTicket(b []byte, t *Ticket) []byte { return appendGroups(b, t.Key, entries{t.receipt}, nil) }
 
-// ParseTickets reverses AppendTicket, for any number of tickets.
+// ParseTickets decodes a sequence of tickets written by AppendTicket. It returns ErrMalformed for invalid bytes.
 func ParseTickets(b []byte) (all []Ticket, err error) {
 	var d decoder
 	for r := wire.NewReader(b); r.Len() > 0; {
@@ -116,10 +116,11 @@ func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
 	})
 }
 
-// Defer charges an estimate that any node can later replace, if it knows the name. It returns false if the name is in use.
+// Defer charges an estimate for work that goes on after its request, such as a model's background response. name identifies
+// the work, so that any node can settle it later. It returns false if the name is in use.
 //
-// The estimate is an expired hold that stays charged, in a cell whose writer is the name. So other nodes treat it like
-// the hold of a process that has died.
+// The estimate is an expired hold that stays charged, in a cell whose writer is the name. So other nodes treat it like the
+// hold of a process that has died.
 func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, estimate limit.Amount) bool {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -134,8 +135,8 @@ func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, 
 	return n.merge(now, sh, r, entries{c}, self)
 }
 
-// Deferred returns a ticket to settle the estimate that Defer has charged under a name. It returns nil if this node's copy of
-// the record lacks that estimate.
+// Deferred returns a ticket to settle the estimate that Defer has charged for the background work identified by name. It
+// returns nil if this node's copy of the record lacks that estimate.
 func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
 	n.inspect(key, func(_ *shard, r *record) {
 		for i := range r.entries {
@@ -165,7 +166,7 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 
 // Settle replaces a hold by its real cost, even after its deadline. If a hold is settled more than once, the earliest call
 // wins, by the clocks of the nodes that were called; on a tie, the higher cost does. But once the hold's writer has folded a
-// cost into its cell, that cost is final.
+// cost into its cell, that cost can no longer change.
 //
 // The returned Query is done when a second node has the receipt. isNew is false if this node already knew that the hold was
 // settled.
@@ -206,9 +207,9 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in entry, w Waiter
 	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
 }
 
-// absorb makes a settlement final: it replaces the hold in this process's cell by the cost from the given receipt, and drops
-// the receipt. It ignores renewals, and holds of other processes. The argument tokens is the rough size of the change, which
-// decides how soon it is sent.
+// absorb makes a settlement permanent: it replaces the hold in this process's cell by the cost from the given receipt, and
+// drops the receipt. It ignores renewals, and holds of other processes. The argument tokens is the rough size of the change,
+// which decides how soon it is sent.
 func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens limit.Amount) {
 	c := r.entries.sibling(in, 0)
 	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
@@ -226,9 +227,9 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens
 // otherPoolsTime is how long a settlement takes at most from another pool to the writer of its hold, without faults.
 const otherPoolsTime = 2 * limit.Second
 
-// awaitsOtherPools reports whether it is too early to make the settlement of a Global limit final. The first settlement must
-// win, and an earlier one may still arrive from another pool. A cell that is full of holds does not wait, so that a busy
-// client needs no more entries.
+// awaitsOtherPools reports whether it is too early to fold the settlement of a Global limit into its cell, which cannot be
+// undone. The first settlement must win, and an earlier one may still arrive from another pool. A cell that is full of holds
+// does not wait, so that a busy client needs no more entries.
 func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *entry) bool {
 	s := n.stored.Load()
 	if s == nil || !s.Shared || !s.GlobalLimits[in.rule.Limit] || now.Sub(in.time) >= otherPoolsTime {
@@ -288,8 +289,8 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 }
 
 // OwnedHolds returns the open holds of the records that this node owns, so that the engine can move them when a limit loses
-// its records. With onlyOwn, it returns only those that this process has made. It omits holds that are older than a
-// checkpoint of Raise, because an earlier rollback has already moved them.
+// its records. With onlyOwn, it returns only those that this process has made. It omits holds that are older than the latest
+// checkpoint, because they were already moved when the limit last lost its records.
 func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 	v := n.view.Load()
 	for i := range n.shards {

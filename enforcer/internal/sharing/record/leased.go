@@ -8,8 +8,8 @@ import (
 // Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
-// AddLeased records tokens that were taken from a lease, as a hold if h is not nil. It delays sending the change by
-// leaseWait, so that package lease can carry it to the owner with its own report, see AppendUndelivered.
+// AddLeased records tokens that were taken from a lease, as a hold if h is not nil. It briefly delays sending the change, so
+// that package lease can carry it to the owner with its own report.
 func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -59,7 +59,8 @@ func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 	})
 }
 
-// Merge adds entries that a peer has sent in a frame of another protocol.
+// Merge adds the encoded entries in b, which a peer has sent in a frame of another protocol, to this node's records. from is
+// the peer's node number.
 func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key

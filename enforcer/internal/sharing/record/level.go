@@ -203,9 +203,9 @@ func (r *reading) refundEarly(refunded limit.Amount) (rest limit.Amount) {
 	return refunded + taken
 }
 
-// finishSlice applies the refunds of a time slice, which are negative, and caps the client's debt at Rule.mostUsed. The
-// excess is set aside, not forgotten, and counts again under a larger quota: it may come from a settlement, or from a time
-// when that quota was in force.
+// finishSlice applies the refunds of a time slice, which are negative, and caps the client's debt at what it must repay under
+// its rule. The excess is set aside, not forgotten, and counts again under a larger quota: it may come from a settlement, or
+// from a time when that quota was in force.
 func (r *reading) finishSlice(end limit.Instant, refunded limit.Amount) {
 	p := &r.rule.Params
 	r.state = p.Move(r.state, r.at, refunded)

@@ -104,7 +104,8 @@ func New(o Options) *Node {
 	return n
 }
 
-// writerOf returns the number that identifies the cells of a process.
+// writerOf returns the ID that marks the cells written by one process. incarnation identifies the start of the node, so a
+// restarted node gets a new ID.
 func writerOf(name limit.NodeID, incarnation uint64) uint64 { return incarnation ^ ring.Hash(name) }
 
 // Clear removes all records, because a new hash seed changes their keys.
@@ -122,14 +123,15 @@ func (n *Node) Clear() {
 	}
 }
 
-// CloseCells makes this process write further usage to new cells. Call it when a limit begins to have records: nodes are
-// about to write checkpoints with Raise, which would hide usage added to older cells.
+// CloseCells makes this process write further usage to new cells. Call it when a limit begins to have records: nodes are about
+// to write its earlier usage as checkpoints, which would hide usage added to older cells.
 func (n *Node) CloseCells(now limit.Instant) { n.cellsFrom.Store(int64(now)) }
 
 // Len returns the number of records.
 func (n *Node) Len() int { return int(n.count.Load()) }
 
-// Tick implements pool.Protocol.
+// Tick does the periodic work: it resends lost frames, sweeps the records, and sends what is due. It returns the longest time
+// until the next call.
 func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	n.tickAt.Store(0) // requests need not wake the driver now
 	n.watchPauses(now)
@@ -149,7 +151,7 @@ func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	return next
 }
 
-// Flush implements pool.Protocol.
+// Flush sends peers everything that is due: changed entries, queries, Sync messages and acknowledgements.
 func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	v := n.view.Load()
 	n.queueDue(now, v)
@@ -174,10 +176,12 @@ func (n *Node) needTick(by limit.Instant) {
 	}
 }
 
-// HasWaiters implements pool.Protocol.
+// HasWaiters reports whether requests may be waiting for frames, here or at a peer. It assumes so for a second after this node
+// has worked on a Query.
 func (n *Node) HasWaiters(now limit.Instant) bool { return now.Sub(n.queries.lastAt) < limit.Second }
 
-// Status implements pool.Protocol.
+// Status reports whether this node has received its records from its peers (Joined), and whether it has nothing left to send,
+// so that it may stop (Drained).
 func (n *Node) Status() pool.Status {
 	drained := limit.Instant(n.dueAt.Load()) == limit.Never && len(n.queries.list) == 0 && !slices.ContainsFunc(n.peers, (*peer).busy)
 	return pool.Status{Joined: n.synced, Drained: drained}

@@ -87,7 +87,8 @@ func (p *packedRecords) at(place uint32) (whole []byte, rest unpacker) {
 	return whole, unpacker{bytes: whole[length:]}
 }
 
-// free marks the bytes of a record as unused.
+// free releases the packed record at the byte offset place, and its references to rules and writers. The space is reclaimed
+// later.
 func (p *packedRecords) free(place uint32) {
 	whole, u := p.at(place)
 	for range u.uvarint() {

@@ -58,7 +58,8 @@ type answerParts struct {
 	total     int      // 0 until the last position has arrived
 }
 
-// add notes that one message of a multi-part Answer has arrived, and reports whether all of them have.
+// add notes that one message of a multi-part Answer has arrived, and reports whether all of them have. position is the
+// message's index in the Answer, and last is set for the last message.
 func (a *answerParts) add(position uint64, last bool) (complete bool) {
 	if i, found := slices.BinarySearch(a.positions, position); !found {
 		a.positions = slices.Insert(a.positions, i, position)
@@ -138,8 +139,8 @@ func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since lim
 	return r.confirmation.Result() == Done
 }
 
-// TakeKnown returns and clears the keys that package lease should look at again: those whose records Known has finished
-// fetching, and those of Exact counters whose level has changed much.
+// TakeKnown returns and clears the keys that package lease should look at again. They are those whose records this node has
+// finished fetching as their new owner, and those of Exact counters whose level has changed much.
 func (n *Node) TakeKnown() []limit.Key {
 	known := n.queries.known
 	n.queries.known = nil

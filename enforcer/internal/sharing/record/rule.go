@@ -7,8 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Covers reports whether a limit needs records: it takes over a minute to refill, has charge: Always, or uses a feature that
-// only records support (a strict window, a very large quota, or its own start day or time zone).
+// Covers reports whether a limit needs records. It does if it takes over a minute to refill, or has charge: Always. So does a
+// limit with a strict window, a very large quota, or its own start day or time zone, which only records support.
 func Covers(p *decide.Params) bool {
 	return p.Period() > limit.Minute || p.ChargesAlways() || isExtended(p)
 }
@@ -16,8 +16,8 @@ func Covers(p *decide.Params) bool {
 // extendedRevision is the first revision of the protocols whose nodes can read all rules, see pool.Member.
 const extendedRevision = 4
 
-// isExtended reports whether a rate has a feature that nodes before extendedRevision cannot decode: a strict window, a very
-// large quota, or its own start day or time zone.
+// isExtended reports whether a rate has a feature that nodes of older releases cannot decode: a strict window, a very large
+// quota, or its own start day or time zone.
 func isExtended(p *decide.Params) bool {
 	return p.Algorithm() == decide.Strict || p.Requests() > decide.MaxRequests || hasOwnStart(p)
 }
@@ -57,7 +57,7 @@ func (r *Rule) readableBy(p *peer) bool {
 }
 
 // maxCount returns the most tokens that one entry may have charged or refunded. The bound is lower for rules that older nodes
-// can read, because those nodes reject more than maxTokens.
+// can read, because those nodes reject larger counts.
 func (r *Rule) maxCount() limit.Amount {
 	if isExtended(&r.Params) {
 		return maxExtendedTokens

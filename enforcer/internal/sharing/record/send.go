@@ -77,8 +77,8 @@ func (p *peer) awaitsHandOver() bool {
 	return p.scan.running || slices.ContainsFunc(p.unacked, func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) })
 }
 
-// oldest returns the number of the oldest delivery that the peer has not acknowledged, or the next unused number if there is
-// none.
+// oldest returns the sequence number of the oldest record update that the peer has not acknowledged, whether queued or sent.
+// If there is none, it returns the next unused number.
 func (p *peer) oldest() uint64 {
 	oldest := p.enqueued + 1
 	for _, d := range p.queue {
@@ -92,9 +92,9 @@ func (p *peer) oldest() uint64 {
 	return oldest
 }
 
-// enqueue schedules sending the peer the entries of r that have changed since the given stamp. If asks is set, the peer is
-// asked for its entries in return. Once the backlog is long, deliveries of the same record are merged to bound it. The returned
-// pointer to the scheduled delivery is valid until the next call. The lock of the record must be held.
+// enqueue schedules sending the peer the entries of r that have changed since the given stamp (after). If asks is set, the
+// peer is asked for its entries in return. Once the backlog is long, updates of the same record are merged to bound it. The
+// returned pointer to the scheduled delivery is valid until the next call. The lock of the record must be held.
 func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
 	at, waits := p.queued[r]
 	if !waits {
@@ -113,8 +113,8 @@ func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery 
 	return d
 }
 
-// release stops counting a delivery as in flight. If it was the record's last one and is acknowledged, all changes sent so
-// far count as delivered. The lock of the record must be held.
+// release notes that a record update to a peer is no longer in flight; acknowledged says whether it arrived. If it did, and no
+// other update of the record is in flight, all changes sent so far count as received. The lock of the record must be held.
 func (d *delivery) release(acknowledged bool) {
 	if !d.tracked {
 		return
@@ -140,7 +140,8 @@ func (n *Node) releaseAll(now limit.Instant, deliveries []delivery, acknowledged
 	}
 }
 
-// abandon ends the deliveries to peers that have gone. If such a peer returns, it gets a hand-over.
+// abandon gives up the queued and unacknowledged record updates for those peers in old that are no longer in the view. If such
+// a peer returns, a hand-over sends it the records that it needs.
 func (n *Node) abandon(now limit.Instant, old []*peer) {
 	for _, p := range old {
 		if n.peer(p.Number) == p {
@@ -168,8 +169,8 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 	}
 }
 
-// resendLost queues the deliveries of lost frames again. A large record is in several consecutive frames, and is
-// queued only once for all of them. Otherwise each retransmission would multiply the frames.
+// resendLost queues record updates again if the peer has not acknowledged their frames in time. A large record is in several
+// consecutive frames, and is queued only once for all of them. Otherwise each retransmission would multiply the frames.
 func (n *Node) resendLost(now limit.Instant, p *peer) {
 	var previous delivery
 	for timeout := p.backoff.Timeout(now, ackTimeout); len(p.unacked) > 0 && now.Sub(p.unacked[0].sentAt) > timeout; {
@@ -228,8 +229,8 @@ func (n *Node) sendEntries(now limit.Instant, v *view, p *peer, out pool.Outbox)
 	n.scan(now, v, p, out)
 }
 
-// scan continues a hand-over: it checks up to scanBatch more records, and sends those that the peer needs. It stops early if
-// too many frames are unacknowledged.
+// scan continues a hand-over: it checks the next batch of records, and sends those that the peer needs. It stops early if too
+// many frames are unacknowledged.
 func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	s := &p.scan
 	for budget := scanBatch; s.running && budget > 0 && len(p.unacked) < scanWindow; {
@@ -271,7 +272,8 @@ func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
 	return nil
 }
 
-// deliver puts the entries of a delivery into frames. The lock of the record must be held.
+// deliver writes the entries of d's record that the peer may lack into the frames for that peer. The lock of the record must
+// be held.
 func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out pool.Outbox) {
 	isNews := func(r *entry) bool { return r.isNews(p, d.after) }
 	for rest, first := d.entries, true; first || len(rest) > 0; first = false {

@@ -62,8 +62,8 @@ func (l *level) noteHiddenUses(uses []use) {
 const hiddenTime = limit.Minute
 
 // hides reports whether a later cell with another start day hides c from the database, which takes the start day from the
-// newest cell. New usage then needs a new cell. It returns false until c is older than hiddenTime or the later cell's window
-// has ended.
+// newest cell. New usage then needs a new cell. To limit the number of cells, it returns false while c is at most a minute
+// old, unless the later cell's window has ended.
 func (rs entries) hides(now limit.Instant, c *entry) bool {
 	if c.rule.Params.Calendar() == 0 {
 		return false

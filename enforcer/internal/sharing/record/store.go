@@ -47,7 +47,7 @@ func (s *store) len() int { return len(s.slots) }
 
 func (s *store) keyAt(i int) limit.Key { return s.slots[i].key }
 
-// slotOf returns the position of a key in s.slots, or -1.
+// slotOf returns the position of a key's record in the store, or -1 if there is none.
 func (s *store) slotOf(key limit.Key) int { return s.index.Find(key, s.keyAt) }
 
 // find returns the record of a key, or nil. It unpacks the record, so the caller may change it.
@@ -146,14 +146,14 @@ func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 	return startOf(s.slots[i].checkSecond), s.slots[i].epoch
 }
 
-// atRest reports whether a record can be packed to save memory: it has entries, is inactive, and is not waiting to be stored or
-// to have its holds counted.
+// atRest reports whether a record can be packed to save memory: it has entries, is not in use, and is not waiting to be stored
+// or to have its holds counted.
 func (r *record) atRest() bool {
 	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
 }
 
-// pack encodes a record as bytes to save memory, unless it is empty, active, or listed for further work. The caller must not
-// use r afterwards, because another record may reuse the object.
+// pack encodes a record as bytes to save memory, unless it is empty, in use, or waiting to be stored or to have its holds
+// counted. The caller must not use r afterwards, because another record may reuse the object.
 func (s *store) pack(r *record) {
 	if !r.atRest() {
 		return
@@ -183,7 +183,8 @@ func (s *store) newRecord() *record {
 	return r
 }
 
-// newActivity returns zeroed state for a record that becomes active. It reuses a spare object if there is one.
+// newActivity returns a zeroed activity: the extra state that a record needs while it is in use or being sent. It reuses a
+// spare object if there is one.
 func (s *store) newActivity() *activity {
 	last := len(s.spareActivities) - 1
 	if last < 0 {
@@ -194,7 +195,7 @@ func (s *store) newActivity() *activity {
 	return a
 }
 
-// dropActivity makes a record inactive, and keeps the memory of its activity for reuse.
+// dropActivity takes from an idle record the state that it needed while in use, and keeps that memory for reuse.
 func (s *store) dropActivity(r *record) {
 	*r.activity = activity{}
 	s.spareActivities = append(s.spareActivities, r.activity)
@@ -217,7 +218,7 @@ func (s *store) unlistUnpacked(r *record) {
 	s.unpacked = s.unpacked[:last]
 }
 
-// add adds an empty record for a new key.
+// add creates and returns an empty record for a key that is not in the store yet. part is the memory quota of its limit.
 func (s *store) add(key limit.Key, part *memquota.Limit) *record {
 	r := s.newRecord()
 	r.key = key

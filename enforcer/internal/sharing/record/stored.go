@@ -28,7 +28,7 @@ func (n *Node) AppendChanges(b []byte) []byte {
 	return b
 }
 
-// AppendPart encodes all records of one shard, in the form that Load and Restore read, and appends them to b.
+// AppendPart encodes all records of shard number part, in the form that Load and Restore read, and appends them to b.
 func (n *Node) AppendPart(b []byte, part int) []byte {
 	sh := &n.shards[part]
 	sh.mu.Lock()
@@ -60,8 +60,8 @@ func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool
 	})
 }
 
-// Restore merges entries from a backup, and sends them to their keepers. It returns how many groups of entries had
-// anything new. After an error, a part of the entries may be merged.
+// Restore merges entries from a backup, and sends them to their keepers. It returns how many records gained something new; a
+// large record may count more than once. After an error, a part of the entries may be merged.
 func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 	err = n.eachGroup(now, b, nil, func(sh *shard, r *record, in entries) {
 		if n.merge(now, sh, r, in, self) {
@@ -113,8 +113,7 @@ type Summary struct {
 	Written bool // it has a cell of this process
 }
 
-// All yields the records whose counters are not full. It copies one part at a time, so it holds no lock while it
-// yields.
+// All yields the records whose counters are not full. It copies one shard at a time, so it holds no lock while it yields.
 func (n *Node) All(now limit.Instant) iter.Seq[Summary] {
 	return n.AllOf(now, func(uint64) bool { return true })
 }

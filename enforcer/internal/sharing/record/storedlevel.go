@@ -47,7 +47,9 @@ type LevelChange struct {
 	Used   limit.Amount
 }
 
-// Apply updates a stored Level, which may be the zero value, in the way that c.Source says.
+// Apply merges a change into l, the level that storage keeps for a counter. l may be the zero value. The effect depends on
+// c.Source. An Estimated level counts only if it has fewer tokens left. A Known one replaces all of l, and one from the owner
+// replaces l.State. A Charged change adds to l.Unshared, the tokens used here that l.State lacks.
 func (l *Level) Apply(c *LevelChange) {
 	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
 	l.Local = c.Local
@@ -78,7 +80,7 @@ func (l *Level) Lower(o *Level) {
 }
 
 // advance moves l forward to now, and converts it to rule. The argument used is the client's usage at all enforcers, or 0 if
-// unknown. The higher that usage, the less of a bucket's refill goes to l.Unshared.
+// unknown. The higher that usage, the less of a bucket's refill goes to l.Unshared, the tokens used here that l.State lacks.
 func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	now = max(now, l.At)
 	if l.Rule != nil {
@@ -91,7 +93,8 @@ func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	l.At = now
 }
 
-// UnsharedAt returns how many of the tokens in l.Unshared have not refilled by now, if the client has used nothing since.
+// UnsharedAt returns how much of this enforcer's usage still has to be added to the stored state at now. That is l.Unshared
+// less what has refilled, assuming that the client has used nothing since.
 func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
 	p := &l.Rule.Params
 	tokens := limit.Amount(math.Round(l.Unshared))
@@ -102,9 +105,9 @@ func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
 	return left
 }
 
-// unsharedAt estimates how many tokens of l.Unshared still count now, for a client that keeps sending requests. The argument
-// used is the client's usage at all enforcers, or 0 if unknown: a bucket's refill is split among enforcers by their usage. A
-// sliding window's tokens are assumed to be evenly spread.
+// unsharedAt estimates how much of the usage that l.State lacks (l.Unshared) still counts now, for a client that keeps sending
+// requests. The argument used is the client's usage at all enforcers, or 0 if unknown: a bucket's refill is split among
+// enforcers by their usage. A sliding window's tokens are assumed to be evenly spread.
 func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
 	p := &l.Rule.Params
 	periods := float64(now.Sub(l.At)) / float64(p.Per())
@@ -147,7 +150,7 @@ func flagIf(set bool, flag byte) byte {
 	return 0
 }
 
-// DecodeLevels reverses any number of calls of AppendLevel.
+// DecodeLevels calls f with each key and Level in b, as written by AppendLevel. It stops with ErrMalformed at invalid bytes.
 func DecodeLevels(b []byte, f func(limit.Key, Level)) error {
 	var d decoder
 	for r := wire.NewReader(b); r.Len() > 0; {

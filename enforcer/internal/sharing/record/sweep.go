@@ -13,7 +13,7 @@ type sweeper struct {
 }
 
 // sweep does the periodic upkeep, shard by shard to spread the work. It asks owners again for the usage that pending refunds
-// wait for, packs idle records, counts the holds once a second, and visits each record once in sweepTime to compact or delete
+// wait for, packs idle records, and counts the holds once a second. It also visits each record in turn, to compact or delete
 // it.
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper

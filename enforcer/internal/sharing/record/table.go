@@ -119,7 +119,8 @@ func (n *Node) inspect(key limit.Key, f func(*shard, *record)) {
 	}
 }
 
-// ifActive calls f with the record of a key under the lock of its shard, but only if the record is active.
+// ifActive calls f with the record of a key under the lock of its shard, but only if the record is active: recently used, or
+// being sent to a peer.
 func (n *Node) ifActive(key limit.Key, f func(*shard, *record)) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -204,13 +205,13 @@ func (n *Node) usedPart(now limit.Instant, r *record) float64 {
 	return float64(l.rule.Params.Used(l.state, now)) / float64(l.rule.Params.Burst())
 }
 
-// quiet reports whether a record has no unsent changes, unacknowledged deliveries or pending refund.
+// quiet reports whether a record has no unfinished work: all its changes are sent and acknowledged, and no refund is pending.
 func (r *record) quiet() bool {
 	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
 }
 
-// activate makes a record active: it attaches the state needed to use and replicate it. The existing entries count as
-// delivered, because a hand-over sends any that are not.
+// activate makes a record active: it attaches the state needed to use and replicate it. The existing entries are treated as
+// already sent, because a hand-over sends any that a peer lacks.
 func (sh *shard) activate(r *record) {
 	if r.activity == nil {
 		r.activity = sh.newActivity()
@@ -218,8 +219,7 @@ func (sh *shard) activate(r *record) {
 	}
 }
 
-// needsActivity reports whether a record must stay active: it was used within activeTime, or has unfinished work with other
-// nodes.
+// needsActivity reports whether a record must stay active: it was used recently, or has unfinished work with other nodes.
 func (r *record) needsActivity(now limit.Instant) bool {
 	return r.activity != nil && (!r.quiet() || len(r.copies) > 0 || now.Sub(r.usedAt) < activeTime)
 }

@@ -39,7 +39,8 @@ func (r *Rule) refill() refill {
 	return f
 }
 
-// NewOwnRules returns the OwnRules with the rules of all Global limits and their overrides.
+// NewOwnRules builds the set by which this pool tells its own versions of Global limits from those of other pools. Pass the
+// rules of all Global limits and their overrides. It returns nil if there are none.
 func NewOwnRules(rules []*Rule) *OwnRules {
 	if len(rules) == 0 {
 		return nil
@@ -61,16 +62,18 @@ func (f refill) anyDay() refill {
 	return f
 }
 
-// has reports whether r matches this pool's version of a Global limit. With per-client rates, any quota and start day match.
+// has reports whether r is one of the rules that this pool has configured for its Global limits. Other pools on the same
+// database may write entries under a different rate for the same limit. If each client has its own rate, the comparison
+// ignores the quota and the start day.
 func (o *OwnRules) has(r *Rule) bool { return o.codes[r.code] || o.perClient[r.refill().anyDay()] }
 
 // SetOwnRules sets this pool's rules for its Global limits, so that the node can recognize entries that other pools have
 // written under a different version of a limit.
 func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
 
-// keeps reports whether a replay should keep the rule current (which may be nil) instead of switching to an entry's rule,
-// next. It keeps this pool's rule if next is another pool's version of the limit, because switching could refill tokens early.
-// A version that only has a higher quota cannot do that, so the replay switches to it.
+// keeps reports whether to stay with the rule current, which may be nil, when computing a level reaches an entry with the rule
+// next. It stays with this pool's rule if next is another pool's version of the limit, because switching could refill tokens
+// early. A version that only has a higher quota cannot do that, so the result is then false.
 func (o *OwnRules) keeps(current, next *Rule) bool {
 	if current == nil || current.Params == next.Params || o.has(next) {
 		return false
@@ -119,10 +122,9 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	return counted
 }
 
-// beginOwnCell keeps a replay from adopting another pool's version of a limit while this pool's version was already in use.
-// Call it before counting u, a cell under the other version. If one of this pool's cells began before u's last request, it
-// switches l to that cell's rule. The last argument lists the cells still to be replayed; they end after u, but may have begun
-// earlier.
+// beginOwnCell switches level l to this pool's rule before u, a cell with another pool's version of the limit, is counted. It
+// does so only if this pool's rule was already in use: one of its cells began before u's last request. Otherwise l is
+// unchanged. later lists the cells still to be counted, which end after u but may have begun earlier.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
 		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {

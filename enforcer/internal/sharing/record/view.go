@@ -38,7 +38,8 @@ func (v *view) keeps(k limit.Key) bool {
 	return owner == self || backup == self
 }
 
-// SetView implements pool.Protocol. Pass pool.Alone while any node runs a release that does not support records.
+// SetView replaces the view of the pool, and starts sending records to their new owners and backups. Pass pool.Alone while any
+// node runs a release that does not support records.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
 	old := n.view.Load()
@@ -147,7 +148,7 @@ func (n *Node) greetAgain(now limit.Instant, old, next *view) {
 	}
 }
 
-// resendActive sends the entries of active records again if their owner has changed. The old one may have crashed
+// resendActive sends the entries of recently used records again if their owner has changed. The old one may have crashed
 // before it passed them on.
 func (n *Node) resendActive(now limit.Instant, old, next *view) {
 	for i := range n.shards {
