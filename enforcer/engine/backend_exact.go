@@ -81,6 +81,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 	}
 	if waits && admits {
 		b.refund(now, s, true)
+		b.keepForRetry(now, s)
 		return outcomePending
 	}
 	for i := range s.exact {
@@ -170,7 +171,19 @@ func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (wait
 		}
 		waits = waits || x.Outcome == lease.Pending
 	}
+	if waits {
+		b.keepForRetry(now, s)
+	}
 	return waits
+}
+
+// keepForRetry keeps the answers that a waiting request has got for a cost of 0, so that its next attempt need not ask again.
+func (b exactBackend) keepForRetry(now limit.Instant, s *scratch) {
+	for i := range s.exact {
+		if x := &s.exact[i]; x.Cost == 0 {
+			b.lease.KeepForRetry(now, x.ID.Key)
+		}
+	}
 }
 
 func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {

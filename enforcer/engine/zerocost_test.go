@@ -1,10 +1,12 @@
 package engine_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -49,5 +51,28 @@ func TestAReservationOfZeroChargesCostExpressions(t *testing.T) {
 	_, err := e.Reserve(start, req, &ans, &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute}, nil)
 	if err != nil || ans.Verdict.Remaining != 9 {
 		t.Errorf("%d requests are left, want 9: %v", ans.Verdict.Remaining, err)
+	}
+}
+
+// The answers of the two owners arrive at different times.
+func TestACostOfZeroPassesTwoExactQuotas(t *testing.T) {
+	first := window(policy.FixedWindow, "Exact", policy.Rate{Requests: 1000, Per: "Month"})
+	second := first
+	second.Name = "second"
+	p := newPool(t, 1, 3, sim.Link{Min: limit.Millisecond / 10, Max: limit.Millisecond}, compile(t, first, second))
+	p.useCurrentRevision()
+	admitted := 0
+	for i := range 30 {
+		req := client(fmt.Sprint("client-", i))
+		req.Cost = 0
+		p.askAndWait(0, req, func(ans *request.Answer, _ limit.Span) {
+			if ans.Outcome == request.Admitted && ans.Verdict.Remaining == 1000 {
+				admitted++
+			}
+		})
+		p.Run(100 * limit.Millisecond)
+	}
+	if admitted != 30 {
+		t.Errorf("%d of 30 requests are admitted with their whole quota", admitted)
 	}
 }

@@ -165,8 +165,8 @@ func (n *Node) askAgain(a *pendingAsk) {
 	n.asks.relist(a)
 }
 
-// receiveTurn handles an owner's Turn by scheduling the Ask with the given number to be sent again. If round differs from the
-// Ask's round, the Turn is stale and has no effect. The result is false only if the Ask is no longer waiting.
+// receiveTurn schedules the queued Ask with this number to be sent again, as its owner's Turn requests. Each such repeat raises
+// Ask.round, so a Turn with another round is stale and ignored. It reports whether the Ask is still waiting.
 func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	a := n.asks.byNumber[number]
 	if a == nil || a.result != Waiting {

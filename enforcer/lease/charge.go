@@ -359,3 +359,18 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	c.recorded = 0
 	c.onlyBilled = 0
 }
+
+// KeepForRetry keeps the token that has admitted a cost of 0, because the request waits for another counter and will come again.
+// Take returns such a token at once, so a request with two counters might never have both.
+func (n *Node) KeepForRetry(now limit.Instant, key limit.Key) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if h := sh.holders.find(key); h != nil && h.unsent > 0 {
+		h.unsent--
+		h.returned--
+		h.left--
+		h.expire(now)
+		sh.trackActive(h)
+	}
+}

@@ -64,6 +64,7 @@ type holder struct {
 	attempts  uint8         // Asks since the last Grant
 	long      bool          // the lease is a long one, see long.go
 	wantsLong bool          // the last request qualifies for a long lease of a counter with a record
+	unsent    uint8         // tokens that requests of cost 0 have returned since the last Ask
 	epoch     uint32        // of the view at the last Ask
 	reported  uint64        // settled, as of the last Ask
 	confirmed uint64        // settled, as of the last Ask with an answer
@@ -126,6 +127,7 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		h.settled += uint64(cost)
 		if cost == 0 && (h.params.ChargesAlways() || h.demand.rate(now) == 0) { // the owner granted the token only for this answer
 			h.returned++
+			h.unsent++
 			h.left++ // so that the answer counts it as remaining
 			h.mustAsk = true
 		}
@@ -272,6 +274,7 @@ func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomi
 	h.granted = held
 	h.settled = 0
 	h.returned = 0
+	h.unsent = 0
 	h.refunded = 0
 	h.owed = h.unconfirmed
 	if h.standalone != nil {
@@ -321,6 +324,7 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 	h.followBurst()
 	h.askedAt = now
 	h.mustAsk = false
+	h.unsent = 0
 	h.reported = h.settled
 	h.unconfirmedAsked = h.unconfirmed
 	h.attempts = min(h.attempts+1, maxAttempts)
@@ -349,6 +353,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	}
 	h.expire(now)
 	h.carried = 0
+	h.unsent = 0 // the Grant may count them as gone
 	askedAt := timeOf(g.Stamp, now)
 	bringsTokens := g.Granted > h.granted // so no newer Grant has arrived
 	h.granted = max(h.granted, g.Granted)

@@ -88,8 +88,8 @@ type versions struct {
 	uncounted limit.Amount // tokens of other versions that were above the quota
 }
 
-// addCheckpoint merges checkpoint c into a level: the state with fewer tokens left wins. If the two have different pools'
-// versions of the limit, they are compared under this pool's rule. The receiver may be nil.
+// addCheckpoint merges checkpoint c into l, the state of the replay so far: the one with fewer tokens left wins. If one has this
+// pool's rule, and that takes precedence, the other is first converted to it. With a nil v, that step is skipped.
 func (v *versions) addCheckpoint(l *level, c *entry) {
 	theirs := level{c.rule, c.state, c.at}
 	switch {
@@ -122,9 +122,9 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 	return counted
 }
 
-// beginOwnCell switches level l to this pool's rule before u, a cell with another pool's version of the limit, is counted. It
-// does so only if this pool's rule was already in use: one of its cells began before u's last request. Otherwise l is
-// unchanged. later lists the cells still to be counted, which end after u but may have begun earlier.
+// beginOwnCell keeps another pool's version of a limit from refilling tokens while this pool's rule was in use. A replay counts
+// cells in the order in which they end, so a cell in later may have begun before u ended. If such a cell has this pool's rule,
+// and that rule takes precedence over u's, l switches to it. Call it before counting u.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
 		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {
