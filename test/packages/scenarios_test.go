@@ -246,4 +246,10 @@ func (s *scene) credentials() {
 	s.start(j).prints("RejectedError")
 	j.tokenFile = file(issuer.Token("shop", "web") + "\n")
 	s.start(j).prints("admitted")
+
+	j.Work = serve(s.t, func(w http.ResponseWriter, _ *http.Request) {
+		_ = os.Remove(j.tokenFile) // the log shows whether that worked
+		fmt.Fprintf(w, `{"response":{"status":200,"headers":{"large":"%070000d"}}}`, 0)
+	})
+	s.start(j).prints("admitted").logsOnce("the last token is used")
 }

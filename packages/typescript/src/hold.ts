@@ -86,7 +86,9 @@ export class Reservation implements Hold {
     const { cost } = this.#settlement;
     const cancels = cost === 0 && this.#call.answer.slotTimeout; // 0 alone would return only the slots
     const onlyCost = cancels ? { cost, cancel: true } : { cost };
-    let result = await this.#update("settle", { ...this.#settlement, ...onlyCost }, patience);
+    let result = await this.#update("settle", { ...this.#settlement, ...onlyCost }, patience).catch(
+      (error) => ({ status: 400, description: String(error) }),
+    );
     if (result.status === 400) {
       this.#warn(`has an invalid report, so only the cost counts: ${result.description}`);
       result = await this.#update("settle", onlyCost, patience); // the slots must return

@@ -3,7 +3,7 @@ import { devNull } from "node:os";
 import { Agent, buildConnector, request } from "undici";
 import { type DeniedError, RejectedError } from "./errors.js";
 import { Line } from "./line.js";
-import { longestTimerMs } from "./time.js";
+import { longestTimerMs, unlessStuck } from "./time.js";
 import type { ClientOptions } from "./types.js";
 
 const maxBody = 64 * 1024; // bytes that an enforcer accepts
@@ -65,6 +65,7 @@ export class Pool {
   readonly #places = new Line(maxParallel);
   readonly #lines = new Map<string, Line>();
   #failuresInARow = 0;
+  #token = "";
 
   constructor(options: ClientOptions) {
     const url = options.url ?? process.env.SLUICE_URL ?? "";
@@ -77,6 +78,7 @@ export class Pool {
     }
     this.#url = url.replace(/\/$/, "");
     this.#tokenFile = options.tokenFile ?? process.env.SLUICE_TOKEN_FILE;
+    if (this.#tokenFile) this.#token = readFileSync(this.#tokenFile, "utf8").trim();
     this.warn = options.warn ?? ((message) => console.warn(`sluice: ${message}`));
     const connector = buildConnector({ ...options.tls, timeout: this.timeoutMs });
     const connect: buildConnector.connector = (target, done) =>
@@ -137,14 +139,12 @@ export class Pool {
     const url = `${this.#url}/v1/${action}/${encodeURIComponent(subject)}`;
     const body = encode(fields);
     const headers: Record<string, string> = { "content-type": "application/json" };
-    if (this.#tokenFile) {
-      headers["sluice-token"] = readFileSync(this.#tokenFile, "utf8").trim(); // the kubelet replaces the file
-    }
+    if (this.#tokenFile) headers["sluice-token"] = this.#currentToken(this.#tokenFile);
     signal?.throwIfAborted();
     const sentAt = performance.now();
     let result: Result;
     try {
-      const response = await request(url, {
+      const sending = request(url, {
         method: "POST",
         headers,
         body,
@@ -153,6 +153,7 @@ export class Pool {
         headersTimeout: Math.ceil(this.timeoutMs + waitMs),
         bodyTimeout: this.timeoutMs,
       });
+      const response = await unlessStuck(sending, 2 * this.timeoutMs + waitMs);
       result = resultOf(response.statusCode, response.headers, await response.body.text());
     } catch (error) {
       signal?.throwIfAborted();
@@ -165,6 +166,16 @@ export class Pool {
     }
     this.#failuresInARow = result.failure && !result.isOwnFault ? this.#failuresInARow + 1 : 0;
     return result;
+  }
+
+  /** Reads the file again, because the kubelet replaces it. */
+  #currentToken(file: string): string {
+    try {
+      this.#token = readFileSync(file, "utf8").trim();
+    } catch (error) {
+      this.warnRarely("cannot read the token file, so the last token is used", String(error));
+    }
+    return this.#token;
   }
 
   warnRarely(message: string, detail: string): void {

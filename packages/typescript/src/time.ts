@@ -34,6 +34,22 @@ export class Backoff {
   }
 }
 
+/** Covers the coarse timers of undici, and lets it read an answer after a stall. */
+const graceMs = 3000;
+
+/**
+ * Rejects if a request outlasts all its timeouts. undici never ends one whose connection closes while it loads
+ * its parser, which happens if the process stalls during its first call.
+ */
+export function unlessStuck<T>(request: Promise<T>, timeoutsMs: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    let timer = globalThis.setTimeout(() => {
+      timer = globalThis.setTimeout(() => reject(new Error("the connection is stuck")), graceMs);
+    }, timeoutsMs);
+    request.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
 const unitsMs: Record<string, number> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, µs: 1e-3, ns: 1e-6 };
 
 /** Returns the milliseconds of a duration such as 1m2.5s. */

@@ -50,6 +50,7 @@ class Pool:
         self.timeout = timeout
         self.failures_in_a_row = 0  # of calls that no enforcer has decided
         self._token_file = token_file or os.environ.get("SLUICE_TOKEN_FILE")
+        self._token = self._read_token()
         self._warned_at: dict[str, float] = {}
 
     def request(self, action: str, subject: str, body: Mapping[str, Any], wait: float = 0) -> httpx.Request:
@@ -57,11 +58,22 @@ class Pool:
         if len(content) > MAX_BODY:  # an enforcer may close the connection, which looks like an outage
             raise RejectedError(f"the call has over {MAX_BODY} bytes: send only what the limits read", 400)
         headers = {"Content-Type": "application/json"}
-        if self._token_file:  # the kubelet replaces the file
-            headers["Sluice-Token"] = Path(self._token_file).read_text(encoding="utf-8-sig").strip()
+        if self._token_file:
+            headers["Sluice-Token"] = self._current_token()
         url = f"{self.url}/v1/{action}/{quote(subject, safe='')}"
         timeouts = httpx.Timeout(self.timeout, read=self.timeout + wait).as_dict()
         return httpx.Request("POST", url, headers=headers, content=content, extensions={"timeout": timeouts})
+
+    def _read_token(self) -> str:
+        return Path(self._token_file).read_text(encoding="utf-8-sig").strip() if self._token_file else ""
+
+    def _current_token(self) -> str:
+        """Reads the file again, because the kubelet replaces it."""
+        try:
+            self._token = self._read_token()
+        except OSError as error:
+            self.warn_rarely("cannot read the token file, so the last token is used", error)
+        return self._token
 
     def warn_rarely(self, message: str, detail: object) -> None:
         now = time.monotonic()

@@ -8,6 +8,7 @@ import httpx
 
 from ._call import Call, Result, describe, log, parse_duration
 from ._decide import Decide
+from ._errors import RejectedError
 
 RENEWALS_PER_LIFETIME = 3  # so that there is time for retries
 SETTLE_PATIENCE = 10.0  # seconds; a pool replaces a crashed enforcer sooner
@@ -118,7 +119,17 @@ class Settle(Call):
         self._body = reservation.settlement | self._cost
 
     def request(self) -> httpx.Request:
-        return self.pool.request("settle", self._reservation.id, self._body)
+        try:
+            return self.pool.request("settle", self._reservation.id, self._body)
+        except (RejectedError, TypeError) as error:
+            self._drop_report(error)
+            return self.pool.request("settle", self._reservation.id, self._body)
+
+    def _drop_report(self, reason: object) -> None:
+        """Falls back to the cost alone, because the slots must return."""
+        domain = self._reservation.call.domain
+        log.warning("a report for %r is invalid, so only the cost counts: %s", domain, reason)
+        self._body = self._cost
 
     def read(self, result: Result) -> float | None:
         domain = self._reservation.call.domain
@@ -126,9 +137,8 @@ class Settle(Call):
         pause = self.backoff() if status >= 500 else None
         if status == 200 or pause is not None:
             return pause
-        if status == 400 and self._body != self._cost:  # the slots must return
-            log.warning("a report for %r is invalid, so only the cost counts: %s", domain, describe(result))
-            self._body = self._cost
+        if status == 400 and self._body != self._cost:
+            self._drop_report(describe(result))
             return 0
         log.warning("cannot settle a hold of %r, so its estimate counts: %s", domain, describe(result))
         return None
