@@ -41,7 +41,7 @@ type Coverage struct {
 
 	expected int               // the largest size that the pool should have had
 	views    map[string][]view // by the address of the enforcer that has logged them
-	unnamed  map[string]bool   // those of these addresses whose lines lack a name, as in release 0.4
+	unnamed  map[string]bool   // the addresses whose lines lack a name, as in release 0.4
 }
 
 // event is the start or the stop of an enforcer. Release 0.4 does not name the one that stops.

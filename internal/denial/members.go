@@ -70,7 +70,7 @@ func (c *Coverage) changes() (arrivals, departures []event) {
 				}
 			}
 			for node := range last.running {
-				if v.running != nil && v.running[node] == "" { // an enforcer that lists nobody may have restarted
+				if v.running != nil && v.running[node] == "" { // an enforcer that lists no member may have restarted
 					left[event{node, v.at}] = true
 				}
 			}

@@ -85,6 +85,10 @@ func holds(c *checker, url string) {
 	c.send(url, 404, call{route: "POST /v1/settle/" + hold[:9], body: cost})
 	c.reserve(url, "misspelled", "")
 
+	hold = c.reserve(url, "jobs", `{"timeout":"1h"}`)
+	c.send(url, 400, call{route: "POST /v1/settle/" + hold, body: `{"cancel":true,"cost":1}`})
+	c.send(url, 200, call{route: "POST /v1/settle/" + hold, body: `{"cancel":true}`})
+
 	hold = c.reserve(url, "searches", `{`+alice+`,"cost":1000000,"timeout":"100ms"}`)
 	enforcertest.Soon(c.t, "the hold to expire", func() error {
 		if balance := fmt.Sprint(c.send(url, 200, call{route: "POST /v1/balance/searches", body: `{` + alice + `}`})); !strings.Contains(balance, "used:0") {

@@ -65,3 +65,11 @@ spec:
   domain: calls
   limits:
   - {name: all, rate: {requests: 1, per: 1h}, onDeny: {format: JSONRPC}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: jobs, namespace: shop}
+spec:
+  domain: jobs
+  limits:
+  - {name: parallel, inFlight: {requests: 10, timeout: 1h}}
