@@ -9,9 +9,12 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// move is a released type that is now an alias of a type in another package. Apidiff does not follow
-// such an alias: it reports each use of the type as a change, and skips its fields and methods.
-type move struct{ released, current *types.Named }
+// move is a released type that is now declared in another package, and keeps its name by an alias. Apidiff does not follow
+// an alias: it reports each use of the type as a change, and skips its fields and methods.
+type move struct {
+	name              string // that programs use
+	released, current *types.Named
+}
 
 type moves []move
 
@@ -23,8 +26,8 @@ func movedTypes(released, current *apidiff.Module) (all moves) {
 	for _, p := range current.Packages {
 		for _, name := range p.Scope().Names() {
 			from, to := structType(scopes[p.Path()], name), structType(p.Scope(), name)
-			if from != nil && to != nil && to.Obj().Pkg() != p {
-				all = append(all, move{from, to})
+			if from != nil && to != nil && from.String() != to.String() {
+				all = append(all, move{name, from, to})
 			}
 		}
 	}
@@ -75,7 +78,9 @@ func (ms moves) explains(message string) bool {
 		return true
 	}
 	for _, m := range ms {
-		if from == to && strings.Contains(from, relative(m.released.String())) {
+		isDeclaration := from == m.released.String() && parts[3] == relative(m.current.String())
+		isUse := from == to && strings.Contains(from, m.name)
+		if isDeclaration || isUse {
 			return true
 		}
 	}
