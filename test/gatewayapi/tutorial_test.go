@@ -1,7 +1,6 @@
 package gatewayapi
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -17,7 +16,7 @@ func TestTutorial(t *testing.T) {
 	w.kubectl("patch", "-n", "sluice-system", "enforcerpool/default", "--type=json", "-p", `[{"op": "remove", "path": "/spec/gateways"}]`)
 	w.kubectl("delete", "-n", "shop", "rolebinding/sluice-hook-writer")
 	reader := guide.Reader{
-		T: t, Stage: w.stage, Path: []string{filepath.Dir(w.cluster.ControlPlane.KubectlPath), os.Getenv("SLUICE_PROGRAMS")},
+		T: t, Stage: w.stage, Path: []string{filepath.Dir(w.cluster.ControlPlane.KubectlPath)},
 		Env: []string{"KUBECONFIG=" + w.cluster.Admin, "KUBECACHEDIR=" + t.TempDir(), "URL=http://" + w.entrances["edge"] + "/catalog"},
 	}
 	reader.Follow(root + "/docs/tutorials/gateway.md")
