@@ -76,7 +76,7 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 }
 
 func (m policyMode) newServers() error {
-	calls := m.newGate()
+	calls := m.newThrottle()
 	m.newExtProc()
 	m.newRLS(calls, nil)
 	m.extProc.Register(m.grpc)

@@ -228,7 +228,7 @@ func (m *dropInMode) newServers() error {
 	})
 	m.loader.Service = service
 	m.reporter.Usage = service.Usage
-	m.newRLS(m.newGate(), service)
+	m.newRLS(m.newThrottle(), service)
 	localOnly := len(o.TLSClientCAFiles) > 0 && !o.TLSPermissive
 	m.http = m.newHTTPServer(nil, dropin.Handler(m.admission("http").Handler(m.withCallHeaders(m.rls)), m.ready, localOnly))
 	m.debug = m.newHTTPServer(nil, service.DebugHandler(localOnly))

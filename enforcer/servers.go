@@ -78,8 +78,8 @@ func (e *Enforcer) newLimits(callers *caller.Frontend) *limitsgrpc.Service {
 	return service
 }
 
-// newGate returns the throttle for all calls. An enforcer without ports never delays a call, which may be on a worker thread of Envoy.
-func (e *Enforcer) newGate() *overload.Throttle {
+// newThrottle returns the throttle for all calls. An enforcer without ports never delays a call, which may be on a worker thread of Envoy.
+func (e *Enforcer) newThrottle() *overload.Throttle {
 	calls := overload.New()
 	if e.listeners.rls != nil || e.listeners.http != nil {
 		e.runner.Yield = calls.Yield
