@@ -140,6 +140,8 @@ func dropOverflow(p *decide.Params, s decide.State, last, now limit.Instant, unc
 	switch {
 	case uncharged <= 0 || p.IdleAt(s) > now:
 		return uncharged
+	case p.IsFixed() && now < p.WindowEnd(last): // it is the first usage of its window
+		return uncharged
 	case p.Algorithm() != decide.Bucket: // the window of the token has ended
 		return 0
 	}

@@ -1,0 +1,22 @@
+package estimate
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Predicted usage arrives in parts of a token. If an empty window dropped them, it would stay empty while clients use it.
+func TestAPartOfATokenCountsUntilItsFixedWindowEnds(t *testing.T) {
+	p, err := decide.FixedWindow(20, limit.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := limit.Instant(100 * limit.Second)
+	for after, want := range map[limit.Span]float64{limit.Second / 2: 0.9, limit.Second: 0} {
+		if got := dropOverflow(&p, decide.State{}, began, began.Add(after), 0.9); got != want {
+			t.Errorf("after %v, %v tokens count, want %v", after.Duration(), got, want)
+		}
+	}
+}
