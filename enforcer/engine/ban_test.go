@@ -278,10 +278,14 @@ func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
 	denials := 0
 	for seed := range uint64(20) {
 		l := banning([]string{policy.TokenBucket, policy.FixedWindow}[seed%2], "Exact")
-		l.Rate = policy.Rate{Requests: 40, Per: "24h"}
+		l.Rate = policy.Rate{Requests: 400, Per: "24h"}
 		p := newBanningPool(t, seed, 3, l)
-		for i := range 39 {
-			p.askAndWait(i/13, client("a"), func(ans *request.Answer, _ limit.Span) {
+		for i := range 101 {
+			req := client("a")
+			if i == 100 { // it goes to another node, and needs all but one of the remaining tokens
+				req.Cost = 299
+			}
+			p.askAndWait(i/100, req, func(ans *request.Answer, _ limit.Span) {
 				if ans.Outcome == request.Denied {
 					denials++
 				}
