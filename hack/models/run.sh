@@ -15,12 +15,11 @@ if [[ ${1-} == --help || ${1-} == -h ]]; then
   exit 0
 fi
 
-checkers=$root/test/openapi/tools/requirements.txt
-versions=$(cat requirements.txt "$checkers" && python3 --version)
+versions=$(cat requirements.txt && python3 --version)
 if [[ $versions != "$(cat "$out/versions" 2>/dev/null)" ]]; then
   rm -rf "$out"
   PIP_ROOT_USER_ACTION=ignore python3 -m pip install -q --disable-pip-version-check --no-deps --no-compile \
-    --target "$out/python" -r requirements.txt -r "$checkers"
+    --target "$out/python" -r requirements.txt
   printf '%s\n' "$versions" >"$out/versions"
 fi
 
