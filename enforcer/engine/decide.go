@@ -58,7 +58,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		return false
 	}
 	ans.KnownDomain = true
-	if domain.EnforcesHeaders() && refuseConflict(domain, req, ans) {
+	if headers := headersToCompare(domain, req); headers != nil && refuseConflict(domain, headers, ans) {
 		return false
 	}
 	failed := 0
@@ -144,7 +144,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	ans.KnownDomain = true
-	if refuseConflict(domain, req, ans) {
+	if headers := headersToCompare(domain, req); headers != nil && refuseConflict(domain, headers, ans) {
 		return nil
 	}
 	s.matcher.Now = now
@@ -296,16 +296,19 @@ func (e *Engine) EndTurn(now limit.Instant, t *queueing.Turn, end queueing.End) 
 	e.queues.leave(now, t, end)
 }
 
+// headersToCompare returns the headers of a request if they can be repeated, and an enforced limit reads any. Otherwise it
+// returns nil.
+func headersToCompare(domain *policy.Domain, req *request.Request) request.Repeater {
+	if !domain.EnforcesHeaders() || req.HTTP == nil {
+		return nil
+	}
+	headers, _ := req.HTTP.Headers.(request.Repeater)
+	return headers
+}
+
 // refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.
 // It reports whether it did. Conditions are ignored, because they may depend on that header.
-func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.Answer) bool {
-	if req.HTTP == nil {
-		return false
-	}
-	headers, ok := req.HTTP.Headers.(request.Repeater)
-	if !ok {
-		return false
-	}
+func refuseConflict(domain *policy.Domain, headers request.Repeater, ans *request.Answer) bool {
 	for _, name := range headers.Conflicts() {
 		if l := domain.HeaderReader(name); l != nil && name != "" {
 			ans.Outcome = request.Denied
