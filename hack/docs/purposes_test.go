@@ -50,7 +50,7 @@ func checkPurposes(t *testing.T, path string, field schema) {
 
 // The page is generated from the programs, so it has all flags.
 func TestEveryFlagHasAPurpose(t *testing.T) {
-	rows := regexp.MustCompile("(?m)^\\| `(-[^`]+)`.*[^\\\\]\\|(.*)\\|$").FindAllStringSubmatch(read(t, "docs/reference/flags.md"), -1)
+	rows := regexp.MustCompile("(?m)^\\| `(-[^`]+)`.* \\|(.*)\\|$").FindAllStringSubmatch(read(t, "docs/reference/flags.md"), -1)
 	if len(rows) == 0 {
 		t.Fatal("found no flag")
 	}
