@@ -48,6 +48,7 @@ func (c *comparison) adminPort() {
 	c.admin("export an unknown part", "400", "PUT /v1/records/export", `{"part": -1}`)
 	c.admin("adopt a broken seed", "400", "PUT /v1/records/seed", `{"seed": 1}`)
 	c.admin("restore broken records", "400", "PUT /v1/records", `{"rows": 1}`)
+	c.admin("a profile without --profiling", "404", "GET /debug/pprof/goroutine", "")
 	c.admin("an unknown path", "404", "GET /v1/nothing", "")
 }
 

@@ -82,6 +82,8 @@ func (c *comparison) commandLines() {
 	c.plugin("with an unknown command", "2", "nothing")
 	c.plugin("with an unknown flag", "2", "explain --nothing")
 	c.plugin("without a cluster", "1", "members")
+	c.plugin("lists blockers without a release", "2", "blockers")
+	c.plugin("lists blockers without a cluster", "1", "blockers 0.4")
 	c.plugin("version", "0", "version")
 }
 
@@ -97,8 +99,17 @@ func (c *comparison) pluginWithFiles() {
 	c.plugin("replays a missing log", "1", "replay -f testdata/replay.yaml testdata/nothing.txt")
 	c.plugin("runs a test that passes", "0", "test testdata/passes_test.yaml")
 	c.plugin("runs a test that fails", "1", "test testdata/fails_test.yaml")
+	c.plugin("runs a test with a warning", "0", "test testdata/warns_test.yaml")
+	c.plugin("runs a strict test with a warning", "1", "test --strict testdata/warns_test.yaml")
+	c.plugin("runs a strict test that expects an empty key", "0", "test --strict testdata/strict_test.yaml")
+	c.plugin("explains slots for a front end without them", "0", explain+"slots --front-end forward-auth -o json")
 	c.plugin("imports a missing file", "1", "import -f testdata/nothing.conf")
-	for _, args := range []string{"suggest --key source.address testdata/access.txt", "import -n shop -f testdata/nginx.conf", "import -n shop -f testdata/ratelimit.yaml"} {
+	for _, args := range []string{
+		"suggest --key source.address testdata/access.txt",
+		"suggest --key source.address --spare-scripts testdata/access.txt",
+		"import -n shop -f testdata/nginx.conf",
+		"import -n shop -f testdata/ratelimit.yaml",
+	} {
 		c.step("plugin "+args, "0", func(s *side) answer {
 			a, text := s.run(s.plugin, args)
 			for i, document := range bytes.Split(text, []byte("\n---\n")) {

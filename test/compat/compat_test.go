@@ -70,10 +70,13 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 	c.metrics("policies")
 	c.stop("policies")
 
-	c.start("--policies", "testdata/plans.yaml", "--table", "shop/customers=testdata/customers.csv", "--denial-log", "100")
+	c.start("--policies", "testdata/plans.yaml", "--table", "shop/customers=testdata/customers.csv", "--denial-log", "100",
+		"--drain-time", "1s", "--profiling")
 	c.plans()
 	c.queue()
 	c.denials()
+	c.bodies()
+	c.admin("a profile", "200", "GET /debug/pprof/goroutine?debug=1", "")
 	c.metrics("plans")
 	c.stop("plans")
 	c.why()

@@ -8,9 +8,4 @@ type correction struct {
 
 // corrections has the corrections by the names of their steps. docs/upgrade.md tells users about each one. Empty the list
 // when you add a release.
-var corrections = map[string]correction{
-	"HTTP the description": {
-		reason: "the code of an error is a number if a limit chooses the new format JSONRPC",
-		paths:  []string{"body.components.schemas.OnDeny.properties.body.properties.error.properties.code"},
-	},
-}
+var corrections = map[string]correction{}

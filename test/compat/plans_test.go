@@ -9,6 +9,7 @@ func (c *comparison) plans() {
 	c.http("a quota from a table has a balance", "200", "POST /v1/balance/plans", client("alice"))
 	c.http("an unlimited plan", "200", check, client("bob", `"cost": 100`))
 	c.http("a customer without a row", "429", check, client("mallory"))
+	c.http("a quota with decimals, and a Unix time as the billing day", "200", "POST /v1/check/monthly", client("carol", `"cost": 1500`))
 	c.admin("explain a plan", "200", "POST /v1/explain", client("alice", `"domain": "plans"`))
 }
 
@@ -20,12 +21,33 @@ func (c *comparison) queue() {
 		return s.send(s.HTTP, reserve, `{"wait": "50ms"}`).shape("body").shape("header")
 	})
 	c.http("a wait that is no duration", "400", reserve, `{"wait": "soon"}`)
+	c.step("HTTP a request that may wait for a fair share", "200", func(s *side) answer {
+		return s.send(s.HTTP, "POST /v1/check/fair-queue", client("a", `"wait": "5s"`)).shape("body").shape("header")
+	})
+	c.http("a slot and all tokens", "200", "POST /v1/reserve/jobs", `{"cost": 3}`)
+	c.http("cancel a hold", "200", "POST /v1/settle/$HOLD", `{"cancel": true}`)
+	c.http("the slot and the tokens have returned", "200", "POST /v1/reserve/jobs", `{"cost": 3}`)
 }
 
 func (c *comparison) denials() {
 	for _, name := range []string{"admits a field of the body", "denies in the format of the limit"} {
 		c.process(name, "models", requestHeaders("/v1/chat/completions", "a"), wholeBody("request_body", `{"model": "large"}`))
 	}
+	for _, name := range []string{"admits a call of JSON-RPC", "denies with the id of the call"} {
+		c.process(name, "tools", requestHeaders("/mcp", "a"), wholeBody("request_body", `{"jsonrpc": "2.0", "id": 7, "method": "tools/call"}`))
+	}
+	c.process("denies a call of gRPC-Web", "queue",
+		`{"request_headers": {`+headerList(":method", "POST", ":path", "/shop.Cart/Add", "content-type", "application/grpc-web")+`}}`)
+}
+
+func (c *comparison) bodies() {
+	c.process("refuses a query that contradicts the body", "models", requestHeaders("/?model=small", "a"), wholeBody("request_body", `{"model": "medium"}`))
+	c.process("refuses a negative cost", "batches", requestHeaders("/", "a"), wholeBody("request_body", `{"n": -1}`))
+	c.process("charges 1 for a cost of 0", "batches", requestHeaders("/", "a"), wholeBody("request_body", `{"n": 0}`))
+	c.process("reads the query without a body", "batches",
+		`{"request_headers": {`+headerList(":method", "GET", ":path", "/?n=5")+`, "end_of_stream": true}}`)
+	c.http("a balance with the costs from body and query", "200", "POST /v1/balance/batches", `{}`)
+	c.process("leaves the options of a stream unchanged", "streams", requestHeaders("/v1/chat/completions", "a"), wholeBody("request_body", `{"stream": true}`))
 }
 
 // why searches the log of the last release, which its enforcer completes when it stops.

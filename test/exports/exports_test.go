@@ -44,6 +44,7 @@ var releases = map[string]map[string]string{
 	"2d85226":  {},
 	"57c9df92": {},
 	"7a5e3013": {},
+	"e99e1770": {},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

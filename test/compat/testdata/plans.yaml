@@ -32,3 +32,57 @@ spec:
     key: ["request.json['model']"]
     rate: {requests: 1, per: 1000h}
     onDeny: {status: 402, message: Buy more., format: OpenAI}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: monthly, namespace: shop}
+spec:
+  domain: monthly
+  table: {name: customers, key: "request.headers['x-api-key']"}
+  limits:
+  - name: main
+    key: ["row['org']"]
+    algorithm: FixedWindow
+    rate: {requests: 1, per: Month, from: {requests: "int(row['quota'])", startDay: "int(row['day'])"}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: fair-queue, namespace: shop}
+spec:
+  domain: fair-queue
+  limits:
+  - {name: main, key: ["request.headers['x-api-key']"], algorithm: FairShare, rate: {requests: 1000, per: 1s}, wait: {upTo: 5s}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: jobs, namespace: shop}
+spec:
+  domain: jobs
+  limits:
+  - {name: main, rate: {requests: 3, per: 1000h}}
+  - {name: slots, inFlight: {requests: 1, timeout: 10m}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: tools, namespace: shop}
+spec:
+  domain: tools
+  limits:
+  - {name: main, key: ["request.json['method']"], rate: {requests: 1, per: 1000h}, onDeny: {format: JSONRPC}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: batches, namespace: shop}
+spec:
+  domain: batches
+  limits:
+  - {name: main, cost: "int(request.json['n'])", rate: {requests: 100, per: 1000h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: streams, namespace: shop}
+spec:
+  domain: streams
+  usage: {format: OpenAI, streamOptions: Unchanged}
+  limits:
+  - {name: main, cost: usage.total, algorithm: FixedWindow, rate: {requests: 100000, per: Year}}
