@@ -12,7 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The file migrations/N.sql changes the schema from version N-1 to N. A released file never changes.
+// The file migrations/N.sql changes the schema from version N-1 to N. A released file changes only if it fails in some databases.
+// A new file then makes the same change in the others.
 //
 // Enforcers of earlier releases go on using the new schema, in a rollout and after a rollback. A migration that
 // breaks them must lock them out with UPDATE sluice.schema_version SET oldest = N.

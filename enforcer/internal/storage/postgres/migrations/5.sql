@@ -33,6 +33,8 @@ CREATE TABLE sluice.overlapping_clients (
 -- The progress of the search for overlaps that earlier versions have stored. The row is deleted at its end.
 CREATE TABLE sluice.overlap_search (counter uuid NOT NULL);
 
+ALTER TABLE sluice.overlap_search REPLICA IDENTITY FULL; -- release 0.5 lacks this line, see version 6
+
 INSERT INTO sluice.overlap_search VALUES (repeat('0', 32)::uuid);
 
 -- Each record and total with its own period. A total of an earlier version begins with its day.
