@@ -29,7 +29,11 @@ type earlierRelease struct {
 }
 
 // The releases that Blockers knows.
-var release03, release04 = earlierRelease{"0.3", 8}, earlierRelease{"0.4", 12}
+var (
+	release03 = earlierRelease{"0.3", 8}
+	release04 = earlierRelease{"0.4", 12}
+	release05 = earlierRelease{"0.5", 14}
+)
 
 // blocker is a part of an object that an earlier release lacks.
 type blocker struct {
@@ -64,12 +68,12 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 
 // findRelease reads the name of a release, such as 0.4 or v0.4.1.
 func findRelease(text string) (earlierRelease, error) {
-	for _, r := range []earlierRelease{release03, release04} {
+	for _, r := range []earlierRelease{release03, release04, release05} {
 		if strings.HasPrefix(strings.TrimPrefix(text, "v")+".", r.name+".") {
 			return r, nil
 		}
 	}
-	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s or %s", text, release04.name, release03.name)
+	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s or %s", text, release05.name, release04.name, release03.name)
 }
 
 // blockers returns those of all namespaces, unless the options select one.
@@ -112,14 +116,14 @@ func (r earlierRelease) blockers(ctx context.Context, o *Options) ([]blocker, er
 			all = append(all, blocker{"EnforcerPool", p.Namespace, p.Name, strings.Join(fields, ", ")})
 		}
 	}
-	if !slices.ContainsFunc(pools.Items, func(p v1alpha1.EnforcerPool) bool { return len(p.Spec.Gateways) > 0 }) {
+	if r == release05 || !slices.ContainsFunc(pools.Items, func(p v1alpha1.EnforcerPool) bool { return len(p.Spec.Gateways) > 0 }) {
 		return all, nil
 	}
 	merged, err := c.mergedGateways(ctx)
 	return append(all, merged...), err
 }
 
-// mergedGateways returns the connected Gateways whose class has mergeGateways. No earlier release can limit them.
+// mergedGateways returns the connected Gateways whose class has mergeGateways. No release before 0.5 can limit them.
 func (c *cluster) mergedGateways(ctx context.Context) (all []blocker, _ error) {
 	var hooks struct {
 		Items []struct {
@@ -151,7 +155,7 @@ func (r earlierRelease) lacksOfPolicy(p *v1alpha1.RateLimitPolicy, measurer *pol
 	}
 	followsEndpoints := func(l v1alpha1.Limit) bool { return l.InFlight != nil && l.InFlight.PerEndpointOf != nil }
 	switch {
-	case p.Spec.Usage != nil && p.Spec.Usage.StreamOptions != "":
+	case r != release05 && p.Spec.Usage != nil && p.Spec.Usage.StreamOptions != "":
 		return "spec.usage.streamOptions"
 	case r == release03 && slices.ContainsFunc(p.Spec.Limits, followsEndpoints): // enforcers never see this field
 		return "inFlight.perEndpointOf"
@@ -161,6 +165,9 @@ func (r earlierRelease) lacksOfPolicy(p *v1alpha1.RateLimitPolicy, measurer *pol
 
 // lacksOfPool returns the fields of a pool that the release lacks.
 func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []string) {
+	if r == release05 {
+		return nil
+	}
 	add := func(field string, isSet bool) {
 		if isSet && !slices.Contains(fields, field) {
 			fields = append(fields, field)

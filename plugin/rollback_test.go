@@ -18,6 +18,7 @@ func TestBlockersOfARollback(t *testing.T) {
 		policy("hashed", rate+`, "key": ["sha256(request.path)"]`),
 		policy("calls", rate+`, "onDeny": {"format": "JSONRPC"}`),
 		policy("scaled", `"inFlight": {"requests": 2, "perEndpointOf": {"name": "app"}}`),
+		`{"metadata": {"namespace": "shop", "name": "chat"}, "spec": {"usage": {"streamOptions": "IncludeUsage"}}}`,
 	}
 	s := serve(t, map[string]string{
 		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies":                 `{"items": [` + strings.Join(policies, ",") + `]}`,
@@ -26,20 +27,23 @@ func TestBlockersOfARollback(t *testing.T) {
 			{"metadata": {"namespace": "edge", "ownerReferences": [{"kind": "Gateway", "name": "a"}]}, "spec": {"targetRef": {"kind": "GatewayClass"}}},
 			{"metadata": {"namespace": "edge", "ownerReferences": [{"kind": "Gateway", "name": "b"}]}, "spec": {"targetRef": {"kind": "Gateway"}}}]}`,
 		"GET /apis/sluice.dev/v1alpha1/enforcerpools": `{"items": [{"metadata": {"namespace": "sluice-system", "name": "default"},
-			"spec": {"gateways": [{"name": "a", "maxWait": "1s"}, {"name": "b", "maxWait": "1s"}]}}]}`,
+			"spec": {"drainTime": "1m", "gateways": [{"name": "a", "maxWait": "1s"}, {"name": "b", "maxWait": "1s"}]}}]}`,
 	})
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
 	for release, want := range map[string]string{
-		"v0.4.0": "RateLimitPolicy shop calls onDeny.format: JSONRPC",
+		"v0.4.0": "RateLimitPolicy shop calls onDeny.format: JSONRPC RateLimitPolicy shop chat spec.usage.streamOptions " +
+			"EnforcerPool sluice-system default spec.drainTime",
 		"0.3": "RateLimitPolicy shop plans overrides[].when RateLimitPolicy shop hashed sha256() RateLimitPolicy shop calls onDeny.format: JSONRPC " +
-			"RateLimitPolicy shop scaled inFlight.perEndpointOf EnforcerPool sluice-system default spec.gateways[].maxWait",
+			"RateLimitPolicy shop scaled inFlight.perEndpointOf RateLimitPolicy shop chat spec.usage.streamOptions " +
+			"EnforcerPool sluice-system default spec.drainTime, spec.gateways[].maxWait",
 	} {
 		out, err := run(t, o, plugin.Blockers{Release: release})
 		if got := strings.Join(strings.Fields(out), " "); err == nil || got != "KIND NAMESPACE NAME USES "+want+" Gateway edge a a GatewayClass with mergeGateways" {
 			t.Errorf("%s: the error is %v after\n%s", release, err, out)
 		}
 	}
-	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.4 or 0.3")
+	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.5, 0.4 or 0.3")
+	shows(t, o, plugin.Blockers{Release: "0.5"}, "Nothing uses a field or function that release 0.5 lacks.\n")
 	o.Namespace = "blog"
 	shows(t, o, plugin.Blockers{Release: "0.3"}, "Nothing uses a field or function that release 0.3 lacks.\n")
 }
