@@ -24,6 +24,9 @@ const (
 	// maxApart is the maximum length of the reason why a pool counts apart, in bytes. It includes the remedy.
 	maxApart = 500
 
+	// maxMigration is the same for the reason why a migration failed.
+	maxMigration = 500
+
 	// withoutDatabase is the problem of an enforcer from before the pool got its database.
 	withoutDatabase = "runs without the database"
 )
@@ -36,6 +39,8 @@ type databaseState struct {
 	apart  string // as in report.Database
 	pools  string // that share the Global limits, separated by line breaks
 	others string // report.Database.OtherVersions, separated in the same way
+
+	migration string // as in report.Database
 }
 
 func databaseStateOf(s *report.State) databaseState {
@@ -48,6 +53,7 @@ func databaseStateOf(s *report.State) databaseState {
 	state := databaseState{
 		used: true, proven: fresh && (s.Storage.Problem == "" || s.Storage.Lost),
 		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"), others: strings.Join(d.OtherVersions, "\n"),
+		migration: shorten(d.Migration, maxMigration),
 	}
 	switch {
 	case d.Stale():
@@ -92,6 +98,16 @@ func whyApart(enforcers []enforcer) (reason string) {
 		reason = cmp.Or(reason, e.database.apart)
 	}
 	return reason
+}
+
+// migrationNote returns what to append to a message after a failed migration, or "". All enforcers share the schema, so it names only one.
+func migrationNote(enforcers []enforcer) string {
+	for _, e := range enforcers {
+		if e.database.migration != "" {
+			return "; " + e.name + " cannot migrate the schema sluice, so it uses the older one and will retry: " + e.database.migration
+		}
+	}
+	return ""
 }
 
 // addLines adds the lines of a text to a sorted set.
@@ -146,6 +162,9 @@ func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 		c.Status = metav1.ConditionTrue
 		c.Reason = v1alpha1.ReasonShared
 		c.Message = "these pools share their Global limits: " + strings.Join(pools, ", ")
+	}
+	if pool.Spec.Storage == nil { // otherwise CountsStored says it
+		c.Message += migrationNote(f.enforcers)
 	}
 	return c
 }

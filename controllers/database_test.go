@@ -30,6 +30,8 @@ func storing(uptime time.Duration, s report.Storage) []enforcer {
 	return []enforcer{e}
 }
 
+const notMigrated = "a cannot migrate the schema sluice, so it uses the older one and will retry: no space: add some"
+
 func TestTheConditionsOfADatabase(t *testing.T) {
 	const (
 		stored    = "True Stored: 1 of 1 enforcers store their counts"
@@ -63,6 +65,16 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 			time.Hour,
 			report.Storage{Database: &report.Database{Apart: "it has another seed"}},
 			stored, "False CountedApart: the pool counts its Global limits apart: it has another seed", true,
+		},
+		"a failed migration": {
+			time.Hour,
+			report.Storage{Database: &report.Database{Migration: "no space: add some"}},
+			"True MigrationFailed: 1 of 1 enforcers store their counts; " + notMigrated, alone, true,
+		},
+		"an outage after a failed migration": {
+			time.Hour,
+			report.Storage{Database: &report.Database{SyncAge: 11, Migration: "no space: add some"}},
+			notSynced + frozen + "; " + notMigrated, misses + frozen, false,
 		},
 		"a short failure": {time.Hour, report.Storage{Problem: "EOF", Database: &report.Database{SyncAge: 2, Problem: "EOF"}}, stored, alone, false},
 		"an outage": {
@@ -119,6 +131,16 @@ func TestOnlyPoolsWithADatabaseShareGlobalLimits(t *testing.T) {
 	pool.Spec.ServiceName = ""
 	if has() {
 		t.Error("a pool without a database has the condition")
+	}
+}
+
+func TestAPoolWithServiceNameReportsAFailedMigration(t *testing.T) {
+	pool := postgresPool()
+	pool.Spec = v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"}
+	f := poolFacts{enforcers: storing(time.Hour, report.Storage{Database: &report.Database{Migration: "no space: add some"}})}
+	const want = "True Shared: no other pool shares Global limits with this one; " + notMigrated
+	if got := text(t, poolStatus(pool, f, day).Conditions, v1alpha1.ConditionGlobalLimitsShared); got != want {
+		t.Errorf("the condition is %q, want %q", got, want)
 	}
 }
 

@@ -53,6 +53,7 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	if len(outages(f.enforcers)) > 0 {
 		failure = v1alpha1.ReasonNotSynced
 	}
+	migration := migrationNote(f.enforcers)
 	switch {
 	case f.noVolumes != "":
 		c.Reason = v1alpha1.ReasonNoVolumes
@@ -66,9 +67,13 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	case len(problems) > 0:
 		c.Reason = failure
 		c.Message += "; " + enumerate(problems)
+	case migration != "":
+		c.Status = metav1.ConditionTrue
+		c.Reason = v1alpha1.ReasonMigrationFailed
 	default:
 		c.Status = metav1.ConditionTrue
 		c.Reason = v1alpha1.ReasonStored
 	}
+	c.Message += migration
 	return c
 }

@@ -88,7 +88,7 @@ const (
 	// enforcers count without it. During a move from volumes to PostgreSQL, it is
 	// False until the old enforcers have handed over their counts.
 	//
-	// Reasons for True: Stored.
+	// Reasons for True: Stored, MigrationFailed.
 	// Reasons for False: NotStored, NotSynced, NoEnforcers, NoVolumes.
 	ConditionCountsStored = "CountsStored"
 
@@ -256,6 +256,10 @@ const (
 
 	// ReasonStored: every ready enforcer stores its counts.
 	ReasonStored = "Stored"
+
+	// ReasonMigrationFailed: every ready enforcer stores its counts, but in the
+	// schema of an earlier release. The message has the cause and the remedy.
+	ReasonMigrationFailed = "MigrationFailed"
 
 	// ReasonNotStored: the newest counts of an enforcer are only in its memory,
 	// or it may have lost counts in the last hour. The message names the enforcer and its problem.

@@ -99,6 +99,10 @@ type Database struct {
 	// Problem is the reason why the last sync failed, or "". It never contains the password.
 	Problem string `json:"problem,omitempty"`
 
+	// Migration is the reason why the last migration of the schema failed, with the remedy, or "". The enforcer works with the
+	// older schema meanwhile. Releases up to 0.5 do not report it.
+	Migration string `json:"migration,omitempty"`
+
 	// LacksCounts means that the pool has started without its stored counts, and has not read them yet.
 	LacksCounts bool `json:"lacksCounts,omitempty"`
 

@@ -87,7 +87,7 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 		}
 	} else {
 		o.Note("Warning: the schema is that of an earlier release, so the columns, the size and the end of the file are not checked. " +
-			"Upgrade the enforcers, or end the long transaction that blocks their migration.")
+			"Upgrade the enforcers, or see their log for why the migration fails.")
 	}
 	if summary.Rows == 0 {
 		o.Note(fmt.Sprintf("Warning: %s has no rows, so every client is unknown", in.name))

@@ -1,7 +1,11 @@
 package storage
 
 import (
+	"fmt"
+	"os"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -14,13 +18,31 @@ func TestUpgradeWithADatabase(t *testing.T) {
 	eachReleaseAfter(t, beforeRecords, upgradeWithADatabase)
 }
 
-// The first new enforcer migrates the schema while the others use it.
+// The first new enforcer migrates the schema while the others use it, and while a publication covers it.
 func upgradeWithADatabase(t *testing.T, commit string) {
 	url := pgtest.Database(t)
 	u := startUpgrade(t, commit)
 	old := u.enforcers[0].Binary
 	u.store = store{url: url, name: "eu"}
-	for _, step := range []func(){u.restart, func() { u.replace(u.enforcers[0], u.current) }, func() { u.restartWith(old) }} {
+	migrations, err := os.ReadDir("../../enforcer/internal/storage/postgres/migrations")
+	u.must(err)
+	migrate := func() {
+		conn, err := pgx.Connect(t.Context(), url)
+		u.must(err)
+		defer conn.Close(t.Context())
+		_, err = conn.Exec(t.Context(), "CREATE PUBLICATION warehouse FOR ALL TABLES")
+		u.must(err)
+		u.replace(u.enforcers[0], u.current)
+		u.must(u.stage.Eventually("the migration", func() error {
+			var version int
+			err := conn.QueryRow(t.Context(), "SELECT version FROM sluice.schema_version").Scan(&version)
+			if err == nil && version < len(migrations) {
+				err = fmt.Errorf("the schema has version %d, want %d", version, len(migrations))
+			}
+			return err
+		}))
+	}
+	for _, step := range []func(){u.restart, migrate, func() { u.restartWith(old) }} {
 		step()
 		u.use()
 		u.awaitUsage(url, "limit_name", u.used)

@@ -10,7 +10,8 @@
 //	poll     every 250 ms, reads the changed rows of Global limits, for the keys that this enforcer owns
 //	tend     sends a heartbeat every second, compares records, and writes the names of clients
 //
-// One enforcer of the pool also runs the cleanup, on another connection and outside the sessions.
+// One enforcer of the pool also runs the cleanup, on another connection and outside the sessions. Each enforcer migrates an
+// outdated schema in the same way, so a failed migration ends no session.
 //
 // A session begins with a comparison of all records that the enforcer owns: it reads the rows of the database, and
 // writes those that the database lacks. It does the same for keys that it begins to own. Rows merge in any order, so this

@@ -87,6 +87,7 @@ func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
 	asia.spend(perPool, "carol", 1)
 	awaitBill(t, url, "asia pool carol 1, eu pool alice 30, us pool alice 12, * global alice 42, * global bob 6")
 	awaitLines(t, url, "SELECT count(*)::text FROM sluice.tables", "0")
+	awaitLines(t, url, "SELECT (version >= 6)::text FROM sluice.schema_version", "true")
 }
 
 // The restored database has the enforcer's last heartbeat, but not its last write, and no connection has closed.

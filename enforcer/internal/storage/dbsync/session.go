@@ -86,6 +86,9 @@ func (s *session) run(ctx context.Context) error {
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
+	if err := s.checkSchema(ctx); err != nil { // after the first heartbeat, so a later restore ends the session
+		return err
+	}
 	var loops errgroup.Group
 	var fault atomic.Pointer[error] // errChanged must not hide it
 	running, stop := context.WithCancel(ctx)
@@ -215,6 +218,11 @@ func (s *session) tend(ctx context.Context) (more bool, err error) {
 	if s.followOwners() || s.Now() >= s.heartbeatAt {
 		if err := s.sendHeartbeat(ctx, false); err != nil {
 			return false, err
+		}
+		if s.migrationFailed() {
+			if err := s.checkSchema(ctx); err != nil {
+				return false, err
+			}
 		}
 	}
 	if s.comparison != nil {

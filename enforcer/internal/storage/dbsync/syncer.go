@@ -65,6 +65,8 @@ type Syncer struct {
 	engine  *engine.Engine
 	started limit.Instant
 
+	outdated chan struct{} // wakes migrate
+
 	// The rest belongs to Run, and to the loops of its session.
 	writer, poller, tender postgres.Connection
 	found                  space // the space of the pool, as Open has found it
@@ -88,7 +90,7 @@ type loss struct {
 
 // Open looks up the hash seed of the pool. It waits for the database for a few seconds.
 func Open(ctx context.Context, o Options) *Syncer {
-	s := &Syncer{Options: o, started: o.Now()}
+	s := &Syncer{Options: o, started: o.Now(), outdated: make(chan struct{}, 1)}
 	s.syncedAt = s.started
 	s.stored = record.Stored{Name: o.Pool, Behind: true}
 	s.writer = postgres.Connection{Source: o.Source}
@@ -96,6 +98,8 @@ func Open(ctx context.Context, o Options) *Syncer {
 	s.poller = postgres.Connection{Source: o.Source}
 	if err := s.findSeed(ctx); err != nil {
 		s.startedWithout = true
+		s.fail(err)
+	} else if err := s.checkSchema(ctx); err != nil { // the first session may be much later
 		s.fail(err)
 	}
 	return s
@@ -149,9 +153,10 @@ func (s *Syncer) load(ctx context.Context) error {
 // Run syncs until ctx ends. It then writes the last changes, and closes the connections.
 func (s *Syncer) Run(ctx context.Context) {
 	defer s.Close()
-	var cleaner sync.WaitGroup
-	defer cleaner.Wait()
-	cleaner.Go(panics.Func(func() { s.cleanUp(ctx) }))
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(panics.Func(func() { s.cleanUp(ctx) }))
+	background.Go(panics.Func(func() { s.migrate(ctx) }))
 	tried := false
 	for ctx.Err() == nil {
 		delay := syncInterval / 10

@@ -26,7 +26,7 @@ const (
 // keepAlive notices after 30 s that the server of an idle connection is gone.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// Connect reads the files, connects with a server that accepts writes, and migrates the schema.
+// Connect reads the files, connects with a server that accepts writes, and makes the schema usable. See also Migrate.
 // The server cancels each statement of Send after 30 s.
 func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 	config, err := s.config()
@@ -48,7 +48,7 @@ func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
 	defer cancel()
-	if err := migrate(ctx, conn, migrations()); err != nil {
+	if err := makeUsable(ctx, conn, migrations()); err != nil {
 		_ = conn.Close(ctx)
 		return nil, err
 	}

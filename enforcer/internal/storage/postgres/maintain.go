@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -34,7 +33,7 @@ type step struct {
 // obsolete rows, see the migrations. Call it every MaintainInterval, outside of a transaction.
 //
 // Each statement is a transaction, so a slow or lost connection holds no locks. If now is ahead of the database's clock, that
-// clock applies. After ErrOutdated, a new connection tries the migration again.
+// clock applies.
 func Maintain(ctx context.Context, conn *pgx.Conn, now time.Time) error {
 	return step{allHashes/int(roundTime/MaintainInterval) + 1, maxStepRows}.take(ctx, conn, now)
 }
@@ -45,8 +44,8 @@ func (s step) take(ctx context.Context, conn *pgx.Conn, now time.Time) error {
 		return fmt.Errorf("cleaning up: %w", err)
 	}
 	found, err := readVersion(ctx, conn, "")
-	if err != nil || found.version < len(migrations()) {
-		return cmp.Or(err, ErrOutdated)
+	if err != nil || found.version < periodsVersion {
+		return err
 	}
 	if _, err := conn.Exec(ctx, "SELECT sluice.separate_periods()"); err != nil { // on its own, because writes may wait for its locks
 		return fmt.Errorf("separating the periods of clients: %w", err)

@@ -29,11 +29,11 @@ const (
 	// lockTimeout is how long these migrations wait for a lock, and so how long they block others. It is below the server's
 	// deadlock_timeout, so that the migration gives way.
 	lockTimeout = "500ms"
-)
 
-// ErrOutdated means that the last migration is still due.
-var ErrOutdated = errors.New("a transaction blocks the migration of the schema sluice, so billing periods may overlap and loads of tables are not checked: " +
-	"end the long transactions in pg_stat_activity")
+	// The versions that add sluice.separate_periods and sluice.table_readers.
+	periodsVersion = 5
+	readersVersion = 5
+)
 
 // migrations returns the SQL of the versions 1, 2, and so on.
 func migrations() (steps []string) {
@@ -55,8 +55,13 @@ type schemaVersion struct {
 const selectVersion = "SELECT version, oldest FROM sluice.schema_version"
 
 // QueueIsCurrent adds a query that finds out whether the schema has all migrations of this release.
-func QueueIsCurrent(b *pgx.Batch, current *bool) {
-	b.Queue("SELECT version >= $1 FROM sluice.schema_version", len(migrations())).QueryRow(func(row pgx.Row) error { return row.Scan(current) })
+func QueueIsCurrent(b *pgx.Batch, current *bool) { queueHasVersion(b, len(migrations()), current) }
+
+// QueueHasReaders adds a query that finds out whether the schema has sluice.table_readers.
+func QueueHasReaders(b *pgx.Batch, has *bool) { queueHasVersion(b, readersVersion, has) }
+
+func queueHasVersion(b *pgx.Batch, version int, has *bool) {
+	b.Queue("SELECT version >= $1 FROM sluice.schema_version", version).QueryRow(func(row pgx.Row) error { return row.Scan(has) })
 }
 
 type querier interface {
@@ -68,9 +73,35 @@ func readVersion(ctx context.Context, q querier, lock string) (found schemaVersi
 	return found, err
 }
 
-// migrate applies the steps that the database lacks. If it lacks none, that takes one query. It leaves the steps after
-// usableVersion to a later call if they cannot get their locks.
-func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
+// Migrate applies the migrations that Connect leaves out. It uses its own connection, so the others keep working with the older
+// schema however it fails. Its error is one line with the cause and the remedy.
+func (s Source) Migrate(ctx context.Context) error {
+	conn, err := s.Connect(ctx)
+	if err != nil {
+		return errors.New(Describe(err))
+	}
+	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
+	defer cancel()
+	defer func() { _ = conn.Close(ctx) }()
+	if _, err := upgrade(ctx, conn, migrations(), lockTimeout); err != nil {
+		return errors.New(Describe(err) + ": " + remedy(err))
+	}
+	return nil
+}
+
+// remedy says what to do about a failed migration.
+func remedy(err error) string {
+	switch code(err) {
+	case lockNotAvailable, deadlockDetected:
+		return "if this persists, end the long transactions in pg_stat_activity"
+	case insufficientPrivilege:
+		return "connect as the role that owns the schema and its tables"
+	}
+	return "see the log of the server, and fix the cause"
+}
+
+// makeUsable creates the schema, or applies the steps up to usableVersion. If the database lacks none of them, that takes one query.
+func makeUsable(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	found, err := readVersion(ctx, conn, "")
 	if code(err) == undefinedTable {
 		err = inTransaction(ctx, conn, func(tx pgx.Tx) error { return createVersionTable(ctx, tx) })
@@ -87,11 +118,8 @@ func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	if err == nil && found.version < needed {
 		found, err = upgrade(ctx, conn, steps[:needed], "0")
 	}
-	if err == nil && found.version < len(steps) {
-		found, err = upgrade(ctx, conn, steps, lockTimeout)
-		if code(err) == lockNotAvailable || code(err) == deadlockDetected {
-			err = nil
-		}
+	if code(err) != "" {
+		err = fmt.Errorf("%w: %s", err, remedy(err))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot migrate the schema sluice: %w", err)

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -38,6 +37,15 @@ func mustExec(t *testing.T, conn *pgx.Conn, sql string) {
 	}
 }
 
+// migrate brings a database to the version of the last step.
+func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
+	if err := makeUsable(ctx, conn, steps); err != nil {
+		return err
+	}
+	_, err := upgrade(ctx, conn, steps, "0")
+	return err
+}
+
 type queryCounter int
 
 func (*queryCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
@@ -67,7 +75,7 @@ func TestManyEnforcersMigrateAtOnce(t *testing.T) {
 	wantValue(t, conns[0], "SELECT version FROM sluice.schema_version", fmt.Sprint(len(migrations())))
 
 	var queries queryCounter
-	wantProblem(t, migrate(t.Context(), connectBare(t, database, &queries), migrations()), "")
+	wantProblem(t, makeUsable(t.Context(), connectBare(t, database, &queries), migrations()), "")
 	if queries != 1 {
 		t.Errorf("a current schema takes %d queries, want 1", queries)
 	}
@@ -134,9 +142,34 @@ func TestAnotherLoginCannotKeepAnEnforcerOut(t *testing.T) {
 
 	conn := mustConnect(t, database)
 	wantValue(t, conn, "SELECT count(*) FROM sluice.records", "0")
-	if err := Maintain(t.Context(), conn, march); !errors.Is(err, ErrOutdated) {
-		t.Errorf("the cleanup returns %v, want that the migration is due", err)
-	}
+	wantProblem(t, Source{URL: database}.Migrate(t.Context()), "end the long transactions")
+	wantProblem(t, Maintain(t.Context(), conn, march), "")
 	mustExec(t, other, "COMMIT")
-	wantProblem(t, Maintain(t.Context(), mustConnect(t, database), march), "")
+	wantProblem(t, Source{URL: database}.Migrate(t.Context()), "")
+	wantValue(t, conn, "SELECT version FROM sluice.schema_version", fmt.Sprint(len(migrations())))
+}
+
+func TestARoleThatCannotMigrateKeepsAllOfVersion5(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	u := urlOf(t, pgtest.Database(t))
+	owner := connectBare(t, u.String(), nil)
+	wantProblem(t, migrate(t.Context(), owner, migrations()[:5]), "")
+	role := "role_of_" + u.Path[1:]
+	mustExec(t, owner, "CREATE ROLE "+role+" LOGIN PASSWORD 'p'")
+	for _, right := range []string{"USAGE ON", "ALL ON ALL TABLES IN", "EXECUTE ON ALL FUNCTIONS IN"} {
+		mustExec(t, owner, "GRANT "+right+" SCHEMA sluice TO "+role)
+	}
+	mustExec(t, owner, "INSERT INTO sluice.overlap_search VALUES (repeat('0', 32)::uuid)")
+	u.User = url.UserPassword(role, "p")
+	wantProblem(t, Source{URL: u.String()}.Migrate(t.Context()), "connect as the role that owns the schema")
+
+	conn := mustConnect(t, u.String())
+	wantProblem(t, Maintain(t.Context(), conn, march), "")
+	wantValue(t, conn, "SELECT count(*) FROM sluice.overlap_search", "0")
+	var hasReaders bool
+	b := &pgx.Batch{}
+	QueueHasReaders(b, &hasReaders)
+	if err := Send(t.Context(), conn, b); err != nil || !hasReaders {
+		t.Errorf("sluice.table_readers is not used (error %v)", err)
+	}
 }

@@ -82,6 +82,7 @@ func TestPeriodsOfAnEarlierReleaseDoNotOverlap(t *testing.T) {
 			db.exec("SELECT sluice.clean_up($1, '1 second', $2, $3)", march.Add(99*day), allHashes, maxStepRows)
 		}
 		db.wantPeriods("[02/25 03/25 10]", "[03/10 04/10 900]", "[03/25 04/25 50]")
+		wantProblem(t, Source{URL: url}.Migrate(t.Context()), "")
 		db.another().wantPeriods(tc.want...)
 	}
 }

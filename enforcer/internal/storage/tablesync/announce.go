@@ -40,9 +40,9 @@ func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 	if s.poller.Conn != nil && reflect.DeepEqual(all, s.announced) && s.now().Sub(s.announcedAt) <= announceInterval {
 		return nil
 	}
-	var current bool
+	var hasReaders bool
 	b := &pgx.Batch{}
-	postgres.QueueIsCurrent(b, &current)
+	postgres.QueueHasReaders(b, &hasReaders)
 	if err := s.poller.Read(ctx, b); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 	b.Queue(wantedSQL, namespaces, tables)
 	s.announced = all
 	s.announcedAt = s.now()
-	if !current { // try again soon, because the migration may be under way
+	if !hasReaders { // try again soon, because the migration may be under way
 		s.announcedAt = s.announcedAt.Add(2*minPause - announceInterval)
 		return s.poller.Read(ctx, b)
 	}
