@@ -95,3 +95,10 @@ func (l *Ledger) UsageRate(p *decide.Params, r *Rule, now limit.Instant) float64
 
 // Records returns the number of nodes that the ledger knows.
 func (l *Ledger) Records() int { return len(l.records) }
+
+// PredictedRate returns the unthrottled usage of the others that a node with some demand takes from an update.
+func (r *Rule) PredictedRate(u *Update, demand float64) float64 {
+	e := Estimate{reported: Forecast{Demand: demand}}
+	e.predictOthers(r, u, 0)
+	return e.othersUnthrottled
+}

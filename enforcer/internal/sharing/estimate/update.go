@@ -109,6 +109,11 @@ func (c *check) update(rec *record) {
 		u.Others--
 	}
 	rec.sent = c.newSent(&u, used)
+	if !c.rule.continuous && !c.rule.lowRate && u.Demand > 0 {
+		// The node divides Rate by the probability at u.Level. At the end of a fixed window's quota, the partial token
+		// in that level multiplies the probability, and the node would predict too little for the whole next window.
+		u.Rate = roundRate(rec.sent.unthrottledRate * c.rule.commonProbability(u.Level, c.totalDemand))
+	}
 	if u.Precise {
 		rec.preciseSentAt = c.now
 	}

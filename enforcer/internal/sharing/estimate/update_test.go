@@ -38,3 +38,24 @@ func TestContentOfUpdates(t *testing.T) {
 		t.Errorf("node 1 got %+v, want 110 seen tokens and a level of %v", got, want)
 	}
 }
+
+// Near the end of a fixed window's quota, a part of a token makes up most of the level. The node must still predict the whole
+// demand of the others when the next window begins.
+func TestAnUpdateAtTheEndOfAQuotaPredictsTheNextWindow(t *testing.T) {
+	const demand = 20 // of each of three nodes
+	began := start - start%limit.Instant(limit.Second)
+	for after := 300 * limit.Millisecond; after < 600*limit.Millisecond; after += 10 * limit.Millisecond {
+		o := newOwner(must(decide.FixedWindow(20, limit.Second)), 3, began)
+		for seq := range uint32(2) {
+			for node := range int32(3) {
+				o.apply(began, node+1, seq+1, estimate.Report{Rate: demand, Demand: demand, Level: 20, Fresh: true})
+			}
+		}
+		now := began.Add(after)
+		o.check(now, 0, -1)
+		u := o.sent[1]
+		if got := o.rule.PredictedRate(&u, demand); got < 0.99*2*demand || got > 1.01*2*demand {
+			t.Errorf("after %v, the node predicts %.1f tokens a second for the others, want %d", after.Duration(), got, 2*demand)
+		}
+	}
+}
