@@ -14,7 +14,7 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *ent
 	covered := n.cellsBeginAt(r, rule)
 	for i := len(r.entries) - 1; i >= 0 && r.entries[i].end > now; i-- {
 		if c := &r.entries[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
-			if r.entries.hides(now, c) {
+			if r.entries.hides(now, c) || r.entries.precedesRaise(now, c) {
 				break
 			}
 			return c

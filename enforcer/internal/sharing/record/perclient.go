@@ -72,3 +72,29 @@ func widest(uses []use) (wide *Rule) {
 	}
 	return wide
 }
+
+// maxCellsOfRule is how many cells of one rule a writer may begin in a slice because a higher quota has come and gone.
+// Larger: larger records for a client that alternates between plans. Smaller: fewer reverted raises are free of debt.
+const maxCellsOfRule = 4
+
+// precedesRaise reports whether a higher quota has been in force since the last use of cell c. New usage then needs a new cell.
+// Otherwise the old tokens of c would be replayed after those of the higher quota, and become a debt. Fixed windows
+// that differ only in their quotas need none, see widest, and neither does a sliding window.
+func (rs entries) precedesRaise(now limit.Instant, c *entry) bool {
+	if c.rule.Params.Slides() || c.rule.OnlyBills() || (c.charged == 0 && len(c.openHolds()) == 0) {
+		return false
+	}
+	raised := false
+	cells := 0
+	for i := len(rs) - 1; i >= 0 && rs[i].end > c.at; i-- {
+		switch other := &rs[i]; {
+		case other.rule.equal(c.rule):
+			if other.own && other.end > now {
+				cells++
+			}
+		case other.at > c.at && !other.rule.OnlyBills() && !other.rule.sameWindows(c.rule):
+			raised = raised || other.rule.Params.Burst() > c.rule.Params.Burst()
+		}
+	}
+	return raised && cells < maxCellsOfRule
+}

@@ -87,3 +87,38 @@ func TestTheLargestPlanCountsAllUsage(t *testing.T) {
 		}
 	})
 }
+
+// A client uses up its quota, and then a higher one. Back at the first quota, it owes nothing.
+func TestARevertedRaiseLeavesNoDebt(t *testing.T) {
+	for name, c := range map[string]struct{ small, large *Rule }{
+		"a bucket":                    {bucket(5, day), bucket(30, day)},
+		"a window":                    {monthly(5), monthly(30)},
+		"a window with its start day": {monthly(5), monthly(30).With(30, 20)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := lone(1)
+			now := start
+			for range 3 * maxCellsOfRule {
+				for _, rule := range []*Rule{c.small, c.large, c.small} {
+					now = now.Add(sec)
+					for n.take(now, rule, 1) {
+					}
+				}
+				if got := n.entriesOf(key).used(now, c.small); got != 5 {
+					t.Fatalf("after %v, %d tokens count, want 5", now.Sub(start).Duration(), got)
+				}
+			}
+		})
+	}
+}
+
+func TestAClientThatAlternatesBetweenPlansGetsFewCells(t *testing.T) {
+	plans := []*Rule{bucket(5000, day), bucket(30_000, day)}
+	n := lone(1)
+	for i := range 1000 {
+		n.take(start.Add(limit.Span(i)*10*ms), plans[i%2], 1)
+	}
+	if got := len(n.entriesOf(key)); got > maxCellsOfRule+1 {
+		t.Errorf("the record has %d entries, want at most %d", got, maxCellsOfRule+1)
+	}
+}

@@ -76,7 +76,7 @@ func TestEachPoolCountsAllUsageByItsOwnVersion(t *testing.T) {
 	step(0, eu, month, 100, 100, 100)
 	step(minute, us, hourly, 200, 300, 300)
 	step(2*hour, us, hourly, 30, 330, 30)
-	step(4*hour, eu, month, 1, 331, 101) // a cell does not say when within its day it was charged
+	step(4*hour, eu, month, 1, 331, 1)
 	step(6*hour, us, hourly, 4000, 1000, 4000)
 
 	// The other version leaves no debt. And a refund of tokens that did not count returns none.
