@@ -200,10 +200,15 @@ func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64)
 
 // InUse returns how many slots of a counter were in use, according to the answer to an Ask.
 func (n *Node) InUse(a Ask) limit.Amount {
-	if pending := n.asks.byNumber[a.Number]; pending != nil && pending.result != Waiting {
-		return limit.Amount(pending.inUse)
+	pending := n.asks.byNumber[a.Number]
+	if pending == nil || pending.result == Waiting {
+		return limit.Amount(n.unavailableTo(&a))
 	}
-	return limit.Amount(n.unavailableTo(&a))
+	inUse := limit.Amount(pending.inUse)
+	if pending.result == Full && inUse >= pending.Most { // all of them, even if the limit has been raised since
+		return max(inUse, a.Most)
+	}
+	return inUse
 }
 
 // forgetAsks removes the Asks that were answered some time ago.

@@ -226,6 +226,7 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limi
 // from is the asker's node number.
 func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	if a.Wait == 0 {
+		n.denied = a.Number // the free slots may all be set aside
 		return Full
 	}
 	if n.comesTooLate(now, q, a) {
