@@ -71,6 +71,9 @@ func (o Outbox) Send(to string, data []byte) {
 	from.traffic.FramesOut++
 	from.traffic.BytesOut += uint64(len(data))
 	dest := w.Node(to)
+	if w.intercept(from, dest, data) {
+		return
+	}
 	var link Link
 	if w.Link != nil {
 		link = w.Link(from.address, to)

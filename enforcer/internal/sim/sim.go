@@ -28,6 +28,7 @@ type World struct {
 
 	nodes  []*Node
 	byAddr map[string]*Node
+	taps   []*Tap
 
 	// Link returns the properties of the network between two addresses. If nil, the network has no
 	// loss and no delay.
