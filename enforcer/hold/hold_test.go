@@ -29,6 +29,8 @@ type pool struct {
 	world *sim.World
 	nodes []*member
 
+	revision uint8 // of all nodes, in the views of announce
+
 	// corrected has the sum of all corrections by hold: the key of its counter is that of the hold.
 	corrected map[limit.Key]limit.Amount
 	last      limit.Instant // time of the last correction
@@ -48,7 +50,7 @@ var lossy = sim.Link{Loss: .05, Repeat: .05, Min: limit.Millisecond / 5, Max: 3 
 
 func newPool(t *testing.T, seed uint64, n int) *pool {
 	t.Helper()
-	p := &pool{t: t, world: sim.New(seed, start), corrected: map[limit.Key]limit.Amount{}}
+	p := &pool{t: t, world: sim.New(seed, start), revision: 1, corrected: map[limit.Key]limit.Amount{}}
 	p.world.Link = func(string, string) sim.Link { return lossy }
 	for i := range n {
 		m := &member{pool: p, name: fmt.Sprint("node-", i), number: int32(i + 1)}
@@ -132,8 +134,8 @@ func (c *caller) try() {
 	}
 }
 
-// do performs an Ask at a node, and returns its result.
-func (m *member) do(a hold.Ask) hold.Result {
+// begin starts an Ask at a node. An Ask without an operation is a Settle.
+func (m *member) begin(a hold.Ask) *caller {
 	m.pool.number++
 	a.Number = m.pool.number<<8 | 2
 	if a.Op == 0 {
@@ -141,6 +143,12 @@ func (m *member) do(a hold.Ask) hold.Result {
 	}
 	c := &caller{member: m, ask: a}
 	c.try()
+	return c
+}
+
+// do performs an Ask at a node, and returns its result.
+func (m *member) do(a hold.Ask) hold.Result {
+	c := m.begin(a)
 	for range 4000 {
 		if c.result != hold.Waiting {
 			return c.result
