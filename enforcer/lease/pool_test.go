@@ -8,6 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	sharing "github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -33,7 +35,8 @@ type pool struct {
 	keys   int    // Options.MaxKeys
 	starts uint64 // of nodes, so far
 
-	revision uint8 // of all nodes
+	revision uint8        // of all nodes
+	rule     *record.Rule // nil: counters have no records
 
 	// lag is the longest delay with which a node receives a new view of the pool.
 	lag limit.Span
@@ -49,6 +52,7 @@ type member struct {
 	number  int32
 	start   uint64 // its incarnation
 	node    *lease.Node
+	records *record.Node // nil without a rule
 	sim     *sim.Node
 	up      bool
 	ready   bool // it knows the pool, so clients send requests to it
@@ -99,9 +103,15 @@ func (p *pool) join() *member {
 			}
 		})
 	}
+	if p.rule != nil {
+		m.records = record.New(record.Options{
+			Name: limit.NodeID(m.name), Incarnation: m.start, MaxRecords: p.keys, Wake: func() {}, Hurry: func() {},
+		})
+	}
 	var err error
 	m.node, err = lease.New(lease.Options{
-		Name: limit.NodeID(m.name), Life: m.start, MaxKeys: p.keys,
+		Name: limit.NodeID(m.name), Life: m.start, MaxKeys: p.keys, Records: m.records,
+		Rule:   func(uint64, uint16) *record.Rule { return p.rule },
 		Params: func(limit.Instant, uint64, uint16) *decide.Params { return &p.params },
 		Wake: func() {
 			m.woken++
@@ -116,10 +126,22 @@ func (p *pool) join() *member {
 		p.t.Fatal(err)
 	}
 	p.world.Attach(m.name, func(from string, frame []byte) {
+		if frame[0] == record.Version {
+			_ = m.records.Receive(m.sim.Now(), from, frame, out)
+			return
+		}
 		_ = m.node.Receive(m.sim.Now(), from, frame, out) // frames from strangers are rejected
 		hurry()
 	})
 	m.sim.After(0, tick)
+	if m.records != nil {
+		m.sim.Every(0, lease.Interval, func() bool {
+			m.records.Tick(m.sim.Now(), out)
+			m.node.Retry(m.sim.Now(), m.records.TakeKnown(), out)
+			hurry()
+			return true
+		})
+	}
 	p.nodes = append(p.nodes, m)
 	return m
 }
@@ -140,6 +162,16 @@ func (m *member) updateView() {
 	if !m.up {
 		return
 	}
+	m.ready = true
+	v := m.view()
+	if m.records != nil {
+		m.records.SetView(m.sim.Now(), v)
+	}
+	m.node.SetView(m.sim.Now(), v)
+}
+
+// view returns the pool as a node should see it now.
+func (m *member) view() *sharing.View {
 	view := lease.Pool{Owns: !m.leaving, Tag: 7}
 	reached := 0
 	for _, o := range m.nodes {
@@ -158,12 +190,11 @@ func (m *member) updateView() {
 		}
 	}
 	view.Away = 2*reached <= view.Parts && reached < view.Parts
-	m.ready = true
 	v := view.View(limit.NodeID(m.name))
 	for i := range v.Peers {
 		v.Peers[i].Revision = m.revision
 	}
-	m.node.SetView(m.sim.Now(), v)
+	return v
 }
 
 // crash stops a node at once. The pool notices after the time detection.
@@ -251,7 +282,7 @@ func (r *request) Wake() {
 func (m *member) request(key uint64, cost limit.Amount) *request {
 	m.arrived(m.world.Now(), key, cost)
 	r := &request{member: m, began: m.world.Now()}
-	r.charge = lease.Charge{ID: id(key), Params: &m.params, Cost: cost, OnUnreachable: m.policy}
+	r.charge = lease.Charge{ID: id(key), Params: &m.params, Rule: m.rule, Cost: cost, OnUnreachable: m.policy}
 	r.try(r)
 	return r
 }
