@@ -1,8 +1,11 @@
 package engine_test
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -23,6 +26,47 @@ func TestARequestThatMayWaitIsPricedOnce(t *testing.T) {
 		req.Cost = 5
 		if e.DecideInTurn(start, req, &ans, turn, idleWaiter{}) || ans.Outcome != request.Admitted {
 			t.Errorf("with the turn %v, the request waits or gets %v", turn, ans.Outcome)
+		}
+	}
+}
+
+// queuedSlots returns a limit on the requests in flight of each client, with a queue.
+func queuedSlots(name string, requests int64) policy.Limit {
+	l := perClient(name, 0, "", 0)
+	l.InFlight = &policy.InFlight{Requests: requests, Timeout: "1m"}
+	l.Wait = &policy.Wait{UpTo: "5s", Requests: 10}
+	return l
+}
+
+// arriveInTurn sends one request that may wait for each of the clients, and returns what becomes of each at once.
+func arriveInTurn(t *testing.T, e *engine.Engine, clients ...string) (results []string) {
+	t.Helper()
+	for i, name := range clients {
+		var ans request.Answer
+		r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: uint64(i + 1)}, SlotsOnly: true, Turn: &queueing.Turn{Began: start, MaxWait: limit.Second}}
+		switch waits, err := e.Reserve(start, client(name), &ans, &r, idleWaiter{}); {
+		case err != nil:
+			t.Fatal(err)
+		case waits:
+			results = append(results, "waits")
+		case ans.Outcome == request.Denied:
+			results = append(results, "denied")
+		default:
+			results = append(results, "admitted")
+		}
+	}
+	return results
+}
+
+// The names are swapped because they break a tie in the order of the queues.
+func TestAClientOverItsOwnLimitKeepsNoSharedSlot(t *testing.T) {
+	for ownName, sharedName := range map[string]string{"one": "two", "two": "one"} {
+		shared := queuedSlots(sharedName, 2)
+		shared.Key = nil
+		e := standalone(t, shared, queuedSlots(ownName, 1))
+		got := arriveInTurn(t, e, "greedy", "greedy", "modest")
+		if want := []string{"admitted", "waits", "admitted"}; !slices.Equal(got, want) {
+			t.Errorf("with the shared limit %q: got %v, want %v", sharedName, got, want)
 		}
 	}
 }
