@@ -40,8 +40,10 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return r.resultAfterEnd(a)
 	case a.Op == Take || a.Op == Reserve:
 		return n.granted(r)
+	case a.Op == Renew && a.Number == r.renewedBy: // repeated
 	case a.Op == Renew:
 		next := *r
+		next.renewedBy = a.Number
 		next.endsAt = max(r.endsAt, now.Add(a.Timeout))
 		next.revision = r.revision + 1
 		n.store(&next, self)

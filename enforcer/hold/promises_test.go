@@ -44,6 +44,21 @@ func TestARepeatedMessageReopensNoHold(t *testing.T) {
 	}
 }
 
+// A repeated message has no further effect, although the timeout of a Renew counts from its arrival.
+func TestARepeatedRenewDoesNotExtendAHold(t *testing.T) {
+	p := newTrio(t)
+	a := p.reservation(sec)
+	p.third.begin(a).expectSoon("the reservation", hold.Done)
+	renewal := p.world.Capture(t, p.third.sends(hold.KindAsk))
+	p.third.begin(hold.Ask{Op: hold.Renew, Hold: a.Hold, Timeout: 2 * sec}).expectSoon("the renewal", hold.Done)
+	p.world.Run(sec)
+	p.expect("after the first timeout", a.Hold, 0)
+
+	renewal.Deliver()
+	p.world.Run(sec)
+	p.expect("after the timeout of the renewal", a.Hold, -100)
+}
+
 // An ended hold remembers the Ask that ended it. If the caller settles again, nothing changes.
 func TestASettlementWhoseAnswerIsLostCountsOnce(t *testing.T) {
 	p := newTrio(t)

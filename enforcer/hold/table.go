@@ -49,6 +49,9 @@ type hold struct {
 	// The Ask for this hold. Its answer waits until the backup has the hold.
 	asker  int32 // self for an Ask of this node
 	number uint64
+
+	// renewedBy is the number of the Renew that made this revision, or 0. A Put does not carry it.
+	renewedBy uint64
 }
 
 // Special values of hold.endedBy, which otherwise is the number of the Ask that ended the hold.
@@ -118,6 +121,7 @@ func (n *Node) store(next *hold, from int32) *hold {
 	r.endedAt = next.endedAt
 	r.asker = next.asker
 	r.number = next.number
+	r.renewedBy = next.renewedBy
 	r.alone = next.alone
 	r.confirmed = min(r.confirmed, r.revision-1)
 	r.replicated = from != self
