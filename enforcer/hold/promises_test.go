@@ -105,6 +105,24 @@ func TestTokensReturnIfTheirSettlementIsLate(t *testing.T) {
 	}
 }
 
+// The tokens of a hold from a file do not return, because the file may lack its settlement.
+func TestTheTokensOfARestoredHoldStayCharged(t *testing.T) {
+	p := newTrio(t)
+	a := p.reservation(sec)
+	a.Number = 2
+	crashed := hold.New(hold.Options{Life: 9, MaxHolds: 10, KeepChanges: true})
+	crashed.Do(start, a, nil)
+	crashed.TakeChanges(start, func(_ hold.ID, value []byte) {
+		if err := p.third.node.Restore(p.third.now(), value, 0); err != nil {
+			t.Fatal(err)
+		}
+	})
+
+	p.world.Run(a.Timeout + moment)
+	p.third.begin(hold.Ask{Hold: a.Hold}).expectSoon("after the timeout", hold.Expired)
+	p.expect("expired", a.Hold, 0)
+}
+
 // The owner grants a hold when the backup has confirmed it, and a lost message is sent again. So a crash neither loses a
 // hold, nor leads to more requests in flight than a limit allows.
 func TestAGrantWaitsForTheBackupAndSurvivesTheOwner(t *testing.T) {

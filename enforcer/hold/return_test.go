@@ -55,3 +55,23 @@ func TestALateTakeGetsNoSlotAfterACrash(t *testing.T) {
 		t.Error("the late Take got a slot that no caller will return")
 	}
 }
+
+// A caller may use the ID of a returned slot again. The slot is then still listed among the ended holds.
+func TestASlotThatIsTakenAgainOutlastsTheEndedHolds(t *testing.T) {
+	const maxHolds = 10
+	n := hold.New(hold.Options{Life: 1, MaxHolds: maxHolds})
+	finish := func(now limit.Instant, a hold.Ask) {
+		n.Do(now, a, nil)
+		n.Do(now, hold.Ask{Op: hold.Settle, Hold: a.Hold, Number: a.Number | 1}, nil)
+	}
+	again := take(counter, 0, 2)
+	finish(start, again)
+	later := start.Add(sec)
+	n.Do(later, again, nil)
+	for i := range uint64(2 * maxHolds) {
+		finish(later, take(counter, 1+i, 2))
+	}
+	if got := n.InUse(again); got != 1 {
+		t.Errorf("%d slots are in use, want 1", got)
+	}
+}

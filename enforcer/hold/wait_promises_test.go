@@ -196,7 +196,8 @@ func TestARepeatedReserveTakesItsTokensOnce(t *testing.T) {
 
 	waits.Deliver()
 	p.third.begin(hold.Ask{Hold: a.Hold}).expectSoon("the Settle", hold.Done)
-	if charged, refunded := 10-level(), -p.corrected[p.key]; charged != 3 || refunded != 3 {
+	charged := 10 - level()
+	if refunded := -p.corrected[p.key]; charged != 3 || refunded != 3 {
 		t.Errorf("%d tokens were charged and %d refunded, want 3 each", charged, refunded)
 	}
 }
