@@ -77,6 +77,17 @@ func TestUnreportedTokensCountAsUsedAfterTheTerm(t *testing.T) {
 	p.expectLedger("after a late report", p.owner, 90, 0)
 }
 
+// A lease also ends after Term if it comes from the previous owner, and its holder never registers with the new one.
+func TestALeaseOfThePreviousOwnerEnds(t *testing.T) {
+	p := newTrioBeforeTakeover(t)
+	p.leaseUnreported(10)
+	p.sendViews()
+	p.world.Run(2 * moment)
+	p.expectLedger("after the takeover", p.owner, 60, 10)
+	p.world.Run(lease.Term)
+	p.expectLedger("a term later", p.owner, 60, 0)
+}
+
 // A lease ends first at the node that holds it, which counts from when it sent the Ask. It also ends with the window of the
 // limit. No clocks are compared.
 func TestALateGrantDoesNotExtendItsLease(t *testing.T) {
@@ -338,7 +349,8 @@ func TestANewOwnerKnowsTheStandaloneUsageBeforeItDecides(t *testing.T) {
 // If the old owner is gone and a third node is the new one, the backup hands its copy over.
 func TestTheBackupHandsOverForACrashedOwner(t *testing.T) {
 	p := newTrioBeforeTakeover(t)
-	oldOwner, oldBackup := p.backup, p.third
+	oldOwner := p.backup
+	oldBackup := p.third
 	handovers := p.world.Withhold(t, oldBackup.sends(lease.KindHandover))
 	oldOwner.crash()
 	p.world.Run(detection + 2*moment)
