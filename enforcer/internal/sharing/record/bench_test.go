@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -46,5 +47,19 @@ func BenchmarkMerge(b *testing.B) {
 				n.take(now, rule, 0)
 			}
 		})
+	}
+}
+
+// BenchmarkPlanHandOvers measures the pass over all partitions after a change of the view.
+func BenchmarkPlanHandOvers(b *testing.B) {
+	v := &pool.View{Self: pool.Member{Name: "node-0", Owns: true, Reachable: true}}
+	for i := range int32(30) {
+		name := fmt.Sprint("node-", i+1)
+		v.Peers = append(v.Peers, pool.Member{Name: limit.NodeID(name), Number: i + 1, Address: name, Owns: true, Reachable: true})
+	}
+	n := lone(0)
+	n.SetView(start, v)
+	for b.Loop() {
+		n.planHandOvers(n.view.Load(), n.view.Load(), false)
 	}
 }

@@ -88,6 +88,20 @@ func TestTheLargestPlanCountsAllUsage(t *testing.T) {
 	})
 }
 
+func TestLastKnownHasTheQuotaAndStartDayOfTheLatestRequest(t *testing.T) {
+	rule := monthly(100)
+	rule.PerClient = true
+	own := rule.With(500, 15)
+	n := lone(0)
+	n.take(start, own, 1)
+	if got := n.LastKnown(start, key, rule); got.Params != own.Params {
+		t.Errorf("%d requests from day %d, want 500 from day 15", got.Params.Requests(), got.Params.StartDay())
+	}
+	if n.LastKnown(start, keyOf(1), rule) != rule {
+		t.Error("an unknown client does not get the limit's own rule")
+	}
+}
+
 // A client uses up its quota, and then a higher one. Back at the first quota, it owes nothing.
 func TestARevertedRaiseLeavesNoDebt(t *testing.T) {
 	for name, c := range map[string]struct{ small, large *Rule }{

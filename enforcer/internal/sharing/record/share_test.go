@@ -54,6 +54,28 @@ func TestAnOwnerAsksAgainAfterAPause(t *testing.T) {
 	c.await("the key is known", 50*ms, func() bool { return owner.Known(c.Now(), key, rule) })
 }
 
+func TestConfirmedNeedsRecentAnswersOfAllNodes(t *testing.T) {
+	c := newTrio(t, exact(monthly(1000)))
+	since := c.Now()
+	confirmed := func() bool { return c.owner.Confirmed(c.Now(), key, c.rule, since) }
+	expectNewQuery := func(when string) {
+		t.Helper()
+		answers := c.Withhold(t, c.third.sends(kindAnswer))
+		confirmed() // starts the Query
+		c.Run(moment)
+		if confirmed() {
+			t.Fatalf("%s, the record is confirmed while an Answer is missing", when)
+		}
+		answers.Stop()
+		c.await("the record is confirmed", moment, confirmed)
+	}
+	expectNewQuery("at first")
+	since = c.Now()
+	expectNewQuery("for a later time")
+	c.sendViews()
+	expectNewQuery("in another view")
+}
+
 type wakeCounter int
 
 func (w *wakeCounter) Wake() { *w++ }
@@ -173,6 +195,20 @@ func TestARefundWaitsForTheUsageOfAnotherNode(t *testing.T) {
 	all[3].take(c.Now(), rule, -20)
 	c.Run(2 * refundTime)
 	c.expectKept(key, rule, 10, 10)
+}
+
+// Without peers, no charge can be on its way. So a refund must not pay for usage that arrives later.
+func TestARefundAtANodeWithoutPeersDoesNotWait(t *testing.T) {
+	rule := monthly(1000)
+	n := lone(0)
+	n.take(start, rule, -20)
+	later := start.Add(refundTime / 2)
+	other := lone(1)
+	other.take(later, rule, 30)
+	if err := n.Merge(later, 1, appendGroups(nil, key, other.entriesOf(key), nil)); err != nil {
+		t.Fatal(err)
+	}
+	expectUsed(t, n, later, rule, 30)
 }
 
 func TestTheBackupGetsTheChangesWhileTheOwnerIsSilent(t *testing.T) {
