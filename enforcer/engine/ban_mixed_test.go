@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -66,4 +67,20 @@ func TestABanBeginsBesideAnOldPeer(t *testing.T) {
 		p.Run(40 * limit.Second)
 		p.expectBanned(false)
 	})
+}
+
+// Without bans, a node takes a frame of records as the signal to begin recording.
+func TestAMixedPoolSendsRecordsOnlyForBans(t *testing.T) {
+	p := newBanningPool(t, 1, 3, yearly("quota", 100, "Gossip"))
+	records := p.Capture(t, func(_, _ string, frame []byte) bool { return frame[0] == record.Version })
+	p.showOldGuest(true)
+	p.Run(limit.Second)
+	if records.Len() > 0 {
+		t.Fatalf("%d frames of records without a ban, want none", records.Len())
+	}
+	p.setPolicy(compile(t, banning(policy.FixedWindow, "Gossip")))
+	p.Run(limit.Second)
+	if records.Len() == 0 {
+		t.Error("no frames of records with a ban")
+	}
 }

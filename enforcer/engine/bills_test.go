@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -72,5 +74,27 @@ func TestARefundAtAnyNodeIsBilledOnce(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The counter from before the client became unlimited was not charged, so it must not get the refund.
+func TestAnUnlimitedClientIsRefundedOnlyOnItsBill(t *testing.T) {
+	l := yearly("quota", 100, "Gossip")
+	l.Cost = "7" // final, so no settlement changes it
+	p := newRevisedPool(t, 1, l)
+	e := p.nodes[0]
+	ask(e, p.Now(), client("a"))
+	counter := accountOf(e, "quota")
+	l.Overrides = []policy.Override{{Key: []string{"a"}, Unlimited: true}}
+	e.SetPolicy(p.Now(), compile(t, l))
+
+	var ans request.Answer
+	r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
+	if _, err := e.Reserve(p.Now(), client("a"), &ans, &r, nil); err != nil || p.billed() != 14 {
+		t.Fatalf("%d tokens are billed, and the error is %v; want 14 and none", p.billed(), err)
+	}
+	e.RefundFinal(p.Now(), &r)
+	if used := e.Balance(p.Now(), counter).Used; used != 7 || p.billed() != 7 {
+		t.Errorf("%d tokens are used and %d billed after the refund, want 7 each", used, p.billed())
 	}
 }

@@ -167,6 +167,19 @@ func TestUncountedCosts(t *testing.T) {
 	}
 }
 
+// A limit on requests in flight has no tokens that it could fail to count.
+func TestSlotsHaveNoUncountedCosts(t *testing.T) {
+	l := exports()
+	l.InFlight.Requests = 1
+	e := standalone(t, l)
+	ask(e, start, identified("first", 0))
+	ask(e, start, identified("first", 1))
+	outcome := ask(e, start, identified("second", 1)).Outcome
+	if got := e.Report().Uncounted; outcome != request.Denied || len(got) > 0 {
+		t.Errorf("outcome %v with the uncounted tokens %v, want Denied with none", outcome, got)
+	}
+}
+
 // Two large costs are not a rate. Usage that is predicted from them would stay charged if the owner
 // leaves before the correction arrives.
 func TestLargeCostsJustBeforeALeave(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -85,6 +86,25 @@ func TestADeniedReservationLeavesNoHold(t *testing.T) {
 			if want := fmt.Sprint(false, 0, 0, 100, 10, 0); got != want {
 				t.Errorf("%s beside %s %s: got %s, want %s", sharing, denier.Sharing, denier.Rate.Per, got, want)
 			}
+		}
+	}
+}
+
+// The pools of one database accept each other's signatures, so only its ID tells where a reservation belongs.
+func TestAReservationWithTicketsNamesItsPool(t *testing.T) {
+	inPool := func(name string) *engine.Engine {
+		e := standalone(t, yearly("quota", 100, "Gossip"))
+		e.Records().SetStored(&record.Stored{Name: name})
+		return e
+	}
+	var ans request.Answer
+	r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
+	if _, err := inPool("east").Reserve(start, costing(10), &ans, &r, nil); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"east": false, "west": true} {
+		if got := inPool(name).Records().IsForeign(limit.Key(r.Hold), r.Tickets()); got != want {
+			t.Errorf("the reservation is foreign to the pool %s: %v, want %v", name, got, want)
 		}
 	}
 }

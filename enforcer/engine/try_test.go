@@ -119,3 +119,15 @@ func TestTryWithoutPolicies(t *testing.T) {
 		t.Errorf("a domain of no policy: %+v", got)
 	}
 }
+
+func TestTryNamesAnOwnerOnlyForAClientWithACounter(t *testing.T) {
+	l := yearly("quota", 100, "Exact")
+	l.Overrides = []policy.Override{{Key: []string{"unlimited"}, Unlimited: true}, {Key: []string{"denied"}, Deny: true}}
+	e := standalone(t, l)
+	for name, want := range map[string]limit.NodeID{"ordinary": "node", "unlimited": "", "denied": ""} {
+		var ans request.Answer
+		if got := e.Try(start, client(name), &ans); len(got) != 1 || got[0] != want {
+			t.Errorf("the %s client has the owners %q, want only %q", name, got, want)
+		}
+	}
+}

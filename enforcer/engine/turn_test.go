@@ -70,3 +70,19 @@ func TestAClientOverItsOwnLimitKeepsNoSharedSlot(t *testing.T) {
 		}
 	}
 }
+
+// Waiting cannot help a request that another limit denies. A shadow limit denies nothing.
+func TestARequestWaitsOnlyIfOtherSlotsAdmitIt(t *testing.T) {
+	for _, c := range []struct {
+		slots      int64
+		mode, want string
+	}{{2, "", "waits"}, {1, "", "denied"}, {1, policy.Shadow, "waits"}} {
+		other := queuedSlots("other", c.slots)
+		other.Wait = nil
+		other.Mode = c.mode
+		e := standalone(t, queuedSlots("queue", 1), other)
+		if got := arriveInTurn(t, e, "a", "a")[1]; got != c.want {
+			t.Errorf("%d slots in mode %q: got %q for the second request, want %q", c.slots, c.mode, got, c.want)
+		}
+	}
+}
