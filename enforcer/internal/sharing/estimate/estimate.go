@@ -140,7 +140,7 @@ func dropOverflow(p *decide.Params, s decide.State, last, now limit.Instant, unc
 	switch {
 	case uncharged <= 0 || p.IdleAt(s) > now:
 		return uncharged
-	case p.IsFixed() && now < p.WindowEnd(last): // it is the first usage of its window
+	case p.IsFixed() && p.IdleAt(p.Debit(s, last, 1)) > now: // it is the first usage of its window, or an overdraft
 		return uncharged
 	case p.Algorithm() != decide.Bucket: // the window of the token has ended
 		return 0

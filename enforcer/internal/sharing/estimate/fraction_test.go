@@ -20,3 +20,22 @@ func TestAPartOfATokenCountsUntilItsFixedWindowEnds(t *testing.T) {
 		}
 	}
 }
+
+// A client just above a small limit would otherwise get nearly a token too much in each window.
+func TestAPartOfATokenAboveTheQuotaIsRepaid(t *testing.T) {
+	p, err := decide.FixedWindow(20, limit.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := limit.Instant(100 * limit.Second)
+	for _, c := range []struct {
+		used  limit.Amount
+		after limit.Span
+		want  float64
+	}{{19, limit.Second, 0}, {20, limit.Second, 0.9}, {20, 2 * limit.Second, 0}} {
+		s := p.Debit(decide.State{}, began, c.used)
+		if got := dropOverflow(&p, s, began, began.Add(c.after), 0.9); got != c.want {
+			t.Errorf("%v after %d.9 tokens, %v count, want %v", c.after.Duration(), c.used, got, c.want)
+		}
+	}
+}

@@ -82,14 +82,15 @@ func (w *Window) apply(p *decide.Params, s decide.State, level float64, now limi
 
 // advance is apply for a sender's state that this node can use.
 func (w *Window) advance(p *decide.Params, sent, s decide.State, level float64, now limit.Instant) (decide.State, float64) {
-	part := p.Level(sent, w.At) - level // of a token
-	if math.Abs(part) > 1 {             // one of the nodes does not know yet that the limit has changed
-		part = 0
+	missing := p.Level(sent, w.At) - level // in the sent state; usually a part of a token
+	if math.Abs(missing) > 1 {
+		// One of the nodes does not know yet that the limit has changed. What the lower limit has set aside counts for the higher one.
+		missing = min(float64(p.Aside(sent, now)), max(0, p.Level(sent, now)))
 	}
 	if p.Algorithm() == decide.Sliding {
 		s = sent
 	}
-	return s, p.Level(sent, now) - part
+	return s, p.Level(sent, now) - missing
 }
 
 // applyWindow is Window.apply for an update. An old time means that the update has waited, for example while its sender was

@@ -96,3 +96,15 @@ func TestARefundReachesANodeWithoutAForecast(t *testing.T) {
 	o.check(now, 0, -1)
 	near(t, "level in the update for node 1", o.sent[1].Level, 90, .01)
 }
+
+// The owner has lowered the limit from 40 to 20, and set the excess aside.
+func TestANodeWithTheHigherLimitCountsWhatTheOwnerHasSetAside(t *testing.T) {
+	high := must(decide.FixedWindow(40, limit.Second))
+	low := must(decide.FixedWindow(20, limit.Second))
+	state := decide.Rescale(high.Debit(decide.State{}, start, 35), start, &high, &low)
+	for receiver, want := range map[decide.Params]float64{high: 5, low: 0} {
+		n := newNode(receiver, 3)
+		n.receive(start, estimate.Update{Window: estimate.Window{At: start, State: state.Words()}})
+		near(t, "level", n.level(start), want, .01)
+	}
+}
