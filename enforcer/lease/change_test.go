@@ -195,3 +195,17 @@ func (m *member) ownsAny(keys uint64) bool {
 	}
 	return false
 }
+
+// The owner's last Grant has already counted with the lower burst, so the node must not subtract the difference again.
+func TestANodeThatLearnsLateOfALowerBurstDeniesNothing(t *testing.T) {
+	p := newTrio(t, quota(1000))
+	higher := quota(2000)
+	for range 100 {
+		r := &request{member: p.third, began: p.world.Now()}
+		r.charge = lease.Charge{ID: id(p.key), Params: &higher, Cost: 1}
+		r.try(r)
+		p.world.Run(2 * ms)
+	}
+	p.expectOutcome(p.third, 1, lease.Admitted)
+	p.expectOutcome(p.third, 900, lease.Denied)
+}

@@ -108,7 +108,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	h.expire(now)
 	h.usedAt = now
 	// A request that has waited counts twice for a bucket, so that its node gets a share of a scarce refill.
-	counted := h.retries > 0 && h.params.Algorithm() != decide.Bucket
+	hasWaited := h.retries > 0
+	counted := hasWaited && h.params.Algorithm() != decide.Bucket
 	h.retries -= min(1, h.retries)
 	if !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead
 		h.demand.count(now, max(0, cost))
@@ -122,7 +123,10 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		}
 		return Admitted
 	case h.held() > 0 && h.aboveOwnBurst() > 0 && h.leftInAll() < max(1, cost):
-		return Denied
+		if hasWaited || cost > h.params.Burst() {
+			return Denied
+		}
+		return Pending // the owner may have had the lower burst already, and then more is left
 	case h.held() >= max(1, cost):
 		h.settled += uint64(cost)
 		if cost == 0 && (h.params.ChargesAlways() || h.demand.rate(now) == 0) { // the owner granted the token only for this answer
