@@ -60,6 +60,16 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 	return slots.askLocked(now, &c, holdWaiter(w))
 }
 
+// AwaitsPlace reports whether a request has asked for a place in an owner's queue, and has no answer yet.
+func (e *Engine) AwaitsPlace(t *queueing.Turn) bool {
+	if len(t.Stops) == 0 {
+		return false
+	}
+	e.holds.Lock()
+	defer e.holds.Unlock()
+	return e.holds.Unanswered(askOfStop(&t.Stops[len(t.Stops)-1]).Number)
+}
+
 // leaveStop cancels a request's wait at one owner. That frees its place in the queue, or the slot or tokens that it has been
 // given.
 func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {

@@ -127,6 +127,10 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 	case hold.Waiting:
 		return outcomePending
 	case hold.Done:
+		if holdWaiter(w) == nil && len(s.matched) > 1 { // there is no time left to ask the owners of its other limits
+			q.refuse(now, s, i, queueing.TimedOut)
+			break
+		}
 		stop.HadTurn = true
 		q.table.Depart(now, turn, queueing.Served)
 		return outcomeAdmitted

@@ -211,6 +211,12 @@ func (n *Node) InUse(a Ask) limit.Amount {
 	return inUse
 }
 
+// Unanswered reports whether no owner has answered or queued the Ask with the given number yet.
+func (n *Node) Unanswered(number uint64) bool {
+	a := n.asks.byNumber[number]
+	return a != nil && a.result == Waiting && !a.wasQueued
+}
+
 // forgetAsks removes the Asks that were answered some time ago.
 func (n *Node) forgetAsks(now limit.Instant) {
 	n.asks.list = slices.DeleteFunc(n.asks.list, func(a *pendingAsk) bool {

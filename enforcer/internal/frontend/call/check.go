@@ -104,7 +104,10 @@ func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 // request never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if c.turn.Waits() {
-		return max(c.turn.Left(now), c.remaining(now, lease.Patience))
+		left := max(c.turn.Left(now), c.remaining(now, lease.Patience))
+		if left > 0 || !c.Engine.AwaitsPlace(&c.turn) {
+			return left
+		}
 	}
 	if left := c.remaining(now, lease.Patience); left > 0 {
 		return left

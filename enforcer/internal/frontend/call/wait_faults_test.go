@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -182,5 +183,27 @@ func TestASlotThatACrashHasTakenIsNotItsClientsShare(t *testing.T) {
 		if parts := c.measure(5*limit.Second, 3); parts["plain"] < .2 || parts["gold"] < .6 {
 			t.Errorf("owner crashes: %v: the parts of the other slots are %v", ownerCrashes, parts)
 		}
+	}
+}
+
+// A request that may not wait gets up to a second during a hand-over. A short wait must not leave it less.
+func TestAShortWaitOutlastsAHandOver(t *testing.T) {
+	c := crowdWhoseLastNodeOwns(t, true, capacity(1))
+	c.maxWait = 100 * ms
+	claims := c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == hold.Version })
+	c.nodes = c.nodes[:2]
+	c.announce(gossip.NewestRevision(), 10*ms)
+	first := c.send("a", 0, limit.Minute, nil)
+	c.Run(200 * ms)
+	claims.Stop()
+	c.Run(300 * ms)
+	if !first.granted {
+		t.Errorf("the request is refused after %v: %+v", first.took.Duration(), first.Answer.Verdict)
+	}
+
+	queued := c.send("a", 0, ms, nil)
+	c.Run(limit.Second)
+	if queued.took != c.maxWait {
+		t.Errorf("a request with a place in the queue waits %v, want %v", queued.took.Duration(), c.maxWait.Duration())
 	}
 }

@@ -158,3 +158,25 @@ func TestASlowOwnerDoesNotDenyARequestThatHasToWait(t *testing.T) {
 		}
 	}
 }
+
+// The slot returns so late that there may be no time left to ask the owner of the other limit.
+func TestATurnAtTheEndOfAWaitIsNoOutage(t *testing.T) {
+	rate := bucket("Exact")
+	rate.Wait = nil
+	c := waitingCrowd(t, capacity(1), rate)
+	c.maxWait = 2 * limit.Second
+	for node := range 3 {
+		for early := limit.Span(0); early <= 15*ms; early += ms / 2 {
+			first := c.send("other", 0, c.maxWait+100*ms-early, nil)
+			c.Run(100 * ms)
+			v := c.send("a", node, ms, nil)
+			c.Run(3 * limit.Second)
+			if !first.granted {
+				t.Fatal("the slot has not returned")
+			}
+			if v.Answer.Unavailable() || (early == 15*ms && !v.granted) {
+				t.Errorf("node %d, %v before the end: %+v", node, early.Duration(), v.Answer.Verdict)
+			}
+		}
+	}
+}
