@@ -74,7 +74,7 @@ func (l *Ledger) HandOver(p *decide.Params, r *Rule, now limit.Instant) Report {
 	}
 	return Report{
 		HandOver: true, Register: true, Age: age,
-		Level: update.Level, OthersRate: update.Rate, OthersDemand: update.Demand, Window: update.Window,
+		Level: update.Level, OthersRate: update.Rate, OthersDemand: update.Demand, Window: windowOf(p, l.state, now),
 		Used:       l.ReportedLate(),
 		Generation: encodePast(p, l.state, now),
 		Unreported: int64(p.AsideCode(l.state, now)),

@@ -71,7 +71,7 @@ func (l *Ledger) NewUpdate(p *decide.Params, r *Rule, now limit.Instant) Update 
 	rate, _ := l.usageRate()
 	return Update{
 		Level: l.level(), Rate: Round(rate), Demand: Round(l.totalDemand), Others: int32(len(l.records)), Precise: l.precise,
-		Window: windowOf(p, l.state, now),
+		Window: l.updateWindow(),
 	}
 }
 
@@ -83,7 +83,7 @@ func (c *check) newUpdate(ownRate, ownDemand float64) Update {
 		Demand:  roundRate(c.totalDemand - ownDemand),
 		Others:  int32(c.users),
 		Precise: c.precise,
-		Window:  windowOf(c.params, c.state, c.now),
+		Window:  c.updateWindow(),
 	}
 }
 

@@ -108,3 +108,19 @@ func TestANodeWithTheHigherLimitCountsWhatTheOwnerHasSetAside(t *testing.T) {
 		near(t, "level", n.level(start), want, .01)
 	}
 }
+
+// The node has taken the owner's level for one of the higher limit, so it has set too much aside when its own limit fell.
+func TestANodeLearnsWhatABucketHasSetAside(t *testing.T) {
+	high := bucket(600, limit.Minute, 600)
+	low := bucket(300, limit.Minute, 300)
+	for used, want := range map[int64]limit.Amount{200: 0, 400: 100} {
+		o := newOwner(high, 3, start)
+		o.apply(start, 1, 1, estimate.Report{Used: used, Fresh: true})
+		n := newNode(low, 3)
+		n.state = decide.Rescale(high.Debit(decide.State{}, start, 550), start, &high, &low)
+		n.receive(start, o.NewUpdate(&low, &n.rule, start))
+		if got := low.Aside(n.state, start); got != want {
+			t.Errorf("of %d tokens, %d are set aside, want %d", used, got, want)
+		}
+	}
+}
