@@ -118,6 +118,9 @@ func (e *Estimate) Settle(p *decide.Params, r *Rule, s decide.State, now limit.I
 	if now <= e.settledAt {
 		return s
 	}
+	if r.lowRate { // the limit may have been higher at the last update
+		e.othersUnthrottled = e.othersRate
+	}
 	last := e.settledAt
 	if d := seconds(min(now, e.updatedAt.Add(Hold)).Sub(last)); d > 0 {
 		admitted := d // the admission integral since then
@@ -230,6 +233,9 @@ func (e *Estimate) Admits(p *decide.Params, r *Rule, s decide.State, now limit.I
 	}
 	tokens := float64(max(1, cost))
 	level := e.level(p, r, s, now)
+	if p.Slides() { // its count is rounded up already, so the part of a token would cost a whole one in each period
+		level += e.uncharged
+	}
 	if level < tokens {
 		return false
 	}

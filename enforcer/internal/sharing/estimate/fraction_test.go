@@ -39,3 +39,18 @@ func TestAPartOfATokenAboveTheQuotaIsRepaid(t *testing.T) {
 		}
 	}
 }
+
+func TestASlidingWindowRoundsItsUsageUpOnlyOnce(t *testing.T) {
+	p, err := decide.SlidingWindow(10, limit.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := NewRule(&p, 3, limit.Millisecond, false)
+	now := limit.Instant(100 * limit.Second)
+	for used, want := range map[limit.Amount]bool{9: true, 10: false} {
+		e := Estimate{uncharged: 0.4}
+		if got := e.Admits(&p, &r, p.Debit(decide.State{}, now, used), now, 1); got != want {
+			t.Errorf("after %d.4 tokens, a request is admitted: %t, want %t", used, got, want)
+		}
+	}
+}

@@ -232,9 +232,11 @@ func (r *Rule) margin(level, nodes float64) float64 {
 		return r.tokens(halfToken)
 	}
 	part := tolerance
-	least := float64(minMargin)
 	if !r.continuous {
 		part = windowTolerance
+	}
+	least := float64(minMargin)
+	if !r.refill { // the errors of all nodes must stay within one request for each
 		least = halfToken
 	}
 	return max(r.tokens(least), part*max(level, r.rate*correctionTime)/math.Sqrt(nodes))

@@ -187,7 +187,8 @@ const (
 	//
 	//	tolerance × max(level, refill in correctionTime) / √(active nodes), at least minMargin
 	//
-	// For fixed windows it is windowTolerance, because no refill corrects their errors.
+	// For fixed windows it is windowTolerance, because no refill corrects their errors. For all windows, a
+	// node's margin can be as low as half a token.
 	tolerance       = 0.07
 	windowTolerance = 0.02
 	minMargin       = 1

@@ -124,3 +124,14 @@ func TestANodeLearnsWhatABucketHasSetAside(t *testing.T) {
 		}
 	}
 }
+
+// The others are denied. Under the lower limit forecasts are constant, and their demand must not become their usage.
+func TestALimitThatFallsToALowRatePredictsNoDeniedRequests(t *testing.T) {
+	n := newNode(must(decide.SlidingWindow(600, limit.Minute)), 3)
+	n.receive(start, estimate.Update{Level: -100, Demand: 100})
+	low := newNode(must(decide.SlidingWindow(300, limit.Minute)), 3)
+	n.params = low.params
+	n.rule = low.rule
+	before := n.level(start)
+	near(t, "level after five seconds", n.level(start.Add(5*limit.Second)), before, .01)
+}
