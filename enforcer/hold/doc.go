@@ -36,6 +36,9 @@
 // ended it. The owner grants a hold when the backup has confirmed it. So a crash neither loses a hold, nor leads to more
 // requests in flight than a limit allows.
 //
+// Two late duplicates can keep a slot for longer, because the owner cannot tell them from new Asks: a Take that arrives
+// lateTime after its slot has returned, and a Renew that follows a later one or a change of the owner.
+//
 // # Waiting
 //
 // The owner of slots, or of a token bucket with exact sharing, also has their queue. Package queueing explains its parts.

@@ -62,8 +62,8 @@
 //	Synced   answer to Sync
 //
 // When the view changes, each node sends its records to their new keepers. Until all have answered Sync, the
-// owner of an Exact counter asks for its record before it grants. A node deletes a record that it does not keep
-// only after the view has been stable for a while, and the owner has acknowledged all entries.
+// owner of an Exact counter asks for its record before it grants, and waits up to a second for the answers. A node deletes a
+// record that it does not keep only after the view has been stable for a while, and the owner has acknowledged all entries.
 //
 // A database is one more copy, see database.go. Pools that share it may have different versions of a limit, see versions.go.
 //
