@@ -12,22 +12,36 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// holdTime is longer than any hold lasts without a change.
-const holdTime = 25 * limit.Hour
+const (
+	// holdTime is longer than any hold lasts without a change.
+	holdTime = 25 * limit.Hour
+
+	// newHoldDelay is how long a new hold stays out of the file. If a crash loses the end of a stored slot, nobody returns
+	// that slot again. With short requests, that would be every slot of a busy limit. A hold that is due causes a write of its
+	// own, so it reaches the file as soon as a count may.
+	newHoldDelay = writeInterval
+)
 
 // holds has the stored holds in the form of the file: a checksum, the time of the change, and the
 // value of hold.Node.TakeChanges.
 type holds struct {
 	values map[limit.Key][]byte
 
-	// changed has the holds that the file lacks, or must lose. The value tells whether the file may have the hold.
-	changed map[limit.Key]bool
+	// changed has the holds that the file lacks, or must lose.
+	changed map[limit.Key]holdChange
 
 	found  []storedHold  // in files, since the last merge
 	seenAt limit.Instant // of the last write with any holds
 }
 
-func newHolds() holds { return holds{values: map[limit.Key][]byte{}, changed: map[limit.Key]bool{}} }
+type holdChange struct {
+	inFile bool          // the file may have the hold
+	dueAt  limit.Instant // no earlier write includes the change
+}
+
+func newHolds() holds {
+	return holds{values: map[limit.Key][]byte{}, changed: map[limit.Key]holdChange{}}
+}
 
 func holdKey(k limit.Key) []byte { return wire.AppendKey(nil, k) }
 
@@ -66,23 +80,48 @@ func (s *Store) addHolds(now limit.Instant, take func(limit.Instant, func(hold.I
 		if value != nil {
 			value = seal(append(newValue(uint64(now)), value...))
 		}
-		s.holds.set(limit.Key(id), value)
+		s.holds.set(now, limit.Key(id), value)
 	})
 }
 
 // set changes a hold. A nil value deletes it.
-func (h *holds) set(k limit.Key, value []byte) {
-	inFile, changed := h.changed[k]
-	if !changed {
-		inFile = h.values[k] != nil
+func (h *holds) set(now limit.Instant, k limit.Key, value []byte) {
+	change, changed := h.changed[k]
+	switch {
+	case changed:
+	case h.values[k] != nil:
+		change.inFile = true
+	default:
+		change.dueAt = now.Add(newHoldDelay)
 	}
 	h.values[k] = value
-	h.changed[k] = inFile
+	h.changed[k] = change
 	if value == nil {
 		delete(h.values, k)
-		if !inFile { // so that changed does not grow while the disk fails
+		if !change.inFile { // so that changed does not grow while the disk fails
 			delete(h.changed, k)
 		}
+	}
+}
+
+// hasDueHolds reports whether a change of a hold should be written now.
+func (s *Store) hasDueHolds(now limit.Instant) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, change := range s.holds.changed {
+		if change.dueAt <= now {
+			return true
+		}
+	}
+	return false
+}
+
+// makeHoldsDue makes the next write include all holds, however new they are.
+func (s *Store) makeHoldsDue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k, change := range s.holds.changed {
+		s.holds.changed[k] = holdChange{inFile: change.inFile}
 	}
 }
 
@@ -102,7 +141,7 @@ func (s *Store) mergeHolds(now limit.Instant, lost bool) {
 	for _, stored := range all {
 		at, value, _ := unseal(stored.value) // it was checked
 		if !lost && bytes.Equal(h.values[stored.key], stored.value) {
-			h.set(stored.key, nil)
+			h.set(now, stored.key, nil)
 		} else if lost {
 			if err := s.engine.RestoreHold(now, value, now.Sub(limit.Instant(at))); err != nil {
 				s.log.Warn("a stored hold is lost", "error", err)
@@ -112,14 +151,18 @@ func (s *Store) mergeHolds(now limit.Instant, lost bool) {
 }
 
 // pending returns the holds to write. A nil value deletes one. With all, it includes those that have not changed.
-func (h *holds) pending(all bool) map[limit.Key][]byte {
+func (h *holds) pending(now limit.Instant, all bool) map[limit.Key][]byte {
 	pending := map[limit.Key][]byte{}
 	if all {
 		maps.Copy(pending, h.values)
 	}
-	for k := range h.changed {
+	for k, change := range h.changed {
+		if change.dueAt > now {
+			delete(pending, k)
+			continue
+		}
 		pending[k] = h.values[k]
-		h.changed[k] = true
+		h.changed[k] = holdChange{inFile: true}
 	}
 	return pending
 }

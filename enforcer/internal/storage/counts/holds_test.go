@@ -119,3 +119,39 @@ func TestASettlementAtAStartingOwnerCountsOnce(t *testing.T) {
 		n.wantUsed(fmt.Sprintf("settled %d ms after the start", delay/limit.Millisecond), 600)
 	}
 }
+
+// Each case is repeated at every phase of the regular writes.
+func TestOnlySlotsInUseReturnFromTheStorage(t *testing.T) {
+	const ms = limit.Millisecond
+	for _, c := range []struct {
+		name          string
+		held, free    limit.Span // for how long before the enforcer ends
+		returns, stop bool
+		want          int
+	}{
+		{name: "a short request has just ended", held: 350 * ms, returns: true},
+		{name: "a long request has ended", held: 2000 * ms, free: 110 * ms, returns: true},
+		{name: "a request has run for half a second", held: 510 * ms, want: 1},
+		{name: "a request begins just before a stop", held: 10 * ms, stop: true, want: 1},
+	} {
+		for phase := limit.Span(0); phase < writeInterval; phase += 70 * ms {
+			p := newPool(t, minutely)
+			disk := &MemoryDisk{}
+			n := p.boot("a", disk)
+			p.run(phase)
+			n.Engine.AskHold(p.now, hold.Ask{Op: hold.Take, Hold: holdID(0), Number: 16, Most: 10, Timeout: limit.Hour}, nil)
+			p.run(c.held)
+			if c.returns {
+				n.Engine.AskHold(p.now, hold.Ask{Op: hold.Settle, Hold: holdID(0), Number: 32}, nil)
+				p.run(c.free)
+			}
+			if c.stop {
+				_ = n.Stop(p.now) // a MemoryDisk has no errors
+			}
+			p.crash(n)
+			if got := p.storedHolds(disk); got != c.want {
+				t.Errorf("%s, at phase %v: %d slots are stored, want %d", c.name, phase.Duration(), got, c.want)
+			}
+		}
+	}
+}

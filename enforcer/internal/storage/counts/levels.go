@@ -91,7 +91,7 @@ func (s levelContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	b.enforcers = s.enforcers
 	b.log = s.table.takeChanged(b.number)
 	if b.number > 0 {
-		b.holds = s.holds.pending(b.all)
+		b.holds = s.holds.pending(now, b.all)
 	}
 	o := origin{writtenAt: now}
 	if s.table.own {

@@ -15,7 +15,7 @@ import (
 // returns true, Step every few milliseconds from the beginning, and Stop at the end.
 
 const (
-	// writeInterval is the time between two writes. It leaves the disk 100 ms to have a change within half a
+	// writeInterval is the longest time between two writes. It leaves the disk 100 ms to have a change within half a
 	// second. Larger: a crash loses more counts. Smaller: more writes.
 	writeInterval = 400 * limit.Millisecond
 
@@ -85,9 +85,10 @@ func (s *Store) Step(now limit.Instant) (write bool) {
 			s.drain(now)
 			s.countEnforcers(now)
 			s.establish(now)
+			write = s.hasDueHolds(now)
 		}
 	}
-	write = now.Sub(p.writtenAt) >= writeInterval
+	write = write || now.Sub(p.writtenAt) >= writeInterval
 	if write {
 		p.writtenAt = now
 	}
@@ -101,6 +102,7 @@ func (s *Store) Stop(now limit.Instant) error {
 	if s.progress.started && s.follows() {
 		s.drain(now)
 	}
+	s.makeHoldsDue()
 	s.write(now)
 	return s.Close()
 }
@@ -142,6 +144,7 @@ func (s *Store) merge(now limit.Instant) (done bool) {
 	p.inMinority = lost && s.engine.Minority()
 	p.tenure.since = 0
 	s.drain(now)
+	s.makeHoldsDue() // the volumes that they came from may be deleted after the next write
 	s.engine.VolumeLoaded(now)
 	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", !lost)
 	return true
