@@ -92,7 +92,14 @@ func (n *Node) peer(number int32) *peer {
 // planHandOvers starts sending records to the peers that have become their keepers in the next view. With stayComplete, no
 // peer can bring unknown entries, so the partitions that this node goes on owning need not be fetched again.
 func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
-	var recent [64]*peer // by the last bits of the number: searching for each partition would take most of the time
+	highest := int32(self)
+	for _, p := range n.peers {
+		highest = max(highest, p.Number)
+	}
+	byNumber := make([]*peer, highest+1) // searching for each partition would take most of the time
+	for _, p := range n.peers {
+		byNumber[p.Number] = p
+	}
 	for i := range ring.Partitions {
 		partition := uint16(i)
 		to, backup := next.table.At(partition)
@@ -106,11 +113,7 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 		if to < 0 {
 			continue
 		}
-		p := recent[to&63]
-		if p == nil || p.Number != to {
-			p = n.peer(to)
-			recent[to&63] = p
-		}
+		p := byNumber[to]
 		// The backup sends its entries to a new owner, so it may have more than that owner. The reverse is not true.
 		if p != nil && (p.scan.fresh || to != oldOwner && (to != oldBackup || oldOwner != self)) {
 			p.scan.wanted.Add(partition)
