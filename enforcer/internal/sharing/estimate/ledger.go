@@ -76,6 +76,8 @@ type Ledger struct {
 	reportedAt limit.Instant // last report with usage or demand, or hand-over
 	usedAt     limit.Instant // last report with new usage
 
+	resizingUntil limit.Instant // until then, other nodes may still have the limit's previous parameters
+
 	overAdmitted     float64 // tokens admitted below level 0, until TakeOverAdmitted
 	deepestOverdraft float64 // tokens, since the level was last above 0
 }
@@ -146,6 +148,7 @@ func (l *Ledger) rescale(p *decide.Params, now limit.Instant) {
 	if l.params != nil && *l.params != *p {
 		l.state = decide.Rescale(l.state, now, l.params, p)
 		l.deepestOverdraft = max(l.deepestOverdraft, -p.Level(l.state, now)) // admitted under the old limit
+		l.resizingUntil = now.Add(policySpreadTime)
 		l.sentOthers.valid = false
 		l.sentBackup.valid = false
 		for i := range l.records {

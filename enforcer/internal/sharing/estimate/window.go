@@ -11,8 +11,8 @@ import (
 // does not say when its tokens return. The receiver would count them all as just used, and deny a
 // steady client while they stay in its window.
 //
-// The zero Window says nothing. Messages of earlier releases have it, and so have token buckets, apart from updates
-// with tokens that are set aside.
+// The zero Window says nothing. Messages of earlier releases have it, and so have token buckets, except after a
+// change of their limit, see resized.go.
 type Window struct {
 	At    limit.Instant // by the sender's clock
 	State [3]uint64     // of the counter at that time, see decide.State.Words
@@ -24,24 +24,6 @@ func windowOf(p *decide.Params, s decide.State, now limit.Instant) Window {
 		return Window{}
 	}
 	return Window{At: now, State: s.Words()}
-}
-
-// updateWindow returns the Window for an update. A bucket needs one only for the tokens that a lower limit has set aside.
-func (l *Ledger) updateWindow() Window {
-	if l.params.Aside(l.state, l.now) > 0 {
-		return Window{At: l.now, State: l.state.Words()}
-	}
-	return windowOf(l.params, l.state, l.now)
-}
-
-// withAside returns the state of a bucket with the tokens that the sender has set aside. A node cannot work them out itself:
-// a level does not say to which burst it belongs, and nodes get a new policy at different times.
-func (w *Window) withAside(p *decide.Params, s decide.State, now limit.Instant) decide.State {
-	sent, ok := p.StateOf(w.State)
-	if !ok {
-		return s
-	}
-	return p.SetAside(s, now, p.AsideCode(sent, now))
 }
 
 // isRecent reports whether the Window has a time that fits this node's clock.
@@ -117,7 +99,7 @@ func (w *Window) advance(p *decide.Params, sent, s decide.State, level float64, 
 func (e *Estimate) applyWindow(p *decide.Params, s decide.State, u *Update, now limit.Instant) (decide.State, float64) {
 	w := &u.Window
 	if p.Algorithm() == decide.Bucket {
-		return w.withAside(p, s, now), u.Level
+		return w.applyToBucket(p, s, u.Level, now)
 	}
 	if w.isRecent(p, now) {
 		e.timelyAt = w.At

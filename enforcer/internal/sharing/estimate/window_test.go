@@ -135,3 +135,16 @@ func TestALimitThatFallsToALowRatePredictsNoDeniedRequests(t *testing.T) {
 	before := n.level(start)
 	near(t, "level after five seconds", n.level(start.Add(5*limit.Second)), before, .01)
 }
+
+// The owner has the lower limit first. A client that is far from it must not look as if it had used the difference.
+func TestANodeWithTheLargerBucketKeepsTheUsage(t *testing.T) {
+	high := bucket(600, limit.Minute, 600)
+	low := bucket(300, limit.Minute, 300)
+	for used, want := range map[int64]float64{20: 580, 290: 10} {
+		o := newOwner(high, 3, start)
+		o.apply(start, 1, 1, estimate.Report{Used: used, Fresh: true})
+		n := newNode(high, 3)
+		n.receive(start, o.NewUpdate(&low, &newNode(low, 3).rule, start))
+		near(t, "level", n.level(start), want, .01)
+	}
+}
