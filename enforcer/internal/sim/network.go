@@ -87,6 +87,8 @@ func (o Outbox) Send(to string, data []byte) {
 			if from.Reaches(dest) {
 				w.travel(from, dest, data, delay)
 			}
+		} else {
+			w.Lost++
 		}
 		if w.rand.Float64() >= link.Repeat {
 			return

@@ -36,6 +36,9 @@ type World struct {
 
 	// Frames and Bytes count what all nodes have sent, including lost frames.
 	Frames, Bytes uint64
+
+	// Lost counts the frames that links have dropped at random.
+	Lost int
 }
 
 // New returns a World whose clock shows start.

@@ -30,39 +30,51 @@ func offenders(newcomer time.Duration) map[string]behaviour {
 	return map[string]behaviour{"offender": offender, "late-offender": late, "honest": {honest: true, every: 500 * time.Millisecond}}
 }
 
-// checkBan checks that no call is admitted after the first denial, once all nodes can know of it.
+// checkBan checks that no call is admitted after a denial, once all nodes can know of it.
 func (a *account) checkBan() string {
-	disturbed := func(c *Call) bool { // a ban that begins now may be lost, or stay on one side
-		if a.isExact() && a.stalled(c.Interval) > 0 { // its node may have decided without the owner
-			return true
+	var denial *Call
+	since := forever
+	for _, c := range a.calls {
+		if c.Outcome == Denied && c.To < since && a.bannedFrom(c) < since {
+			denial = c
+			since = a.bannedFrom(c)
 		}
-		return slices.ContainsFunc(a.Events, func(e Event) bool { return !e.planned() && e.widen(stored, aftermath).overlaps(c.Interval) })
 	}
-	first := slices.IndexFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied && !disturbed(c) })
-	if first < 0 {
-		if a.clients[0].name == "offender" && !slices.ContainsFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied }) {
-			return "has never been denied"
-		}
-		return ""
+	if a.clients[0].name == "offender" && !slices.ContainsFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied }) {
+		return "has never been denied"
 	}
-	since := a.calls[first].To + unsent
-	for _, c := range a.calls[first:] {
+	for _, c := range a.calls {
 		if c.Outcome != Admitted || c.From <= since || a.mayLackBan(since, c) {
 			continue
 		}
-		if delay := a.stalled(Interval{a.calls[first].To, c.From}); c.From > since+min(delay, maxBanDelay) {
-			return fmt.Sprintf("was denied at %v, and admitted by node %d at %v", a.calls[first].To, c.Node, c.To)
+		if delay := a.stalled(Interval{denial.To, c.From}); c.From > since+min(delay, maxBanDelay) {
+			return fmt.Sprintf("was denied at %v, and admitted by node %d at %v", denial.To, c.Node, c.To)
 		}
 		a.explained.admissions++
 	}
 	return ""
 }
 
+// bannedFrom returns when all nodes must know the ban that a denial begins, or forever if they need not.
+func (a *account) bannedFrom(denial *Call) time.Duration {
+	if a.isExact() && a.excuses(banUnchecked, a.mayLackOwner(denial) || a.stalled(denial.Interval) > 0) {
+		return forever
+	}
+	spreading := denial.widen(0, unsent)
+	since := spreading.To
+	for _, e := range a.Events {
+		if e.Kind == Split && e.effect().overlaps(spreading) {
+			since = max(since, e.effect().To)
+		}
+	}
+	return since
+}
+
 // mayLackBan reports whether the node of a call need not know a ban that all nodes had at some time.
 func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 	return slices.ContainsFunc(a.Events, func(e Event) bool {
 		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
-		lost := e.stopsAll() && (a.losesRecords(&e) && e.To > since || unstored) && e.From < c.To
-		return lost || e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval)
+		lost := e.stopsAll() && (a.losesRecords(&e) && e.effect().To >= since || unstored) && e.From < c.To
+		return a.excuses(banLostWithAll, lost) || a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval))
 	})
 }

@@ -105,7 +105,7 @@ func (h *History) checkBills() (all []Violation) {
 		}
 		return ""
 	}
-	for a := range h.accounts {
+	for _, a := range h.accounts {
 		if !a.IsBilled() {
 			continue
 		}
@@ -211,5 +211,5 @@ func (a *account) uncharged(e *Event) float64 {
 	if !a.isExact() || a.Kind == Always || len(a.clients) == 0 {
 		return 0
 	}
-	return max(0, min(a.withoutOwner(e, a.sizeAt(e.To), 0), a.sum(Interval{0, e.effect().To}, isLoad)-a.sizeAt(e.From))) // refunds can make both negative
+	return max(0, min(a.unchecked(e), a.sum(Interval{0, e.effect().To}, isLoad)-a.sizeAt(e.From))) // refunds can make both negative
 }

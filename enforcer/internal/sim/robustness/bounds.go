@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file has the bounds of docs/guarantees.md. Change both together.
+// This file has the times of docs/guarantees.md, and its bounds for rates in rarer events. Change both together.
 
 const (
 	// aftermath is how long the effects of an event last after the fault has ended: membership looks
@@ -16,6 +16,9 @@ const (
 	// unreplicated is how long a decision may be known to one node only.
 	unreplicated = 100 * time.Millisecond
 
+	// onset is how long a fault takes to begin, and the answers that were sent before it to arrive.
+	onset = 20 * time.Millisecond
+
 	// fencing is how long an owner that is cut off goes on granting.
 	fencing = 500 * time.Millisecond
 
@@ -24,6 +27,9 @@ const (
 
 	// stored is how long a decision may be missing on the volume, or in a database that is reachable.
 	stored = time.Second
+
+	// unstoredHold is how long a hold must be open before it goes to the storage.
+	unstoredHold = 400 * time.Millisecond
 
 	// policyDelay is how long enforcers may have different policies. They read their files once a second.
 	policyDelay = 1100 * time.Millisecond
@@ -35,7 +41,15 @@ const (
 // planned reports whether the event is one that Kubernetes announces.
 func (e *Event) planned() bool { return e.Kind == Rollout || e.Kind == Scale || e.changesPolicy() }
 
-func (e *Event) changesPolicy() bool { return e.Kind == Policy || e.Kind == Overrides }
+func (f *Fault) changesPolicy() bool {
+	return f.Kind == Policy || f.Kind == Halve || f.Kind == Overrides
+}
+
+// affects reports whether the event has crashed, paused or cut off a node.
+func (e *Event) affects(node int) bool { return slices.Contains(e.Nodes, node) }
+
+// start returns the first instant of the event.
+func (e *Event) start() Interval { return Interval{e.From, e.From} }
 
 // crashes reports whether the nodes of the event lose their memory.
 func (e *Event) crashes() bool { return e.Kind == Kill || e.Kind == KillGuests || e.Kind == Restart }
@@ -65,15 +79,19 @@ func (e *Event) unstored() Interval {
 }
 
 // lastSecond returns the interval whose decisions the storage may lack after a crash.
-func (e *Event) lastSecond() Interval { return Interval{e.From, e.From}.widen(stored, unreplicated) }
+func (e *Event) lastSecond() Interval { return e.start().widen(stored, unreplicated) }
 
 // effect returns the time in which the event may affect decisions.
 func (e *Event) effect() Interval { return e.widen(unreplicated, aftermath) }
 
-// hidesOwner reports whether calls with a deadline, or with none, may not reach an owner because of the event. A call with a
-// short deadline cannot wait for a hand-over.
-func (e *Event) hidesOwner(deadline time.Duration) bool {
-	return e.Kind != KillGuests && !e.changesPolicy() && (!e.planned() || e.stopsAll() || deadline > 0)
+// anyEvent reports whether one of the events that may affect an interval meets a condition.
+func (h *History) anyEvent(in Interval, condition func(*Event) bool) bool {
+	for i := range h.Events {
+		if e := &h.Events[i]; e.effect().overlaps(in) && condition(e) {
+			return true
+		}
+	}
+	return false
 }
 
 // account is the usage of one limit by one client, or by all clients of a capacity.
@@ -120,140 +138,86 @@ func (a *account) sum(in Interval, keep func(*Call) bool) (tokens float64) {
 	return tokens
 }
 
-// sizeAt returns the tokens or slots of the limit at a time. For a client with its own number, it is the highest one so far.
-func (a *account) sizeAt(t time.Duration) float64 {
-	if a.hasOwnNumber() {
-		return float64(a.highestNumber(t))
-	}
-	if slices.ContainsFunc(a.Events, func(e Event) bool { return e.Kind == Policy && e.From <= t }) {
-		return 2 * float64(a.size())
-	}
-	return float64(a.size())
-}
-
-// maxNodes returns the highest number of nodes that shared the limits.
-func (h *History) maxNodes() float64 {
+// nodesIn returns the highest number of enforcers and guests that shared the limits in an interval.
+func (h *History) nodesIn(in Interval) float64 {
 	n := h.Script.Enforcers
-	for _, e := range h.Events {
-		if e.Kind == Scale {
+	for i := range h.Events {
+		switch e := &h.Events[i]; {
+		case e.From > in.To:
+		case e.Kind == Scale && e.To < in.From:
+			n = e.Count
+		case e.Kind == Scale:
 			n = max(n, e.Count)
+		case e.Kind == Rollout && e.Fewest == e.Before && e.overlaps(in): // each new enforcer starts before an old one stops
+			n = max(n, e.Before+1)
 		}
 	}
-	return float64(n + 1 + h.Script.Guests) // a rollout may add one
+	return float64(n + h.Script.Guests)
 }
 
-// tolerance returns by how much Gossip may miss a limit without any fault.
-func (a *account) tolerance() float64 {
-	switch {
-	case a.isExact() && a.Kind != Always:
-		return 0
-	case a.isLong():
-		return 2 * 5 // two calls of a burst
-	case a.Kind == FairRate:
-		return 0
-	}
-	if a.clients[0].mixesCosts {
-		return a.maxNodes() * maxMixedCost
-	}
-	return a.maxNodes()
-}
-
-// forgotten returns how many of the tokens that were admitted before or during an event the pool may no
-// longer count afterwards.
-func (a *account) forgotten(e *Event) float64 {
-	size := a.sizeAt(e.To)
-	before := Interval{0, e.effect().To}
-	switch {
-	case a.isLong():
-		return a.unrecorded(e)
-	case e.stopsAll() && a.Script.Storage && a.PerMinute > 0 && e.Volume == "" && a.Script.Guests == 0:
-		return a.sum(e.widen(stored, 0), nil)
-	case e.losesBoth():
-		return min(size, a.sum(before, nil)) + a.sum(e.effect(), nil)
-	case e.planned() || e.Kind == Link:
-		return 0
-	case a.isExact():
-		return a.unreplicated(e)
-	case a.PerMinute == 0:
+// forgottenByGossip returns how many tokens a Gossip rate may no longer count after it has lost contact with one enforcer.
+func (a *account) forgottenByGossip(e *Event) float64 {
+	size := a.sizeIn(e.effect())
+	if a.PerMinute == 0 {
 		return size
-	case e.Kind == KillGuests:
-		return size/10 + a.unreplicated(e)
 	}
-	apart := func(c *Call) bool { return !e.crashes() && slices.Contains(e.Nodes, c.Node) }
-	oneSide := a.sum(e.effect(), apart)
+	oneSide := a.sum(e.effect(), func(c *Call) bool { return !e.crashes() && e.affects(c.Node) })
 	if e.Kind == Split && 2*len(e.Nodes) == e.Before { // of two equal sides, it may be either
 		oneSide = max(oneSide, a.sum(e.effect(), nil)-oneSide)
 	}
-	return size/10 + size/8 + oneSide + a.unreplicated(e)
+	return size*pausedLoss + oneSide
 }
 
-// unreplicated returns the tokens that the nodes of an event may not have passed on.
-func (a *account) unreplicated(e *Event) float64 {
-	tokens := a.sum(Interval{e.From, e.From}.widen(unreplicated, unreplicated), nil)
-	onNodes := func(c *Call) bool { return slices.Contains(e.Nodes, c.Node) }
-	if e.crashes() { // they may have decided without an owner
-		return tokens
-	}
-	if i := slices.IndexFunc(a.calls, func(c *Call) bool { return c.To > e.From && onNodes(c) && a.tokens(c) > 0 }); i >= 0 && e.Kind == Split {
-		tokens += a.sum(Interval{a.calls[i].To, a.calls[i].To + fencing}, onNodes)
-	}
-	return tokens
-}
-
-// excess returns how many tokens a limit may admit beyond its size because of an event.
-func (a *account) excess(e *Event) float64 {
-	size := a.sizeAt(e.To)
-	lasts := e.effect().seconds()
-	refill := size / a.period().Seconds()
+// rareRateExcess is excess for a rate and an event that the first table lacks.
+func (a *account) rareRateExcess(e *Event) float64 {
+	size := a.sizeIn(e.effect())
 	switch {
-	case a.Sharing == "Local":
-		return size * a.maxNodes()
-	case a.isLong():
-		return a.unrecorded(e) + a.unseen(e)
+	case e.stopsAll() && a.Script.Storage && a.PerMinute > 0 && e.Volume == "" && a.Script.Guests == 0:
+		return a.tolerates(unstoredUsage, a.sum(e.widen(stored, 0), nil))
+	case e.losesBoth():
+		return a.tolerates(lostBothCopies, min(size, a.sum(Interval{0, e.effect().To}, nil))+a.sum(e.effect(), nil))
+	case e.Kind == Pause && a.isExact():
+		return a.tolerates(enforcerPaused, a.exactExcess(e, oneCrash))
+	case e.Kind == Pause:
+		return a.tolerates(enforcerPaused, a.gossipRateExcess(e, oneCrash))
+	case e.Kind == KillGuests && a.isExact():
+		return a.tolerates(guestCrashed, a.lastMoment(e))
+	case e.Kind == KillGuests:
+		return a.tolerates(guestCrashed, size/10*float64(len(e.Nodes)))
+	case e.Kind == Overrides && a.Kind == Rate && a.isExact():
+		return a.tolerates(recordsChanged, a.clients[0].highestCost())
 	case a.isExact():
-		return a.forgotten(e) + a.withoutOwner(e, size, refill*lasts)
-	case e.Kind == Policy:
 		return 0
-	case e.Kind == Overrides: // until all nodes have the policy, some count with records and some without
-		return a.sum(Interval{e.From, e.From + policyDelay}, nil)
-	case e.planned() && !e.stopsAll():
-		return refill / 2
+	case e.Kind == Overrides && a.Kind == Rate:
+		return a.tolerates(recordsChanged, a.whilePoliciesDiffer(e))
 	case e.Kind == Link && a.PerMinute > 0:
-		return a.sum(Interval{e.From, e.From + 2*time.Second}, nil)
+		return a.tolerates(linkBroke, a.sum(e.start().widen(0, 2*time.Second), nil))
 	case e.Kind == Link:
-		return 2 * refill
-	case e.Kind == Split || e.stopsAll(): // each side may admit the limit
-		return a.forgotten(e) + refill*lasts*float64(1+a.Script.Guests)
+		return a.tolerates(linkBroke, a.refill(e, 2*time.Second))
 	}
-	return a.forgotten(e) + 2*refill
+	return 0
 }
 
-// withoutOwner returns what the nodes may admit by onUnreachable during an event, with so much refill in it.
-func (a *account) withoutOwner(e *Event, size, refill float64) float64 {
-	switch {
-	case !slices.ContainsFunc(a.clients, func(c *client) bool { return e.hidesOwner(c.deadline) }) || a.onUnreachable() == "Deny":
+// localExcess is excess for a Local rate. Each new process has a full counter.
+func (a *account) localExcess(e *Event) float64 {
+	if !e.endsNodes() {
 		return 0
-	case a.onUnreachable() == "Admit":
-		return a.sum(e.effect(), nil)
-	case a.isLong(): // 1 % of the quota, or one request at each node
-		return size/100 + a.maxNodes()
 	}
-	return size + refill
+	return a.tolerates(localCountEnded, a.sizeIn(e.effect())*a.nodesIn(e.Interval))
 }
 
 // overcharge returns how many tokens Gossip may have predicted because of an event, although no client used them.
 func (a *account) overcharge(e *Event) float64 {
-	if a.isExact() || e.planned() && e.Kind != Overrides {
+	predicted := prediction
+	switch {
+	case a.Sharing == "Local" || a.isExact():
+		return 0
+	case e.Kind == Overrides: // nodes with the old policy predict the usage of those with records
+		predicted = policyDelay
+	case e.planned():
 		return 0
 	}
-	peak := 0.0 // tokens in the busiest second
-	for t := e.From - time.Second; t < e.effect().To; t += time.Second / 2 {
-		peak = max(peak, a.sum(Interval{t, t + time.Second}, nil))
-	}
-	if e.Kind == Overrides { // nodes with the old policy predict the usage of those with records
-		return peak * policyDelay.Seconds()
-	}
-	return peak * prediction.Seconds()
+	return a.tolerates(usagePredicted, a.busiest(time.Second, e.effect())*predicted.Seconds())
 }
 
 // total adds up a bound over the events that may affect an interval.

@@ -75,7 +75,13 @@ type Interval struct{ From, To time.Duration }
 
 func (i Interval) contains(t time.Duration) bool { return i.From <= t && t <= i.To }
 func (i Interval) overlaps(o Interval) bool      { return i.From <= o.To && o.From <= i.To }
-func (i Interval) seconds() float64              { return (i.To - i.From).Seconds() }
+func (i Interval) length() time.Duration         { return i.To - i.From }
+func (i Interval) seconds() float64              { return i.length().Seconds() }
+
+// intersect returns the time that is in both intervals. Its length is negative if there is none.
+func (i Interval) intersect(o Interval) Interval {
+	return Interval{max(i.From, o.From), min(i.To, o.To)}
+}
 
 // widen returns the interval with more time before and after it.
 func (i Interval) widen(before, after time.Duration) Interval {
@@ -130,16 +136,19 @@ type Call struct {
 	Priced, Aborted bool
 
 	Interval
-	Outcome Outcome
+	Outcome    Outcome
+	RetryAfter time.Duration // of a denial without a Deadline
+	LostFrames int           // that a simulated network has dropped during the call
 
 	unit     int     // of Cost, see Tokens
 	terms    []Entry // that select the rate, see Entries
 	number   int     // of that rate; 0 without terms
 	client   *client
-	releases *Call // for Settle: the Reserve
-	repeats  bool  // for Settle: an earlier one has been answered
-	drained  bool  // a stopping node has ended the wait, and a proxy would ask another one
-	audit    bool  // the call belongs to the final audit
+	releases *Call   // for Settle: the Reserve
+	timeouts []*Call // that have waited out their deadlines, and may have affected this call; it may be one of them
+	repeats  bool    // for Settle: an earlier one has been answered
+	drained  bool    // a stopping node has ended the wait, and a proxy would ask another one
+	audit    bool    // the call belongs to the final audit
 }
 
 // describe says how a call has ended.

@@ -6,144 +6,134 @@ import (
 	"time"
 )
 
-// This file has the law that no client within its limit is refused. Change it together with docs/guarantees.md.
+// This file has the law that no client within its limit is denied. Change it together with docs/guarantees.md.
 
-// takeover is the time in which a pool replaces an owner that does not answer.
-const takeover = 2 * time.Second
+// splitDenials is for how long a split may make a short Gossip limit deny a client within its limit.
+const splitDenials = 2 * time.Second
 
-// checkHonestClients looks for denials of clients within their limits. Such a client may be told that the
-// limit is unavailable, while an event hides the owner.
-func (h *History) checkHonestClients() (all []Violation) {
-	for _, c := range h.clients {
-		if refused := h.wronglyRefused(c); len(refused) > 0 {
-			detail := fmt.Sprintf("%s; %d such calls until %v", refused[0].describe(), len(refused), refused[len(refused)-1].To)
-			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], len(refused), detail})
+// checkDenials looks for denials of a client within its limits.
+func (h *History) checkDenials(c *client) []Violation {
+	var denied []*Call
+	for _, call := range c.calls {
+		if c.honest && call.Outcome == Denied && !call.audit && !h.mayBeDenied(call) {
+			denied = append(denied, call)
 		}
 	}
-	return all
+	return h.refusals(Denial, c, denied, h.withoutSplits)
 }
 
-// wronglyRefused returns the calls of a client that break the law.
-func (h *History) wronglyRefused(c *client) []*Call {
-	if !c.honest {
+// refusals returns the violation for the refused calls of a client, unless events and stalls explain them all. withoutEvents
+// removes the calls that are excused only if there are few of them.
+func (h *History) refusals(law Law, c *client, refused []*Call, withoutEvents func(*client, []*Call) []*Call) []Violation {
+	refused = withoutEvents(c, refused)
+	refused = slices.DeleteFunc(refused, func(call *Call) bool { return h.stallsExplainRefusal(law, call) })
+	refused = withoutEvents(c, refused) // the rest may now be few enough
+	if len(refused) == 0 {
 		return nil
 	}
-	refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool {
-		return call.Op == Settle || call.Op == Reset || call.audit || !h.isFalseDenial(call)
-	})
-	refused = h.withoutFaults(c, refused)
-	before := len(refused)
-	refused = slices.DeleteFunc(refused, h.stallsExplainRefusal)
-	if len(refused) < before { // the rest may now be few enough for a hand-over or a split
-		return h.withoutFaults(c, refused)
-	}
-	return refused
+	detail := fmt.Sprintf("%s; %d such calls until %v", refused[0].describe(), len(refused), refused[len(refused)-1].To)
+	return []Violation{{law, h.Script.Limits[c.limits[0]], len(refused), detail}}
 }
 
-// withoutFaults returns the refused calls of a client that no hand-over and no split explains.
-func (h *History) withoutFaults(c *client, refused []*Call) []*Call {
-	for _, e := range h.Events {
-		missed := func(call *Call) bool { return call.Outcome == Unavailable && e.outlasts(call) }
-		if rest := slices.DeleteFunc(slices.Clone(refused), missed); time.Duration(len(refused)-len(rest)-1)*c.every < e.handOverTime() {
-			refused = rest
+// mayBeDenied reports whether any limit of an honest client's call has an excuse to deny it.
+func (h *History) mayBeDenied(c *Call) bool {
+	return slices.ContainsFunc(c.Limits, func(position int) bool { return h.accountOf(position, c.client).mayDeny(c) })
+}
+
+func (a *account) mayDeny(c *Call) bool {
+	if a.excuses(limitHalved, a.exceedsHalvedLimit(c)) {
+		return true
+	}
+	if c.Wait > 0 && (a.hasSlots() || a.isSharedQueue() || a.Paired) {
+		return a.mayMissTurn(c)
+	}
+	if a.isShortGossip() && (a.excuses(burstInPause, a.followsBurst(c)) || a.excuses(aboveShare, a.exceedsShareOfMinority(c))) {
+		return true
+	}
+	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))
+}
+
+// mayMissTurn reports whether a request that may wait has an excuse for getting no turn.
+func (a *account) mayMissTurn(c *Call) bool {
+	if c.length() < upTo { // the patient client is always at its limit, and does not wait for a bucket that cannot be checked
+		return c.Client == patient && (a.excuses(queueWasFull, a.isQueueFullAfterCrash(c)) || a.excuses(waitedForOwner, a.mayLackOwner(c)))
+	}
+	return a.excuses(waitedForOwner, a.mayLackOwner(c)) ||
+		a.excuses(slotsCutOff, a.hasSlots() && a.anyEvent(c.Interval, a.cutsOffSlots)) ||
+		a.excuses(allSlotsLeaked, a.mayHaveLeakedAll(c))
+}
+
+// cutsOffSlots reports whether an event is a split whose smaller side may have been given slots that it cannot return.
+func (a *account) cutsOffSlots(e *Event) bool {
+	return e.Kind == Split && slices.ContainsFunc(a.calls, func(c *Call) bool { return e.affects(c.Node) && e.replacesOwner(c) })
+}
+
+// exceedsHalvedLimit reports whether a client that is within the script's limit asks for more than the halved one allows.
+func (a *account) exceedsHalvedLimit(c *Call) bool {
+	switch size := float64(a.size()); {
+	case a.isLong() && !a.hasOwnNumber():
+		reserved := float64(c.client.parallel * c.client.estimate)
+		least := a.leastSizeIn(c.Interval)
+		return least < size && a.sum(Interval{0, c.To}, isLoad)+reserved+float64(c.Cost)+a.uncertain() > least
+	case a.Kind == FairRate && a.Wait: // its honest clients ask for nearly all of their shares
+		return a.leastSizeIn(c.widen(upTo, 0)) < size
+	case c.client.paced:
+		return a.leastSizeIn(c.widen(contendedTime, 0)) < size*float64(a.Pace)/100
+	}
+	return false
+}
+
+// isQueueFullAfterCrash reports whether the queue was full when a call was denied, with the requests of a node that had just
+// crashed. They keep their places until one of them fails to take its turn, while their clients already send new ones.
+func (a *account) isQueueFullAfterCrash(c *Call) bool {
+	var waiting, crashed int64
+	for _, other := range a.calls {
+		switch {
+		case other == c || other.Wait == 0 || other.From > c.To:
+		case other.To >= c.To-clockError:
+			waiting++
+		case other.Outcome == NoAnswer && other.To >= c.To-refillTime:
+			crashed++
 		}
 	}
-	if h.repaysSplit(c, refused) {
-		return nil
-	}
-	return refused
+	return crashed > 0 && waiting+crashed >= a.queueLength()
 }
 
-func (h *History) isFalseDenial(c *Call) bool {
-	l := h.Script.Limits[c.Limits[0]]
-	a := &account{History: h, Limit: l, clients: []*client{c.client}, calls: c.client.calls}
-	switch {
-	case c.Outcome != Denied:
-		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
-	case c.Client == patient: // it is always at its limit, and does not wait for a bucket that cannot be checked
-		lacksOwner := slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.effect().overlaps(c.Interval) })
-		return !lacksOwner && !h.mayFindQueueFull(c) && !h.mayLackReturnedSlots(c)
-	case (l.hasSlots() || l.isSharedQueue()) && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
-		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0]) && (!l.hasSlots() || !h.mayLackSlots(c))
-	case c.client.paced && l.Kind == Rate:
-		return !a.followsBurst(c) && !a.isNearLimit(c)
-	case l.Kind == FairRate:
-		return !a.followsBurst(c)
-	}
-	return true
-}
+func (l Limit) isShortGossip() bool { return l.isRate() && l.Sharing == "" && !l.isExact() }
 
-// mayLackOwner reports whether an event may have kept a call from the owner.
-func (h *History) mayLackOwner(c *Call) bool {
-	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.ownerless(c.Node).overlaps(c.Interval) })
-}
-
-// mayLackSlots reports whether a split may have kept slots from returning during a call. The slots of the other side stay in use.
-func (h *History) mayLackSlots(c *Call) bool {
-	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().overlaps(c.Interval) })
-}
-
-// mayFindQueueFull reports whether a call may have lost its place to the requests of a node that has just crashed. They stay
-// in the queue until one of them fails to take its turn, while their clients already send new ones.
-func (h *History) mayFindQueueFull(c *Call) bool {
-	justCrashed := func(e Event) bool { return e.crashes() && Interval{e.From, e.From + refillTime}.contains(c.To) }
-	return c.To-c.From < upTo && slices.ContainsFunc(h.Events, justCrashed)
-}
-
-// mayLackReturnedSlots reports whether a call has timed out at a capacity whose slots came from the storage. If they had
-// returned in the last second before all enforcers stopped, they stay in use until their timeout.
-func (h *History) mayLackReturnedSlots(c *Call) bool {
-	restarted := slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.From < c.To })
-	return restarted && h.Script.stores() && c.To-c.From >= upTo && h.mayHaveLeakedAll(c.Limits[0])
-}
-
-// ownerless returns when a node may lack an owner because of a fault: until the takeover, or while it is in a minority.
-func (e *Event) ownerless(node int) Interval {
-	apart := slices.Contains(e.Nodes, node) || 2*len(e.Nodes) >= e.Before
-	if (e.Kind == Split || e.Kind == Pause) && apart || 2*e.Fewest <= e.Before {
-		return e.effect()
-	}
-	return Interval{e.From - unreplicated, e.From + takeover}
-}
-
-// outlasts reports whether a hand-over of the event may have taken longer than the deadline of a call.
-func (e *Event) outlasts(c *Call) bool {
-	return c.waitedOut() && e.hidesOwner(c.Deadline) && e.effect().overlaps(c.Interval)
-}
-
-// handOverTime returns how long the hand-overs of the event may take together.
-func (e *Event) handOverTime() time.Duration {
-	if e.Kind == Rollout {
-		return takeover * time.Duration(e.Before)
-	}
-	return takeover
-}
-
-// waitedOut reports whether a call has waited for as long as its deadline allows.
-func (c *Call) waitedOut() bool { return c.Deadline > 0 && c.To-c.From >= c.Deadline*3/4 }
-
-func (h *History) repaysSplit(c *client, refused []*Call) bool {
-	isShortGossip := func(position int) bool {
-		l := h.Script.Limits[position]
-		return l.Kind == FairRate && !l.Wait || l.Kind == Rate && l.Sharing == ""
-	}
-	splits := slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind != Split })
-	var deniedFor time.Duration
-	for _, call := range refused {
-		if call.Outcome != Denied || !slices.ContainsFunc(splits, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
+// exceedsShareOfMinority reports whether a call's node has been in a minority for so long that its side admits only its share
+// of the limit, and whether the client has asked that side for more.
+func (a *account) exceedsShareOfMinority(c *Call) bool {
+	return a.anyEvent(c.Interval, func(e *Event) bool {
+		inMinority := e.Kind == Split && e.affects(c.Node) && 2*len(e.Nodes) <= e.Before
+		if !inMinority || !(Interval{e.From + prediction, e.To}).contains(c.To) {
 			return false
 		}
-		if !slices.ContainsFunc(splits, func(e Event) bool { return e.leavesOnlyShare(call) }) {
-			deniedFor += c.every
+		recent := Interval{max(e.From, c.To-a.period()), c.To}
+		share := a.refill(e, recent.length()) * float64(len(e.Nodes)) / a.nodesIn(recent)
+		asked := 0
+		for _, other := range c.client.calls {
+			if other.Op != Settle && e.affects(other.Node) && recent.contains(other.To) {
+				asked += other.Cost
+			}
 		}
-	}
-	return slices.ContainsFunc(c.limits, isShortGossip) && deniedFor <= time.Duration(len(splits))*2*time.Second
+		return float64(asked) > minYield*share
+	})
 }
 
-// leavesOnlyShare reports whether a split has kept the node of a call in a minority for so long that it admits only its share.
-func (e *Event) leavesOnlyShare(c *Call) bool {
-	inMinority := slices.Contains(e.Nodes, c.Node) && 2*len(e.Nodes) <= e.Before
-	return inMinority && Interval{e.From + prediction, e.To}.contains(c.To)
+// withoutSplits returns the denied calls of a client that no split explains.
+func (h *History) withoutSplits(c *client, denied []*Call) []*Call {
+	if !slices.ContainsFunc(c.limits, func(i int) bool { return h.Script.Limits[i].isShortGossip() }) {
+		return denied
+	}
+	for _, e := range h.Events {
+		rest := slices.DeleteFunc(slices.Clone(denied), func(call *Call) bool { return e.Kind == Split && e.effect().overlaps(call.Interval) })
+		calls := len(denied) - len(rest)
+		if h.excuses(splitRepaid, calls > 0 && time.Duration(calls)*c.every <= splitDenials) {
+			denied = rest
+		}
+	}
+	return denied
 }
 
 // FalseDenials returns how many calls honest clients made, and how many of them were not admitted.

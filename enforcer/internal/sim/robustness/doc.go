@@ -14,14 +14,18 @@
 //
 //	bound      no limit admits more than its bound, or than the highest number that a client has had
 //	lost       no usage, slot, hold or ban is lost
-//	doubled    no usage is counted twice, and no returned slot stays in use
+//	doubled    no usage is counted twice, no returned slot stays in use, and a lower limit leaves no debt
+//	answered   every call is admitted or denied
 //	denied     no client within its limit is denied
 //	yield      a greedy client gets its rate, and no slot stays free while a request waits
 //	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats
 //	billed     the usage view of the database shows the admitted costs
 //
+// promises.go has the first table of the manual: what a rollout, a crash or a split may add to a bound. Every other exception
+// is an Excuse, which checks its own cause. The checker prints how often each was needed.
+//
 // Real runs also have stalls of the machine. stalls.go has what they can explain.
 //
-// To add a kind of limit, give it a Kind, clients in clients.go, and bounds in bounds.go.
+// To add a kind of limit, give it a Kind, clients in clients.go, and bounds in promises.go.
 package robustness

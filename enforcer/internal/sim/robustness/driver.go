@@ -48,6 +48,8 @@ func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(
 	scripts := d.scripts(t, generate)
 	progress := NewProgress(len(scripts), os.Stdout)
 	t.Cleanup(progress.Summarize)
+	var excuses ExcuseCounts
+	t.Cleanup(func() { fmt.Print(&excuses) })
 	for _, s := range scripts {
 		t.Run(fmt.Sprint(s.Seed), func(t *testing.T) {
 			t.Parallel()
@@ -55,6 +57,7 @@ func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(
 			if len(result.Violations) > 0 {
 				d.report(t, result, play)
 			}
+			excuses.Add(result.History)
 			progress.Done()
 		})
 	}

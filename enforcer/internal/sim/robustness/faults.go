@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// inject plays a fault, and adds it to the history. It skips one that the pool is too small for.
+// inject plays a fault, and adds it to the history.
 func (r *runner) inject(f Fault) {
 	size := len(r.enforcers)
-	if f.Kind == Split && size < 2 || f.Kind == Link && size < 3 || f.Kind == KillGuests && len(r.guests) == 0 || f.Kind == Policy && r.factor > 1 {
+	if !r.canPlay(f) {
 		return
 	}
 	e := Event{Fault: f, Before: size, Fewest: size}
@@ -25,6 +25,19 @@ func (r *runner) inject(f Fault) {
 	r.Events = append(r.Events, e)
 }
 
+// canPlay reports whether the pool is large enough for a fault, and whether a change of the policy changes anything.
+func (r *runner) canPlay(f Fault) bool {
+	switch f.Kind {
+	case Split:
+		return len(r.enforcers) >= 2
+	case Link:
+		return len(r.enforcers) >= 3
+	case KillGuests:
+		return len(r.guests) > 0
+	}
+	return !f.changesPolicy() || r.version.after(f.Kind) != r.version
+}
+
 // play plays the fault of an event, and notes what has happened.
 func (r *runner) play(e *Event) {
 	f := e.Fault
@@ -36,12 +49,8 @@ func (r *runner) play(e *Event) {
 		r.rollout(e)
 	case Scale:
 		r.scale(e)
-	case Policy:
-		r.factor = 2
-		r.changePolicy()
-	case Overrides:
-		r.flipped = !r.flipped
-		r.changePolicy()
+	case Policy, Halve, Overrides:
+		r.changePolicy(f)
 	case Kill:
 		e.Nodes = r.selected(f.Node, f.Count)
 		r.crash(e, e.Nodes, nil)
@@ -72,11 +81,6 @@ func (r *runner) pause(e *Event, lasts time.Duration) {
 	r.cluster.Pause(e.Nodes[0], lasts)
 	r.wait(lasts)
 	r.avoided = nil
-}
-
-func (r *runner) changePolicy() {
-	r.cluster.SetPolicy(policyOf(&r.Script, r.factor, r.flipped))
-	r.wait(2 * time.Second) // enforcers read their files once a second
 }
 
 // selected returns some enforcers, beginning with the one at a position.
@@ -127,6 +131,7 @@ func (r *runner) scale(e *Event) {
 		}
 		r.enforcers = append(r.enforcers, joining[len(joining)-1])
 	}
+	e.Count = len(r.enforcers)
 	r.start(Enforcer, joining...)
 }
 

@@ -60,12 +60,16 @@ func with(h *History, change func(*History)) *History {
 	return h
 }
 
+// halved is historyOf for a limit that is halved after two seconds.
+func halved(l Limit, calls ...[]*Call) *History {
+	return with(historyOf(l, calls...), func(h *History) { h.changes = []change{{2 * time.Second, firstVersion.after(Halve)}} })
+}
+
 // Each broken history differs from a lawful one by a single token, slot or answer.
 func TestEachLawFindsItsViolation(t *testing.T) {
 	rate := Limit{Kind: Rate, Sharing: "Exact", Algorithm: policy.TokenBucket}
 	long := Limit{Kind: Quota, Sharing: "Exact"}
 	inFlight := Limit{Kind: Slots}
-	const burst = perSecond + perSecond/4 // with the refill of the shortest interval that is checked
 
 	honest := func(o Outcome, events ...Event) *History {
 		return with(historyOf(rate, repeat(1, Call{Outcome: o})), func(h *History) {
@@ -103,6 +107,13 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 			}
 		})
 	}
+	owes := func(tokens time.Duration) *History {
+		denial := Call{Outcome: Denied, RetryAfter: (tokens + 1) * quotaPeriod / (quota / 2), audit: true}
+		return halved(Limit{Kind: Quota, Algorithm: policy.TokenBucket}, checks(quota), late(repeat(1, denial)))
+	}
+	banned := func(admittedAfter time.Duration) *History {
+		return historyOf(Limit{Kind: Banning}, at(6*time.Second-ms, denials(1)), at(6*time.Second+admittedAfter, checks(1)))
+	}
 	idle := func(frames float64) *History {
 		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })
 	}
@@ -129,9 +140,15 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		law            Law
 		lawful, broken *History
 	}{
-		{"a rate", Bound, historyOf(rate, checks(burst)), historyOf(rate, checks(burst+1))},
+		{"a rate", Bound, historyOf(rate, checks(perSecond)), historyOf(rate, checks(perSecond+1))},
 		{"a quota", Bound, historyOf(long, checks(quota)), historyOf(long, checks(quota+1))},
 		{"a number before its upgrade", Bound, upgraded(50), upgraded(51)},
+		{"a halved rate", Bound, halved(rate, late(checks(perSecond/2))), halved(rate, late(checks(perSecond/2+1)))},
+		{"a halved quota", Bound, halved(long, checks(quota)), halved(long, checks(quota/2), late(checks(1)))},
+		{"halved slots", Bound, halved(inFlight, reserves(slots)), halved(inFlight, reserves(slots/2), late(reserves(1)))},
+		{"a debt after halving", Doubled, owes(0), owes(1)},
+		{"a ban that spreads", Lost, banned(unsent), banned(unsent + 1)},
+		{"a ban from a split", Lost, withEvent(Split, time.Second, banned(aftermath)), withEvent(Split, time.Second, banned(aftermath+1))},
 		{"slots", Bound, historyOf(inFlight, reserves(slots)), historyOf(inFlight, reserves(slots+1))},
 		{"a quota", Lost, historyOf(long, checks(50), auditChecks(quota-50)), historyOf(long, checks(50), auditChecks(quota-49))},
 		{"a hold", Lost, historyOf(inFlight, settled(Admitted), auditReserves(slots)), historyOf(inFlight, settled(Unknown), auditReserves(slots))},
@@ -139,10 +156,13 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		{"a quota", Doubled, historyOf(long, checks(50), auditChecks(quota-50)), historyOf(long, checks(50), auditChecks(quota-51))},
 		{"slots", Doubled, historyOf(inFlight, reserves(2), auditReserves(slots-2)), historyOf(inFlight, reserves(2), auditReserves(slots-3))},
 		{"the crowd", Doubled, crowd(50), crowd(51)},
-		{"without a fault", Denial, honest(Admitted), honest(Unavailable)},
+		{"without a fault", Denial, honest(Admitted), honest(Denied)},
+		{"unavailable without a fault", Answered, honest(Admitted), honest(Unavailable)},
+		{"no answer without a fault", Answered, honest(Admitted), honest(NoAnswer)},
+		{"a greedy client", Answered, greedy(perSecond), historyOf(rate, checks(perSecond), repeat(1, Call{Outcome: Unavailable}))},
 		{"exceeded during a crash", Denial, honest(Unavailable, during(Kill)), honest(Denied, during(Kill))},
-		{"unavailable during a rollout", Denial, honest(Admitted, during(Rollout)), honest(Unavailable, during(Rollout))},
-		{"unavailable after the takeover", Denial, refusedAt(takeover), refusedAt(takeover + 1)},
+		{"unavailable during a rollout", Answered, honest(Admitted, during(Rollout)), honest(Unavailable, during(Rollout))},
+		{"unavailable after the takeover", Answered, refusedAt(takeover), refusedAt(takeover + 1)},
 		{"a paced client", Denial, paced(perSecond - 1), paced(perSecond - 2)},
 		{"a greedy client", Yield, greedy(18), greedy(16)},
 		{"a free slot", Yield, waited(slots, upTo, upTo), waited(slots-1, upTo, upTo)},

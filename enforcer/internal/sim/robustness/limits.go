@@ -52,7 +52,7 @@ const (
 	FairSlots Kind = "fairSlots" // requests in flight for all clients together
 )
 
-// The sizes of the limits, before a fault of the kind Policy doubles them.
+// The sizes of the limits, before a fault doubles or halves them.
 const (
 	perSecond                   = 20
 	largeRate                   = 128
@@ -121,11 +121,10 @@ func (l Limit) size() int {
 // entry that selects the limit, and whose value is the client.
 func LimitName(position int) string { return fmt.Sprint("l", position) }
 
-// policyOf returns the limits of a script, with their sizes multiplied by a factor. With flipped, the rates have the
-// opposite of their Override.
-func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
+// policyOf returns one version of a script's limits.
+func policyOf(s *Script, v version) (all []policy.Limit) {
 	for i, l := range s.Limits {
-		size := int64(l.size() * factor)
+		size := int64(float64(l.size()) * v.factor)
 		out := policy.Limit{
 			Name: LimitName(i), Key: []string{fmt.Sprintf("descriptor[%q]", LimitName(i))},
 			Algorithm: cmp.Or(l.Algorithm, policy.TokenBucket), Sharing: l.Sharing, OnUnreachable: l.OnUnreachable,
@@ -134,15 +133,15 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 		case l.hasSlots():
 			out.InFlight = &policy.InFlight{Requests: size, Timeout: "10m"}
 		case l.isLong():
-			out.Rate = policy.Rate{Requests: size, Per: "8760h"}
+			out.Rate = policy.Rate{Requests: size, Per: quotaPeriod.String()}
 		default:
 			out.Rate = policy.Rate{Requests: size, Per: l.period().String()}
 		}
-		if l.Kind == Rate && l.Override != flipped {
+		if l.Kind == Rate && l.Override != v.flipped {
 			out.Overrides = []policy.Override{{Key: []string{"idle"}, Rate: &policy.Rate{Requests: size, Per: "1h"}}}
 		}
 		if s.Database && l.IsBilled() {
-			out.Overrides = billedOverrides(l, factor > 1)
+			out.Overrides = billedOverrides(l, v.factor > 1)
 		}
 		if l.Wait {
 			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: l.queueLength()}
@@ -162,7 +161,7 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 		if l.Kind == Always {
 			out.Charge = policy.Always
 		}
-		l.setTerms(&out, factor)
+		l.setTerms(&out, v.factor)
 		l.setPlans(&out)
 		if l.Table {
 			out.Rate.From.Requests = fmt.Sprintf("int(row['factor']) * %d", out.Rate.Requests)

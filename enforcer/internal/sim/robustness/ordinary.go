@@ -25,6 +25,9 @@ const (
 	// clockError is how far the time at which a node counts a call may be from the time of its answer.
 	clockError = 5 * time.Millisecond
 
+	// contendedTime is how long Gossip treats a client as greedy after it has exceeded its rate.
+	contendedTime = 3 * time.Second
+
 	// minYield is the part of a single counter's tokens that a greedy client gets from a calm pool.
 	minYield = .9
 )
@@ -159,9 +162,13 @@ func (a *account) isNearLimit(call *Call) bool {
 // followsBurst reports whether several calls of a client have just arrived together, after they queued at a node that did not
 // run. For Gossip, that client is not evenly paced, but exceeds its rate.
 func (a *account) followsBurst(call *Call) bool {
-	const queued, remembered = 4, 3 * time.Second // as in package estimate
-	return !a.isExact() && slices.ContainsFunc(a.calls, func(c *Call) bool {
-		return c.To-c.From > queued*c.client.every && Interval{c.To, c.To + remembered}.contains(call.To)
+	const queued = 4 // as in package estimate
+	if !call.client.paced && !a.isFair() {
+		return false
+	}
+	return slices.ContainsFunc(call.client.calls, func(c *Call) bool {
+		isRecent := Interval{c.To, c.To + contendedTime}.contains(call.To)
+		return isRecent && c.length() > queued*c.client.every && (a.wasPaused(c) || a.followsStall(c))
 	})
 }
 

@@ -159,15 +159,3 @@ func (a *account) highestNumber(t time.Duration) int {
 	}
 	return highest
 }
-
-// raises returns the last moment before each call with a higher number than the client has had so far.
-func (a *account) raises() (times []time.Duration) {
-	highest := 0
-	for _, c := range a.calls {
-		if c.number > highest {
-			highest = c.number
-			times = append(times, c.From-1)
-		}
-	}
-	return times
-}

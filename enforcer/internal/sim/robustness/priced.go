@@ -43,8 +43,8 @@ func (a *account) underestimated() float64 {
 	if a.Kind != Priced {
 		return 0
 	}
-	withoutOwner := a.total(always, func(e *Event) float64 { return a.withoutOwner(e, quota, 0) })
-	return (maxCost - 1) * (float64(a.clients[0].parallel) + withoutOwner)
+	requests := float64(a.clients[0].parallel) + a.total(always, a.unchecked)
+	return a.tolerates(estimateWasLow, (maxCost-1)*requests)
 }
 
 // unknownEstimates returns how many tokens the estimates of a client that quits may have cost beyond account.tokens.
@@ -52,5 +52,5 @@ func (a *account) unknownEstimates() float64 {
 	if a.clients[0].quits == stays {
 		return 0
 	}
-	return (maxCost - 1) * a.sum(always, isLoad)
+	return a.tolerates(estimateStayed, (maxCost-1)*a.sum(always, isLoad))
 }

@@ -25,54 +25,40 @@ func (a *account) unrecorded(e *Event) float64 {
 
 // unrecordedTime returns when the calls with these tokens ended.
 func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
-	last := unsent
 	switch {
 	case a.losesRecords(e):
-		return Interval{0, e.effect().To}, true
+		return Interval{0, e.effect().To}, a.excuses(lostBothCopies, true)
 	case e.missesDatabase() && e.stopsAll() && a.Kind == Quota && a.isExact() && a.onUnreachable() == "Deny":
-		return Interval{e.outage.From, e.From}.widen(stored, unreplicated), true // the new enforcers wait for the stored counts
+		return Interval{e.outage.From, e.From}.widen(stored, unreplicated), a.excuses(databaseWasDown, true) // the new enforcers wait for the stored counts
 	case e.missesDatabase():
-		return e.unstored(), true
+		return e.unstored(), a.excuses(databaseWasDown, true)
 	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact()): // it takes itself for a new pool
-		return e.widen(stored, 0), true
+		return e.widen(stored, 0), a.excuses(emptyVolumeFirst, true)
 	case !e.crashes():
 		return Interval{}, false
 	case e.losesBoth():
-		last = stored
-	case a.isExact():
+		return e.lastSecond(), a.excuses(unstoredUsage, true)
+	}
+	last := unsent
+	if a.isExact() {
 		last = unreplicated
 	}
-	return Interval{e.From, e.From}.widen(last, unreplicated), true
+	return e.start().widen(last, onset), e.Kind == Kill || a.excuses(guestCrashed, true)
 }
 
-// unseen returns how many tokens the pool may admit above a limit because nodes lack rows during an event. These
-// tokens count afterwards.
-func (a *account) unseen(e *Event) (tokens float64) {
-	size := a.sizeAt(e.To)
-	if a.isExact() {
-		tokens = a.withoutOwner(e, size, 0)
-	}
+// unseen returns how many tokens the pool may admit above a quota because nodes lack entries during an event that the first
+// table does not have. These tokens count afterwards.
+func (a *account) unseen(e *Event) float64 {
+	guestsRemain := a.Script.Guests > 0 && e.Kind != Restart
 	switch {
-	case e.losesBoth() && (!e.stopsAll() || a.Script.Guests > 0 && e.Kind != Restart), e.Gap > 0 && !a.isExact(): // the others decide meanwhile
-		return tokens + a.sum(e.effect(), nil)
-	case e.planned() || e.Kind == KillGuests || e.stopsAll():
-		return tokens
-	case a.isExact() && e.Kind == Split:
-		return tokens + a.unreplicated(e)
+	case e.losesBoth() && (!e.stopsAll() || guestsRemain), e.Gap > 0 && !a.isExact():
+		return a.tolerates(keepersWereAway, a.sum(e.effect(), nil))
 	case a.isExact():
-		return tokens
-	case e.Kind == Split:
-		return a.sum(e.effect(), nil)
+		return 0
 	case e.Kind == Link:
-		return a.sum(Interval{e.From, e.From + 2*time.Second}, nil)
-	}
-	return a.sum(Interval{e.From, e.From + unsent}, nil) + a.sum(Interval{e.To, e.To + unreplicated}, nil)
-}
-
-// auditExcess returns how many tokens the audit may get beyond those that are left.
-func (a *account) auditExcess() float64 {
-	if !a.isExact() {
-		return 2 // calls of one token
+		return a.tolerates(linkBroke, a.sum(e.start().widen(0, 2*time.Second), nil))
+	case e.Kind == Pause:
+		return a.tolerates(enforcerPaused, a.sum(e.start().widen(0, unsent), nil)+a.sum(Interval{e.To, e.To + unreplicated}, nil))
 	}
 	return 0
 }
@@ -88,5 +74,5 @@ func (a *account) unsettled(e *Event) (tokens float64) {
 			tokens += estimated
 		}
 	}
-	return tokens
+	return a.tolerates(receiptLost, tokens)
 }

@@ -58,3 +58,37 @@ func (p *Progress) Done() {
 func (p *Progress) Summarize() {
 	fmt.Fprintf(p.out, "%d runs in %v\n", p.done, time.Since(p.began).Round(time.Second))
 }
+
+// ExcuseCounts counts how often runs have needed each excuse. It is safe for concurrent use.
+type ExcuseCounts struct {
+	mu     sync.Mutex
+	needed []map[Excuse]int // for each run
+}
+
+// Add counts the excuses of a run.
+func (c *ExcuseCounts) Add(h *History) {
+	needed := h.NeededExcuses()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.needed = append(c.needed, needed)
+}
+
+// String returns a table of all excuses, or "" without any run.
+func (c *ExcuseCounts) String() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.needed) == 0 {
+		return ""
+	}
+	var table strings.Builder
+	fmt.Fprintf(&table, "%6s %7s  excuse that was needed in %d runs\n", "runs", "checks", len(c.needed))
+	for _, e := range allExcuses {
+		var runs, checks int
+		for _, needed := range c.needed {
+			runs += min(1, needed[e])
+			checks += needed[e]
+		}
+		fmt.Fprintf(&table, "%6d %7d  %s\n", runs, checks, e)
+	}
+	return table.String()
+}

@@ -41,9 +41,13 @@ type History struct {
 
 	clients  []*client
 	crowd    []crowdMember
+	changes  []change
 	problems []string // of the run itself, such as a node that does not become ready
 
-	explained explained // by the last call of Verdict
+	// The state of the checks.
+	accounts  []*account
+	explained explained
+	hearing   *hearing // nil outside NeededExcuses
 }
 
 // Event is a fault as it happened. It lasts until the pool has recovered.
@@ -64,12 +68,11 @@ type runner struct {
 	cluster  Cluster
 	database Database // nil unless the script has one
 	rand     *rand.Rand
+	version  version // of the policy
 
 	enforcers, guests []int // numbers of the nodes that the pool should have
 	avoided           []int // nodes that get no calls, although they are ready
 	numbers           int   // of nodes so far
-	factor            int   // by which the policy multiplies the limits
-	flipped           bool  // see policyOf
 	loading           bool  // the clients send calls
 	open              int   // calls without an answer
 	releases          []release
@@ -85,7 +88,7 @@ type release struct {
 
 // Run plays a script.
 func Run(s Script, c Cluster) *History {
-	r := &runner{History: &History{Script: s, Epoch: c.Epoch()}, cluster: c, rand: rand.New(rand.NewPCG(s.Seed, 1)), factor: 1}
+	r := &runner{History: &History{Script: s, Epoch: c.Epoch()}, cluster: c, rand: rand.New(rand.NewPCG(s.Seed, 1)), version: firstVersion}
 	if s.Database {
 		r.database, _ = c.(Database)
 	}
@@ -94,7 +97,7 @@ func Run(s Script, c Cluster) *History {
 		return r.History
 	}
 	r.clients = clientsOf(&s, r.rand)
-	c.SetPolicy(policyOf(&s, 1, false))
+	c.SetPolicy(policyOf(&s, r.version))
 	r.startPool()
 	r.sendCrowd()
 	r.Load.From = c.Now() + s.leadIn()

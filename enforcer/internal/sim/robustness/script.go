@@ -57,7 +57,7 @@ type Fault struct {
 	Node  int `json:"node,omitempty"`
 	Count int `json:"count,omitempty"`
 
-	Millis int    `json:"millis,omitempty"` // how long it lasts
+	Millis int    `json:"millis,omitempty"` // how long it lasts; a change of the policy is then reverted
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
 	Gap    int    `json:"gap,omitempty"`    // milliseconds between the starts of two enforcers after a Restart
 
@@ -76,6 +76,7 @@ const (
 	Rollout    FaultKind = "rollout"    // the enforcers are replaced one by one
 	Scale      FaultKind = "scale"      // enforcers stop or start together
 	Policy     FaultKind = "policy"     // all limits double
+	Halve      FaultKind = "halve"      // all limits are halved
 	Overrides  FaultKind = "overrides"  // each Rate gains or loses its Override
 	Kill       FaultKind = "kill"       // enforcers crash, and start again
 	KillGuests FaultKind = "killGuests" // all guests but one crash, and others replace them
@@ -120,6 +121,7 @@ func Generate(seed uint64) Script {
 	addGaps(&s)
 	addPlans(seed, s.Limits)
 	addSharedQueues(&s)
+	addChanges(&s)
 	return s
 }
 

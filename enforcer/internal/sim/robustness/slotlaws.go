@@ -32,35 +32,34 @@ func (a *account) slotUses() (uses []slotUse) {
 
 // mayBeLost reports whether the pool may have forgotten a reservation by some time.
 func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
-	return slices.ContainsFunc(h.Events, func(e Event) bool {
-		switch {
-		case e.effect().From > by || reserve.From > e.effect().To:
-			return false
-		case e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase():
-			return e.lastSecond().overlaps(reserve.Interval)
+	return h.anyEvent(Interval{reserve.From, by}, func(e *Event) bool {
+		if e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase() {
+			return h.excuses(holdUnstored, e.lastSecond().overlaps(reserve.Interval))
 		}
-		return e.losesBoth() || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
+		return h.excuses(holdLostWithBoth, e.losesBoth())
 	})
 }
 
 // checkSlotsInUse counts the slots in use whenever another one was granted.
 func (a *account) checkSlotsInUse() string {
-	lacksOwner := func(c *Call) bool {
-		return a.mayLackOwner(c) || slices.ContainsFunc(a.Events, func(e Event) bool { return e.outlasts(c) })
-	}
+	lacksOwner := func(c *Call) bool { return a.excuses(slotUnchecked, a.mayLackOwner(c)) }
 	lacksOwnerOrStalls := func(c *Call) bool { return lacksOwner(c) || a.followsStall(c) }
 	var open []slotUse
 	for _, u := range a.slotUses() {
 		open = append(slices.DeleteFunc(open, func(o slotUse) bool { return o.To <= u.From }), u)
-		size := a.sizeAt(u.From)
-		if a.countSlots(open, u.From, lacksOwner, len(a.Events)) <= size {
+		size := a.sizeIn(u.reserve.Interval)
+		exceeds := func(lacksOwner func(*Call) bool, outages int) bool { // slots from before a halving may be above the limit
+			before := a.countSlots(open[:len(open)-1], u.From, lacksOwner, outages)
+			return a.countSlots(open, u.From, lacksOwner, outages) > max(size, before)
+		}
+		if !exceeds(lacksOwner, len(a.Events)) {
 			continue
 		}
 		pauses := min(len(a.Stalls), 1) // all stalls together count as one pause of an enforcer
-		if a.countSlots(open, u.From, lacksOwnerOrStalls, len(a.Events)+pauses) > size {
+		if exceeds(lacksOwnerOrStalls, len(a.Events)+pauses) {
 			return fmt.Sprintf("had %d slots of %.0f at %v", len(open), size, u.From)
 		}
-		a.excuse(Bound, u.reserve)
+		a.blameStall(Bound, u.reserve)
 	}
 	return ""
 }
@@ -78,7 +77,7 @@ func (a *account) countSlots(open []slotUse, at time.Duration, lacksOwner func(*
 		}
 	}
 	if a.onUnreachable() == "LocalShare" { // in each outage, each node may grant its share, or one slot
-		counted += max(0, withoutOwner-(a.sizeAt(at)+a.maxNodes())*float64(outages))
+		counted += max(0, withoutOwner-(a.sizeIn(Interval{0, at})+a.nodesIn(Interval{0, at}))*float64(outages))
 	}
 	return counted
 }
@@ -96,7 +95,7 @@ func (a *account) checkSettlements() []Violation {
 
 // checkFreeSlots checks that the audit got all slots that were not in use.
 func (a *account) checkFreeSlots() string {
-	free := a.sizeAt(forever) - a.leaked()
+	free := a.sizeAt(forever) - a.leaked(forever)
 	got := 0.0
 	for _, u := range a.slotUses() {
 		if u.reserve.audit {
@@ -111,39 +110,55 @@ func (a *account) checkFreeSlots() string {
 	return ""
 }
 
-// leaked returns how many slots may be in use without a client that knows them: the answer was lost, or the
-// node that should return the slot of a refused request has crashed, or the storage has missed its return.
-func (a *account) leaked() (n float64) {
-	waiting := 0.0
+// leaked returns how many slots may be in use by some time without a client that knows them: the node that took the slot has
+// crashed, or the storage has missed its return.
+func (a *account) leaked(by time.Duration) float64 {
+	var taken, waiting, restored float64
 	for _, c := range a.calls {
-		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
-			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
+		crashed := a.anyEvent(c.Interval, func(e *Event) bool {
+			return e.crashes() && e.affects(c.Node) && e.start().widen(unreplicated, 0).overlaps(c.Interval)
 		})
-		unstored := slices.ContainsFunc(a.Events, func(e Event) bool {
-			return e.crashes() && e.missesDatabase() && e.unstored().overlaps(c.Interval) || e.stopsAll() && a.Script.stores() && e.lastSecond().overlaps(c.Interval)
-		})
-		switch unanswered := c.Op == Reserve && (c.Outcome == NoAnswer || crashed); {
+		switch unanswered := c.Op == Reserve && c.Outcome != Admitted && (c.Outcome == NoAnswer || crashed); {
+		case c.To > by:
 		case unanswered && c.Wait > 0 && crashed:
 			waiting++
-		case unanswered, c.Op == Settle && (unstored || a.mayBeLost(c.releases, c.To) && a.Script.stores()):
-			n++
+		case unanswered:
+			taken++
+		case c.Op == Settle && a.mayBeRestored(c):
+			restored++
 		}
 	}
-	return n + min(waiting, a.unusedAtCrashes())
+	return restored + a.tolerates(slotLeaked, taken+min(waiting, a.unusedAtCrashes()))
+}
+
+// mayBeRestored reports whether the storage may have brought back the slot that a call has returned.
+func (a *account) mayBeRestored(settle *Call) bool {
+	held := Interval{settle.releases.From, settle.To}
+	wasStored := held.length() >= unstoredHold || a.Script.Previous // releases up to 0.5 store every slot
+	if !a.Script.stores() || !wasStored {
+		return false
+	}
+	return slices.ContainsFunc(a.Events, func(e Event) bool {
+		return a.excuses(returnUnstored, e.stopsAll() && e.lastSecond().overlaps(settle.Interval)) ||
+			a.excuses(databaseWasDown, e.crashes() && e.missesDatabase() && e.unstored().overlaps(settle.Interval))
+	})
+}
+
+// mayHaveLeakedAll reports whether crashes may have left the limit without slots for a call.
+func (a *account) mayHaveLeakedAll(c *Call) bool {
+	return a.hasSlots() && a.leaked(c.To) >= a.leastSizeIn(c.Interval)
 }
 
 // checkStarvation checks that a client who obeys Retry-After gets a slot of a busy capacity.
 func (a *account) checkStarvation() string {
 	const maxDenials = 10
 	denials := 0
-	leakedAll := a.Script.stores() && a.mayHaveLeakedAll(a.position)
 	for _, c := range a.calls {
-		disturbs := func(e Event) bool { // slots whose return a volume lacks stay in use until their timeout
-			return !e.planned() && e.effect().overlaps(c.Interval) || (e.Volume != "" || e.stopsAll() && leakedAll) && e.From < c.To
-		}
 		switch {
 		case c.Client != starving || c.Op != Reserve:
-		case c.Outcome != Denied || slices.ContainsFunc(a.Events, disturbs):
+		case c.Outcome != Denied:
+			denials = 0
+		case denials == maxDenials && a.excuses(allSlotsLeaked, a.mayHaveLeakedAll(c)):
 			denials = 0
 		case denials == maxDenials:
 			miss := fmt.Sprintf("denied client %s more than %d times in a row, until %v", starving, maxDenials, c.To)

@@ -48,10 +48,17 @@ type explained struct {
 	admissions int // beyond the usual bound of a rate or a ban; they have caps of their own
 }
 
+func newExplained() explained {
+	return explained{voided: map[Law]Voided{}, calls: map[Law]map[*Call]bool{}}
+}
+
 // Verdict compares the history with the laws.
 func (h *History) Verdict() Verdict {
-	h.explained = explained{voided: map[Law]Voided{}, calls: map[Law]map[*Call]bool{}}
-	v := Verdict{Violations: h.checkLaws()}
+	h.explained = newExplained()
+	var v Verdict
+	for _, check := range h.checks() {
+		v.Violations = append(v.Violations, check()...)
+	}
 	v.Excused.Of = h.countCalls(func(*Call) bool { return true })
 	v.Excused.Calls = h.explained.admissions
 	for _, law := range slices.Sorted(maps.Keys(h.explained.calls)) {
@@ -73,6 +80,8 @@ func (l Law) judges(c *Call) bool {
 	switch l {
 	case Denial:
 		return c.client.honest && c.Op != Settle && !c.audit
+	case Answered:
+		return !c.audit
 	case Bound:
 		return c.Op == Reserve
 	default:
@@ -102,8 +111,8 @@ func (h *History) voids(law Law, in Interval, miss string) bool {
 	return true
 }
 
-// excuse records that a stall explains why a call breaks a law.
-func (h *History) excuse(law Law, c *Call) {
+// blameStall records that a stall explains why a call breaks a law.
+func (h *History) blameStall(law Law, c *Call) {
 	if h.explained.calls[law] == nil {
 		h.explained.calls[law] = map[*Call]bool{}
 	}
@@ -121,15 +130,18 @@ func (h *History) followsStall(c *Call) bool {
 	})
 }
 
-// stallsExplainRefusal reports whether the refusal of an honest client is void or excused.
-func (h *History) stallsExplainRefusal(c *Call) bool {
-	if h.voids(Denial, c.Interval, c.describe()) {
+// stallsExplainRefusal reports whether it is void or excused that a call was denied, or not decided.
+func (h *History) stallsExplainRefusal(law Law, c *Call) bool {
+	if h.voids(law, c.Interval, c.describe()) {
 		return true
 	}
-	if c.Outcome != Unavailable || !h.followsStall(c) {
+	if c.Outcome == Denied || !h.followsStall(c) {
 		return false
 	}
-	h.excuse(Denial, c)
+	if c.Outcome == Unavailable && Denial.judges(c) { // the 503s of honest clients have a cap of their own
+		law = Denial
+	}
+	h.blameStall(law, c)
 	return true
 }
 
@@ -142,7 +154,7 @@ func (h *History) stallsExplainDelay(law Law, c *Call, in Interval, allowed time
 	if in.To-in.From-h.stalled(in) > allowed {
 		return false
 	}
-	h.excuse(law, c)
+	h.blameStall(law, c)
 	return true
 }
 
@@ -152,11 +164,11 @@ func (a *account) unreported(in Interval) float64 {
 	if a.isExact() || a.Sharing == "Local" {
 		return 0
 	}
-	size := a.sizeAt(in.To)
+	size := a.sizeIn(in)
 	refill := size / a.period().Seconds()
 	forgotten := size
 	if a.PerMinute > 0 {
 		forgotten = pausedLoss * size
 	}
-	return min(a.stalled(in).Seconds()*refill*a.maxNodes(), forgotten+pausedRefill.Seconds()*refill)
+	return min(a.stalled(in).Seconds()*refill*a.nodesIn(in), forgotten+pausedRefill.Seconds()*refill)
 }

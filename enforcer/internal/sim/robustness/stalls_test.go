@@ -131,7 +131,7 @@ func TestAWrongCountIsNeverVoid(t *testing.T) {
 	offender.clients[0].name = "offender"
 
 	checkVerdicts(t, []verdictCase{
-		{"an exact rate", stallOften(historyOf(exact, checks(perSecond+perSecond/4+1))), "failed"},
+		{"an exact rate", stallOften(historyOf(exact, checks(perSecond+1))), "failed"},
 		{"a quota", stallOften(historyOf(long, checks(quota+1))), "failed"},
 		{"lost usage", stallOften(historyOf(long, checks(50), auditChecks(quota-49))), "failed"},
 		{"doubled usage", stallOften(historyOf(long, checks(50), auditChecks(quota-51))), "failed"},
@@ -143,7 +143,7 @@ func TestAWrongCountIsNeverVoid(t *testing.T) {
 func TestAllStallsAdmitAtMostAsMuchAsOnePause(t *testing.T) {
 	// A client gets its whole rate for two seconds, and some tokens more.
 	gossip := func(more int) *History {
-		const usual = 64 // one burst, 1.02 times the refill, and one token for each of four nodes
+		const usual = 63 // one burst, 1.02 times the refill, and one token for each of three nodes
 		calls := checks(usual + more)
 		for i := range calls {
 			at(time.Second+ms+time.Duration(i)*1990*ms/time.Duration(len(calls)), calls[i:i+1])
@@ -151,7 +151,7 @@ func TestAllStallsAdmitAtMostAsMuchAsOnePause(t *testing.T) {
 		return historyOf(Limit{Kind: Rate, Algorithm: policy.TokenBucket}, calls)
 	}
 	// Of 2,000 requests, some get a slot without the owner.
-	const share = slots + 4 // the shares of four nodes, each rounded up
+	const share = slots + 3 // the shares of three nodes, each rounded up
 	ownerless := func(mode string, n int) *History {
 		denied := repeat(2000, Call{Op: Reserve, Outcome: Denied})
 		return historyOf(Limit{Kind: Slots, OnUnreachable: mode}, denied, at(time.Second, reserves(n)), at(time.Minute, reserves(slots)))

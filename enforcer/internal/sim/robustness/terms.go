@@ -1,7 +1,6 @@
 package robustness
 
 import (
-	"math"
 	"math/rand/v2"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -38,7 +37,7 @@ func (l Limit) unit() int {
 }
 
 // setTerms adds the terms of a limit to its policy. A fault of the kind Policy also moves the start of the month.
-func (l Limit) setTerms(out *policy.Limit, factor int) {
+func (l Limit) setTerms(out *policy.Limit, factor float64) {
 	out.Strict = l.Strict
 	out.Rate.Requests *= int64(l.unit())
 	if l.Zoned {
@@ -61,9 +60,4 @@ func (l Limit) inUnits(counted, expected int) int {
 		counted += l.unit() - 1
 	}
 	return counted / l.unit()
-}
-
-// strictBound returns what a strict window with sharing Exact admits in an interval without faults.
-func (a *account) strictBound(in Interval) float64 {
-	return a.sizeAt(in.To) * math.Ceil(in.seconds()/a.period().Seconds())
 }

@@ -122,28 +122,25 @@ func (s *Script) maxWaitOf(c *client) time.Duration {
 	return time.Minute
 }
 
-// checkWaits looks for calls that took longer than their limit and their caller allow.
-func (h *History) checkWaits() (all []Violation) {
-	for _, c := range h.clients {
-		at := slices.IndexFunc(c.calls, func(call *Call) bool {
-			bound := min(call.Wait, upTo) + answerTime
-			if slices.ContainsFunc(h.Events, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
-				bound += time.Second // for a hand-over of another limit, after its turn
-			}
-			isLate := call.Wait > 0 && call.Outcome != NoAnswer && call.To-call.From > bound
-			return isLate && !h.wasPaused(call) && !h.stallsExplainDelay(InTime, call, call.Interval, bound)
-		})
-		if at >= 0 {
-			all = append(all, Violation{Law: InTime, Limit: h.Script.Limits[c.limits[0]], Detail: c.calls[at].describe()})
+// checkWaits looks for a call that took longer than its limit and its client allow.
+func (h *History) checkWaits(c *client) []Violation {
+	const handOverWait = time.Second
+	for _, call := range c.calls {
+		switch bound := min(call.Wait, upTo) + answerTime; {
+		case call.Wait == 0 || call.Outcome == NoAnswer || call.length() <= bound:
+		case h.excuses(waitedAtPaused, h.wasPaused(call)):
+		case h.excuses(waitedInHandOver, call.length() <= bound+handOverWait && h.anyEvent(call.Interval, (*Event).movesOwners)):
+		case !h.stallsExplainDelay(InTime, call, call.Interval, bound):
+			return []Violation{{Law: InTime, Limit: h.Script.Limits[c.limits[0]], Detail: call.describe()}}
 		}
 	}
-	return all
+	return nil
 }
 
-// wasPaused reports whether the script may have paused the node of a call.
+// wasPaused reports whether the script has paused the node of a call during it.
 func (h *History) wasPaused(c *Call) bool {
-	return slices.ContainsFunc(h.Events, func(e Event) bool {
-		return e.Kind == Pause && slices.Contains(e.Nodes, c.Node) && e.effect().overlaps(c.Interval)
+	return h.anyEvent(c.Interval, func(e *Event) bool {
+		return e.Kind == Pause && e.affects(c.Node) && e.widen(0, answerTime).overlaps(c.Interval)
 	})
 }
 
@@ -154,15 +151,15 @@ func (a *account) checkIdleSlots() string {
 	}
 	shortages := a.shortages()
 	for _, c := range a.calls { // one with several limits may wait for another
-		if c.Op != Reserve || c.Wait == 0 || len(c.Limits) > 1 || c.Outcome == NoAnswer || c.Outcome == Unavailable || a.wasPaused(c) {
+		if c.Op != Reserve || c.Wait == 0 || len(c.Limits) > 1 || c.Outcome == NoAnswer || c.Outcome == Unavailable {
 			continue
 		}
 		for _, s := range shortages {
-			idle := Interval{max(s.From, c.From), min(s.To, c.To)}
-			if idle.To-idle.From <= refillTime {
+			idle := s.intersect(c.Interval)
+			if idle.length() <= refillTime {
 				continue
 			}
-			if allowed := a.allowedIdle(idle); idle.To-idle.From > allowed && !a.stallsExplainDelay(Yield, c, idle, allowed) {
+			if allowed := a.allowedIdle(idle); idle.length() > allowed && !a.stallsExplainDelay(Yield, c, idle, allowed) {
 				return fmt.Sprintf("had a free slot from %v to %v, while client %s waited at node %d", idle.From, idle.To, c.Client, c.Node)
 			}
 		}
@@ -170,23 +167,24 @@ func (a *account) checkIdleSlots() string {
 	return ""
 }
 
-// allowedIdle returns how long slots may stay free at some time.
+// allowedIdle returns how much of an interval slots may stay free.
 func (a *account) allowedIdle(in Interval) time.Duration {
 	allowed := refillTime
 	for _, e := range a.Events {
+		hasMinority := e.Kind == Split || e.Kind == Pause || 2*e.Fewest <= e.Before
 		switch {
 		case !e.effect().overlaps(in):
-		case e.Kind == Split || e.Kind == Pause || e.Kind == Link && e.Before < 3 || 2*e.Fewest <= e.Before:
-			return forever // some nodes may have no owner, and then cannot return their slots
-		default:
-			allowed = refillTime + takeover
+		case a.excuses(idleWithoutOwner, e.hidesNodes() && hasMinority):
+			allowed += e.effect().intersect(in).length()
+		case a.excuses(idleInTakeover, e.movesOwners()):
+			allowed = max(allowed, refillTime+takeover)
 		}
 	}
 	return allowed
 }
 
 // shortages returns the times in which clients had fewer slots than the pool could grant.
-func (a *account) shortages() (all []Interval) {
+func (a *account) shortages() []Interval {
 	type change struct {
 		at time.Duration
 		by float64
@@ -201,32 +199,20 @@ func (a *account) shortages() (all []Interval) {
 		}
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.at, b.at) })
+	all := []Interval{always}
 	inUse := 0.0
-	leaked := a.leaked()
-	since := time.Duration(0)
+	leaked := a.leaked(forever)
 	for _, c := range changes {
-		if inUse < a.sizeAt(since)-leaked && inUse+c.by >= a.sizeAt(c.at)-leaked {
-			all = append(all, Interval{since, c.at})
-		}
-		if inUse >= a.sizeAt(since)-leaked {
-			since = c.at
-		}
 		inUse += c.by
-	}
-	if inUse < a.sizeAt(since)-leaked {
-		all = append(all, Interval{since, forever})
+		isShort := inUse < a.leastSizeIn(Interval{c.at, c.at})-leaked
+		switch last := &all[len(all)-1]; {
+		case isShort && last.To != forever:
+			all = append(all, Interval{c.at, forever})
+		case !isShort && last.To == forever:
+			last.To = c.at
+		}
 	}
 	return all
-}
-
-// mayHaveLeakedAll reports whether crashes may have left a capacity without slots, see leaked.
-func (h *History) mayHaveLeakedAll(position int) bool {
-	for a := range h.accounts {
-		if a.position == position && a.isFair() {
-			return a.leaked() >= float64(a.size())
-		}
-	}
-	return false
 }
 
 // unusedAtCrashes returns how many slots no client was using when nodes crashed. A request that waits has no slot, so

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -22,8 +23,9 @@ import (
 
 // answer is the result of a call.
 type answer struct {
-	outcome robustness.Outcome
-	hold    string
+	outcome    robustness.Outcome
+	hold       string
+	retryAfter time.Duration
 }
 
 // Send implements robustness.Cluster. A call with a deadline uses gRPC, because HTTP cannot pass one. An
@@ -55,6 +57,7 @@ func (c *Cluster) Send(call *robustness.Call, done func()) {
 			}
 			call.Outcome = a.outcome
 			call.Hold = cmp.Or(a.hold, call.Hold)
+			call.RetryAfter = a.retryAfter
 			call.To = ended
 			done()
 		}
@@ -102,9 +105,9 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	case code == http.StatusOK:
 		var admitted struct{ Hold string }
 		err := json.Unmarshal(text, &admitted)
-		return answer{robustness.Admitted, admitted.Hold}, err
+		return answer{outcome: robustness.Admitted, hold: admitted.Hold}, err
 	case code == http.StatusTooManyRequests:
-		return answer{outcome: robustness.Denied}, nil
+		return parseDenial(text)
 	case code == http.StatusServiceUnavailable:
 		return answer{outcome: robustness.Unavailable}, nil
 	case call.Op == robustness.Settle && (code == http.StatusNotFound || code == http.StatusGone):
@@ -112,6 +115,15 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	default:
 		return answer{}, fmt.Errorf("%s answers %d: %s", path, code, text)
 	}
+}
+
+func parseDenial(body []byte) (answer, error) {
+	denial := struct{ RetryAfter string }{"0s"} // a call that can never be admitted gets none
+	if err := json.Unmarshal(body, &denial); err != nil {
+		return answer{}, err
+	}
+	retryAfter, err := time.ParseDuration(denial.RetryAfter)
+	return answer{outcome: robustness.Denied, retryAfter: retryAfter}, err
 }
 
 // send sends a value as JSON, and returns the status and the body of the answer.
@@ -145,7 +157,7 @@ func (p *process) sendGRPC(ctx context.Context, call *robustness.Call) (answer, 
 	case decision.GetError() != "":
 		return answer{}, fmt.Errorf("the request is invalid: %s", decision.GetError())
 	case decision.GetAdmitted():
-		return answer{robustness.Admitted, hold}, nil
+		return answer{outcome: robustness.Admitted, hold: hold}, nil
 	case decision.GetUnavailable():
 		return answer{outcome: robustness.Unavailable}, nil
 	}

@@ -24,6 +24,7 @@ type openCall struct {
 	reserve   *call.Reserve
 	answer    request.Answer
 	refused   error // of the handle
+	lost      int   // frames that the network had dropped before the call
 	woken     bool
 	timed     bool // wait has been called
 }
@@ -32,7 +33,7 @@ type openCall struct {
 func (c *Cluster) Send(in *robustness.Call, done func()) {
 	p := c.node(in.Node).process
 	delay := c.upTo(limit.Span(step))
-	out := &openCall{Call: in, process: p, done: done}
+	out := &openCall{Call: in, process: p, done: done, lost: c.world.Lost}
 	in.From = c.Now() + delay.Duration()
 	p.calls = append(p.calls, out)
 	out.prepare(c.random)
@@ -128,6 +129,7 @@ func (c *openCall) end(err error) {
 	case err != nil, c.answer.Verdict.Unavailable:
 		c.finish(robustness.Unavailable)
 	case c.answer.Outcome == request.Denied:
+		c.RetryAfter = c.answer.Verdict.RetryAfter.Duration()
 		c.finish(robustness.Denied)
 	default:
 		if c.reserve != nil {
@@ -142,6 +144,7 @@ func (c *openCall) finish(outcome robustness.Outcome) {
 	done := c.done
 	c.Outcome = outcome
 	c.To = max(c.From, p.cluster.Now())
+	c.LostFrames = p.cluster.world.Lost - c.lost
 	c.done = nil
 	p.calls = slices.DeleteFunc(p.calls, func(open *openCall) bool { return open == c })
 	p.cluster.world.Note(uint64(outcome))

@@ -12,6 +12,14 @@ import (
 
 var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 1, First: 1, Shrink: 40})
 
+// excuses counts those of the stored scripts and the fixed seeds.
+var excuses robustness.ExcuseCounts
+
+func TestMain(m *testing.M) {
+	m.Run()
+	fmt.Print(&excuses)
+}
+
 func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64) {
 	c := simulated.New(t, s)
 	h = robustness.Run(s, c)
@@ -41,7 +49,9 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 // check fails the test if a script breaks a law.
 func check(t *testing.T, s robustness.Script) {
 	t.Helper()
-	if result := play(t, s); len(result.Violations) > 0 {
+	result := play(t, s)
+	excuses.Add(result.History)
+	if len(result.Violations) > 0 {
 		t.Error(result.History.Describe(result.Violations))
 	}
 }

@@ -1,0 +1,140 @@
+package robustness
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has the law that the pool decides every call. Change it together with docs/guarantees.md.
+
+// takeover is the time in which a pool replaces an owner that does not answer.
+const takeover = 2 * time.Second
+
+// checkAnswers looks for calls of a client that got no answer, or were told that their limit could not be checked.
+func (h *History) checkAnswers(c *client) []Violation {
+	var undecided []*Call
+	for _, call := range c.calls {
+		switch {
+		case call.Outcome == NoAnswer && !h.mayGetNoAnswer(call), call.Outcome == Unavailable && !h.mayBeUnavailable(call):
+			undecided = append(undecided, call)
+		}
+	}
+	return h.refusals(Answered, c, undecided, h.withoutTimeouts)
+}
+
+func (h *History) mayGetNoAnswer(c *Call) bool {
+	crashed := func(e *Event) bool {
+		return e.crashes() && e.affects(c.Node) && e.start().widen(0, onset).overlaps(c.Interval)
+	}
+	return h.excuses(nodeCrashed, h.anyEvent(c.Interval, crashed)) || h.excuses(callTimedOut, h.wasPaused(c) && c.timedOut())
+}
+
+// timedOut reports whether the client has stopped waiting for an answer.
+func (c *Call) timedOut() bool { return c.waitedOut() || c.length() >= CallTimeout }
+
+func (h *History) mayBeUnavailable(c *Call) bool {
+	if h.excuses(nodeDrained, c.drained) {
+		return true
+	}
+	if !h.needsOwner(c) {
+		return false
+	}
+	return h.excuses(ownerReplaced, h.anyEvent(c.Interval, func(e *Event) bool { return e.replacesOwner(c) })) ||
+		h.excuses(nodeInMinority, h.anyEvent(c.Interval, func(e *Event) bool { return e.isolates(c) })) ||
+		h.mayMissHold(c)
+}
+
+// mayMissHold reports whether a call is a settlement whose hold the pool may be unable to find for the moment.
+func (h *History) mayMissHold(c *Call) bool {
+	const guestsReturn = 2500 * time.Millisecond // the pool waits so long for further guests
+	if c.Op != Settle {
+		return false
+	}
+	isLost := h.anyEvent(Interval{c.releases.From, c.To}, (*Event).losesBoth)
+	return h.excuses(holdMoved, h.anyEvent(c.Interval, func(e *Event) bool { return e.Kind == Overrides })) ||
+		h.excuses(holdOutOfReach, h.mayLackOwner(c.releases) && h.anyEvent(c.Interval, (*Event).hidesNodes)) ||
+		h.excuses(lostHoldSought, isLost && h.anyEvent(c.widen(guestsReturn, 0), (*Event).movesOwners))
+}
+
+// needsOwner reports whether a call may have to wait for another node. A check of Gossip limits never does.
+func (h *History) needsOwner(c *Call) bool {
+	return c.Op != Check || slices.ContainsFunc(c.Limits, func(i int) bool { return h.Script.Limits[i].isExact() })
+}
+
+// withoutTimeouts returns the undecided calls of a client that its short deadline does not explain. A hand-over can take
+// longer than that, and so can a real process that has to wait for a core.
+func (h *History) withoutTimeouts(c *client, undecided []*Call) []*Call {
+	for _, e := range h.Events {
+		missed := func(call *Call) bool { return h.needsOwner(call) && e.outlasts(call) }
+		rest := slices.DeleteFunc(slices.Clone(undecided), missed)
+		calls := len(undecided) - len(rest)
+		if h.excuses(handOverLasted, calls > 0 && time.Duration(calls-1)*c.every < e.handOverTime()) {
+			undecided = rest
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(undecided), func(call *Call) bool { return call.Outcome == NoAnswer && call.waitedOut() })
+	if missed := len(undecided) - len(rest); h.excuses(deadlineMissed, missed > 0 && missed <= 1+len(c.calls)/100) {
+		return rest
+	}
+	return undecided
+}
+
+// hidesNodes reports whether enforcers are out of reach without a hand-over.
+func (e *Event) hidesNodes() bool { return e.stopsAll() || !e.planned() && e.Kind != KillGuests }
+
+// replacesOwner reports whether a call came before another enforcer could take over from an owner that the event has hit.
+func (e *Event) replacesOwner(c *Call) bool {
+	return e.hidesNodes() && e.start().widen(0, takeover).overlaps(c.Interval)
+}
+
+// isolates reports whether the event may have left the node of a call in a minority.
+func (e *Event) isolates(c *Call) bool {
+	apart := e.affects(c.Node) || 2*len(e.Nodes) >= e.Before
+	cutOff := (e.Kind == Split || e.Kind == Pause) && apart
+	return e.hidesNodes() && (cutOff || 2*e.Fewest <= e.Before) && e.effect().overlaps(c.Interval)
+}
+
+// outlasts reports whether a hand-over of the event may have taken longer than the deadline of a call.
+func (e *Event) outlasts(c *Call) bool {
+	return e.movesOwners() && e.effect().overlaps(c.Interval) && len(c.timeouts) > 0
+}
+
+func (e *Event) movesOwners() bool { return e.Kind != KillGuests && !e.changesPolicy() }
+
+// mayKeepFromOwner reports whether a call may have been decided without the owner because of the event.
+func (e *Event) mayKeepFromOwner(c *Call) bool {
+	return e.replacesOwner(c) || e.isolates(c) || e.outlasts(c)
+}
+
+// mayLackOwner reports whether any event may have kept a call from the owner.
+func (h *History) mayLackOwner(c *Call) bool {
+	return h.anyEvent(c.Interval, func(e *Event) bool { return e.mayKeepFromOwner(c) })
+}
+
+// handOverTime returns how long the hand-overs of the event may take together.
+func (e *Event) handOverTime() time.Duration {
+	if e.Kind == Rollout {
+		return takeover * time.Duration(e.Before)
+	}
+	return takeover
+}
+
+// waitedOut reports whether a call has waited for as long as its deadline allows.
+func (c *Call) waitedOut() bool { return c.Deadline > 0 && c.length() >= c.Deadline*3/4 }
+
+// findTimeouts sets Call.timeouts. After a timeout at an Exact counter, its node decides alone until the owner has answered.
+func (a *account) findTimeouts() {
+	for i, timeout := range a.calls {
+		if !timeout.waitedOut() {
+			continue
+		}
+		for _, c := range a.calls[i:] {
+			if c.From > timeout.To+fencing {
+				break
+			}
+			if c == timeout || (a.isExact() && c.Node == timeout.Node && c.To >= timeout.To) {
+				c.timeouts = append(c.timeouts, timeout)
+			}
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package robustness
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file has the laws of quotas and budgets.
+
+const (
+	// quotaPeriod is so long that no token returns during a run.
+	quotaPeriod = 365 * 24 * time.Hour
+
+	// extraRequests is how many requests a healthy pool may admit above a Gossip quota.
+	extraRequests = 2
+)
+
+func isAudit(c *Call) bool { return c.audit }
+func isLoad(c *Call) bool  { return !c.audit }
+
+// checkQuota compares the tokens up to each admitted call with the quota of that time.
+func (a *account) checkQuota() string {
+	excesses := map[*Event]float64{}
+	for i := range a.Events {
+		e := &a.Events[i]
+		excesses[e] = a.excess(e) + a.unchecked(e)
+	}
+	tolerance := a.underestimated()
+	extra := 0
+	if !a.isExact() || a.excuses(costWasInFlight, a.Kind == Always) {
+		extra = extraRequests
+	}
+	got := 0.0
+	all := a.admissions(isLoad)
+	admitted := newTally(all)
+	for i, c := range all {
+		got += c.tokens
+		bound := a.sizeSince(0, c.Interval, admitted) + tolerance
+		bound += a.total(Interval{0, c.To}, func(e *Event) float64 { return excesses[e] })
+		for _, last := range all[max(0, i+1-extra) : i+1] {
+			bound += last.tokens
+		}
+		if got > bound {
+			return fmt.Sprintf("got %.0f tokens until %v; the bound is %.0f", got, c.To, bound)
+		}
+	}
+	return ""
+}
+
+func (a *account) checkLost() string {
+	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
+	bound := max(0, a.sizeAt(forever)-used+a.total(always, a.unrecorded))
+	if !a.isExact() {
+		bound += extraRequests // of one token each
+	}
+	if rest > bound {
+		return fmt.Sprintf("had used %.0f tokens, and got %.0f more; the bound is %.0f", used, rest, bound)
+	}
+	return ""
+}
+
+func (a *account) checkDoubled() string {
+	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
+	if bound := a.sizeAt(forever) - used - a.uncertain(); rest < bound {
+		return fmt.Sprintf("had used %.0f tokens, and got only %.0f more; the bound is %.0f", used, rest, bound)
+	}
+	return ""
+}
+
+// uncertain returns the tokens that the pool may count, although the client does not know that it has used them.
+func (a *account) uncertain() float64 {
+	unanswered := 0.0
+	for _, c := range a.calls {
+		if c.Outcome == NoAnswer && c.Op != Settle { // the client repeats a settlement
+			unanswered += float64(c.Cost)
+		}
+	}
+	return a.tolerates(answerLost, unanswered) + a.unknownEstimates() + a.total(always, a.unsettled)
+}
+
+// checkDebt checks that a client of a bucket owes only tokens that were above its quota when it got them. So a lower quota
+// leaves no debt. The last denial of the audit shows the debt as the time until the next token.
+func (a *account) checkDebt() string {
+	if a.Kind != Quota || a.Algorithm != policy.TokenBucket || len(a.calls) == 0 {
+		return ""
+	}
+	last := a.calls[len(a.calls)-1]
+	debt := a.sizeAt(forever)*last.RetryAfter.Seconds()/quotaPeriod.Seconds() - float64(last.Cost)
+	used := a.uncertain()
+	bound := used
+	for _, c := range a.admissions(nil) {
+		used += c.tokens
+		size := a.leastSizeIn(c.Interval)
+		if a.hasOwnNumber() {
+			size = a.sizeAt(forever)
+		}
+		bound += min(c.tokens, max(0, used-size))
+	}
+	if debt > bound {
+		return fmt.Sprintf("owes %.0f tokens, but got only %.0f above its quota", debt, bound)
+	}
+	return ""
+}
+
+// checkCrowd compares what the crowd has used with what the pool has counted.
+func (h *History) checkCrowd() (all []Violation) {
+	for i, l := range h.Script.Limits {
+		wrong := map[Law]int{}
+		for _, m := range h.crowd {
+			switch {
+			case m.limit != i || m.call.Outcome == NoAnswer:
+			case m.counted > m.used:
+				wrong[Doubled]++
+			case m.counted == m.used:
+			case l.hasSlots() && h.mayBeLost(m.call, forever):
+			case !h.excuses(lostBothCopies, h.anyEvent(always, h.losesRecords)):
+				wrong[Lost]++
+			}
+		}
+		for _, law := range slices.Sorted(maps.Keys(wrong)) {
+			all = append(all, Violation{Law: law, Limit: l, Detail: fmt.Sprintf("%d clients of the crowd have a wrong count", wrong[law])})
+		}
+	}
+	return all
+}
