@@ -41,6 +41,7 @@ func (h *History) mayBeUnavailable(c *Call) bool {
 	}
 	return h.excuses(ownerReplaced, h.anyEvent(c.Interval, func(e *Event) bool { return e.replacesOwner(c) })) ||
 		h.excuses(nodeInMinority, h.anyEvent(c.Interval, func(e *Event) bool { return e.isolates(c) })) ||
+		h.excuses(framesLost, c.followsLostFrames()) ||
 		h.mayMissHold(c)
 }
 
@@ -91,7 +92,7 @@ func (e *Event) replacesOwner(c *Call) bool {
 func (e *Event) isolates(c *Call) bool {
 	apart := e.affects(c.Node) || 2*len(e.Nodes) >= e.Before
 	cutOff := (e.Kind == Split || e.Kind == Pause) && apart
-	return e.hidesNodes() && (cutOff || 2*e.Fewest <= e.Before) && e.effect().overlaps(c.Interval)
+	return e.hidesNodes() && (cutOff || 2*e.Fewest <= e.Before || e.AwaitsVolume) && e.effect().overlaps(c.Interval)
 }
 
 // outlasts reports whether a hand-over of the event may have taken longer than the deadline of a call.
@@ -137,4 +138,9 @@ func (a *account) findTimeouts() {
 			}
 		}
 	}
+}
+
+// followsLostFrames reports whether the network may have lost both a question to the owner and its repetition.
+func (c *Call) followsLostFrames() bool {
+	return slices.ContainsFunc(c.timeouts, func(timeout *Call) bool { return timeout.LostFrames >= 2 })
 }

@@ -31,6 +31,9 @@ const (
 	// unstoredHold is how long a hold must be open before it goes to the storage.
 	unstoredHold = 400 * time.Millisecond
 
+	// volumeWait is how long a pool waits for its volumes after all enforcers have stopped.
+	volumeWait = 30 * time.Second
+
 	// policyDelay is how long enforcers may have different policies. They read their files once a second.
 	policyDelay = 1100 * time.Millisecond
 

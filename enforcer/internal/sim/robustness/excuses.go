@@ -59,6 +59,7 @@ var (
 	ownerReplaced  = newExcuse("answered: the owner was being replaced")
 	nodeInMinority = newExcuse("answered: the call's node was in a minority")
 	handOverLasted = newExcuse("answered: a hand-over outlasted a short deadline")
+	framesLost     = newExcuse("answered: two frames were lost within a short deadline")
 	holdMoved      = newExcuse("answered: a settlement came while its limit gained or lost records")
 	lostHoldSought = newExcuse("answered: the pool was changing, and could not tell yet that a hold was lost")
 	holdOutOfReach = newExcuse("answered: a hold that was granted without the owner was out of reach")

@@ -66,6 +66,7 @@ func TestAnExcuseNeedsItsCause(t *testing.T) {
 	}{
 		{nodeCrashed, unanswered(1), unanswered(0)},
 		{ownerReplaced, unavailable(exact), unavailable(gossip)},
+		{framesLost, timedOut(1, Call{Outcome: Unavailable, LostFrames: 2}), timedOut(1, Call{Outcome: Unavailable, LostFrames: 1})},
 		{deadlineMissed, timedOut(1, Call{Outcome: NoAnswer}), timedOut(2, Call{Outcome: NoAnswer})},
 		{admittedUnchecked, admittedAt(6900 * ms), admittedAt(7100 * ms)},
 		{aboveShare, inMinority(6), inMinority(4)},

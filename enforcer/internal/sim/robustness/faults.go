@@ -153,6 +153,7 @@ func (r *runner) crash(e *Event, enforcers, guests []int) {
 	r.wait(time.Duration(e.Millis) * time.Millisecond)
 	if e.Volume != "" {
 		r.cluster.SetVolume(enforcers[0], e.Volume)
+		e.AwaitsVolume = e.Volume == OldVolume && r.anyEvent(e.start().widen(volumeWait, 0), (*Event).stopsAll)
 	}
 	for i, node := range enforcers {
 		if i > 0 && e.Gap > 0 {

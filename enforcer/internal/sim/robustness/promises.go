@@ -142,3 +142,12 @@ func (a *account) withoutOwner(tokens float64, in Interval) float64 {
 func (a *account) unchecked(e *Event) float64 {
 	return a.withoutOwner(newTally(a.uncheckedAdmissions(e.mayKeepFromOwner)).touching(always), e.effect())
 }
+
+// timeoutExcess returns a function that says what onUnreachable may admit in an interval without any event. Lost frames or a
+// stall can make a call with a short deadline give up on the owner.
+func (a *account) timeoutExcess() func(Interval) float64 {
+	unchecked := newTally(a.uncheckedAdmissions(func(c *Call) bool {
+		return a.excuses(framesLost, c.followsLostFrames()) || slices.ContainsFunc(c.timeouts, a.followsStall)
+	}))
+	return func(in Interval) float64 { return a.withoutOwner(unchecked.touching(in), in) }
+}

@@ -29,7 +29,7 @@ func (a *account) checkQuota() string {
 		e := &a.Events[i]
 		excesses[e] = a.excess(e) + a.unchecked(e)
 	}
-	tolerance := a.underestimated()
+	tolerance := a.underestimated() + a.timeoutExcess()(always)
 	extra := 0
 	if !a.isExact() || a.excuses(costWasInFlight, a.Kind == Always) {
 		extra = extraRequests

@@ -90,7 +90,7 @@ func (t tally) touching(in Interval) float64 {
 func (a *account) checkRate() string {
 	all := a.admissions(nil)
 	admitted := newTally(all)
-	excesses := []func(Interval) float64{a.clockExcess()}
+	excesses := []func(Interval) float64{a.clockExcess(), a.timeoutExcess()}
 	for i := range a.Events {
 		excesses = append(excesses, a.rateExcess(&a.Events[i]))
 	}

@@ -59,6 +59,9 @@ type Event struct {
 	// Before is the number of enforcers at its beginning. Fewest is the lowest number that ran during it.
 	Before, Fewest int
 
+	// AwaitsVolume means that a volume from before a recent stop of all enforcers returns. The pool waits until it is loaded.
+	AwaitsVolume bool
+
 	outage Outage // if the fault has one
 }
 
