@@ -1,6 +1,7 @@
 package processes_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -125,28 +127,43 @@ func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 	}
 }
 
-// release03 begins the commit of release 0.3.
-const release03 = "57c9df9"
+// The beginnings of the commits of releases.
+const (
+	release03 = "57c9df9"
+	release04 = "7a5e301"
+	release05 = "e99e177"
+)
 
-// adapt removes from a script what real processes cannot do.
+func previousIs(releases ...string) bool {
+	return slices.ContainsFunc(releases, func(commit string) bool { return strings.HasPrefix(*previous, commit) })
+}
+
+// adapt removes from a script what real processes cannot do, and what the previous release is known to get wrong.
 func adapt(s robustness.Script) robustness.Script {
 	s.Static = true
 	s.Slowdown = 0
-	if !s.Previous {
+	if !s.Previous || !previousIs(release03, release04, release05) {
 		return s
 	}
+	lowers := func(f robustness.Fault) bool {
+		return f.Kind == robustness.Halve || (f.Kind == robustness.Policy && f.Millis > 0)
+	}
+	s.Faults = slices.DeleteFunc(slices.Clone(s.Faults), lowers)
 	s.Limits = slices.Clone(s.Limits)
 	for i := range s.Limits {
-		if l := &s.Limits[i]; l.Kind == robustness.FairRate { // up to release 0.4, it has no queue
+		l := &s.Limits[i]
+		if l.Kind == robustness.Rate && l.Sharing == "" && l.Algorithm == policy.FixedWindow { // it exceeds windows of a second
+			l.PerMinute = cmp.Or(l.PerMinute, 600)
+		}
+		if l.Kind == robustness.FairRate && previousIs(release03, release04) { // it has no queue
 			l.Wait = false
 			l.OnUnreachable = ""
 		}
-		if !strings.HasPrefix(*previous, release03) {
-			continue
+		if previousIs(release03) {
+			l.Pace = 0     // it denies such clients, also without a fault
+			l.Wait = false // nor has it queues
+			l.Plans = ""   // or plans
 		}
-		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
-		s.Limits[i].Wait = false // nor has it queues
-		s.Limits[i].Plans = ""   // or plans
 	}
 	return s
 }
