@@ -49,7 +49,7 @@ func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(
 	progress := NewProgress(len(scripts), os.Stdout)
 	t.Cleanup(progress.Summarize)
 	var excuses ExcuseCounts
-	t.Cleanup(func() { fmt.Print(&excuses) })
+	t.Cleanup(func() { fmt.Fprint(os.Stdout, &excuses) })
 	for _, s := range scripts {
 		t.Run(fmt.Sprint(s.Seed), func(t *testing.T) {
 			t.Parallel()
