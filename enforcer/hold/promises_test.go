@@ -178,7 +178,7 @@ func TestANewOwnerWaitsForEveryConfirm(t *testing.T) {
 	p.expect("with all Confirms", expiring.Hold, -100)
 }
 
-// A Confirm speaks for one view. Its sender may have granted slots since.
+// A Confirm is valid for one view. Its sender may have granted slots since.
 func TestAConfirmOfAnEarlierViewDoesNotCount(t *testing.T) {
 	p := newTrioBeforeTakeover(t)
 	earlier := p.world.Capture(t, all(hold.KindConfirm))

@@ -304,7 +304,7 @@ func TestANodeWithAnOlderViewDoesNotConfirm(t *testing.T) {
 	}
 }
 
-// A Confirm speaks for one view. Its sender may own the key again by now.
+// A Confirm is valid for one view. Its sender may own the key again by now.
 func TestAConfirmOfAnEarlierViewDoesNotCount(t *testing.T) {
 	p := newTrioBeforeTakeover(t)
 	earlier := p.world.Capture(t, all(lease.KindConfirm))

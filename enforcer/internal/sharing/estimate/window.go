@@ -85,7 +85,7 @@ func (w *Window) apply(p *decide.Params, s decide.State, level float64, now limi
 func (w *Window) advance(p *decide.Params, sent, s decide.State, level float64, now limit.Instant) (decide.State, float64) {
 	missing := p.Level(sent, w.At) - level // in the sent state; usually a part of a token
 	if math.Abs(missing) > 1 {
-		// One of the nodes does not know yet that the limit has changed. What the lower limit has set aside counts for the higher one.
+		// One of the nodes does not know yet that the limit has changed. The higher limit counts the set-aside tokens too.
 		missing = min(float64(p.Aside(sent, now)), max(0, p.Level(sent, now)))
 	}
 	if p.Algorithm() == decide.Sliding {

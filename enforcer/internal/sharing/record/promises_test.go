@@ -86,13 +86,13 @@ func TestANodeDecidesByItsCopyUntilTheOwnerTellsAll(t *testing.T) {
 	c.charge(c.backup, 1000)
 	news.Stop()
 	if !c.third.take(c.Now(), c.rule, 1) {
-		t.Error("the node denies a request before it has heard of any usage")
+		t.Error("the node denies a request before it has received any usage")
 	}
 
 	news.Deliver()
 	c.Run(0)
 	if c.third.take(c.Now(), c.rule, 1) {
-		t.Error("the node admits a request after it has heard that the quota is used up")
+		t.Error("the node admits a request after it has learned that the quota is used up")
 	}
 }
 
@@ -225,7 +225,7 @@ func TestAHandOverWaitsForEachOfItsMessages(t *testing.T) {
 	}
 }
 
-// Synced speaks for one view: a node with another view does not send it, and an earlier one does not count.
+// Synced is valid for one view: a node with another view does not send it, and an earlier one does not count.
 func TestSyncedCountsOnlyInItsOwnView(t *testing.T) {
 	c := newTrio(t, exact(monthly(1000)))
 	earlier := c.Capture(t, c.owner.receives(kindSynced))

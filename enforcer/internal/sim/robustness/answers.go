@@ -81,7 +81,10 @@ func (h *History) withoutTimeouts(c *client, undecided []*Call) []*Call {
 }
 
 // hidesNodes reports whether enforcers are out of reach without a hand-over.
-func (e *Event) hidesNodes() bool { return e.stopsAll() || !e.planned() && e.Kind != KillGuests }
+func (e *Event) hidesNodes() bool {
+	enforcersFail := !e.planned() && e.Kind != KillGuests
+	return enforcersFail || e.stopsAll()
+}
 
 // replacesOwner reports whether a call came before another enforcer could take over from an owner that the event has hit.
 func (e *Event) replacesOwner(c *Call) bool {

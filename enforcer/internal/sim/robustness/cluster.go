@@ -78,7 +78,7 @@ func (i Interval) overlaps(o Interval) bool      { return i.From <= o.To && o.Fr
 func (i Interval) length() time.Duration         { return i.To - i.From }
 func (i Interval) seconds() float64              { return i.length().Seconds() }
 
-// intersect returns the time that is in both intervals. Its length is negative if there is none.
+// intersect returns the time that is in both intervals. Its length is negative if they do not overlap.
 func (i Interval) intersect(o Interval) Interval {
 	return Interval{max(i.From, o.From), min(i.To, o.To)}
 }

@@ -87,19 +87,19 @@ var (
 	waitedInHandOver = newExcuse("inTime: a hand-over followed the request's turn")
 )
 
-// hearing is the state of History.NeededExcuses for one check.
-type hearing struct {
+// excuseSearch finds the excuses that one check needs.
+type excuseSearch struct {
 	offered   map[Excuse]bool // their causes are in the history
 	withdrawn map[Excuse]bool
 }
 
 // excuses reports whether an excuse applies, given whether the history has its cause.
 func (h *History) excuses(e Excuse, hasCause bool) bool {
-	if !hasCause || h.hearing == nil {
+	if !hasCause || h.search == nil {
 		return hasCause
 	}
-	h.hearing.offered[e] = true
-	return !h.hearing.withdrawn[e]
+	h.search.offered[e] = true
+	return !h.search.withdrawn[e]
 }
 
 // tolerates returns the tokens or slots that an excuse explains.
@@ -113,15 +113,15 @@ func (h *History) tolerates(e Excuse, amount float64) float64 {
 // NeededExcuses returns how many checks would fail without each excuse. A check is one law for one client. If either of two
 // excuses would do, only one of them counts.
 func (h *History) NeededExcuses() map[Excuse]int {
-	defer func() { h.hearing = nil }()
+	defer func() { h.search = nil }()
 	h.explained = newExplained()
 	needed := map[Excuse]int{}
 	for _, check := range h.checks() {
-		h.hearing = &hearing{offered: map[Excuse]bool{}, withdrawn: map[Excuse]bool{}}
+		h.search = &excuseSearch{offered: map[Excuse]bool{}, withdrawn: map[Excuse]bool{}}
 		if len(check()) > 0 {
 			continue
 		}
-		for _, e := range h.hearing.withdrawUnneeded(check) {
+		for _, e := range h.search.withdrawUnneeded(check) {
 			needed[e]++
 		}
 	}
@@ -130,16 +130,16 @@ func (h *History) NeededExcuses() map[Excuse]int {
 
 // withdrawUnneeded withdraws one excuse after another from a check that passes, and returns those that it needs. A check
 // stops at the first excuse that applies, so it may offer another one afterwards.
-func (h *hearing) withdrawUnneeded(check check) (needed []Excuse) {
+func (s *excuseSearch) withdrawUnneeded(check check) (needed []Excuse) {
 	for {
-		untried := slices.DeleteFunc(slices.Sorted(maps.Keys(h.offered)), func(e Excuse) bool { return h.withdrawn[e] || slices.Contains(needed, e) })
+		untried := slices.DeleteFunc(slices.Sorted(maps.Keys(s.offered)), func(e Excuse) bool { return s.withdrawn[e] || slices.Contains(needed, e) })
 		if len(untried) == 0 {
 			return needed
 		}
 		e := untried[0]
-		h.withdrawn[e] = true
+		s.withdrawn[e] = true
 		if len(check()) > 0 {
-			h.withdrawn[e] = false
+			s.withdrawn[e] = false
 			needed = append(needed, e)
 		}
 	}

@@ -47,7 +47,7 @@ type History struct {
 	// The state of the checks.
 	accounts  []*account
 	explained explained
-	hearing   *hearing // nil outside NeededExcuses
+	search    *excuseSearch // nil outside NeededExcuses
 }
 
 // Event is a fault as it happened. It lasts until the pool has recovered.

@@ -16,9 +16,9 @@ const (
 	// holdTime is longer than any hold lasts without a change.
 	holdTime = 25 * limit.Hour
 
-	// newHoldDelay is how long a new hold stays out of the file. If a crash loses the end of a stored slot, nobody returns
+	// newHoldDelay is how long a new hold stays out of the file. If a crash loses the end of a stored slot, no caller returns
 	// that slot again. With short requests, that would be every slot of a busy limit. A hold that is due causes a write of its
-	// own, so it reaches the file as soon as a count may.
+	// own, so it still reaches the file within half a second.
 	newHoldDelay = writeInterval
 )
 
