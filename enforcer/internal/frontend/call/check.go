@@ -1,7 +1,10 @@
 package call
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -117,13 +120,21 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 	case c.watch.remaining(now, c.callerTimeout()) == 0:
 	case c.Engine.HandingOver(now):
 		longest = handOverTimeout
-	case c.Engine.OwnersAreBusy(now):
+	case c.Engine.OwnersAreBusy(now), c.missesEnforcer():
 		longest = busyTimeout
 	}
 	if timeout := c.Request.Patience; timeout > 0 {
 		longest = min(longest, timeout-min(slowReturnTime, timeout/slowReturnDivisor)-c.turn.Waited)
 	}
 	return min(c.remaining(now, max(0, longest)), lease.Patience)
+}
+
+// missesEnforcer reports whether this node is in a majority that lacks an enforcer. An owner may see that enforcer return first,
+// and begin a hand-over that this node does not know of yet.
+func (c *Check) missesEnforcer() bool {
+	v := c.Engine.Members()
+	isMissing := func(m pool.Member) bool { return !m.Guest && !m.Reachable }
+	return !v.Minority && (len(v.Peers)+1 < v.Expected || slices.ContainsFunc(v.Peers, isMissing))
 }
 
 // Expire decides the request now, without waiting any longer for owners or for its turn. It always returns nil.

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -205,5 +206,22 @@ func TestAShortWaitOutlastsAHandOver(t *testing.T) {
 	c.Run(limit.Second)
 	if queued.took != c.maxWait {
 		t.Errorf("a request with a place in the queue waits %v, want %v", queued.took.Duration(), c.maxWait.Duration())
+	}
+}
+
+// An owner may be the first to see that a missing enforcer is back, and hand its keys over before this node knows of any change.
+func TestARequestWaitsLongerWhileAnEnforcerIsMissing(t *testing.T) {
+	for expected, want := range map[int]limit.Span{2: lease.Patience, 3: busyTimeout} {
+		c := newCrowd(newSimulatedPool(t, 2, compile(t, capacity(1))))
+		c.maxWait = 0
+		peer := gossip.Member{Name: "1", Address: "1", State: gossip.Alive, Revision: gossip.NewestRevision()}
+		c.nodes[0].SetView(c.Now(), gossip.View{Expected: expected, Members: []gossip.Member{peer}})
+		c.Run(5 * limit.Second)
+		c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == hold.Version })
+		v := c.send("a", 0, ms, nil)
+		c.Run(limit.Second)
+		if v.took != want {
+			t.Errorf("with 2 of %d enforcers, the request waits %v, want %v", expected, v.took.Duration(), want.Duration())
+		}
 	}
 }
