@@ -42,7 +42,8 @@ type observation struct {
 	usage     map[types.UID]policyUsage
 	oldest    reader // of the enforcers and guests
 
-	recordsOff bool // an old node keeps the pool from recording
+	recordsOff   bool // an old node keeps the pool from recording
+	approvalsOff bool // an old enforcer keeps small limits from asking their owner
 
 	traffic traffic
 	calls   map[types.NamespacedName]callProblems // by policy
@@ -179,6 +180,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	}
 	o.guests = guestsOf(states)
 	o.recordsOff = recordsOff(states)
+	o.approvalsOff = approvalsOff(states)
 	o.traffic = trafficOf(states)
 	o.calls = callProblemsOf(states)
 	o.tables = tablesOf(now, states, t.tables)
@@ -306,7 +308,8 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		})
 		calledDifferently := arrived[name.Namespace] || !o.calls[name].equal(next.calls[name])
 		tableChanged := o.tables[policy.table] != next.tables[policy.table]
-		if runsDifferently || calledDifferently || tableChanged || o.recordsOff != next.recordsOff || o.oldest != next.oldest || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
+		releaseChanged := o.recordsOff != next.recordsOff || o.approvalsOff != next.approvalsOff || o.oldest != next.oldest
+		if runsDifferently || calledDifferently || tableChanged || releaseChanged || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
 			policies = append(policies, name)
 		}
 	}

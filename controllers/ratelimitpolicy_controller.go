@@ -110,6 +110,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.following = state.result.following[name]
 	facts.records = state.result.records[state.result.versions[name]]
 	facts.recordsOff = state.observation.recordsOff
+	facts.approvalsOff = state.observation.approvalsOff
 	facts.traffic = state.observation.traffic
 	facts.callProblems = state.observation.calls[name]
 	facts.table = state.observation.tables[result.table]

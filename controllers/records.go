@@ -10,9 +10,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// limitRecords says whether a limit in force has usage records.
+// limitRecords says whether a limit in force has usage records, and how it is counted.
 type limitRecords struct {
-	limit string
+	limit    string
+	counting policy.Counting
 	policy.Records
 }
 
@@ -31,9 +32,9 @@ func (known recordsByVersion) update(published *publication) recordsByVersion {
 		version := published.versions[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}]
 		limits, ok := known[version]
 		if !ok {
-			all, _ := measurer.Records(p) // after an error, the status says nothing about records
+			all, counting, _ := measurer.Describe(p) // after an error, the status says nothing about records
 			for j, r := range all {
-				limits = append(limits, limitRecords{p.Limits[j].Name, r})
+				limits = append(limits, limitRecords{p.Limits[j].Name, counting[j], r})
 			}
 		}
 		next[version] = limits
@@ -53,8 +54,31 @@ func recordsOff(states map[string]*report.State) bool {
 	return false
 }
 
-// withRecords returns the status of a limit with its current records.
+// approvalsOff reports whether an old enforcer keeps small limits from asking their owner.
+func approvalsOff(states map[string]*report.State) bool {
+	for _, s := range states {
+		if !s.AsksOwners {
+			return true
+		}
+	}
+	return false
+}
+
+// countingOf returns how a limit is counted now. It is empty if the version in force lacks the limit.
+func (f *policyFacts) countingOf(limit string) policy.Counting {
+	i := slices.IndexFunc(f.records, func(r limitRecords) bool { return r.limit == limit })
+	switch {
+	case i < 0:
+		return policy.Counting{}
+	case f.approvalsOff:
+		return f.records[i].counting.BesideOldNode()
+	}
+	return f.records[i].counting
+}
+
+// withRecords returns the status of a limit with its current records, and with how it is counted.
 func (f *policyFacts) withRecords(status v1alpha1.LimitStatus) v1alpha1.LimitStatus {
+	status.Counting = f.countingOf(status.Name).Text
 	status.Records = nil
 	status.RecordsReason = ""
 	if i := slices.IndexFunc(f.records, func(r limitRecords) bool { return r.limit == status.Name }); i >= 0 {

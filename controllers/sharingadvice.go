@@ -28,7 +28,7 @@ const (
 	exactTransfer = 20 * time.Millisecond
 )
 
-// sharingAdvice recommends sharing Exact for the small limits among some limits. It returns the
+// sharingAdvice recommends sharing Exact for small limits that do not ask their owner. It returns the
 // continuation of a message, or "" without advice.
 func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 	if len(f.enforcers) < 2 {
@@ -40,6 +40,9 @@ func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 		l := &limits[i]
 		if l.InFlight != nil || l.Algorithm == v1alpha1.AlgorithmFairShare ||
 			f.defaults.ModeOf(l) == v1alpha1.ModeShadow || f.defaults.SharingOf(l) != v1alpha1.SharingGossip || !isSmall(l, len(f.enforcers)) {
+			continue
+		}
+		if f.countingOf(l.Name).AsksOwner {
 			continue
 		}
 		names = append(names, l.Name)
@@ -54,7 +57,7 @@ func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 	if len(names) > 1 {
 		subject = "limits " + strings.Join(names, ", ") + " are"
 	}
-	return fmt.Sprintf("; %s small, so the pool may admit a few requests too many: write sharing: Exact there%s to prevent that", subject, firstBurst)
+	return fmt.Sprintf("; %s small, so a burst may pass once at each enforcer: write sharing: Exact there%s to prevent that", subject, firstBurst)
 }
 
 // isSmall reports whether a limit or one of its overrides has a small burst for a pool of some

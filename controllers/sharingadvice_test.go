@@ -18,7 +18,7 @@ import (
 // kstatus.
 func TestSharingAdvice(t *testing.T) {
 	per := func(requests int64, per string) v1alpha1.Rate { return v1alpha1.Rate{Requests: requests, Per: per} }
-	const one = "limit a is small, so the pool may admit a few requests too many: write sharing: Exact there to prevent that"
+	const one = "limit a is small, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that"
 	for name, tc := range map[string]struct {
 		enforcers int
 		defaults  *v1alpha1.LimitDefaults
@@ -44,12 +44,12 @@ func TestSharingAdvice(t *testing.T) {
 		"firstBurst, which Exact cannot have": {
 			3, nil,
 			[]v1alpha1.Limit{{Name: "a", Rate: per(3, "1m"), FirstBurst: v1alpha1.FirstBurstShare}},
-			"limit a is small, so the pool may admit a few requests too many: write sharing: Exact there instead of firstBurst to prevent that",
+			"limit a is small, so a burst may pass once at each enforcer: write sharing: Exact there instead of firstBurst to prevent that",
 		},
 		"two of three limits": {
 			3, nil,
 			[]v1alpha1.Limit{{Name: "a", Rate: per(3, "1m")}, {Name: "b", Rate: per(30, "1m")}, {Name: "c", Rate: per(5, "1h")}},
-			"limits a, c are small, so the pool may admit a few requests too many: write sharing: Exact there to prevent that",
+			"limits a, c are small, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func slim(p *v1alpha1.RateLimitPolicy) {
 		slimConditions(&p.Status.Ancestors[i].Conditions)
 	}
 	for i := range p.Status.Limits {
-		intern(&p.Status.Limits[i].Name, &p.Status.Limits[i].OverAdmission, &p.Status.Limits[i].RecordsReason)
+		intern(&p.Status.Limits[i].Name, &p.Status.Limits[i].OverAdmission, &p.Status.Limits[i].RecordsReason, &p.Status.Limits[i].Counting)
 	}
 	if p.Status.Enforcers != nil {
 		intern(&p.Status.Enforcers.Summary)

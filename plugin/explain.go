@@ -127,6 +127,9 @@ func explanationText(e *inspect.Explanation, hasFrontEnd bool) string {
 		for _, w := range f.Warnings {
 			fmt.Fprintln(&out, "  Warning:", w)
 		}
+		if f.Advice != "" {
+			fmt.Fprintln(&out, "  Advice:", f.Advice)
+		}
 		fmt.Fprintln(&out)
 	}
 	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))
@@ -229,6 +232,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 	}
 	if f.OnDeny != nil {
 		all = append(all, []string{"onDeny", describeOnDeny(f.OnDeny)})
+	}
+	if f.Counting != "" {
+		all = append(all, []string{"counted", f.Counting})
 	}
 	switch {
 	case f.Records:

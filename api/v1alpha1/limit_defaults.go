@@ -15,6 +15,7 @@ type LimitDefaults struct {
 	Mode Mode `json:"mode,omitempty"`
 
 	// Sharing of limits without sharing and firstBurst. The default is Gossip.
+	// If you write Gossip here, small limits no longer ask the key's owner.
 	// Local does not apply to limits with scope Global.
 	//
 	// +optional

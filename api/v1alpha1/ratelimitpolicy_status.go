@@ -124,6 +124,14 @@ type LimitStatus struct {
 	// +optional
 	Full bool `json:"full,omitempty"`
 
+	// Counting says how the enforcers count the limit together, and why, such as
+	// "approximately, because it has sharing Gossip". docs/sharing.md has the
+	// details.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Counting string `json:"counting,omitempty"`
+
 	// Records says whether the limit has usage records. Only then do late
 	// settlements count, and backups and the database have its usage. It is absent
 	// if the version in force lacks the limit. docs/budgets.md has the details.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -123,9 +124,14 @@ func (s *Store) stopSharing(sh *shard, c *estimate.Counter, now limit.Instant, e
 
 // countShared counts a request for the reports to the owner. It begins to share the counter
 // when the owner has to receive a report.
+//
+// While the owner approves a client's requests, the nodes need no forecasts, which could only cause false denials. So denials
+// count as demand only after a request has been admitted without approval.
 func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 	l := sh.estimateOf(e)
 	switch {
+	case l != nil && c.asksOwner && !c.takes() && !l.HasDemand():
+		return
 	case l != nil:
 		l.Count(c.params, c.rule, now, c.Cost, c.takes())
 	case c.needsOwner:
@@ -146,6 +152,9 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		if c.Work != 0 { // another node may correct this charge, even if this one has crashed
 			l.ReportAgain()
 		}
+	}
+	if c.verdict == approval.Approved && c.takes() {
+		l.ForgetDemand()
 	}
 	s.markChanged(sh, c.slot, e)
 }

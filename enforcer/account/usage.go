@@ -6,6 +6,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -53,10 +54,12 @@ func (c *Charge) SetPrice(price limit.Amount) {
 	c.Cost = price
 }
 
-// SetCost sets Cost, and removes a price.
+// SetCost sets Cost, and removes a price and a verdict.
 func (c *Charge) SetCost(cost limit.Amount) {
 	c.Cost = cost
 	c.discount = 0
+	c.asksOwner = false
+	c.verdict = approval.Undecided
 }
 
 // Tokens returns the Cost from before SetPrice.

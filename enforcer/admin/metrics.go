@@ -61,6 +61,8 @@ type Counts struct {
 
 	Exact Exact
 
+	SmallDecided map[string]uint64 // requests that needed the approval of an owner, by what decided them
+
 	OpenHolds                  int
 	ExpiredHolds, RefusedHolds uint64
 
@@ -146,6 +148,7 @@ var (
 	exactLeases = desc("exact_leases", "Counters of other owners for which this enforcer holds leased tokens.")
 	exactSilent = desc("exact_silent_peers", "Owners of counters that do not answer. While this is above 0, onUnreachable of the limits decides for their counters.")
 	exactTaken  = desc("exact_decisions_total", "Charges of limits with sharing Exact, by what decided them: owner (this enforcer owns the counter), lease (tokens leased before), late (denied, because the owner did not answer in time), unreachable (onUnreachable) or full (denied, because memory was full: raise --max-keys).", "by")
+	smallTaken  = desc("small_decisions_total", "Charges of small limits that needed the approval of the key's owner, by what decided them. With owner, its answer did. Otherwise this enforcer decided alone, so a burst could exceed the limit: late (no answer within 10 ms), unreachable (the owner was silent or had another policy, or the pool was split or had an enforcer of release 0.5) or flood (the limit admitted over 1,000 requests a second here).", "by")
 	exactWaits  = desc("exact_waits_total", "Times that a request waited for the owner of its counter.")
 	openHolds   = desc("holds_open", "Holds of tokens that are neither settled nor expired, for those that this enforcer owns. A reservation has a hold for each long limit or budget, and one for all its other limits. Slots do not count.")
 	holdsLate   = desc("holds_expired_total", "Holds of tokens that were not settled before their timeout. If this grows, callers crash, forget to settle, or need a longer timeout.")
@@ -172,7 +175,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
-		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
+		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
 		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable,
 	} {

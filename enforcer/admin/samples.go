@@ -72,6 +72,9 @@ func (n *Counts) collectCounters(out samples) {
 		out.counter(exactTaken, float64(v), by)
 	}
 	out.counter(exactWaits, float64(n.Exact.Waits))
+	for by, v := range n.SmallDecided {
+		out.counter(smallTaken, float64(v), by)
+	}
 	out.gauge(openHolds, float64(n.OpenHolds))
 	out.counter(holdsLate, float64(n.ExpiredHolds))
 	out.counter(holdsFull, float64(n.RefusedHolds))

@@ -1,6 +1,7 @@
 package assemble
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 
@@ -84,7 +85,7 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 		if f.PerEndpointOf != nil {
 			out.InFlight.PerEndpointOf = f.PerEndpointOf.Service
 		}
-	} else if s := defaults.SharingOf(l); s != v1alpha1.SharingGossip {
+	} else if s := defaults.SharingOf(l); s != v1alpha1.SharingGossip || choosesGossip(l, defaults) {
 		out.Sharing = string(s)
 	}
 	if w := l.Wait; w != nil {
@@ -119,6 +120,11 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 		out.Overrides = append(out.Overrides, overrideOf(&l.Overrides[i]))
 	}
 	return out
+}
+
+// choosesGossip reports whether a limit or its pool has sharing: Gossip written out, so that even a small limit never waits.
+func choosesGossip(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) bool {
+	return cmp.Or(l.Sharing, defaults.Sharing) == v1alpha1.SharingGossip && l.Algorithm != v1alpha1.AlgorithmFairShare
 }
 
 func overrideOf(o *v1alpha1.Override) policy.Override {

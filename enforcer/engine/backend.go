@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -18,12 +19,13 @@ import (
 // backendSet has all backends of a node, and the parts of it that keep counters. Methods that end in Locked need the lock of
 // the engine. The others are safe for concurrent use.
 type backendSet struct {
-	meters  *meterTable
-	store   *account.Store
-	lease   *lease.Node
-	records *record.Node
-	holds   *lockedHolds
-	waiting *queueing.Table
+	meters    *meterTable
+	store     *account.Store
+	lease     *lease.Node
+	records   *record.Node
+	holds     *lockedHolds
+	waiting   *queueing.Table
+	approvals *approval.Node
 
 	failOpen     bool // slots are granted in a minority, unless their policy sets onUnreachable
 	savesRecords bool // records are stored, so keepOwn skips the counters that have one
@@ -106,6 +108,10 @@ func (b *backendSet) assign(s *scratch, i int) {
 func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
 	so := standing{allowed: allowed}
 	for k, next := range b.all {
+		// Slots stay taken while a request waits, but tokens do not. So it asks for approval between the two.
+		if ruleset.Kind(k) == ruleset.Exact && s.questions != nil && so.allowed && b.awaitApproval(now, s, w) {
+			return outcomePending
+		}
 		o := next.take(now, s, so, w)
 		if o == outcomePending {
 			return outcomePending

@@ -45,6 +45,11 @@ func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account
 		}
 	}
 	b.all[k].adjust(now, c, tokens, why)
+	if why == causeReset {
+		b.approvals.Reset(id.Key)
+	} else if tokens < 0 {
+		b.refundApproved(now, id, -tokens)
+	}
 }
 
 // correctLocked charges or refunds the difference between a hold's real cost and its estimate. A refund is reduced if the

@@ -152,6 +152,17 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(allowed)
 }
 
+// seemsToDeny reports whether an enforced limit lacked the tokens for a request when this node last heard from its owner.
+func (b exactBackend) seemsToDeny(now limit.Instant, s *scratch) bool {
+	for _, x := range s.exact {
+		b.lease.Look(now, &x.Charge)
+		if x.Outcome == lease.Denied && !x.shadow {
+			return true
+		}
+	}
+	return false
+}
+
 // probe finds out whether the enforced Exact limits would admit a request, by taking the tokens and returning them at once.
 // If an owner must answer first, it returns true, and w is woken later.
 func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {

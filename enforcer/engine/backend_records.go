@@ -14,15 +14,16 @@ type recordBackend struct{ *backendSet }
 // recordedCharge is a request's charge to a Gossip counter that has a usage record.
 type recordedCharge struct {
 	record.Charge
-	match  int // in decision.matched
-	shadow bool
+	match    int // in decision.matched
+	shadow   bool
+	rejected bool // by the owner of a small limit
 }
 
 func (recordBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reservesFor(m)}
 	c.Cautious = m.Meter != match.OwnMeter && s.rules.Meters[m.Meter].Cautious
-	s.recorded = append(s.recorded, recordedCharge{c, i, m.Quota.Shadow})
+	s.recorded = append(s.recorded, recordedCharge{Charge: c, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.recorded) - 1)
 }
 
@@ -41,12 +42,13 @@ func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(li
 	o := outcomeAdmitted
 	for i := range s.recorded {
 		c := &s.recorded[i]
-		if !allowed && !c.shadow && !c.Incurred() {
+		if exempt := !allowed && !c.shadow && !c.Incurred(); exempt || c.rejected {
 			c.Cost = 0
 		}
 		r := &s.results[c.match]
 		c.Hold = r.hold
 		decide(now, &c.Charge)
+		c.Admitted = c.Admitted && !c.rejected
 		r.admits = c.Admitted
 		r.incurred = c.Incurred()
 		r.reading = c.Reading

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -32,11 +33,35 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 // turn or for another node, and wakes w for the next attempt. Pass the same Turn in each attempt, or nil if the request must
 // not wait. If you give it up before it is decided, call EndTurn.
 func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, w lease.Waiter) (waits bool) {
+	return e.DecideAsking(now, req, ans, turn, nil, w)
+}
+
+// DecideAtOnce is like Decide, but returns false and decides nothing if another node should approve the request first. Then
+// use DecideAsking.
+func (e *Engine) DecideAtOnce(now limit.Instant, req *request.Request, ans *request.Answer) (decided bool) {
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
+	s.questions = &s.localQuestions
+	waits := e.match(now, req, ans, s) && e.decideMatches(now, s, ans, nil, nil)
+	e.endAttempt(s, waits)
+	if !kept {
+		e.scratches.Put(s)
+	}
+	return !waits
+}
+
+// DecideAsking is DecideInTurn for a request that also waits for the owners of its small limits. Pass the same questions in
+// each attempt, and cancel them after the last one.
+func (e *Engine) DecideAsking(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, questions *approval.Request, w lease.Waiter) (waits bool) {
+	ans.Reset(len(req.Descriptors))
+	s, kept := ans.Work.(*scratch)
+	if !kept {
+		s, kept = e.scratchFor(ans)
+	}
+	s.questions = questions
 	if e.match(now, req, ans, s) {
 		if s.rules.Queues {
 			s.turn = turn
@@ -44,10 +69,20 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 		waits = e.decideMatches(now, s, ans, nil, w)
 		s.turn = nil
 	}
+	e.endAttempt(s, waits)
 	if !kept {
 		e.scratches.Put(s)
 	}
 	return waits
+}
+
+// endAttempt follows each attempt to decide a request. Only the last one counts the expressions that have failed.
+func (e *Engine) endAttempt(s *scratch, waits bool) {
+	if s.failed > 0 && !waits {
+		e.failed.Add(uint64(s.failed))
+	}
+	s.failed = 0
+	s.questions = nil
 }
 
 // match finds the limits that apply to a request, stores them in s.matched, and reports whether there are any. If the request
@@ -61,16 +96,15 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	if headers := headersToCompare(domain, req); headers != nil && refuseConflict(domain, headers, ans) {
 		return false
 	}
-	failed := 0
 	s.matcher.NoteName = e.noteName
 	s.matcher.Now = now
-	s.matched, failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
-	if failed > 0 {
-		e.failed.Add(uint64(failed))
+	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
+	if s.failed > 0 {
 		if s.matcher.WithoutTable > 0 {
 			e.withoutTable.Add(uint64(s.matcher.WithoutTable))
 			s.matcher.WithoutTable = 0
 			e.decideWithoutTable(now, s, e.lease.TakeShare)
+			s.questions = nil // another attempt would take from that share again
 		}
 		if refuseUnreadable(s.matcher.Unreadable(), ans) {
 			return false
@@ -88,10 +122,13 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 // decideMatches decides a request whose limits have been matched, and fills in ans. It returns true if the request must wait
 // and try again. The planner is nil unless the request gets holds or slots.
 //
-// The two fast paths are for requests whose counters are all in the store. All other requests first wait their turn, if they
-// have to, and then ask each backend.
+// The two fast paths are for requests whose counters are all in the store, and need no approval. All other requests first
+// wait their turn, if they have to, and then ask each backend.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
-	if planner == nil && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
+	if !e.backends.needsApproval(s) {
+		s.questions = nil
+	}
+	if planner == nil && s.questions == nil && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
 		return false
 	}
 	allowed := e.gather(now, s)
@@ -128,6 +165,11 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 	e.countUsage(now, s, allowed)
 	if !allowed {
 		e.backends.reread(now, s)
+	}
+	if s.questions != nil {
+		s.endQuestions(now, allowed)
+	}
+	if !allowed {
 		e.shortenRetries(now, s)
 	}
 	s.answer(allowed, ans)

@@ -17,6 +17,11 @@
 //
 // Engine.decideMatches chooses between this path and two shortcuts for requests that need only the counters in the store.
 //
+// # A small limit
+//
+// If Alice's 10 requests a second have no sharing, the key's owner approves each request before it takes any tokens, see
+// approval.go. That needs a caller that keeps the questions between attempts, so Decide and DecideOrWait never ask.
+//
 // # A queued request
 //
 // A request with a Turn may wait at limits with the field wait. That happens between steps 2 and 3, in wait.go. It waits in

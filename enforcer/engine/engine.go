@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
@@ -126,7 +127,8 @@ type Engine struct {
 	holds     *lockedHolds
 	fair      *fair.Node
 	hitCounts *hitcount.Node
-	records   *record.Node // most methods do not need mu
+	records   *record.Node   // most methods do not need mu
+	approvals *approval.Node // the same
 	upgrade   upgradeProgress
 
 	costs                     costs.Averages
@@ -168,6 +170,7 @@ func New(o Options) (*Engine, error) {
 	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.hitCounts = hitcount.New(store.Stats().MaxKeys)
+	e.approvals = approval.New(e.requestTick, e.requestFlush)
 	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
 	if o.KeepNames {
 		e.noteName = e.names.Note
@@ -175,7 +178,8 @@ func New(o Options) (*Engine, error) {
 	e.holds.SetBuckets(e.lease)
 	table := queueing.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
 	e.backends = newBackendSet(backendSet{
-		meters: e.meters, store: store, lease: e.lease, records: e.records, holds: e.holds, waiting: table, failOpen: o.FailOpen, savesRecords: o.KeepRecords,
+		meters: e.meters, store: store, lease: e.lease, records: e.records, holds: e.holds, waiting: table, approvals: e.approvals,
+		failOpen: o.FailOpen, savesRecords: o.KeepRecords,
 	})
 	e.queues = queues{table: table, backends: e.backends, store: store, requestTick: e.requestTick}
 	e.registerProtocols()

@@ -138,6 +138,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		s.matched = s.matched[:0] // they and their charges may be from an earlier request
 		s.reset()
 	}
+	e.endAttempt(s, waits)
 	if waits {
 		r.state = reservationPending
 		if s.slotsReturned { // an owner remembers returned slots, so the next attempt needs other IDs
@@ -167,6 +168,7 @@ func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.slotTimeout = r.SlotTimeout
 	s.waited = r.state == reservationPending
 	s.turn = r.Turn
+	s.questions = r.Questions
 	s.slotsReturned = false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {

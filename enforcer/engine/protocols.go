@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
@@ -18,6 +19,7 @@ import (
 // change its meaning. Protocols are called in this order, so records come before leases, which read them.
 func (e *Engine) registerProtocols() {
 	e.protocols.register(e.gossip.PoolView(),
+		listedProtocol{version: approval.Version, Protocol: e.approvals, onDemand: true},
 		listedProtocol{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
 		listedProtocol{version: lease.Version, Protocol: leaseProtocol{e.lease}},
 		listedProtocol{version: hold.Version, Protocol: holdProtocol{e.holds.Node, e}, onDemand: true},
@@ -29,6 +31,9 @@ func (e *Engine) registerProtocols() {
 // startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
 // the earlier policies.
 func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
+	if rules.Small != nil {
+		e.protocols.start(now, approval.Version)
+	}
 	if rules.NeedsRecords() {
 		e.protocols.start(now, record.Version)
 	}

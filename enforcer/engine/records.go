@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/internal/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -32,6 +33,9 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	e.lease.Refresh(t.Key)
 	if !isNew || rule.OnlyBills() {
 		return q
+	}
+	if cost < t.Estimate() {
+		e.backends.refundApproved(now, estimate.ID{Key: t.Key, Limit: rule.Limit, Variant: rule.Variant}, t.Estimate()-cost)
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)

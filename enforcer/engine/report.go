@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
@@ -33,6 +34,9 @@ type Report struct {
 	Lease   lease.Stats
 	Holds   HoldStats
 	Joined  bool
+
+	// Approvals counts the questions to the owners of small limits.
+	Approvals approval.Stats
 
 	// Minority means that this node reaches at most half of the enforcers. It then owns nothing, and
 	// onUnreachable decides.
@@ -80,7 +84,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(), WithoutTable: e.withoutTable.Load(),
-		Refunds: map[uint64]Refunds{}, Shortages: e.memory.Shortages(), Queues: e.queues.table.Stats(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.memory.Shortages(), Queues: e.queues.table.Stats(), Approvals: e.approvals.Stats(),
 	}
 	addBanShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -36,6 +37,9 @@ type Reservation struct {
 	// Turn lets the request wait in queues, and keeps its progress between attempts. With nil it does not queue. While the
 	// request waits, Reserve may change Hold.
 	Turn *queueing.Turn
+
+	// Questions lets the request ask the owners of small limits, see Engine.DecideAsking. With nil it does not.
+	Questions *approval.Request
 
 	// Stage is nil unless the caller sees bodies.
 	Stage *Stage

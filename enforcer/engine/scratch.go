@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -19,6 +20,11 @@ type scratch struct {
 	recorded     []recordedCharge
 	exact        []exactCharge
 	slots        []slotCharge
+
+	questions      *approval.Request // nil unless the request may ask the owners of small limits
+	localQuestions approval.Request  // those of DecideAtOnce, which asks no other node
+
+	failed int // expressions that have failed in this attempt
 
 	expected *request.Usage // see Stage.Expected
 }

@@ -19,6 +19,9 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		m := &s.matched[i]
 		if m.Cost < 0 {
 			e.countRefund(m, r, admitted)
+			if rule := s.smallRule(m); rule != nil && admitted {
+				e.approvals.Refund(now, rule, m.Key, -m.Cost)
+			}
 		}
 		if r.bill != nil {
 			e.bill(now, s, m, r, admitted)

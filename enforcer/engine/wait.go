@@ -179,6 +179,9 @@ func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
 	if s.turn.Stage == queueing.Passed {
 		q.backends.returnSlots(now, s)
 	}
+	if s.questions != nil {
+		s.questions.Cancel(now)
+	}
 	q.leaveStops(now, s.turn, queueing.Served)
 	s.turn.Stage = queueing.Arriving
 	s.slotsReturned = true

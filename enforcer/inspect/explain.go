@@ -113,6 +113,12 @@ type Finding struct {
 	// Records and RecordsReason are those of policy.Records. Releases up to 0.3 report neither.
 	Records       bool   `json:"records,omitempty"`
 	RecordsReason string `json:"recordsReason,omitempty"`
+
+	// AsksOwner and Counting are those of policy.Counting, for the client's rate. Advice is a hint about that rate, which is no
+	// warning. Releases up to 0.5 report none of them.
+	AsksOwner bool   `json:"asksOwner,omitempty"`
+	Counting  string `json:"counting,omitempty"`
+	Advice    string `json:"advice,omitempty"`
 }
 
 // Condition is one expression of `when` and its value. An expression that fails counts as true.
@@ -182,6 +188,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 
 func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings()}
+	out.Advice = s.Meters[f.Limit.Meter].Advice()
 	out.Needs = f.Limit.Features().Names()
 	if f.Descriptor != match.AllDescriptors {
 		out.Descriptor = &f.Descriptor
@@ -207,6 +214,9 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		out.Cost = int64(c.Cost)
 		out.BeyondForwardAuth = c.Quota.BeyondForwardAuth
 		out.setOptions(&s.Meters[f.Limit.Meter])
+		if !c.Deny && !c.Unlimited {
+			out.setCounting(&s.Meters[c.Meter])
+		}
 		if f.Slot != nil {
 			out.Slot = &Part{f.Slot.Source, f.Slot.Value, text(f.Slot.Err)}
 		}
@@ -223,6 +233,13 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		}
 	}
 	return out
+}
+
+func (f *Finding) setCounting(meter *policy.Meter) {
+	counting := meter.Counting()
+	f.AsksOwner = counting.AsksOwner
+	f.Counting = counting.Text
+	f.Advice = meter.Advice()
 }
 
 // setOptions fills in the options of a limit that differ from their defaults.

@@ -255,7 +255,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 	}
 	s.Meters = append(s.Meters, Meter{
 		Limit: LimitID(p, l), Variant: variant, Params: params,
-		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
+		Sharing: sharing, sharingUnset: l.Sharing == "", OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
 		Waits: l.waits(), Shadow: shadow, ForAll: len(l.Key) == 0 || l.Algorithm == FairShare,

@@ -47,18 +47,26 @@ func (s *Snapshot) Records() map[uint64]Records {
 
 // Records is Snapshot.Records for one policy, in the order of its limits. It returns the errors of Measure.
 func (m *Measurer) Records(p *Policy) ([]Records, error) {
+	records, _, err := m.Describe(p)
+	return records, err
+}
+
+// Describe is like Records, and also says how each limit is counted.
+func (m *Measurer) Describe(p *Policy) (records []Records, counting []Counting, err error) {
 	m.expressions.compiler.DryRun = true
 	m.expressions.begin()
 	c := compiler{snapshot: &Snapshot{domains: map[string]*Domain{}}, expressions: &m.expressions}
 	if err := c.add(p); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	byID := c.snapshot.Records()
-	all := make([]Records, len(p.Limits))
+	recordsByID := c.snapshot.Records()
+	countingByID := c.snapshot.counting()
 	for i := range p.Limits {
-		all[i] = byID[LimitID(p, &p.Limits[i])]
+		id := LimitID(p, &p.Limits[i])
+		records = append(records, recordsByID[id])
+		counting = append(counting, countingByID[id])
 	}
-	return all, nil
+	return records, counting, nil
 }
 
 // records returns what one rate of a limit needs.

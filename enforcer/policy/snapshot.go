@@ -81,6 +81,8 @@ type Meter struct {
 	// Sharing is how the enforcers of the pool count together.
 	Sharing Sharing
 
+	sharingUnset bool // neither the limit nor its pool has sharing
+
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a counter. It is
 	// only for Exact and InFlight.
 	OnUnreachable OnUnreachable

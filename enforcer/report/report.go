@@ -48,6 +48,9 @@ type State struct {
 	// RecordsOff means that no limit has usage records, because of a node of release 0.2 or earlier. Release 0.3 does not report it.
 	RecordsOff bool `json:"recordsOff,omitempty"`
 
+	// AsksOwners means that small limits ask their owner, because no enforcer of the pool has release 0.5 or earlier.
+	AsksOwners bool `json:"asksOwners,omitempty"`
+
 	// Warnings name proxies whose requests may not be limited as intended, and what to correct.
 	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`

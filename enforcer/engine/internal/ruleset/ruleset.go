@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/limitstats"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -38,6 +39,9 @@ type Rules struct {
 	fromOf       map[uint64]*policy.From // of the limits whose own rate has one
 	Bans         record.Bans             // nil without any
 	HoldsMovedAt limit.Instant           // when a limit last lost its records, and its holds moved
+
+	Small       []*approval.Rule // by position in Snapshot.Meters, for those that ask their owner; nil without any
+	smallRuleOf map[meterID]*approval.Rule
 
 	Capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
@@ -80,7 +84,7 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 	return InStore
 }
 
-// New returns the rules of a snapshot. Call SetRefs and ChooseBackends before they are in force.
+// New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindSmall before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Meters: make([]account.Meter, 0, len(s.Meters))}
 	for i := range s.Meters {

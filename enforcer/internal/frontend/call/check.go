@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -40,9 +41,10 @@ type Check struct {
 	Request *request.Request
 	Answer  *request.Answer
 
-	watch   stopwatch
-	stepped limit.Instant // the time of the last step
-	turn    queueing.Turn
+	watch     stopwatch
+	stepped   limit.Instant // the time of the last step
+	turn      queueing.Turn
+	questions approval.Request
 }
 
 // timing returns when the decision began, and how long it waited for other enforcers, not counting its time in queues.
@@ -53,7 +55,7 @@ func (c *Check) timing() Timing {
 // Step tries to decide the request, and fills in c.Answer. It is pending while the request waits for an owner or in a queue; w
 // is then woken for the next step. The error is always nil.
 func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
-	pending = c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), w)
+	pending = c.Engine.DecideAsking(now, c.Request, c.Answer, c.start(now), &c.questions, w)
 	c.noteAnswer(now, pending)
 	c.endTurn(now, pending)
 	return pending, nil
@@ -70,34 +72,44 @@ func (c *Check) start(now limit.Instant) *queueing.Turn {
 	}
 	c.stepped = now
 	c.watch.start(now)
+	c.questions.Resume(now)
+	c.questions.MaxWait = min(approval.MaxWait, c.watch.remaining(now, c.callerTimeout())/2) // the rest is for Exact limits
 	if c.turn.MaxWait <= 0 {
 		return nil
 	}
 	return &c.turn
 }
 
-// endTurn frees a decided request's place in a queue, and sets Answer.Waited. It does nothing if pending is true. A decided
-// request still has a place only if its limit was deleted during the wait.
+// endTurn frees a decided request's place in a queue, withdraws its questions, and sets Answer.Waited. It does nothing if pending
+// is true. A decided request still has a place or a question only if its limit was changed during the wait.
 func (c *Check) endTurn(now limit.Instant, pending bool) {
-	if !pending && c.turn.MaxWait > 0 {
+	if pending {
+		return
+	}
+	c.questions.Cancel(now)
+	if c.turn.MaxWait > 0 {
 		c.Engine.EndTurn(now, &c.turn, queueing.Served)
 		c.Answer.Waited = c.turn.Waited
 	}
 }
 
+func (c *Check) asksOwner() bool { return c.questions.Waits() }
+
+// waited returns how long the request has waited in queues and for approval. That does not count against the time for other owners.
+func (c *Check) waited() limit.Span { return c.turn.Waited + c.questions.Waited }
+
 // WaitsItsTurn reports whether the request has a place in the queue of a limit.
 func (c *Check) WaitsItsTurn() bool { return c.turn.Waits() }
 
-// remaining returns how much is left of a timeout, not counting the time that the request has spent in queues. The caller's
-// deadline caps it.
+// remaining returns how much is left of a timeout, not counting the time in queues and for approval. The caller's deadline caps it.
 func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
-	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
+	return c.watch.remaining(now, min(c.waited()+timeout, c.callerTimeout()))
 }
 
 // noteAnswer tells the engine if an owner was slow to answer this request, so that later requests wait longer before giving up
 // on owners. It does nothing while the request is pending.
 func (c *Check) noteAnswer(now limit.Instant, pending bool) {
-	if !pending && c.watch.remaining(now, c.turn.Waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
+	if !pending && c.watch.remaining(now, c.waited()+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
 		c.Engine.NoteSlowAnswer(now)
 	}
 }
@@ -106,6 +118,9 @@ func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 // by step, up to a maximum, while the pool hands over counters or owners are busy. Time spent in queues comes on top. The
 // request never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
+	if c.asksOwner() {
+		return c.questions.Timeout(now)
+	}
 	if c.turn.Waits() {
 		left := max(c.turn.Left(now), c.remaining(now, lease.Patience))
 		if left > 0 || !c.Engine.AwaitsPlace(&c.turn) {
@@ -124,7 +139,7 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 		longest = busyTimeout
 	}
 	if timeout := c.Request.Patience; timeout > 0 {
-		longest = min(longest, timeout-min(slowReturnTime, timeout/slowReturnDivisor)-c.turn.Waited)
+		longest = min(longest, timeout-min(slowReturnTime, timeout/slowReturnDivisor)-c.waited())
 	}
 	return min(c.remaining(now, max(0, longest)), lease.Patience)
 }
@@ -139,7 +154,7 @@ func (c *Check) missesEnforcer() bool {
 
 // Expire decides the request now, without waiting any longer for owners or for its turn. It always returns nil.
 func (c *Check) Expire(now limit.Instant) error {
-	c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), c.lastWaiter(now))
+	c.Engine.DecideAsking(now, c.Request, c.Answer, c.start(now), &c.questions, c.lastWaiter(now))
 	c.endTurn(now, false)
 	return nil
 }
@@ -149,6 +164,7 @@ func (c *Check) Cancel(now limit.Instant) {
 	c.watch.start(now) // the caller may have left before the first step
 	c.stepped = now
 	c.leave(now)
+	c.questions.Cancel(now)
 	abandon(c.Request, c.Answer)
 	c.Answer.Waited = c.turn.Waited
 }

@@ -116,6 +116,8 @@ func (v *visit) setTimer() {
 		case !v.alive() || v.wakeAt != at:
 		case v.Timeout(v.Now()) > 0:
 			v.setTimer()
+		case AsksOwner(v):
+			v.step()
 		default:
 			_ = v.Expire(v.Now())
 			v.finish()

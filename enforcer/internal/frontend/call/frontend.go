@@ -141,7 +141,7 @@ func (f *Frontend) ReturnSlots(handle string) {
 }
 
 // decideDirectly is the fast path for policies that never make a request wait: it calls the engine, and records the decision.
-// It returns false, and decides nothing, if any limit may need to wait or the caller has left.
+// It returns false, and decides nothing, if any limit may need to wait, if this request needs approval, or if the caller has left.
 func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (decided bool) {
 	if f.Engine.MayWait() {
 		return false
@@ -151,7 +151,9 @@ func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (de
 		return false
 	}
 	now := f.Runner.now()
-	f.Engine.Decide(now, req, ans)
+	if !f.Engine.DecideAtOnce(now, req, ans) {
+		return false
+	}
 	f.record(req, ans, Timing{Began: now})
 	return true
 }

@@ -31,7 +31,8 @@ type Waiter = lease.Waiter
 
 // Operation is a call to the engine that may have to wait for another enforcer. A driver calls Step
 // first. While the operation is pending, the driver calls Step after each wake-up, and sets a timer
-// for Timeout. When the timer fires, it asks for the Timeout again, and calls Expire if that is 0.
+// for Timeout. When the timer fires, it asks for the Timeout again, and calls Expire if that is 0, or
+// Step if the operation [AsksOwner].
 //
 // An Operation is used once, and is not safe for concurrent use.
 type Operation interface {
@@ -47,6 +48,13 @@ type Operation interface {
 
 	// Cancel ends an operation whose caller has left. It may be called before the first Step.
 	Cancel(now limit.Instant)
+}
+
+// AsksOwner reports whether a pending operation waits for the owner of a small limit. Its Timeout ends only that wait, and its
+// other limits still get their usual time.
+func AsksOwner(op Operation) bool {
+	c, ok := op.(interface{ asksOwner() bool })
+	return ok && c.asksOwner()
 }
 
 // stopwatch measures the time since the first step of an operation.

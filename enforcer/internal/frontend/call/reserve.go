@@ -27,6 +27,7 @@ type Reserve struct {
 // owner or in a queue; w is then woken for the next step. It returns an error if there is no room for the holds.
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.Reservation.Turn = r.start(now)
+	r.Reservation.Questions = &r.questions
 	r.Reservation.WantsTickets = true
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)

@@ -14,7 +14,8 @@ import (
 
 // maxWaiting is the maximum number of calls that wait for other enforcers, across all front ends.
 // A waiting call uses no CPU, but about 16 KB. Further calls expire at once. Calls that wait their turn
-// do not count, or one long queue would deny the requests of all other limits. Package queueing bounds them.
+// do not count, or one long queue would deny the requests of all other limits. Package queueing bounds them,
+// and package approval those that wait for the owner of a small limit.
 const maxWaiting = 2048
 
 // ErrCallerLeft means that an operation was canceled because its caller had left.
@@ -56,7 +57,7 @@ func (c *Call) Release() {
 	if c.runner == nil {
 		return
 	}
-	if c.waitsItsTurn() {
+	if c.waitsItsTurn() || AsksOwner(c.Operation) {
 		c.Operation.Cancel(c.runner.now())
 	}
 	if c.counted {
@@ -104,7 +105,7 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 	case hasLeft(c.Caller):
 		op.Cancel(now)
 		err = ErrCallerLeft
-	case c.runner != nil && op.Timeout(now) == 0:
+	case c.runner != nil && op.Timeout(now) == 0 && !AsksOwner(op):
 		err = op.Expire(now)
 	default:
 		pending, err = op.Step(now, w)
@@ -126,14 +127,15 @@ func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err 
 	if queued && c.ignoreDrain == nil {
 		c.ignoreDrain = context.AfterFunc(r.serving, panics.Func(w.Wake))
 	}
+	counts := !queued && !AsksOwner(c.Operation)
 	switch {
 	case queued && r.serving.Err() != nil:
 		c.Operation.Cancel(now)
 		return false, ErrCallerLeft
-	case queued && c.counted:
+	case !counts && c.counted:
 		c.counted = false
 		r.waiting.Add(-1)
-	case !queued && !c.counted:
+	case counts && !c.counted:
 		c.counted = true
 		if r.waiting.Add(1) > maxWaiting {
 			return false, c.Operation.Expire(now)

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -35,6 +36,13 @@ func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 	}
 	if i.Unsupplied != nil {
 		addWarnings(e, i.Unsupplied())
+	}
+	if approval.HasOldEnforcer(i.Engine.Members()) {
+		for n := range e.Limits {
+			f := &e.Limits[n]
+			f.Counting = policy.Counting{AsksOwner: f.AsksOwner, Text: f.Counting}.BesideOldNode().Text
+			f.AsksOwner = false
+		}
 	}
 	if recording, _ := i.Engine.Recording(); recording {
 		return e, nil

@@ -50,6 +50,9 @@ func (e *Reporter) counts() admin.Counts {
 			Counters: r.Lease.Books, Leases: r.Lease.Leases, Silent: r.Lease.Silent, Waits: r.Lease.Asked,
 			Decided: map[string]uint64{"owner": r.Lease.Here, "lease": r.Lease.Leased, "late": r.Lease.Late, "unreachable": r.Lease.Alone, "full": r.Lease.Full},
 		},
+		SmallDecided: map[string]uint64{
+			"owner": r.Approvals.Answered, "late": r.Approvals.Late, "unreachable": r.Approvals.NoOwner, "flood": r.Approvals.Flood,
+		},
 		OpenHolds: r.Holds.Open, ExpiredHolds: r.Holds.Expired, RefusedHolds: r.Holds.Refused,
 		PacketsSent: t.MembershipSent.Frames, PacketsReceived: t.MembershipReceived.Frames,
 		FramesDropped: dropped, FramesPassedOn: r.Gossip.Passed, GossipKeys: len(e.Keys.Ring().Keys()),

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -79,6 +80,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	recording, _ := e.Engine.Recording()
 	s.GossipKeys = e.keyNames()
 	s.RecordsOff = !recording
+	s.AsksOwners = !approval.HasOldEnforcer(e.Engine.Members())
 	if e.Host != nil {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}

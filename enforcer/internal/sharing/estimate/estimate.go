@@ -313,6 +313,16 @@ func (e *Estimate) countContention(r *Rule, now limit.Instant, admitted bool) {
 	}
 }
 
+// HasDemand reports whether this node is measuring the rate of the client's requests.
+func (e *Estimate) HasDemand() bool { return e.requested.isActive() }
+
+// ForgetDemand keeps the requests so far out of forecasts.
+func (e *Estimate) ForgetDemand() {
+	e.requested = demandMeter{price: e.requested.price}
+	e.admittedRate = 0
+	e.contendedUntil = 0
+}
+
 // Contend notes that the client may be above its limit, so that the owner needs its demand.
 func (e *Estimate) Contend(now limit.Instant) { e.contendedUntil = now.Add(contendedTime) }
 

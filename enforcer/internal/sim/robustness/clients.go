@@ -44,6 +44,7 @@ type behaviour struct {
 	timeout   time.Duration // of its reservations; 0: holdTimeout
 	impatient bool          // it waits only briefly, if its limit has a queue
 	visits    bool          // each request has a new key, so the client stands for a crowd
+	further   int           // calls that it sends together with each request
 	quits     quitting
 	adjusts   adjusting
 	changes   changing
@@ -91,6 +92,8 @@ func behaviours(l Limit) map[string]behaviour {
 		return all
 	case Banning:
 		return offenders(newcomer)
+	case Small:
+		return visitors()
 	case FairRate:
 		return map[string]behaviour{
 			"greedy": {every: 10 * ms}, "second": {every: 10 * ms, begins: 500 * ms}, "third": {every: 20 * ms, begins: time.Second},

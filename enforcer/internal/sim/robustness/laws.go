@@ -148,6 +148,8 @@ func (a *account) laws(yield func(Law, func() string) bool) {
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Doubled, a.checkFreeSlots) && yield(Yield, a.checkIdleSlots)
 	case a.Kind == Banning:
 		yield(Lost, a.checkBan)
+	case a.Kind == Small:
+		_ = yield(Bound, a.checkVisits) && yield(Denial, a.checkDeniedVisits)
 	case a.clients[0].adjusts != pays: // see checkBills
 	case a.isLong():
 		_ = yield(Bound, a.checkQuota) && yield(Lost, a.checkLost) && yield(Doubled, a.checkDoubled) && yield(Doubled, a.checkDebt)

@@ -11,10 +11,13 @@ import (
 // Limit is one limit of a script.
 type Limit struct {
 	Kind          Kind   `json:"kind"`
-	Sharing       string `json:"sharing,omitempty"` // as in a policy
+	Sharing       string `json:"sharing,omitempty"` // as in a policy, but empty for Gossip
 	Algorithm     string `json:"algorithm,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
 	Large         bool   `json:"large,omitempty"` // a Rate of largeRate or a Quota of largeQuota tokens, which is enough for long leases
+
+	// Asks leaves sharing out of the policy, so a Gossip limit asks the key's owner while it is small.
+	Asks bool `json:"asks,omitempty"`
 
 	PerMinute int  `json:"perMinute,omitempty"` // the tokens of a Rate or FairRate, if its period is a minute
 	Seconds   int  `json:"seconds,omitempty"`   // the period of those tokens, if it is not a minute
@@ -129,6 +132,9 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 			Name: LimitName(i), Key: []string{fmt.Sprintf("descriptor[%q]", LimitName(i))},
 			Algorithm: cmp.Or(l.Algorithm, policy.TokenBucket), Sharing: l.Sharing, OnUnreachable: l.OnUnreachable,
 		}
+		if !l.Asks && !l.hasSlots() && !l.isFair() {
+			out.Sharing = cmp.Or(l.Sharing, policy.Gossip.String())
+		}
 		switch {
 		case l.hasSlots():
 			out.InFlight = &policy.InFlight{Requests: size, Timeout: "10m"}
@@ -160,6 +166,9 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 		}
 		if l.Kind == Always {
 			out.Charge = policy.Always
+		}
+		if l.Kind == Small {
+			out.Rate.Requests = smallSize
 		}
 		l.setTerms(&out, v.factor)
 		l.setPlans(&out)

@@ -33,6 +33,12 @@ var firstTable = []struct {
 		{"Up to one burst and 2 s of the rate too much.", 23 + 20 + 40},
 		{"Each side may admit the whole limit.", 2 * 23},
 	}},
+	{"[small](sharing.md#small-limits) rate or quota, by default", Limit{Kind: Small, Asks: true}, Bound, allAtOnce, [4]cell{
+		{"As a single limiter.", smallSize},
+		{"As a larger one.", 3 * smallSize},
+		{"As a larger one.", 3 * smallSize},
+		{"As a larger one.", 3 * smallSize},
+	}},
 	{"rate, `sharing: Exact`", Limit{Kind: Rate, Sharing: "Exact", OnUnreachable: "Deny", Algorithm: policy.FixedWindow, PerMinute: 60}, Bound, withElevenLeft, [4]cell{
 		{"Never too much.", 11},
 		{"Never too much.", 11},
@@ -58,7 +64,7 @@ var firstTable = []struct {
 		{"Never too many for 20 s, if only one enforcer is on the smaller side. Otherwise running requests can lose their slots.", 2},
 	}},
 	{"a rate that all clients share (`FairShare`)", Limit{Kind: FairRate}, Bound, allAtOnce, [4]cell{
-		{"As the first row, for all clients together. With `wait`, as the second row in all columns.", 60},
+		{"As the first row, for all clients together. With `wait`, as an `Exact` rate in all columns.", 60},
 		{"As the first row.", 60 + 30},
 		{"As the first row.", 60 + 60 + 120},
 		{"As the first row.", 2*60 + 1}, // with the refill during the calls
@@ -129,7 +135,7 @@ func TestTheFirstTableIsThatOfTheManual(t *testing.T) {
 	}
 	_, table, _ := strings.Cut(string(page), "---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")
-	manual := strings.Split(regexp.MustCompile("[¹²³⁴]").ReplaceAllString(table, ""), "\n")
+	manual := strings.Split(regexp.MustCompile("[¹²³⁴⁵]").ReplaceAllString(table, ""), "\n")
 	var tested []string
 	for _, row := range firstTable {
 		line := "| " + row.name + " |"

@@ -214,7 +214,9 @@ func (r *runner) step() {
 func (r *runner) sendRequests(now time.Duration, ready []int) {
 	for _, c := range r.clients {
 		if cost := c.due(now, r.rand); cost > 0 {
-			r.request(c, c.route(ready, r.rand), cost)
+			for range 1 + c.further {
+				r.request(c, c.route(ready, r.rand), cost)
+			}
 		}
 	}
 }

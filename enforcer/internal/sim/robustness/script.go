@@ -122,6 +122,7 @@ func Generate(seed uint64) Script {
 	addPlans(seed, s.Limits)
 	addSharedQueues(&s)
 	addChanges(&s)
+	addSmallLimits(&s)
 	return s
 }
 

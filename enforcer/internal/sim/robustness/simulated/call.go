@@ -31,13 +31,17 @@ type openCall struct {
 
 // Send implements robustness.Cluster. The call arrives at some time in the next step.
 func (c *Cluster) Send(in *robustness.Call, done func()) {
+	c.sendAfter(c.upTo(limit.Span(step)), in, done)
+}
+
+func (c *Cluster) sendAfter(delay limit.Span, in *robustness.Call, done func()) *openCall {
 	p := c.node(in.Node).process
-	delay := c.upTo(limit.Span(step))
 	out := &openCall{Call: in, process: p, done: done, lost: c.world.Lost}
 	in.From = c.Now() + delay.Duration()
 	p.calls = append(p.calls, out)
 	out.prepare(c.random)
 	p.machine.After(delay, out.step)
+	return out
 }
 
 func (c *openCall) prepare(random *rand.Rand) {
@@ -95,7 +99,7 @@ func (c *openCall) step() {
 		c.end(cmp.Or(c.refused, err))
 	} else {
 		c.drain()
-		if !c.timed || c.Wait > 0 { // the timeout of a call that has had its turn is shorter
+		if !c.timed || c.Wait > 0 || call.AsksOwner(c.operation) { // these timeouts can be shorter than the first one
 			c.timed = true
 			c.wait()
 		}
@@ -116,6 +120,9 @@ func (c *openCall) wait() {
 	case c.done == nil:
 	case timeout > 0:
 		c.process.machine.After(timeout, c.wait)
+	case call.AsksOwner(c.operation):
+		c.timed = false
+		c.step()
 	default:
 		c.end(c.operation.Expire(c.process.now()))
 	}

@@ -36,6 +36,7 @@ type Cluster struct {
 	world   *sim.World
 	random  *rand.Rand
 	policy  *policy.Snapshot
+	maxKeys int
 	nodes   []*node
 	serving map[int]bool // the enforcers that discovery lists, by number
 }
@@ -43,6 +44,7 @@ type Cluster struct {
 // New returns a Cluster without nodes.
 func New(t testing.TB, s robustness.Script) *Cluster {
 	c := &Cluster{t: t, script: s, world: sim.New(s.Seed, epoch), random: rand.New(rand.NewPCG(s.Seed, 2)), serving: map[int]bool{}}
+	c.maxKeys = maxKeys
 	c.world.Link = func(string, string) sim.Link { return lan }
 	for number := 0; s.Static && number < s.Enforcers; number++ {
 		c.serving[number] = true

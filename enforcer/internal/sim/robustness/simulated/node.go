@@ -48,7 +48,7 @@ func (n *node) start(role robustness.Role) {
 	n.state = robustness.Starting
 	n.store = nil
 	n.starts++
-	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
+	o := engine.Options{Node: n.name(), MaxKeys: n.cluster.maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
 	binary.BigEndian.PutUint64(o.Seed[8:], c.random.Uint64())
 	var store *counts.Store

@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// This file asks the owners of small limits before a request is admitted, see package approval.
+
+// smallRule returns the rule of a match whose limit asks its owner, or nil.
+func (s *decision) smallRule(m *match.Charge) *approval.Rule {
+	if s.rules.Small == nil || s.meterOf(m) == nil {
+		return nil
+	}
+	return s.rules.Small[m.Meter]
+}
+
+// needsApproval reports whether a request charges a small limit that other nodes count too.
+func (b *backendSet) needsApproval(s *scratch) bool {
+	if s.rules.Small == nil {
+		return false
+	}
+	for i := range s.matched {
+		if m := &s.matched[i]; m.Cost > 0 && s.smallRule(m) != nil {
+			return b.approvals.HasPeers()
+		}
+	}
+	return false
+}
+
+// awaitApproval asks the owners of a request's small limits, and passes their verdicts to the backends. It returns true while an
+// answer is missing; w is then woken later.
+func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	if !s.questions.HasBegun() && b.planQuestions(now, s, w) {
+		return true
+	}
+	if s.questions == &s.localQuestions && s.questions.NeedsPeer() {
+		s.questions.Cancel(now)
+		return true
+	}
+	if s.questions.Ask(now, holdWaiter(w)) {
+		return true
+	}
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if s.smallRule(m) == nil {
+			continue
+		}
+		switch verdict, _ := s.questions.About(m.Key); r.kind {
+		case ruleset.InStore:
+			s.charges[r.index].SetVerdict(verdict)
+		case ruleset.Recorded:
+			s.recorded[r.index].rejected = verdict == approval.Rejected
+		}
+	}
+	return false
+}
+
+// planQuestions lists the questions of a request. It has none if any limit denies it anyway: a client that is over one limit
+// must not keep the tokens of another from other clients. It returns true if the owner of an Exact counter must answer first.
+func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	if !peekWith(now, s, true, b.all[ruleset.Recorded:]) {
+		return false
+	}
+	probes := holdWaiter(w) != nil && (exactBackend{b}).seemsToDeny(now, s)
+	if probes && (exactBackend{b}).probe(now, s, w) {
+		return true
+	}
+	s.questions.Begin(now, b.approvals)
+	for i := range s.exact {
+		if x := &s.exact[i]; probes && !x.shadow && !s.results[x.match].admits {
+			return false
+		}
+	}
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if rule := s.smallRule(m); rule != nil && m.Cost > 0 {
+			isFull := r.reading.Remaining+m.Cost >= m.Quota.Burst
+			s.questions.Add(now, rule, m.Key, m.Cost, isFull)
+		}
+	}
+	return false
+}
+
+// endQuestions corrects the readings of a decided request by those of the owners, and withdraws what it has not used.
+func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		switch verdict, owned := s.questions.About(m.Key); {
+		case verdict == approval.Rejected:
+			r.admits = false
+			r.reading = owned
+			showBan(r)
+		case verdict == approval.Approved && admitted:
+			r.reading = betterReading(r.reading, owned, m.Quota.Burst)
+		case verdict == approval.Approved:
+			r.reading.Remaining = min(r.reading.Remaining, owned.Remaining+m.Cost)
+		}
+	}
+	s.questions.End(now, admitted)
+}
+
+// betterReading chooses between the readings of this node and of the owner. This node's copy is only an estimate, but the owner
+// lacks the requests that it has not approved, for example those before a rollout.
+func betterReading(local, owned decide.Reading, burst limit.Amount) decide.Reading {
+	const errorPart = 8 // late reports can make an estimate too low by this part of the burst
+	if local.RetryAfter > owned.RetryAfter || local.Remaining < owned.Remaining-burst/errorPart {
+		return local
+	}
+	return owned
+}
+
+// refundApproved tells the owner of a counter that tokens no longer count, if its limit is small.
+func (b *backendSet) refundApproved(now limit.Instant, id estimate.ID, tokens limit.Amount) {
+	if rule := b.meters.rules().SmallRuleOf(id.Limit, id.Variant); rule != nil {
+		b.approvals.Refund(now, rule, id.Key, tokens)
+	}
+}

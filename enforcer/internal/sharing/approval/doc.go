@@ -1,0 +1,31 @@
+// Package approval is the step of approximate sharing that makes small limits precise. A node learns some milliseconds late
+// what the others have admitted, so 20 parallel requests could pass a limit of 5 at each node. Therefore a node that would admit
+// such a request first asks the key's owner, which decides all these questions on one counter.
+//
+// That counter is only a cache. Usage is still charged, shared, stored and billed by packages gossip and record. The owner can
+// reject a request and correct its reading, and nothing else. Without an answer, the node decides by its own copy.
+//
+// # Messages
+//
+//	question     node to owner   may this request take these tokens? It is sent once.
+//	answer       owner to node   approved, rejected or unknown, and what is left
+//	withdrawal   node to owner   do not count that question; repeated until it is confirmed
+//	refund       node to owner   these tokens no longer count; repeated until it is confirmed
+//	receipt      owner to node   confirms a withdrawal or a refund
+//
+// # Promises
+//
+//   - While all questions are answered, the owner approves what a single limiter would admit.
+//   - A request waits at most [MaxWait] for all its owners together, and not at all for one that has been silent.
+//   - The owner's counter has no tokens that the client has not used, apart from messages on their way. A node withdraws a
+//     question whose request is denied or canceled, or whose answer is late.
+//   - A repeated or overtaken message counts nothing twice.
+//   - In doubt, the owner forgets: when the owners or the rate change, after a pause, and when its table is full. So nothing is
+//     handed over, and the worst outcome is that of sharing Gossip.
+//   - Nobody asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
+//
+// The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For
+// a limit with records, it begins with the owner's record, and lasts only until the record has caught up.
+//
+// A [Request] has the questions of one request, and a [Node] sends and answers them.
+package approval

@@ -1,0 +1,95 @@
+package approval
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Version is the first byte of a frame. Any number of messages follow it:
+//
+//	all                            kind (1 byte), number (8)
+//	question, withdrawal, refund   key (16), rule (8), tokens (uvarint)
+//	answer                         verdict (1), remaining, reset and retry in nanoseconds (uvarints)
+const Version = 134
+
+// revision is the first revision of the protocols that has these frames.
+const revision = 11
+
+var errMalformed = errors.New("malformed frame about approvals")
+
+type kind uint8
+
+// The kinds of message, see the package comment.
+const (
+	questionKind kind = iota + 1
+	withdrawalKind
+	refundKind
+	answerKind
+	receiptKind
+)
+
+// message is one entry of a frame.
+type message struct {
+	kind   kind
+	number uint64 // of the question or the refund; it rises at each node
+
+	key    limit.Key
+	rule   uint64
+	tokens limit.Amount
+
+	verdict Verdict
+	reading decide.Reading
+}
+
+// maxMessage is above the size of any message, in bytes.
+const maxMessage = 48
+
+func (m *message) append(b []byte) []byte {
+	b = append(b, byte(m.kind))
+	b = binary.BigEndian.AppendUint64(b, m.number)
+	switch m.kind {
+	case questionKind, withdrawalKind, refundKind:
+		b = wire.AppendKey(b, m.key)
+		b = binary.BigEndian.AppendUint64(b, m.rule)
+		b = binary.AppendUvarint(b, uint64(m.tokens))
+	case answerKind:
+		b = append(b, byte(m.verdict))
+		b = binary.AppendUvarint(b, uint64(m.reading.Remaining))
+		b = binary.AppendUvarint(b, uint64(m.reading.ResetAfter))
+		b = binary.AppendUvarint(b, uint64(m.reading.RetryAfter))
+	}
+	return b
+}
+
+// decode appends the messages of a frame to all.
+func decode(all []message, frame []byte) ([]message, error) {
+	r := wire.NewReader(frame)
+	r.Require(r.Byte() == Version)
+	for r.Len() > 0 && !r.Failed() {
+		m := message{kind: kind(r.Byte()), number: r.Uint64()}
+		switch m.kind {
+		case questionKind, withdrawalKind, refundKind:
+			m.key = r.Key()
+			m.rule = r.Uint64()
+			m.tokens = limit.Amount(r.Uvarint(math.MaxInt64))
+		case answerKind:
+			m.verdict = Verdict(r.Byte())
+			r.Require(m.verdict == Approved || m.verdict == Rejected || m.verdict == NoOwner)
+			m.reading.Remaining = limit.Amount(r.Uvarint(MaxBurst))
+			m.reading.ResetAfter = limit.Span(r.Uvarint(math.MaxInt64))
+			m.reading.RetryAfter = limit.Span(r.Uvarint(math.MaxInt64))
+		default:
+			r.Require(m.kind == receiptKind)
+		}
+		all = append(all, m)
+	}
+	if r.Failed() {
+		return nil, errMalformed
+	}
+	return all, nil
+}

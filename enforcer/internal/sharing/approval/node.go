@@ -1,0 +1,200 @@
+package approval
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// Node is one node's side of the protocol. The driver calls SetRules and the methods of pool.Protocol, one at a time. All
+// other methods are safe for concurrent use.
+type Node struct {
+	requestTick, requestFlush func()
+
+	view     atomic.Pointer[view]
+	rules    atomic.Pointer[map[uint64]*Rule] // by their id
+	counters counters
+
+	number      atomic.Uint64 // of the last question or refund
+	open        atomic.Int64  // questions at all peers
+	hasOutgoing atomic.Bool
+	verdicts    [Flood + 1]atomic.Uint64
+
+	// Only the driver uses these fields.
+	members  *pool.View
+	watchdog pool.Watchdog
+	received []message
+	sending  pool.Packer
+}
+
+// view is what requests need of a pool.View. It is immutable.
+type view struct {
+	table *ring.Table // nil while this node neither asks nor approves
+	peers map[int32]*peer
+}
+
+// New returns a Node without peers and rules. It calls the functions when the driver should call Tick or Flush soon. They must
+// not block.
+func New(requestTick, requestFlush func()) *Node {
+	n := &Node{requestTick: requestTick, requestFlush: requestFlush, members: pool.Alone()}
+	n.view.Store(&view{})
+	n.SetRules(0, nil)
+	return n
+}
+
+// SetRules replaces the rules, and ignores those that are nil. A rate that the node had before keeps its counters.
+func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
+	byID := map[uint64]*Rule{}
+	for _, r := range rules {
+		if r == nil {
+			continue
+		}
+		r.since = now
+		if old := (*n.rules.Load())[r.id]; old != nil {
+			r.since = old.since
+			r.spentUntil.Store(old.spentUntil.Load())
+		}
+		byID[r.id] = r
+	}
+	n.rules.Store(&byID)
+}
+
+// HasPeers reports whether other nodes may admit requests too. Otherwise there is nothing to approve.
+func (n *Node) HasPeers() bool { return len(n.view.Load().peers) > 0 }
+
+// ownerOf returns the owner of a key, which is nil for this node. It returns false if there is none to ask.
+func (n *Node) ownerOf(key limit.Key) (owner *peer, ok bool) {
+	v := n.view.Load()
+	if v.table == nil {
+		return nil, false
+	}
+	number, _ := v.table.Owner(key)
+	return v.peers[number], number >= pool.Self
+}
+
+// Refund tells the owner of a key that some tokens no longer count.
+func (n *Node) Refund(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount) {
+	switch owner, ok := n.ownerOf(key); {
+	case !ok || tokens <= 0:
+	case owner == nil:
+		n.counters.take(now, r, key, -tokens)
+	default:
+		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: key, rule: r.id, tokens: tokens})
+	}
+}
+
+// Reset forgets what this node knows about a key. Call it at every node.
+func (n *Node) Reset(key limit.Key) {
+	switch owner, ok := n.ownerOf(key); {
+	case !ok:
+	case owner == nil:
+		n.counters.forget(key)
+	default:
+		owner.forgetRejection(key)
+	}
+}
+
+// Stats counts the questions of this node's decided requests by their Verdict.
+type Stats struct{ Answered, NoOwner, Late, Flood uint64 }
+
+// Stats returns the counts since the node has started.
+func (n *Node) Stats() Stats {
+	count := func(v Verdict) uint64 { return n.verdicts[v].Load() }
+	return Stats{Answered: count(Approved) + count(Rejected), NoOwner: count(NoOwner), Late: count(Late), Flood: count(Flood)}
+}
+
+// SetView implements pool.Protocol.
+func (n *Node) SetView(now limit.Instant, members *pool.View) {
+	n.number.CompareAndSwap(0, uint64(now)) // above the numbers from before a restart
+	old := n.view.Load()
+	next := &view{peers: map[int32]*peer{}}
+	for _, m := range members.Peers {
+		next.peers[m.Number] = old.peers[m.Number]
+		if next.peers[m.Number] == nil {
+			next.peers[m.Number] = newPeer(n)
+		}
+	}
+	if len(members.Peers) > 0 && !members.Minority && !HasOldEnforcer(members) {
+		next.table = members.Table()
+	}
+	if next.table != old.table { // refunds may have gone to another owner
+		n.counters.forgetAll(now)
+	}
+	n.members = members
+	n.view.Store(next)
+}
+
+// HasOldEnforcer reports whether a node of an earlier release may own keys or make refunds. Nobody asks for approval then.
+func HasOldEnforcer(members *pool.View) bool {
+	return slices.ContainsFunc(members.Peers, func(m pool.Member) bool {
+		return m.Reachable && m.Revision < revision && (m.Owns || !m.Guest)
+	})
+}
+
+// Receive implements pool.Protocol.
+func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outbox) (err error) {
+	sender := n.members.Sender(from)
+	if sender == nil {
+		return pool.ErrStranger
+	}
+	n.noticePause(now)
+	n.received, err = decode(n.received[:0], frame)
+	p := n.view.Load().peers[sender.Number]
+	for i := range n.received {
+		switch m := &n.received[i]; m.kind {
+		case answerKind:
+			if w := p.noteAnswer(now, m); w != nil {
+				w.Wake()
+			}
+		case receiptKind:
+			p.noteReceipt(now, m.number)
+		default:
+			n.serve(now, p, m)
+		}
+	}
+	return err
+}
+
+// noticePause forgets all counters if the process has been paused, because another node may have owned them meanwhile.
+func (n *Node) noticePause(now limit.Instant) {
+	if n.watchdog.Paused(now) {
+		n.counters.forgetAll(now)
+	}
+	n.watchdog.Feed(now, n.HasPeers())
+}
+
+// Tick implements pool.Protocol.
+func (n *Node) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	n.noticePause(now)
+	next := idleTick
+	for _, p := range n.view.Load().peers {
+		if p.tick(now) {
+			next = repeatAfter
+		}
+	}
+	n.Flush(now, out)
+	return next
+}
+
+// Flush implements pool.Protocol.
+func (n *Node) Flush(_ limit.Instant, out pool.Outbox) {
+	if !n.hasOutgoing.Swap(false) {
+		return
+	}
+	peers := n.view.Load().peers
+	for i := range n.members.Peers {
+		m := &n.members.Peers[i]
+		peers[m.Number].swapOutgoing(&n.sending)
+		n.sending.Flush(m.Address, out)
+	}
+}
+
+// HasWaiters implements pool.Protocol. An owner may read the questions of a millisecond together, so that a small limit does not
+// make the frames of all other limits more expensive.
+func (n *Node) HasWaiters(limit.Instant) bool { return n.open.Load() > 0 }
+
+// Status implements pool.Protocol. A cache needs no hand-over.
+func (*Node) Status() pool.Status { return pool.Status{Joined: true, Drained: true} }

@@ -1,0 +1,53 @@
+package approval
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// IsSmall reports whether a rate is small enough to ask its owner. That does not depend on the size of the pool.
+func IsSmall(p *decide.Params) bool {
+	return p.Burst() <= MaxBurst && float64(p.Requests())*float64(limit.Second) <= MaxRate*float64(p.Per())
+}
+
+// Record returns the state of a counter by this node's copy of its record.
+type Record func(now limit.Instant, key limit.Key) decide.State
+
+// Rule is one small rate of a limit. Make one with NewRule, and pass it to Node.SetRules before you use it.
+type Rule struct {
+	id     uint64 // changes with the rate, so an owner with another policy does not judge a question
+	params *decide.Params
+	record Record
+
+	since      limit.Instant // since when this node has had the rate without a break
+	spentUntil atomic.Int64  // an Instant; each approval moves it by approvalEvery
+}
+
+// NewRule returns the Rule for a rate of a limit. The record is nil if the limit has none.
+func NewRule(limitID uint64, p *decide.Params, record Record) *Rule {
+	const anyTime = 1 << 60 // the end of its window tells time zones and start days apart
+	rate := fmt.Sprintf("%d %d %d %d %d %d %t", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), record != nil)
+	return &Rule{id: ring.Hash(limit.NodeID(rate)), params: p, record: record}
+}
+
+// mayAsk reports whether the budget has room for another approval. A client with a full counter may use only half of what
+// is saved, so that a flood of new clients leaves the budget to those that are nearer to their limit.
+func (r *Rule) mayAsk(now limit.Instant, isFull bool) bool {
+	spent := limit.Instant(r.spentUntil.Load()).Sub(now)
+	if isFull {
+		return spent < savedTime/2
+	}
+	return spent < savedTime
+}
+
+// spend counts an approval. Rejections are free, so that no single client can use up the budget.
+func (r *Rule) spend(now limit.Instant) {
+	if until := r.spentUntil.Load(); until < int64(now) {
+		r.spentUntil.CompareAndSwap(until, int64(now))
+	}
+	r.spentUntil.Add(int64(approvalEvery))
+}

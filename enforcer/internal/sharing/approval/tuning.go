@@ -1,0 +1,54 @@
+package approval
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// MaxWait is the longest wait for all owners of a request. Larger: Envoy's default timeout of 20 ms leaves no time for other
+// limits. Smaller: with 5 ms, a busy machine let 1 burst in 13 exceed its limit.
+const MaxWait = 10 * limit.Millisecond
+
+// The bounds of a small limit. Above them, a few requests too many hardly matter, and one client would cause many questions.
+const (
+	MaxBurst = 100
+	MaxRate  = 20 // tokens per second
+)
+
+const (
+	// A node gets one approval for a rate in each approvalEvery, and can save them for savedTime. Then it stops asking.
+	// Larger: a busy site has imprecise limits. Smaller: a flood of clients takes more CPU.
+	approvalEvery = limit.Millisecond
+	savedTime     = limit.Second
+
+	// maxOpen bounds the questions for which a node waits. Each keeps a call of about 16 KB waiting.
+	maxOpen = 1024
+
+	// abandonedAfter is the age at which a question is withdrawn if its request has never collected the answer.
+	abandonedAfter = limit.Second
+
+	// silentAfter is how long an owner may owe an answer before nodes stop asking it. It must leave time to withdraw a lost question.
+	silentAfter = 3 * MaxWait
+
+	// A node reuses a rejection for rejectionTime, so that a greedy client causes few questions. Larger: a refund at another
+	// node takes longer to have its effect. It remembers maxRejections for each owner.
+	rejectionTime = 10 * limit.Millisecond
+	maxRejections = 256
+
+	// A node keeps maxReturns unconfirmed withdrawals and refunds for each owner, and repeats returnWindow of them at a time.
+	// After returnTime they no longer matter, because a short limit has refilled.
+	maxReturns   = 2 * maxOpen
+	returnWindow = 64
+	returnTime   = limit.Minute
+	repeatAfter  = 20 * limit.Millisecond
+
+	// idleTick is the longest time between two ticks. It must be well below the pause that pool.Watchdog notices.
+	idleTick = 200 * limit.Millisecond
+
+	// rememberedNumbers is how many of a peer's latest messages an owner can recognize.
+	rememberedNumbers = 4096
+
+	// recordTime is how long an approved request may take to appear in the owner's record. Larger: the tokens of an expired
+	// hold return later.
+	recordTime = limit.Second
+
+	// The owner's table has 65,536 counters in 4 MiB, which is a minute of approvals for one rate.
+	shards, setsPerShard, countersPerSet = 64, 256, 4
+)

@@ -1,0 +1,103 @@
+package robustness
+
+import (
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file has the clients and the laws of a small limit without sharing. Change it together with docs/guarantees.md.
+
+// Small is a limit of smallSize tokens in a minute or an hour. Each of its clients comes once, and sends its calls together.
+const Small Kind = "small"
+
+const smallSize = 5
+
+// addSmallLimits lets half of the Gossip rates ask their owner, and adds a Small limit to half of the scripts. It has its own
+// random numbers, so the seed keeps the rest.
+func addSmallLimits(s *Script) {
+	const stream = 0x736d616c6c
+	r := rand.New(rand.NewPCG(s.Seed, stream))
+	for i := range s.Limits {
+		l := &s.Limits[i]
+		l.Asks = l.Sharing == "" && !l.hasSlots() && !l.isFair() && r.IntN(2) == 0
+	}
+	if r.IntN(2) == 0 {
+		algorithm := pick(r, policy.TokenBucket, policy.TokenBucket, policy.SlidingWindow)
+		s.Limits = append(s.Limits, Limit{Kind: Small, Asks: true, Algorithm: algorithm, Seconds: pick(r, 60, 3600)})
+	}
+}
+
+// visitors returns the clients of a Small limit.
+func visitors() map[string]behaviour {
+	return map[string]behaviour{
+		"modest": {visits: true, every: 700 * time.Millisecond, further: smallSize - 1},
+		"greedy": {visits: true, every: 900 * time.Millisecond, further: 3 * smallSize},
+	}
+}
+
+// visit has the calls of one key.
+type visit struct {
+	Interval
+	calls    []*Call
+	outcomes map[Outcome]int
+}
+
+func (a *account) eachVisit() iter.Seq[*visit] {
+	var all []*visit
+	byKey := map[string]*visit{}
+	for _, c := range a.calls {
+		v := byKey[c.Client]
+		if v == nil {
+			v = &visit{Interval: c.Interval, outcomes: map[Outcome]int{}}
+			byKey[c.Client] = v
+			all = append(all, v)
+		}
+		v.To = max(v.To, c.To)
+		v.calls = append(v.calls, c)
+		v.outcomes[c.Outcome]++
+	}
+	return slices.Values(all)
+}
+
+// checkVisits checks that a healthy pool admits no more of a burst than a single limiter, apart from calls whose owner was late.
+func (a *account) checkVisits() string {
+	for v := range a.eachVisit() {
+		bound := smallSize
+		for _, c := range v.calls {
+			if c.Outcome == Admitted && (c.mayLackApproval() || a.followsStall(c)) {
+				bound++
+			}
+		}
+		if a.Script.Previous || a.anyEvent(v.Interval, (*Event).movesOwners) {
+			bound = smallSize * int(a.nodesIn(v.Interval))
+		}
+		if v.outcomes[Admitted] > bound {
+			return fmt.Sprintf("got %d calls of a burst at %v; the bound is %d", v.outcomes[Admitted], v.From, bound)
+		}
+	}
+	return ""
+}
+
+// mayLackApproval reports whether a call has lasted as long as it may wait for an owner.
+func (c *Call) mayLackApproval() bool {
+	if c.Deadline > 0 {
+		return c.length() >= c.Deadline*3/8
+	}
+	return c.length() >= approval.MaxWait.Duration()
+}
+
+// checkDeniedVisits checks that every client gets its whole limit, during faults too.
+func (a *account) checkDeniedVisits() string {
+	for v := range a.eachVisit() {
+		if v.outcomes[Denied] > 0 && v.outcomes[Admitted]+v.outcomes[NoAnswer] < smallSize {
+			return fmt.Sprintf("got only %d calls of a burst at %v", v.outcomes[Admitted], v.From)
+		}
+	}
+	return ""
+}

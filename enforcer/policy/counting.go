@@ -1,0 +1,94 @@
+package policy
+
+import (
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+)
+
+// Counting says how the enforcers of a pool count a limit together.
+type Counting struct {
+	// AsksOwner means that the key's owner approves each request, for at least one rate of the limit.
+	AsksOwner bool
+
+	// Text is for the limit's author, and completes "the pool counts this limit".
+	Text string
+}
+
+// BesideOldNode returns what applies while an enforcer of a release without approvals is in the pool.
+func (c Counting) BesideOldNode() Counting {
+	if !c.AsksOwner {
+		return c
+	}
+	return Counting{Text: "approximately, because the pool has an enforcer of release 0.5 or earlier"}
+}
+
+// AsksOwner reports whether an enforcer asks the key's owner before it admits a request. That is a step of sharing Gossip for
+// small limits whose author has not chosen a sharing.
+func (m *Meter) AsksOwner() bool { return m.Counting().AsksOwner }
+
+// Counting describes one rate of a limit.
+func (m *Meter) Counting() Counting {
+	switch {
+	case m.InFlight, m.Sharing == Exact:
+		return Counting{Text: "exactly, at the key's owner"}
+	case m.Sharing == Local:
+		return Counting{Text: "separately at each enforcer"}
+	}
+	if reason := m.whyNotAsked(); reason != "" {
+		return Counting{Text: "approximately, because " + reason}
+	}
+	return Counting{AsksOwner: true, Text: "like a single limiter: it is small, so the key's owner approves each request"}
+}
+
+// whyNotAsked returns why a rate with sharing Gossip does not ask its owner, or "" if it does.
+func (m *Meter) whyNotAsked() string {
+	switch {
+	case m.Fair != nil:
+		return "it has algorithm FairShare"
+	case !m.sharingUnset:
+		return "it has sharing Gossip"
+	case m.From != nil:
+		return "it has rate.from"
+	case m.HasQueue():
+		return "it has wait"
+	case !approval.IsSmall(&m.Params):
+		return fmt.Sprintf("it allows more than %d at once or %d a second", approval.MaxBurst, approval.MaxRate)
+	case m.Params.ChargesAlways():
+		return "it " + m.whyCovered()
+	case m.Cautious:
+		return "it has firstBurst Share"
+	case m.Quota.Shadow:
+		return "mode Shadow delays no request"
+	}
+	return ""
+}
+
+// counting describes each limit with all its rates, by LimitID.
+func (s *Snapshot) counting() map[uint64]Counting {
+	own := map[uint64]Counting{}
+	all := map[uint64]Counting{}
+	for i := range s.Meters {
+		m := &s.Meters[i]
+		switch c := m.Counting(); {
+		case m.Variant == 0:
+			own[m.Limit] = c
+			all[m.Limit] = c
+		case c.AsksOwner != own[m.Limit].AsksOwner && all[m.Limit] == own[m.Limit]: // one example is enough
+			text := fmt.Sprintf("%s; but overrides[%d] %s", own[m.Limit].Text, m.Variant-1, c.Text)
+			all[m.Limit] = Counting{AsksOwner: true, Text: text}
+		}
+	}
+	return all
+}
+
+// Advice returns a hint for the author of a rate that is valid but often surprises, or "".
+func (m *Meter) Advice() string {
+	isBucket := m.Params.Algorithm() == decide.Bucket && !m.InFlight && m.Fair == nil
+	if isBucket && m.Params.Burst() == 1 && !m.HasQueue() {
+		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
+			"of its calls: write burst: 2 to allow for such jitter"
+	}
+	return ""
+}
