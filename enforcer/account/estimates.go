@@ -144,9 +144,13 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		l = s.startSharing(sh, now, c.slot, e, c.rule)
 		l.Count(c.params, c.rule, now, refund, true)
 		l.ReportAgain()
-	case !c.takes() || !e.addUnreported(c.rule, now, c.Cost) && c.Work == 0 && !c.rule.IsLow(c.params, e.state, now) || !s.mayShare(now, e):
+	case !c.takes():
 		return
 	default:
+		mustReport := e.addUnreported(c.rule, now, c.Cost) || c.Work != 0 || c.rule.IsLow(c.params, e.state, now) || c.drainsBucket()
+		if !mustReport || !s.mayShare(now, e) {
+			return
+		}
 		l = s.startSharing(sh, now, c.slot, e, c.rule)
 		l.CountFirst(now, c.Cost)
 		if c.Work != 0 { // another node may correct this charge, even if this one has crashed
@@ -155,6 +159,9 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 	}
 	if c.verdict == approval.Approved && c.takes() {
 		l.ForgetDemand()
+		if c.drainsBucket() {
+			l.ReportAgain()
+		}
 	}
 	s.markChanged(sh, c.slot, e)
 }

@@ -278,6 +278,7 @@ func TestDefaultsApplyToMissingFields(t *testing.T) {
 func TestDefaultsOfSharing(t *testing.T) {
 	const taken = "the policy is valid; by the defaults of EnforcerPool edge, limits that do not say otherwise have "
 	local := &v1alpha1.LimitDefaults{Sharing: v1alpha1.SharingLocal, FirstBurst: v1alpha1.FirstBurstShare}
+	gossip := &v1alpha1.LimitDefaults{Sharing: v1alpha1.SharingGossip}
 	exact := &v1alpha1.LimitDefaults{Sharing: v1alpha1.SharingExact, OnUnreachable: v1alpha1.OnUnreachableDeny}
 	for name, tc := range map[string]struct {
 		limit    v1alpha1.Limit // only the fields about sharing
@@ -290,7 +291,8 @@ func TestDefaultsOfSharing(t *testing.T) {
 		"Local by default":          {v1alpha1.Limit{}, local, policy.Limit{Sharing: "Local"}, 2, taken + "sharing Local"},
 		"Local in the limit":        {v1alpha1.Limit{Sharing: "Local"}, nil, policy.Limit{Sharing: "Local"}, 2, "the policy is valid"},
 		"Local in both":             {v1alpha1.Limit{Sharing: "Local"}, local, policy.Limit{Sharing: "Local"}, 2, "the policy is valid"},
-		"Gossip in the limit":       {v1alpha1.Limit{Sharing: "Gossip"}, local, policy.Limit{FirstBurst: "Share"}, 1, taken + "firstBurst Share"},
+		"Gossip in the limit":       {v1alpha1.Limit{Sharing: "Gossip"}, local, policy.Limit{Sharing: "Gossip", FirstBurst: "Share"}, 2, taken + "firstBurst Share"},
+		"Gossip by default":         {v1alpha1.Limit{}, gossip, policy.Limit{Sharing: "Gossip", FirstBurst: "Full"}, 2, taken + "sharing Gossip"},
 		"firstBurst implies Gossip": {v1alpha1.Limit{FirstBurst: "Full"}, local, policy.Limit{FirstBurst: "Full"}, 1, "the policy is valid"},
 		"firstBurst and Local is invalid": {
 			v1alpha1.Limit{Sharing: "Local", FirstBurst: "Full"},

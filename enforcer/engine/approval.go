@@ -51,9 +51,9 @@ func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter
 		if s.smallRule(m) == nil {
 			continue
 		}
-		switch verdict, _ := s.questions.About(m.Key); r.kind {
+		switch verdict, owned := s.questions.About(m.Key); r.kind {
 		case ruleset.InStore:
-			s.charges[r.index].SetVerdict(verdict)
+			s.charges[r.index].SetVerdict(verdict, owned.Remaining)
 		case ruleset.Recorded:
 			s.recorded[r.index].rejected = verdict == approval.Rejected
 		}

@@ -60,11 +60,16 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		r := &s.results[x.match]
 		if r.fromQueue {
 			r.hold = nil // the owner has recorded the tokens, so they cannot become a ticket of this node
-			b.lookAfterQueue(now, x)
+			b.admitUncharged(now, x)
 			continue
 		}
 		x.Hold = r.hold
 		if x.incurred() {
+			continue
+		}
+		if s.questions != nil && s.questions.IsRejected() && !x.shadow { // a lease for it would be missing at the approved requests
+			x.Cost = 0
+			b.admitUncharged(now, x)
 			continue
 		}
 		cost := x.Cost
@@ -98,9 +103,9 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 	return outcomeOf(admits)
 }
 
-// lookAfterQueue admits a charge whose tokens the request has already got in the owner's queue, and only reads the counter
-// for the answer. If another limit denies the request, leaving the queue returns the tokens.
-func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
+// admitUncharged only reads the counter of a charge, for the answer. Either the request is denied anyway, or it has got its
+// tokens in the owner's queue. If another limit denies it then, leaving the queue returns the tokens.
+func (b exactBackend) admitUncharged(now limit.Instant, x *exactCharge) {
 	look := x.Charge
 	look.Cost = 0
 	b.lease.Look(now, &look)

@@ -32,7 +32,10 @@ func TestFromApplyToADeniedRequest(t *testing.T) {
 	p := w.newPolicy(w.shop, "storefront", "storefront", byKey)
 	p.Spec.Limits[0].Rate = v1alpha1.Rate{Requests: 4, Per: "1h"}
 	w.create(p)
-	w.awaitPolicy(p, v1alpha1.ConditionReady, isTrue, "generation 1 runs on 3 of 3 enforcers; limit per-client is small")
+	w.awaitPolicy(p, v1alpha1.ConditionReady, isTrue, "generation 1 runs on 3 of 3 enforcers")
+	if got := p.Status.Limits[0].Counting; !strings.HasPrefix(got, "like a single limiter") {
+		t.Errorf("the limit is counted %s", got)
+	}
 	for i := range pool.members {
 		pool.awaitReady(i)
 	}

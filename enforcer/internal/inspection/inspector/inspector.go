@@ -37,7 +37,7 @@ func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 	if i.Unsupplied != nil {
 		addWarnings(e, i.Unsupplied())
 	}
-	if approval.HasOldEnforcer(i.Engine.Members()) {
+	if approval.HasOldEnforcer(i.Engine.Members().Peers) {
 		for n := range e.Limits {
 			f := &e.Limits[n]
 			f.Counting = policy.Counting{AsksOwner: f.AsksOwner, Text: f.Counting}.BesideOldNode().Text

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-func TestExplainSaysThatAnOldNodeTurnsRecordsOff(t *testing.T) {
+func TestExplainSaysThatAnOldNodeTurnsRecordsAndApprovalsOff(t *testing.T) {
 	snapshot, err := policy.Compile(policy.New("default", []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web",
 		Limits: []policy.Limit{{Name: "l", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 100, Per: "Year"}}},
@@ -33,6 +33,9 @@ func TestExplainSaysThatAnOldNodeTurnsRecordsOff(t *testing.T) {
 		e, err := i.Explain(r)
 		if err != nil || e.Limits[0].Records != kept || !strings.HasPrefix(e.Limits[0].RecordsReason, reason) {
 			t.Errorf("explanation %+v, error %v; want %t because %s", e, err, kept, reason)
+		}
+		if f := e.Limits[0]; f.AsksOwner != kept || strings.Contains(f.Counting, "release 0.5") == kept {
+			t.Errorf("the limit asks its owner: %t, and is counted %s", f.AsksOwner, f.Counting)
 		}
 		if has := i.Engine.RecordRule(snapshot.Meters[0].Limit, 0) != nil; has != kept {
 			t.Errorf("the engine has records: %t, want %t", has, kept)

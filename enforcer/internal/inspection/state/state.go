@@ -80,7 +80,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	recording, _ := e.Engine.Recording()
 	s.GossipKeys = e.keyNames()
 	s.RecordsOff = !recording
-	s.AsksOwners = !approval.HasOldEnforcer(e.Engine.Members())
+	s.AsksOwners = !approval.HasOldEnforcer(e.Engine.Members().Peers)
 	if e.Host != nil {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}

@@ -117,7 +117,7 @@ func (n *Node) SetView(now limit.Instant, members *pool.View) {
 			next.peers[m.Number] = newPeer(n)
 		}
 	}
-	if len(members.Peers) > 0 && !members.Minority && !HasOldEnforcer(members) {
+	if len(members.Peers) > 0 && !members.Minority && !HasOldEnforcer(members.Peers) {
 		next.table = members.Table()
 	}
 	if next.table != old.table { // refunds may have gone to another owner
@@ -128,8 +128,8 @@ func (n *Node) SetView(now limit.Instant, members *pool.View) {
 }
 
 // HasOldEnforcer reports whether a node of an earlier release may own keys or make refunds. Nobody asks for approval then.
-func HasOldEnforcer(members *pool.View) bool {
-	return slices.ContainsFunc(members.Peers, func(m pool.Member) bool {
+func HasOldEnforcer(peers []pool.Member) bool {
+	return slices.ContainsFunc(peers, func(m pool.Member) bool {
 		return m.Reachable && m.Revision < revision && (m.Owns || !m.Guest)
 	})
 }

@@ -86,10 +86,11 @@ func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit
 
 // NeedsPeer reports whether Ask may have to wait for another node.
 func (r *Request) NeedsPeer() bool {
-	return !r.isRejected() && slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Undecided && q.owner != nil })
+	return !r.IsRejected() && slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Undecided && q.owner != nil })
 }
 
-func (r *Request) isRejected() bool {
+// IsRejected reports whether any owner has rejected the request.
+func (r *Request) IsRejected() bool {
 	return slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Rejected })
 }
 
@@ -103,7 +104,7 @@ func (r *Request) Ask(now limit.Instant, w Waiter) (waits bool) {
 	if now >= r.deadline {
 		w = nil
 	}
-	rejected := r.isRejected()
+	rejected := r.IsRejected()
 	for i := 0; i < len(r.questions) && !rejected; i++ {
 		q := &r.questions[i]
 		r.advance(now, q, w)
