@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // The advice is part of a message, so that kubectl wait, Flux and Argo CD still see a ready
@@ -81,5 +82,21 @@ func TestSharingAdvice(t *testing.T) {
 	s := policyStatus(policy, policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 3)}, day)
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionProgrammed); c.Status != metav1.ConditionFalse || strings.Contains(c.Message, "Exact") {
 		t.Errorf("while an enforcer runs an older generation, the message is %q", c.Message)
+	}
+}
+
+func TestALimitThatAsksItsOwnerNeedsNoAdvice(t *testing.T) {
+	p := policyAt(4)
+	p.Spec.Limits = []v1alpha1.Limit{{Name: "a", Rate: v1alpha1.Rate{Requests: 3, Per: "1m"}}}
+	asks := limitRecords{limit: "a"}
+	asks.counting.AsksOwner = true
+	for _, hasOld := range []bool{false, true} {
+		facts := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4), records: []limitRecords{asks}}
+		facts.approvalsOff = approvalsOff(map[string]*report.State{"a": {AsksOwners: true}, "b": {AsksOwners: !hasOld}})
+		s := policyStatus(p, facts, day)
+		message := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).Message
+		if strings.Contains(message, "Exact") != hasOld || strings.Contains(s.Limits[0].Counting, "release 0.5") != hasOld {
+			t.Errorf("with an old enforcer: %t; the message is %q, and the limit is counted %s", hasOld, message, s.Limits[0].Counting)
+		}
 	}
 }

@@ -88,12 +88,14 @@ shop/plans/per-month applies
   rate           1000000 per Month
   scope          Global
   keyVisibility  Plain
+  counted        approximately, because it allows more than 100 at once or 20 a second
   records        yes, because it takes more than a minute to refill
 
 shop/plans/per-second applies
   key      request.headers['x-customer']  "acme"
   cost     1
   rate     100 per 1s
+  counted  approximately, because it allows more than 100 at once or 20 a second
   records  no, because it refills within a minute
 
 2 of 2 limits of domain plans apply.
@@ -124,6 +126,7 @@ shop/search/capacity applies
   wait           up to 5s, in a queue of at most 1000
   priority       Low
   onUnreachable  Deny
+  counted        exactly, at the key's owner
   records        no, because it limits requests in flight
 
 shop/search/trial applies, in mode Shadow: it counts, but denies nothing
@@ -131,6 +134,7 @@ shop/search/trial applies, in mode Shadow: it counts, but denies nothing
   rate           1 in flight, for at most 1s
   perEndpointOf  search: the rate is that of one endpoint; to count them, ask the cluster without -f
   onUnreachable  Deny
+  counted        exactly, at the key's owner
   records        no, because it limits requests in flight
 
 2 of 2 limits of domain shop.search apply.
@@ -152,10 +156,31 @@ shop/models/rate applies
   cost     1
   rate     5 per 1s
   onDeny   status 429, format OpenAI, quota hidden, message "Slow down."
+  counted  like a single limiter: it is small, so the key's owner approves each request
   records  no, because it refills within a minute
 
 1 of 1 limits of domain shop.models apply.
 `)
+}
+
+const burstAdvice = "  Advice: a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
+	"of its calls: write burst: 2 to allow for such jitter"
+
+func TestAdviceDoesNotFailStrict(t *testing.T) {
+	for burst, advised := range map[string]bool{"1": true, "2": false} {
+		path := files(t, `
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: timer, namespace: shop}
+spec:
+  domain: timer
+  limits: [{name: l, rate: {requests: 1, per: 1s}, burst: `+burst+`}]
+`)
+		out, err := run(t, plugin.Options{}, plugin.Explain{Question: ask("timer", requestjson.Request{}), Files: path, Strict: true})
+		if err != nil || strings.Contains(out, burstAdvice) != advised {
+			t.Errorf("burst %s: output %q, error %v", burst, out, err)
+		}
+	}
 }
 
 func TestExplainByFiles(t *testing.T) {
@@ -173,6 +198,7 @@ shop/storefront/per-client applies
   cost        1 + size(request.query['page'])   3
   rate        10 per 1s, burst 20
   firstBurst  Share
+  counted     approximately, because it has firstBurst Share
   records     no, because it refills within a minute
 
 shop/storefront/writes does not apply
@@ -180,6 +206,7 @@ shop/storefront/writes does not apply
 
 shop/storefront/plan does not apply
   reads  descriptor['plan']  which the request does not have
+` + burstAdvice + `
 
 1 of 3 limits of domain storefront apply.
 `,
@@ -201,6 +228,7 @@ shop/storefront/writes applies, in mode Shadow: it counts, but denies nothing
   cost     1
   rate     5 per Day
   sharing  Local
+  counted  separately at each enforcer
   records  no, because it has sharing Local
 
 shop/storefront/plan applies (descriptor 0)
@@ -209,7 +237,9 @@ shop/storefront/plan applies (descriptor 0)
   rate           1 per 1s
   sharing        Exact
   onUnreachable  LocalShare
+  counted        exactly, at the key's owner
   records        no, because it refills within a minute
+` + burstAdvice + `
 
 3 of 3 limits of domain storefront apply.
 `,
@@ -225,6 +255,7 @@ shop/exports/parallel applies (descriptor 0)
   cost           1
   rate           20 in flight, for at most 10m
   onUnreachable  Deny
+  counted        exactly, at the key's owner
   records        no, because it limits requests in flight
 
 shop/exports/parallel applies (descriptor 1)
@@ -233,6 +264,7 @@ shop/exports/parallel applies (descriptor 1)
   cost           1
   rate           20 in flight, for at most 10m
   onUnreachable  Deny
+  counted        exactly, at the key's owner
   records        no, because it limits requests in flight
 
 2 of 2 limits of domain exports apply.
@@ -244,7 +276,9 @@ other/odd/l applies
   when     int(request.path) > 1  true, because the expression failed: type conversion error from 'string' to 'int'
   cost     1
   rate     1 per 1s
+  counted  like a single limiter: it is small, so the key's owner approves each request
   records  no, because it refills within a minute
+` + burstAdvice + `
 
 1 of 1 limits of domain odd apply.
 `,

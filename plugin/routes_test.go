@@ -51,6 +51,7 @@ edge/flood/per-route applies
   cost     1
   rate     100 per 1s
   strict   true
+  counted  approximately, because it allows more than 100 at once or 20 a second
   records  yes, because it is strict
 
 shop/cart/per-user applies
@@ -60,6 +61,7 @@ shop/cart/per-user applies
   rate      10 per Month
   timeZone  Europe/Berlin
   startDay  15
+  counted   like a single limiter: it is small, so the key's owner approves each request
   records   yes, because it takes more than a minute to refill
 
 shop/failures/ban applies
@@ -69,6 +71,7 @@ shop/failures/ban applies
   rate     5 per 1m
   ban      10m
   charge   Always
+  counted  approximately, because it has a cost from the response
   records  yes, because it has a ban
 
 3 of 3 limits of rule login of HTTPRoute shop/cart at Gateway edge/public apply.

@@ -11,7 +11,6 @@ spec:
   - name: per-address
     key: [source.address]
     rate: {requests: 10, per: 3h}
-    sharing: Exact
   - name: per-network
     key: ["source.address.network(48)"]
     rate: {requests: 500, per: 3h}

@@ -15,4 +15,3 @@ spec:
   - name: per-second
     key: ["request.headers['x-api-key']"]
     rate: {requests: 10, per: 1s}
-    sharing: Exact

@@ -1,6 +1,6 @@
 # A limit that a sudden burst at all enforcers must not exceed. An enforcer grants a new
 # client only its share of the burst, until the other enforcers have reported what the
-# client used. For small limits, use `sharing: Exact` instead.
+# client used. A limit of up to 100 at once and 20 a second does not need this.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

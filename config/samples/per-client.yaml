@@ -1,8 +1,5 @@
 # Each client may send 10 requests a second. Its API key identifies it; clients without a
 # key share one counter. Your proxy must verify that header first, or clients can invent keys.
-#
-# `sharing: Exact` admits exactly 10, whichever enforcers a client reaches. Use it for small
-# limits. For larger ones leave it out: then no request waits for another enforcer.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:
@@ -15,4 +12,3 @@ spec:
     key: ["request.headers['x-api-key']"]
     rate: {requests: 10, per: 1s}
     burst: 10
-    sharing: Exact

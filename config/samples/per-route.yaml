@@ -25,4 +25,3 @@ spec:
     key: [source.address.network(64)]
     rate: {requests: 60, per: 1h}
     cost: "request.query['format'] == 'pdf' ? 10 : 1"
-    sharing: Exact

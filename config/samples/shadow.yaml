@@ -11,5 +11,5 @@ spec:
   - name: per-session
     key: ["request.headers['x-session-id']"] # your authentication must set this header
     rate: {requests: 5, per: 1m}
-    sharing: Exact
+    sharing: Exact # so that mode Shadow counts this small limit precisely too
     mode: Shadow

@@ -51,6 +51,7 @@ func TestExplain(t *testing.T) {
 			`{"domain": "web", "path": "/api", "headers": {"X-Api-Key": "alice"}}`, `[
 			{"namespace": "shop", "policy": "web", "limit": "client", "needs": ["request"], "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
 			 "key": [{"expression": "request.headers['x-api-key']", "value": "alice"}], "rate": {"requests": 10, "per": "1m", "burst": 20}, "cost": 4, "costFrom": "size(request.path)",
+			 "asksOwner": true, "counting": "like a single limiter: it is small, so the key's owner approves each request",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"},
 			{"namespace": "shop", "policy": "web", "limit": "user", "needs": ["descriptors"], "applies": false, "missing": ["descriptor['user']"], "cost": 0, "shadow": true}]`,
 		},
@@ -59,9 +60,10 @@ func TestExplain(t *testing.T) {
 			{"namespace": "shop", "policy": "web", "limit": "client", "needs": ["request"], "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
 			 "key": [{"expression": "request.headers['x-api-key']", "value": "acme"}], "override": {"index": 0, "key": ["acme"]},
 			 "rate": {"requests": 5, "per": "1h30m", "burst": 5}, "cost": 4, "costFrom": "size(request.path)",
+			 "asksOwner": true, "counting": "like a single limiter: it is small, so the key's owner approves each request",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"},
 			{"namespace": "shop", "policy": "web", "limit": "user", "needs": ["descriptors"], "applies": true, "descriptor": 0, "key": [{"expression": "descriptor['user']", "value": "u"}],
-			 "rate": {"requests": 7, "per": "Day", "burst": 7}, "cost": 3, "shadow": true,
+			 "rate": {"requests": 7, "per": "Day", "burst": 7}, "cost": 3, "shadow": true, "counting": "approximately, because mode Shadow delays no request",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"}]`,
 		},
 		"an override without a limit, and a request without descriptors": {

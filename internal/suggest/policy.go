@@ -13,8 +13,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// maxSmall is the highest limit that gets sharing Exact. The status of a policy recommends Exact for up to 3 requests per
-// enforcer, so this suits pools of up to 10.
+// maxSmall is the highest limit that gets sharing Exact. In mode Shadow no limit asks its owner, and Gossip is imprecise for
+// up to 3 requests per enforcer. So this suits pools of up to 10.
 const maxSmall = 30
 
 // manifest returns the policy with some limits as YAML. Every text of the user is a quoted string, in which the escapes
@@ -46,7 +46,7 @@ func (o *Options) manifest(limits counts) string {
 		}
 		fmt.Fprintf(&out, "    key: %s\n    algorithm: FixedWindow\n    rate: {requests: %d, per: %s}\n", list(o.Key), requests, periods[i].per)
 		if requests <= maxSmall {
-			out.WriteString("    sharing: Exact # with Gossip, a pool may exceed such a small limit\n")
+			out.WriteString("    sharing: Exact # so that mode Shadow counts this small limit precisely too\n")
 		}
 		out.WriteString("    mode: Shadow\n")
 	}

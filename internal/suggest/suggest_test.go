@@ -39,7 +39,7 @@ spec:
     key: ["source.address"]
     algorithm: FixedWindow
     rate: {requests: 30, per: 1s}
-    sharing: Exact # with Gossip, a pool may exceed such a small limit
+    sharing: Exact # so that mode Shadow counts this small limit precisely too
     mode: Shadow
   - name: per-minute
     key: ["source.address"]

@@ -273,7 +273,7 @@ func TestOneClientCannotTurnTheQuestionsOff(t *testing.T) {
 func TestTokensThatDoNotCountReturnToTheOwner(t *testing.T) {
 	slots := policy.Limit{Algorithm: policy.TokenBucket, InFlight: &policy.InFlight{Requests: 2, Timeout: "1m"}}
 	for _, per := range []string{"1m", "1h"} {
-		for name, other := range map[string]policy.Limit{"small": bucketOf(2, per), "Exact": shared(bucketOf(2, per), policy.Exact), "slots": slots} {
+		for name, other := range map[string]policy.Limit{"small": bucketOf(2, per), "Exact": shared(bucketOf(2, "1m"), policy.Exact), "slots": slots} {
 			t.Run(per+" beside "+name, func(t *testing.T) {
 				p := newSmallPool(t, 3, bucketOf(5, per), other)
 				for client := range 6 {

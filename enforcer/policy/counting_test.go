@@ -1,0 +1,44 @@
+package policy_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+func TestWhichLimitsAskTheirOwner(t *testing.T) {
+	override := func(requests int64) []policy.Override {
+		return []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: requests, Per: "1s"}}}
+	}
+	for name, tc := range map[string]struct {
+		change func(*policy.Limit)
+		asks   bool
+		text   string
+	}{
+		"the largest small limit": {func(l *policy.Limit) { l.Burst = 100 }, true, "like a single limiter"},
+		"a ban":                   {func(l *policy.Limit) { l.Ban = "1m" }, true, "like a single limiter"},
+		"a larger burst":          {func(l *policy.Limit) { l.Burst = 101 }, false, "more than 100 at once"},
+		"a higher rate":           {func(l *policy.Limit) { l.Rate.Requests = 21 }, false, "or 20 a second"},
+		"Gossip":                  {func(l *policy.Limit) { l.Sharing = "Gossip" }, false, "it has sharing Gossip"},
+		"Exact":                   {func(l *policy.Limit) { l.Sharing = "Exact" }, false, "exactly"},
+		"Local":                   {func(l *policy.Limit) { l.Sharing = "Local" }, false, "separately"},
+		"Shadow":                  {func(l *policy.Limit) { l.Mode = policy.Shadow }, false, "Shadow"},
+		"wait":                    {func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }, false, "it has wait"},
+		"FairShare":               {func(l *policy.Limit) { l.Algorithm = policy.FairShare }, false, "FairShare"},
+		"firstBurst":              {func(l *policy.Limit) { l.FirstBurst = policy.Share }, false, "firstBurst"},
+		"charge":                  {func(l *policy.Limit) { l.Charge = policy.Always }, false, "charge Always"},
+		"a large override":        {func(l *policy.Limit) { l.Overrides = override(50) }, true, "but overrides[0] approximately"},
+		"a small override": {func(l *policy.Limit) {
+			l.Rate.Requests = 50
+			l.Overrides = override(5)
+		}, true, "but overrides[0] like a single limiter"},
+	} {
+		l := policy.Limit{Name: "l", Key: []string{"source.address"}, Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 20, Per: "1s"}}
+		tc.change(&l)
+		_, all, err := new(policy.Measurer).Describe(&document(l).Policies[0])
+		if err != nil || all[0].AsksOwner != tc.asks || !strings.Contains(all[0].Text, tc.text) {
+			t.Errorf("%s: %+v, error %v; want %t and %q", name, all, err, tc.asks, tc.text)
+		}
+	}
+}
