@@ -104,6 +104,8 @@ func (l Limit) onUnreachable() string {
 // size returns the tokens or slots of the limit.
 func (l Limit) size() int {
 	switch {
+	case l.Kind == Small:
+		return smallSize
 	case l.PerMinute > 0:
 		return l.PerMinute
 	case l.isLong() && l.Large:
@@ -167,7 +169,7 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 		if l.Kind == Always {
 			out.Charge = policy.Always
 		}
-		if l.Kind == Small {
+		if l.Kind == Small { // no fault changes its size
 			out.Rate.Requests = smallSize
 		}
 		l.setTerms(&out, v.factor)

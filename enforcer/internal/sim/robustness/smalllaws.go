@@ -2,7 +2,6 @@ package robustness
 
 import (
 	"fmt"
-	"iter"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -48,8 +47,7 @@ type visit struct {
 	outcomes map[Outcome]int
 }
 
-func (a *account) eachVisit() iter.Seq[*visit] {
-	var all []*visit
+func (a *account) visitsByKey() (all []*visit) {
 	byKey := map[string]*visit{}
 	for _, c := range a.calls {
 		v := byKey[c.Client]
@@ -62,12 +60,12 @@ func (a *account) eachVisit() iter.Seq[*visit] {
 		v.calls = append(v.calls, c)
 		v.outcomes[c.Outcome]++
 	}
-	return slices.Values(all)
+	return all
 }
 
 // checkVisits checks that a healthy pool admits no more of a burst than a single limiter, apart from calls whose owner was late.
 func (a *account) checkVisits() string {
-	for v := range a.eachVisit() {
+	for _, v := range a.visitsByKey() {
 		bound := smallSize
 		for _, c := range v.calls {
 			if c.Outcome == Admitted && (c.mayLackApproval() || a.followsStall(c)) {
@@ -94,8 +92,9 @@ func (c *Call) mayLackApproval() bool {
 
 // checkDeniedVisits checks that every client gets its whole limit, during faults too.
 func (a *account) checkDeniedVisits() string {
-	for v := range a.eachVisit() {
-		if v.outcomes[Denied] > 0 && v.outcomes[Admitted]+v.outcomes[NoAnswer] < smallSize {
+	for _, v := range a.visitsByKey() {
+		gotTooFew := v.outcomes[Denied] > 0 && v.outcomes[Admitted]+v.outcomes[NoAnswer] < smallSize
+		if gotTooFew && !a.excuses(aboveShare, slices.ContainsFunc(v.calls, a.exceedsShareOfMinority)) {
 			return fmt.Sprintf("got only %d calls of a burst at %v", v.outcomes[Admitted], v.From)
 		}
 	}
