@@ -1528,6 +1528,7 @@ spec:
                   sharing:
                     description: |-
                       Sharing of limits without sharing and firstBurst. The default is Gossip.
+                      If you write Gossip here, small limits no longer ask the key's owner.
                       Local does not apply to limits with scope Global.
                     enum:
                     - Gossip

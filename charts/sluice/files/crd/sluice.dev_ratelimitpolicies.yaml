@@ -861,8 +861,12 @@ spec:
                       description: |-
                         Sharing is how the enforcers of the pool count together: Gossip, Exact or
                         Local. The default is Gossip, unless spec.defaults of the pool changes it.
-                        Use Exact for small limits, where one request too many matters, and for
-                        paid quotas. Use Gossip for all others.
+                        Use Exact for paid quotas and hard maximums. Otherwise leave it out.
+
+                        If neither the limit nor its pool has this field, a small limit also asks
+                        the key's owner before it admits a request, and waits at most 10 ms for the
+                        answer. So a healthy pool counts it like a single limiter. Small means at
+                        most 100 at once and 20 a second. Write Gossip if no request may wait.
 
                         Gossip: each enforcer decides at once, by the counts that the others
                         reported. No request waits. In steady state the total is within a percent
@@ -1709,6 +1713,13 @@ spec:
                         were admitted recently.
                       format: int64
                       type: integer
+                    counting:
+                      description: |-
+                        Counting says how the enforcers count the limit together, and why, such as
+                        "approximately, because it has sharing Gossip". docs/sharing.md has the
+                        details.
+                      maxLength: 512
+                      type: string
                     endpoints:
                       description: |-
                         Endpoints has the ready endpoints and the slots of a limit with
