@@ -23,6 +23,7 @@ spec:
   - {name: steady, when: ["request.path == '/steady'"], key: ["request.headers['x-user']"], rate: {requests: 60, per: 1s}}
   - {name: exact, when: ["request.path == '/exact'"], key: ["request.headers['x-user']"], rate: {requests: 30, per: 1h}, sharing: Exact}
   - {name: few, when: ["request.path == '/few'"], key: ["request.headers['x-user']"], rate: {requests: 30, per: 1h}}
+  - {name: small, when: ["request.path == '/small'"], key: ["request.headers['x-user']"], rate: {requests: 5, per: 1m}}
   - {name: grpc, when: ["request.path == '/shop.Orders/List'"], rate: {requests: 1, per: 1h}}
   - {name: parallel, when: ["request.path == '/slow'"], key: ["request.headers['x-user']"], inFlight: {requests: 2, timeout: 1m}}
   - {name: queued, when: ["request.path == '/queued'"], inFlight: {requests: 2, timeout: 1m}, wait: {upTo: 60s}}
@@ -62,6 +63,7 @@ type fact struct {
 var facts = []fact{
 	{"one client over all three: 98 to 102 % of the limit", (*guests).checkSteady},
 	{"sharing: Exact never admits more than the limit", (*guests).checkExact},
+	{"95 % of the bursts admit exactly a small limit", (*guests).checkBursts},
 	{"a limit on requests in flight holds over both Envoys", (*guests).checkInFlight},
 	{"requests at both Envoys wait their turn", (*guests).checkQueue},
 	{"a client that leaves frees its turn", (*guests).checkLeaving},
