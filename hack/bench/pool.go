@@ -28,6 +28,7 @@ type quota struct {
 	sharing   string // as in a policy; "" for the default of the pool
 	algorithm string // as in a policy; "" for the default
 	scope     string // as in a policy; "" for the default
+	beside    string // a second limit of the policy, as one line of YAML; "" for none
 
 	// over is the quota of clients named over-*; nil if it is the same.
 	over *quota
@@ -81,6 +82,9 @@ spec:
 	}
 	if o := q.over; o != nil {
 		text += fmt.Sprintf("    overrides:\n    - {key: [%q], rate: {requests: %d, per: %s}, burst: %d}\n", overPrefix+"*", o.requests, o.per, o.burst)
+	}
+	if q.beside != "" {
+		text += "  - " + q.beside + "\n"
 	}
 	if q.route != "" {
 		text = strings.Replace(text, "domain: "+q.domain, "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: "+q.route+"}]", 1)
