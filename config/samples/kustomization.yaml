@@ -16,3 +16,4 @@ resources:
 - per-route.yaml
 - shadow.yaml
 - sliding.yaml
+- small.yaml

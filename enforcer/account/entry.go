@@ -72,7 +72,9 @@ func (c *Charge) describe(now limit.Instant) {
 		return
 	}
 	state := c.state
-	if c.uncharged {
+	if c.asksOwner && c.params.Algorithm() == decide.Bucket { // a part of a token can be seconds of Retry-After
+		state = c.params.MovePart(state, now, c.uncharged)
+	} else if c.uncharged > nearlyOne {
 		state = c.params.Debit(state, now, 1)
 	}
 	if c.Admitted {

@@ -46,24 +46,39 @@ func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter
 	if s.questions.Ask(now, holdWaiter(w)) {
 		return true
 	}
+	s.setVerdicts(s.questions.About)
+	return false
+}
+
+// setVerdicts tells the backends what the owner of each small limit says.
+func (s *scratch) setVerdicts(about func(limit.Key) (approval.Verdict, decide.Reading)) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if s.smallRule(m) == nil {
 			continue
 		}
-		switch verdict, owned := s.questions.About(m.Key); r.kind {
+		switch verdict, owned := about(m.Key); r.kind {
 		case ruleset.InStore:
 			s.charges[r.index].SetVerdict(verdict, owned.Remaining)
 		case ruleset.Recorded:
-			s.recorded[r.index].rejected = verdict == approval.Rejected
+			c := &s.recorded[r.index]
+			c.rejected = verdict == approval.Rejected
+			c.Early = 0
+			if verdict == approval.Approved {
+				c.Early = approval.Lag(&c.Rule.Params)
+			}
 		}
 	}
-	return false
+}
+
+func ifApproved(limit.Key) (approval.Verdict, decide.Reading) {
+	return approval.Approved, decide.Reading{}
 }
 
 // planQuestions lists the questions of a request. It has none if any limit denies it anyway: a client that is over one limit
 // must not keep the tokens of another from other clients. It returns true if the owner of an Exact counter must answer first.
 func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	s.setVerdicts(ifApproved)
 	if !peekWith(now, s, true, b.all[ruleset.Recorded:]) {
 		return false
 	}
@@ -96,8 +111,8 @@ func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
 			r.admits = false
 			r.reading = owned
 			showBan(r)
-		case verdict == approval.Approved && admitted:
-			r.reading = betterReading(r.reading, owned, m.Quota.Burst)
+		case verdict == approval.Approved && admitted && s.smallRule(m) != nil:
+			r.reading = betterReading(r.reading, owned, &s.meterOf(m).Params)
 		case verdict == approval.Approved:
 			r.reading.Remaining = min(r.reading.Remaining, owned.Remaining+m.Cost)
 		}
@@ -107,9 +122,9 @@ func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
 
 // betterReading chooses between the readings of this node and of the owner. This node's copy is only an estimate, but the owner
 // lacks the requests that it has not approved, for example those before a rollout.
-func betterReading(local, owned decide.Reading, burst limit.Amount) decide.Reading {
+func betterReading(local, owned decide.Reading, p *decide.Params) decide.Reading {
 	const errorPart = 8 // late reports can make an estimate too low by this part of the burst
-	if local.RetryAfter > owned.RetryAfter || local.Remaining < owned.Remaining-burst/errorPart {
+	if local.RetryAfter > owned.RetryAfter+approval.Lag(p) || local.Remaining < owned.Remaining-p.Burst()/errorPart {
 		return local
 	}
 	return owned

@@ -38,6 +38,7 @@ var named = map[string]frontEnds{
 	"samples/overrides.yaml":   anyProxy,
 	"samples/per-client.yaml":  anyProxy,
 	"samples/per-route.yaml":   anyProxy,
+	"samples/small.yaml":       anyProxy,
 	"samples/shadow.yaml":      anyProxy,
 	"samples/sliding.yaml":     anyProxy,
 

@@ -3,7 +3,7 @@
 // such a request first asks the key's owner, which decides all these questions on one counter.
 //
 // That counter is only a cache. Usage is still charged, shared, stored and billed by packages gossip and record. The owner can
-// reject a request and correct its reading, and nothing else. Without an answer, the node decides by its own copy.
+// reject a request, correct its reading, and excuse a small [Lag] of the node's copy. Without an answer, that copy decides.
 //
 // # Messages
 //

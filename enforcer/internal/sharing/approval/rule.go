@@ -14,6 +14,16 @@ func IsSmall(p *decide.Params) bool {
 	return p.Burst() <= MaxBurst && float64(p.Requests())*float64(limit.Second) <= MaxRate*float64(p.Per())
 }
 
+// Lag returns how far a node's copy of a small bucket may be behind the owner's counter, because it has learned of some tokens
+// late. A request that is early by less than that asks the owner too, and passes if it is approved. Otherwise a client could be
+// denied after it has waited as long as it was told to.
+func Lag(p *decide.Params) limit.Span {
+	if p.Algorithm() != decide.Bucket { // the messages about a window say when its tokens were used
+		return 0
+	}
+	return min(maxLag, p.Per()/limit.Span(p.Requests())/lagsPerToken)
+}
+
 // Record returns the state of a counter by this node's copy of its record.
 type Record func(now limit.Instant, key limit.Key) decide.State
 

@@ -18,6 +18,10 @@ const (
 	approvalEvery = limit.Millisecond
 	savedTime     = limit.Second
 
+	// The bounds of Lag. Larger: more of the denied requests ask the owner.
+	maxLag       = limit.Second
+	lagsPerToken = 4
+
 	// maxOpen bounds the questions for which a node waits. Each keeps a call of about 16 KB waiting.
 	maxOpen = 1024
 

@@ -20,6 +20,9 @@ type Charge struct {
 	// Cautious admits only this node's share of the burst until the owner has answered (firstBurst: Share).
 	Cautious bool
 
+	// Early admits a cost for which the counter will have enough tokens within this time.
+	Early limit.Span
+
 	Admitted bool
 	Reading  decide.Reading
 
@@ -39,6 +42,10 @@ func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64
 		p = &strict
 	}
 	after, admitted := p.Take(before, now, c.Cost)
+	if !admitted && c.Early > 0 && p.RetryAfter(before, now, c.Cost) <= c.Early {
+		after = p.Debit(before, now, c.Cost)
+		admitted = true
+	}
 	if admitted && withheld > 0 && c.Cost >= 0 && !c.Incurred() && p.Level(before, now)-withheld < float64(max(1, c.Cost)) {
 		c.Admitted = false
 		c.Reading = decide.Reading{RetryAfter: coldTime, ResetAfter: p.Describe(before, now).ResetAfter}

@@ -12,6 +12,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
@@ -196,6 +198,55 @@ func TestALoopCountsDownAndLeavesNoDebt(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAClientThatObeysRetryAfterIsAdmitted(t *testing.T) {
+	for _, l := range []policy.Limit{
+		bucketOf(5, "1m"), bucketOf(1, "1s"), bucketOf(30, "1m"), bucketOf(10, "2m"), strictOf(5, "10s"),
+		rateOf(policy.SlidingWindow, 5, "10s"), rateOf(policy.FixedWindow, 5, "10s"),
+	} {
+		t.Run(nameOf(l), func(t *testing.T) {
+			p := newSmallPool(t, 3, l)
+			for i := range 40 {
+				c := &obedient{smallPool: p, name: i, pause: []limit.Span{3, 30, 300, 700}[i%4] * limit.Millisecond}
+				p.world.At(p.world.Now().Add(p.upTo(3*limit.Second)), c.send)
+			}
+			p.world.Run(50 * limit.Second)
+		})
+	}
+}
+
+// obedient is a client that sends requests in a loop, and after a denial waits for as many seconds as Retry-After says.
+type obedient struct {
+	smallPool
+	name    int
+	pause   limit.Span
+	state   decide.State // of one limiter that has seen the admitted requests
+	retries bool
+}
+
+func (c *obedient) send() {
+	in := checkOf(c.name)
+	in.Node = c.random.IntN(len(c.nodes))
+	var out *openCall
+	out = c.sendAfter(0, &in, func() { c.world.At(c.world.Now().Add(c.receive(&out.answer.Verdict)), c.send) })
+}
+
+func (c *obedient) receive(v *request.Verdict) (wait limit.Span) {
+	params := &c.policy.Meters[0].Params
+	now := c.world.Now()
+	if v.Denied && c.retries {
+		c.t.Errorf("at %v, client %d is denied again, for %v", c.Now(), c.name, v.RetryAfter.Duration())
+	}
+	c.retries = v.Denied
+	if !v.Denied {
+		c.state = params.Debit(c.state, now, 1)
+		return c.pause
+	}
+	if want := params.RetryAfter(c.state, now, 1); params.Algorithm() == decide.Bucket && v.RetryAfter > want+limit.Second {
+		c.t.Errorf("at %v, client %d must wait for %v instead of %v", c.Now(), c.name, v.RetryAfter.Duration(), want.Duration())
+	}
+	return limit.Span(quotafields.WaitSeconds(v)) * limit.Second
 }
 
 func TestOtherLimitsNeverWait(t *testing.T) {
