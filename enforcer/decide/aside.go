@@ -111,23 +111,34 @@ func (p *Params) SetAside(s State, now limit.Instant, code uint64) State {
 // Rescale converts a state to other parameters. A client that has used x tokens has still used x
 // tokens. If the new burst is lower, the excess is set aside. So a change neither grants a new
 // quota nor causes an overdraft. With ChargeAlways, it does not end an overdraft either.
+//
+// Tokens keep their times of use in a sliding or strict window, unless the period gets shorter. If the algorithm changes for a
+// period of less than a day, a steady client may count as having used fewer tokens: a fixed window omits those from before its
+// start, and a bucket with a lower burst sets more of them aside.
 func Rescale(s State, now limit.Instant, from, to *Params) State {
 	if *from == *to || from.Slides() && from.algorithm == to.algorithm && from.per == to.per {
 		return s
 	}
+	if to.Slides() {
+		return carryToSliding(s, now, from, to)
+	}
 	used := uint64(from.Used(s, now))
 	total := used + from.asideAt(s, now)
-	if to.Slides() {
-		return to.add(State{}, now, total)
+	uncounted := spared(s, now, from, to)
+	if uncounted > 0 && to.IsFixed() { // they belong to the previous window, so a raise must not bring them back
+		return to.add(State{}, now, used-uncounted)
 	}
 	overdraft := uint64(0)
 	if to.ChargesAlways() {
 		overdraft = used - min(used, from.burst)
 	}
-	counted := min(total-overdraft, to.burst) + overdraft
+	counted := min(total-overdraft-uncounted, to.burst) + overdraft
 	next := to.add(State{}, now, counted)
 	if from.algorithm == Bucket && to.algorithm == Bucket && counted > 0 {
 		next = to.advance(next, from, from.roundedUp(s, now, used))
+	}
+	if to.algorithm == Bucket && used == from.burst && isAlgorithmChange(from, to) {
+		next = to.nextTokenWithin(next, now, from.retryAfter(s, now, 1))
 	}
 	if to.calendar != 0 && to.calendar == from.calendar { // the period goes on until the new start day
 		return to.withAside(next, total-counted, to.WindowEnd(now))

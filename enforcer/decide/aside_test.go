@@ -9,6 +9,39 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
+// maySpareTokens reports whether a change may count fewer tokens of a steady client.
+func maySpareTokens(from, to *decide.Params) bool {
+	return from.Algorithm() != to.Algorithm() && !to.Slides() && from.Per() == to.Per() && to.Per() < limit.Day
+}
+
+// checkSpared checks that such a change frees only tokens that the old limit would have allowed too.
+func checkSpared(t *rapid.T, state decide.State, now limit.Instant, from, to *decide.Params) {
+	next := decide.Rescale(state, now, from, to)
+	counted := to.Used(next, now)
+	if to.IsFixed() {
+		if want := min(from.Used(state, to.WindowEnd(now)), to.Burst()); counted < want {
+			t.Fatalf("%d tokens count in the fixed window, but %d would have outlasted it", counted, want)
+		}
+		return
+	}
+	if got, want := counted+to.Aside(next, now), from.Used(state, now); got != want {
+		t.Fatalf("%d tokens count or are set aside, want %d", got, want)
+	}
+	if got, most := to.Burst()-counted, from.Describe(state, now).Remaining; got > most {
+		t.Fatalf("%d tokens are left after the change, and %d before", got, most)
+	}
+}
+
+// leftInPreviousWindow returns how many tokens a change to a fixed window omits, because they were used before its start.
+func leftInPreviousWindow(t *rapid.T, state decide.State, now limit.Instant, from, to *decide.Params) limit.Amount {
+	if !maySpareTokens(from, to) || !to.IsFixed() {
+		return 0
+	}
+	checkSpared(t, state, now, from, to)
+	next := decide.Rescale(state, now, from, to)
+	return max(0, from.Used(state, now)-to.Used(next, now)-to.Aside(next, now))
+}
+
 func TestRescaleKeepsUsedTokens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, to := params(t), params(t)
@@ -19,7 +52,11 @@ func TestRescaleKeepsUsedTokens(t *testing.T) {
 			t.Fatal("no change changed the state")
 		}
 		counted := to.Used(next, now)
-		if counted+to.Aside(next, now) != min(used, decide.MaxRequests+counted) && used < 1<<30 {
+		if maySpareTokens(&from, &to) && counted < min(used, to.Burst()) {
+			checkSpared(t, state, now, &from, &to)
+			return
+		}
+		if counted+to.Aside(next, now) != used && used < 1<<30 {
 			t.Fatalf("%d tokens count after the change and %d are set aside, want %d in all", counted, to.Aside(next, now), used)
 		}
 		if from != to && !to.Slides() && counted != min(used, to.Burst()) {
@@ -87,6 +124,7 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 			if next.Calendar() != 0 && next.Calendar() == in.Calendar() { // a new start day ends the period
 				full = next.WindowEnd(now)
 			}
+			refilled += leftInPreviousWindow(t, state, now, &in, &next)
 			state = decide.Rescale(state, now, &in, &next)
 			in = next
 			for range rapid.IntRange(0, 4).Draw(t, "charges") {
@@ -105,6 +143,7 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 				}
 			}
 		}
+		refilled += leftInPreviousWindow(t, state, now, &in, &p)
 		state = decide.Rescale(state, now, &in, &p)
 		const rounding = 7 // a change may round up, and refill is rounded down
 		if got, want := p.Used(state, now)+p.Aside(state, now), p.Used(same, now); got < want-refilled-rounding && want < 1<<30 {

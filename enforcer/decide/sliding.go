@@ -170,3 +170,31 @@ func (p *Params) idleSliding(s State) limit.Instant {
 	}
 	return 0
 }
+
+// timeOfUseSliding estimates when the token was used that has so many newer ones.
+func (p *Params) timeOfUseSliding(s State, now limit.Instant, newer uint64) limit.Instant {
+	w, passed := p.slideAt(s, now)
+	age := 0
+	for newer >= w.counts[age] {
+		newer -= w.counts[age]
+		age++
+		passed = p.per - subWindows // the last instant of a sub-window
+	}
+	count := w.counts[age]
+	return p.subWindowTime(w.number-int64(age), partOf(passed, count-newer, count))
+}
+
+// countOldestInFull corrects a state that was built only from tokens that still count. The estimate assumes that a part of the
+// oldest sub-window has left, so this adds that part. Beyond a whole quota, it moves tokens to the next sub-window instead.
+func (p *Params) countOldestInFull(s State, now limit.Instant) State {
+	w, passed := p.slideAt(s, now)
+	tokens := w.counts[3]
+	if tokens == 0 {
+		return s
+	}
+	left := p.per - passed
+	kept := min(tokens, partOf(p.requests, left, p.per)+1)
+	w.counts[3] = partOf(kept-1, p.per, left) + 1
+	moved := p.addSliding(State{}, p.subWindowTime(w.number-2, 0), tokens-kept)
+	return p.mergeSliding(w.state(), now, moved)
+}
