@@ -16,6 +16,7 @@ import (
 func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 	old := e.meters.rules()
 	next.HoldsMovedAt = old.HoldsMovedAt
+	e.dropEarlyGossip(now, old, next)
 	for _, s := range planChange(old, next) {
 		switch s {
 		case noteMove:

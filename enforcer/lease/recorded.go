@@ -271,10 +271,17 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 // adoptUsed handles a ledger from a node whose policy does not give the limit records yet, while this node's policy does. It
 // moves the used tokens of s into the record, and leaves only the leased ones in s.
 func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
-	if l.rule != nil && s.used > 0 {
-		n.records.Raise(now, l.id.Key, l.rule, s.past.state(l.params, s.used, now))
-		*s = summary{leased: s.leased}
+	if l.rule == nil || s.used <= 0 {
+		return
 	}
+	p := l.params
+	state := s.past.state(p, s.used, now)
+	if p.Algorithm() == decide.Strict { // the ledger has no times for it, but the record has those of the previous copy
+		known := n.records.Look(now, l.id.Key, l.rule)
+		state = p.Move(known, now, s.used-p.Used(known, now))
+	}
+	n.records.Raise(now, l.id.Key, l.rule, state)
+	*s = summary{leased: s.leased}
 }
 
 // UpdateRules moves the usage of existing ledgers and leases into records if their limits now use records, and updates each

@@ -36,6 +36,9 @@ func (l *level) raise(theirs level) bool {
 	p := &l.rule.Params
 	left := func(s decide.State) float64 { return p.Level(s, l.at) - float64(p.Aside(s, l.at)) }
 	raised := left(theirs.state) < left(l.state)
+	if p.Algorithm() == decide.Strict && left(theirs.state) == left(l.state) { // an older copy would return its tokens too soon
+		raised = p.IdleAt(theirs.state) > p.IdleAt(l.state)
+	}
 	if raised {
 		l.state = theirs.state
 	}
