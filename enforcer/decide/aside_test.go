@@ -27,7 +27,8 @@ func checkSpared(t *rapid.T, state decide.State, now limit.Instant, from, to *de
 	if got, want := counted+to.Aside(next, now), from.Used(state, now); got != want {
 		t.Fatalf("%d tokens count or are set aside, want %d", got, want)
 	}
-	if got, most := to.Burst()-counted, from.Describe(state, now).Remaining; got > most {
+	most := from.Describe(state, now).Remaining
+	if got := to.Burst() - counted; got > most {
 		t.Fatalf("%d tokens are left after the change, and %d before", got, most)
 	}
 }

@@ -37,7 +37,8 @@ func deniedAcross(from, to *decide.Params, percent int, changeAt limit.Instant) 
 			p = to
 		}
 		var admitted bool
-		if state, admitted = p.Take(state, now, 1); !admitted {
+		state, admitted = p.Take(state, now, 1)
+		if !admitted {
 			denied++
 		}
 	}

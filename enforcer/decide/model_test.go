@@ -137,7 +137,8 @@ func period(c decide.Calendar, at limit.Instant) [2]int {
 
 // TestSlidingWindowAgainstItsDefinition computes the estimate from all events. The current
 // sub-window and the two before it count in full. The oldest one counts in proportion to its part
-// in the window, rounded up. An interval of length per never has twice the quota.
+// in the window, rounded up. An interval of length per never has twice the quota. This is
+// a window without times; timed_test.go compares a small window with it.
 func TestSlidingWindowAgainstItsDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		requests, _, per := numbers(t)
@@ -164,7 +165,7 @@ func TestSlidingWindowAgainstItsDefinition(t *testing.T) {
 			passed := new(big.Int).Sub(product(int64(a.at), 3), new(big.Int).Mul(now, big.NewInt(int64(per))))
 			stays := new(big.Int).Mul(big.NewInt(oldest), new(big.Int).Sub(big.NewInt(int64(per)), passed))
 			stays.Add(stays, big.NewInt(int64(per)-1)).Div(stays, big.NewInt(int64(per)))
-			next, got := p.Take(state, a.at, a.cost)
+			next, got := p.Take(stored(&p, state), a.at, a.cost)
 			if want := whole+stays.Int64() <= int64(requests); got != want {
 				t.Fatalf("cost %d at %v: admitted %v, want %v", a.cost, a.at.Sub(start).Duration(), got, want)
 			}

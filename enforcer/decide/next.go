@@ -10,6 +10,11 @@ func (p *Params) NextAfter(now limit.Instant, reset limit.Span) limit.Span {
 	case Bucket: // when the next token arrives, all others are still missing
 		return max(0, reset-limit.Span(p.spanOf(p.burst-1).ns))
 	case Sliding: // the last sub-window leaves the window evenly
+		if p.keepsTimes() { // it may be full again before that sub-window ends
+			number, _ := p.subWindowAt(now.Add(reset - 1))
+			next := p.subWindowTime(number, ceilDiv(p.per, p.burst))
+			return max(0, min(reset, next.Sub(now)))
+		}
 		last := p.per / subWindows
 		return max(0, reset-limit.Span(last-last/p.burst))
 	case Strict: // all tokens may return at once

@@ -13,6 +13,8 @@ import (
 // of the oldest one. The estimate assumes that the oldest one was used evenly, and rounds up:
 //
 //	used(now) = c0 + c1 + c2 + ⌈c3 · (1 - passed part of the current sub-window)⌉
+//
+// A small window also knows when its tokens were used, see timed.go.
 const subWindows = 3
 
 // slide is a decoded state: the counts of the current sub-window and those before it. A count is
@@ -22,21 +24,28 @@ type slide struct {
 	counts [subWindows + 1]uint64
 }
 
+// slideOf decodes a state without times.
+func slideOf(s State) slide {
+	return slide{int64(s.first), [4]uint64{
+		s.second >> 32, s.second & math.MaxUint32, s.third >> 32, s.third & math.MaxUint32,
+	}}
+}
+
 // slideAt returns the state at now, and the time since the current sub-window began: passed/per
 // of its length. If the clock steps back, it returns the beginning of the newest sub-window that
 // has a count.
 func (p *Params) slideAt(s State, now limit.Instant) (w slide, passed uint64) {
 	number, passed := p.subWindowAt(now)
-	w = slide{int64(s.first), [4]uint64{
-		s.second >> 32, s.second & math.MaxUint32, s.third >> 32, s.third & math.MaxUint32,
-	}}
-	if w.counts == [4]uint64{} {
+	s = s.withoutTimes()
+	switch newest := int64(s.first); {
+	case s.second|s.third == 0:
 		return slide{number: number}, passed
+	case number == newest:
+		return slideOf(s), passed
+	case number < newest:
+		return slideOf(s), 0
 	}
-	if number < w.number {
-		return w, 0
-	}
-	return w.forward(number), passed
+	return slideOf(s).forward(number), passed
 }
 
 // forward returns w moved to a later sub-window.
@@ -89,10 +98,16 @@ func (p *Params) subWindowTime(number int64, passed uint64) limit.Instant {
 }
 
 func (p *Params) usedSliding(s State, now limit.Instant) uint64 {
+	if s.isTimed() {
+		return p.usedTimed(s, now)
+	}
 	return p.used(p.slideAt(s, now))
 }
 
 func (p *Params) addSliding(s State, now limit.Instant, n uint64) State {
+	if p.keepsTimes() || s.isTimed() {
+		return p.addTimed(s, now, n)
+	}
 	w, _ := p.slideAt(s, now)
 	w.counts[0] += min(n, math.MaxUint32-w.counts[0])
 	return w.state()
@@ -102,20 +117,25 @@ func (p *Params) mergeSliding(s State, now limit.Instant, other State) State {
 	w, _ := p.slideAt(s, now)
 	more, _ := p.slideAt(other, now)
 	number := max(w.number, more.number) // they differ if the clock has stepped back
-	w, more = w.forward(number), more.forward(number)
-	for i, n := range more.counts {
-		w.counts[i] = min(w.counts[i]+n, math.MaxUint32)
+	sum := w.forward(number).withTimesOf(s)
+	for age, n := range more.forward(number).counts {
+		sum.add(age, n, other.timesOf(number-int64(age)))
 	}
-	return w.state()
+	return sum.state()
 }
 
 func (p *Params) newestSliding(s State, now limit.Instant, n uint64) State {
 	w, _ := p.slideAt(s, now)
-	for i := range w.counts {
-		w.counts[i] = min(n, w.counts[i])
-		n -= w.counts[i]
+	newest := w.withTimesOf(s)
+	for age, count := range w.counts {
+		kept := min(n, count)
+		n -= kept
+		newest.counts[age] = kept
+		if kept > 0 {
+			newest.times[age].first = newest.times[age].of(kept-1, count)
+		}
 	}
-	return w.state()
+	return newest.state()
 }
 
 // refundSliding subtracts tokens from the newest counts first, because these would stay the
@@ -127,7 +147,11 @@ func (p *Params) refundSliding(s State, now limit.Instant, n uint64) State {
 		w.counts[i] -= back
 		n -= back
 	}
-	return w.state()
+	if !s.isTimed() {
+		return w.state()
+	}
+	timed := w.withTimesOf(s)
+	return timed.state()
 }
 
 // retrySliding returns the first instant when the estimate allows cost. The estimate falls evenly
@@ -141,32 +165,39 @@ func (p *Params) retrySliding(s State, now limit.Instant, cost uint64) limit.Spa
 		whole := w.counts[0] + w.counts[1] + w.counts[2]
 		if whole+cost <= p.requests {
 			room := p.requests - cost - whole
-			return max(0, p.subWindowTime(w.number, p.passedWhen(w.counts[3], room)).Sub(now))
+			passed = p.passedWhen(w.counts[3], room, s.timesOf(w.number-subWindows))
+			return max(0, p.subWindowTime(w.number, passed).Sub(now))
 		}
 		w = w.forward(w.number + 1)
 	}
 	return max(0, p.subWindowTime(w.number, 0).Sub(now))
 }
 
-// passedWhen returns how much of a sub-window must be over so that ⌈count·(1-passed)⌉ is at most
-// room.
-func (p *Params) passedWhen(count, room uint64) uint64 {
+// passedWhen returns how much of a sub-window must be over so that at most room of the oldest
+// count are still in the window.
+func (p *Params) passedWhen(count, room uint64, t useTimes) uint64 {
 	if count <= room {
 		return 0
 	}
 	hi, lo := bits.Mul64(room, p.per)
 	keep, _ := bits.Div64(hi, lo, count)
-	return p.per - keep
+	if t == (useTimes{}) {
+		return p.per - keep
+	}
+	return min(p.per-keep, p.passedAt(t.of(room, count)))
 }
 
 func (p *Params) idleSliding(s State) limit.Instant {
-	w := slide{int64(s.first), [4]uint64{
-		s.second >> 32, s.second & math.MaxUint32, s.third >> 32, s.third & math.MaxUint32,
-	}}
+	w := slideOf(s.withoutTimes())
 	for age, count := range w.counts {
-		if count > 0 {
-			return p.subWindowTime(w.number+int64(subWindows+1-age), 0)
+		if count == 0 {
+			continue
 		}
+		number := w.number - int64(age)
+		if s.isTimed() {
+			return p.subWindowTime(number+subWindows, p.passedAt(s.timesOf(number).last))
+		}
+		return p.subWindowTime(number+subWindows+1, 0)
 	}
 	return 0
 }
@@ -181,7 +212,11 @@ func (p *Params) timeOfUseSliding(s State, now limit.Instant, newer uint64) limi
 		passed = p.per - subWindows // the last instant of a sub-window
 	}
 	count := w.counts[age]
-	return p.subWindowTime(w.number-int64(age), partOf(passed, count-newer, count))
+	number := w.number - int64(age)
+	if t := s.timesOf(number); t != (useTimes{}) {
+		return p.subWindowTime(number, p.passedAt(t.of(newer, count))) - 1
+	}
+	return p.subWindowTime(number, partOf(passed, count-newer, count))
 }
 
 // countOldestInFull corrects a state that was built only from tokens that still count. The estimate assumes that a part of the
@@ -196,5 +231,6 @@ func (p *Params) countOldestInFull(s State, now limit.Instant) State {
 	kept := min(tokens, partOf(p.requests, left, p.per)+1)
 	w.counts[3] = partOf(kept-1, p.per, left) + 1
 	moved := p.addSliding(State{}, p.subWindowTime(w.number-2, 0), tokens-kept)
-	return p.mergeSliding(w.state(), now, moved)
+	timed := w.withTimesOf(s)
+	return p.mergeSliding(timed.state(), now, moved)
 }

@@ -6,10 +6,17 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Words returns the state as numbers for a file or a frame. Their meaning is part of those formats.
-func (s State) Words() [3]uint64 { return [3]uint64{s.first, s.second, s.third} }
+// Words returns the state as numbers for a file or a frame. Their meaning is part of those formats. They have the
+// counts of a small sliding window but not its times, so all releases can read them.
+func (s State) Words() [3]uint64 { return s.withoutTimes().TimedWords() }
 
-// StateOf reverses State.Words. It returns false if p could not have made such a state.
+// TimedWords is like Words, but keeps the times of a small sliding window. Releases up to 0.5 reject words with times.
+func (s State) TimedWords() [3]uint64 { return [3]uint64{s.first, s.second, s.third} }
+
+// WithoutTimes converts the result of State.TimedWords to that of State.Words.
+func WithoutTimes(words [3]uint64) [3]uint64 { return State{words[0], words[1], words[2]}.Words() }
+
+// StateOf reverses State.Words and State.TimedWords. It returns false if p could not have made such a state.
 func (p *Params) StateOf(words [3]uint64) (State, bool) {
 	s := State{words[0], words[1], words[2]}
 	switch p.algorithm {
@@ -17,7 +24,7 @@ func (p *Params) StateOf(words [3]uint64) (State, bool) {
 		return s, s.first <= latest && s.second < p.requests
 	case Sliding:
 		number, _ := p.subWindowAt(limit.Never)
-		return s, s.first <= uint64(number)
+		return s, s.withoutTimes().first <= uint64(number) && s.hasValidTimes()
 	case Strict:
 		h := historyOf(s)
 		return s, h.step <= p.stepAt(limit.Never) && h.valid()
@@ -33,7 +40,7 @@ func (p *Params) Period() limit.Span {
 	return p.Per()
 }
 
-// StepEnd returns until when a window treats all tokens as if they were used at now: the end of a fixed
+// StepEnd returns until when a window adds tokens to the same count as at now: the end of a fixed
 // window, or of the sub-window or step of a sliding one. For a bucket it returns limit.Never.
 func (p *Params) StepEnd(now limit.Instant) limit.Instant {
 	switch p.algorithm {

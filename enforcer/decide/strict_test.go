@@ -149,7 +149,8 @@ func BenchmarkTake(b *testing.B) {
 	berlin := zone("Europe/Berlin")
 	for name, p := range map[string]decide.Params{
 		"bucket": bucket(1000, limit.Second, 1000), "sliding": sliding(1000, limit.Second), "strict": strict(1000, limit.Second),
-		"fixed": fixed(1000, limit.Second), "month": calendar(1e9, decide.Month), "monthInZone": must(calendar(1e15, decide.Month).StartingOn(15, berlin)),
+		"smallSliding": sliding(50, limit.Minute),
+		"fixed":        fixed(1000, limit.Second), "month": calendar(1e9, decide.Month), "monthInZone": must(calendar(1e15, decide.Month).StartingOn(15, berlin)),
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -121,6 +121,7 @@ type Node struct {
 	// The pool, as of the last SetView.
 	mixed         bool    // it has nodes of revision 0
 	omitsWindows  bool    // it has nodes before windowRevision
+	omitsTimes    bool    // it has nodes before timesRevision
 	beforeLevels  bool    // it has nodes before levelRevision
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer

@@ -148,6 +148,7 @@ func (p *peer) silentSince(now limit.Instant) limit.Instant {
 func (n *Node) begin(w *writer, k kind) {
 	w.begin(k, n.mayOwn(), n.incarnation, n.sentTag(k))
 	w.omitsWindows = n.omitsWindows
+	w.omitsTimes = n.omitsTimes
 }
 
 // addEntry makes room for one more entry in the next frame to a peer. Wait is how long the entry

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -17,6 +18,7 @@ type writer struct {
 	ages    []age
 
 	omitsWindows bool // of the next entries
+	omitsTimes   bool // of their windows
 }
 
 // age is the place of an age in the frame, and the time that it counts from.
@@ -75,7 +77,11 @@ func (w *writer) window(window *estimate.Window) {
 		return
 	}
 	w.buf = binary.BigEndian.AppendUint64(append(w.buf, windowMark), uint64(window.At))
-	for _, word := range window.State {
+	words := window.State
+	if w.omitsTimes {
+		words = decide.WithoutTimes(words)
+	}
+	for _, word := range words {
 		w.buf = binary.AppendUvarint(w.buf, word)
 	}
 }

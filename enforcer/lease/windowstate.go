@@ -135,7 +135,11 @@ func (past *windowState) state(p *decide.Params, used limit.Amount, now limit.In
 		case age > subWindows: // all of it has expired
 			continue
 		}
-		s = p.Debit(s, now.Add(-age*length), expiring)
+		s = p.Debit(s, lastInstant(p, now.Add(-age*length)), expiring)
 	}
-	return p.Debit(s, now.Add(-max(0, oldest-subWindows)*length), max(0, used))
+	return p.Debit(s, lastInstant(p, now.Add(-max(0, oldest-subWindows)*length)), max(0, used))
 }
+
+// lastInstant returns the last instant of the sub-window that contains at. A ledger does not say when in a sub-window its tokens
+// were used. With an earlier time, a small window could return them too soon.
+func lastInstant(p *decide.Params, at limit.Instant) limit.Instant { return p.StepEnd(at) - 1 }

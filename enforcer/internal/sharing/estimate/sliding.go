@@ -49,7 +49,8 @@ func decodePast(p *decide.Params, used float64, past uint16, now limit.Instant) 
 	for ago := limit.Span(subWindows); ago > 0; ago-- {
 		fraction := float64(past>>((ago-1)*pastBits)&pastUnit) / pastUnit
 		tokens := min(used*fraction*whole, float64(p.Burst()))
-		s = p.Debit(s, now.Add(-ago*length), limit.Amount(tokens))
+		latest := p.StepEnd(now.Add(-ago*length)) - 1 // with an earlier time, a small window could return tokens too soon
+		s = p.Debit(s, latest, limit.Amount(tokens))
 		whole = 1
 	}
 	return s

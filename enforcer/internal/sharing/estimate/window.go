@@ -15,7 +15,7 @@ import (
 // change of their limit, see resized.go.
 type Window struct {
 	At    limit.Instant // by the sender's clock
-	State [3]uint64     // of the counter at that time, see decide.State.Words
+	State [3]uint64     // of the counter at that time, see decide.State.TimedWords
 }
 
 // windowOf returns the Window of a state.
@@ -23,7 +23,7 @@ func windowOf(p *decide.Params, s decide.State, now limit.Instant) Window {
 	if p.Algorithm() == decide.Bucket {
 		return Window{}
 	}
-	return Window{At: now, State: s.Words()}
+	return Window{At: now, State: s.TimedWords()}
 }
 
 // isRecent reports whether the Window has a time that fits this node's clock.

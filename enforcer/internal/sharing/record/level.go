@@ -51,6 +51,17 @@ type use struct {
 	tokens limit.Amount
 }
 
+// debit charges tokens of the cell to a state. A small sliding window needs the time of the first token too, which is when the
+// cell began.
+func (u use) debit(p *decide.Params, s decide.State, tokens limit.Amount) decide.State {
+	hasEarlierToken := p.Algorithm() == decide.Sliding && tokens > 1 && u.since < u.at
+	if hasEarlierToken && u.at < p.StepEnd(u.since) {
+		s = p.Debit(s, u.since, 1)
+		tokens--
+	}
+	return p.Debit(s, u.at, tokens)
+}
+
 // reading is what the entries of a record say at one instant.
 type reading struct {
 	level
@@ -177,13 +188,13 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 		}
 		tokens := v.prepare(&r.level, uses[i:])
 		if p := &r.rule.Params; p.Algorithm() == decide.Sliding && u.at < r.at { // a checkpoint is newer, and must not delay them
-			r.state = p.DebitAll(r.state, r.at, p.Debit(decide.State{}, u.at, tokens))
+			r.state = p.DebitAll(r.state, r.at, u.debit(p, decide.State{}, tokens))
 		} else if wide := widest(uses[:i+1]); wide != nil && r.rule == u.rule {
 			r.convert(wide, u.at)
 			r.state = wide.Params.Debit(r.state, u.at, tokens)
 			r.convert(u.rule, u.at)
 		} else {
-			r.state = p.Debit(r.state, u.at, tokens)
+			r.state = u.debit(p, r.state, tokens)
 			r.at = max(r.at, u.at)
 		}
 		refunded = refunded.Add(min(0, tokens))

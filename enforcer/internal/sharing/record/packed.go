@@ -146,7 +146,7 @@ func packEntry(b []byte, r *entry, previousEnd limit.Instant) []byte {
 	if r.details == nil {
 		return b
 	}
-	words := r.state.Words()
+	words := r.state.TimedWords()
 	b = appendUvarints(b, words[0], words[1], words[2], uint64(len(r.holds)))
 	for _, h := range r.holds {
 		b = appendUvarints(b, uint64(h.number), uint64(flagIf(h.keeps, 1)), uint64(h.estimate), uint64(h.deadline))
