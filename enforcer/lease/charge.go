@@ -68,6 +68,7 @@ type Charge struct {
 	onlyBilled limit.Amount // the part of a refund that the record could not take
 	deferred   limit.Amount // the part of onlyBilled that is refunded if the matching usage arrives soon
 	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
+	before     decide.State // of the ledger, if chargedTo is toLedger
 }
 
 // chargedTo says where an admitted charge was counted, so that Undo refunds it there.
@@ -249,6 +250,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 	sh.decided.Here++
 	c.Outcome = Denied
 	c.taken = takenBy(c.Cost, l.params, l.state, now)
+	c.before = l.state
 	switch {
 	case c.isDone():
 		if l.chargeDone(now, c.Cost) {
@@ -339,7 +341,7 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	l, h := sh.ledgers.find(c.ID.Key), sh.holders.find(c.ID.Key)
 	switch {
 	case c.chargedTo == toLedger && l != nil:
-		l.charge(now, -c.taken)
+		l.undo(now, c)
 		n.queueCopy(sh, l)
 	case c.chargedTo == toLease && h != nil:
 		h.undo(now, c.generation, c.Cost)
@@ -358,6 +360,16 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	c.chargedTo = notCharged
 	c.recorded = 0
 	c.onlyBilled = 0
+}
+
+// undo refunds a charge. A small sliding window would keep the time of that charge as its last use, so it gets its earlier state
+// back, unless it has changed since.
+func (l *ledger) undo(now limit.Instant, c *Charge) {
+	canRestore := l.params.Algorithm() == decide.Sliding && l.state == l.params.Debit(c.before, now, c.taken)
+	l.charge(now, -c.taken)
+	if canRestore && c.taken > 0 {
+		l.state = c.before
+	}
 }
 
 // KeepForRetry keeps the token that has admitted a cost of 0, because the request waits for another counter and will come again.
