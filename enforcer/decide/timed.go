@@ -20,9 +20,8 @@ import (
 const (
 	maxTimedRequests = 63 // above it, two tokens are at most 3 % of the quota
 
-	// minTimedGap is the shortest time per token for which a window keeps times. Faster windows need the token that the
-	// estimate withholds: without it, Gossip exceeds its bound at 10 and 20 a second.
-	minTimedGap = uint64(limit.Second)
+	// A window keeps times below this many tokens a second. From there on, the estimate admits a steady client at 90 %.
+	timedRate = 10
 
 	tickBits = 11
 	ticks    = 1 << tickBits // in a sub-window
@@ -68,7 +67,17 @@ func (t useTimes) since(time, count uint64) uint64 {
 
 // keepsTimes reports whether a sliding window notes the times of new tokens.
 func (p *Params) keepsTimes() bool {
-	return p.requests <= maxTimedRequests && p.requests*minTimedGap <= p.per
+	return p.requests <= maxTimedRequests && p.requests*uint64(limit.Second) < timedRate*p.per && !p.coarse
+}
+
+// Estimated returns p for a counter that each node decides by its own estimate, or undoes that. A sliding window of more than
+// one token a second then keeps no times. It needs the token that rounding withholds, or the pool would exceed its bound.
+func (p Params) Estimated(estimated bool) Params {
+	p.coarse = false
+	if estimated && p.algorithm == Sliding && p.requests*uint64(limit.Second) > p.per {
+		p.coarse = p.keepsTimes()
+	}
+	return p
 }
 
 func (s State) isTimed() bool { return s.first>>numberBits == timedMark && s.second>>32&timedFlag != 0 }

@@ -23,7 +23,7 @@ func smallWindow(t *rapid.T) decide.Params {
 
 func TestASlidingWindowAdmitsASteadyClient(t *testing.T) {
 	for _, per := range []limit.Span{limit.Second, limit.Minute, limit.Hour} {
-		for requests := limit.Amount(1); requests <= min(70, limit.Amount(per/limit.Second)); requests++ {
+		for requests := limit.Amount(1); requests <= min(70, 9*limit.Amount(per/limit.Second)); requests++ {
 			p := sliding(requests, per)
 			for _, percent := range []int{76, 80, 90, 95} {
 				if denied := deniedAcross(&p, &p, percent, start.Add(20*per)); denied > 0 {

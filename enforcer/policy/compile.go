@@ -260,6 +260,8 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
 		Waits: l.waits(), Shadow: shadow, ForAll: len(l.Key) == 0 || l.Algorithm == FairShare,
 	})
+	m := &s.Meters[len(s.Meters)-1]
+	m.Params = params.Estimated(m.isEstimated())
 	return len(s.Meters) - 1, q
 }
 

@@ -133,7 +133,7 @@ func TestABurstAdmitsExactlyASmallLimit(t *testing.T) {
 func TestAPacedClientGetsTheAnswersOfOneLimiter(t *testing.T) {
 	for _, l := range []policy.Limit{
 		bucketOf(5, "1m"), bucketOf(100, "1m"), bucketOf(30, "2m"), bucketOf(100, "2m"), bucketOf(1, "1s"), bucketOf(20, "1s"), strictOf(5, "1s"),
-		rateOf(policy.SlidingWindow, 100, "1m"), rateOf(policy.SlidingWindow, 20, "1s"), rateOf(policy.FixedWindow, 20, "1s"),
+		rateOf(policy.SlidingWindow, 3, "1s"), rateOf(policy.SlidingWindow, 100, "1m"), rateOf(policy.SlidingWindow, 20, "1s"), rateOf(policy.FixedWindow, 20, "1s"),
 	} {
 		for _, size := range []int{3, 7} {
 			for _, load := range []float64{.85, 2.5} {
