@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 )
 
 const (
@@ -60,6 +61,7 @@ type driver struct {
 	batchUntil time.Time // end of the batching state
 	datagrams  int       // read since the last wait
 	received   bool      // the node received a frame since the last wait
+	gotWork    bool      // one of these frames may need a Tick
 	timer      *time.Timer
 }
 
@@ -157,7 +159,7 @@ func (d *driver) read() error {
 func (d *driver) tickOrFlush() {
 	now := time.Now()
 	left := d.nextTick.Sub(now)
-	mayHaveWork := d.received && left > gossip.Interval.Duration()
+	mayHaveWork := d.gotWork && left > gossip.Interval.Duration()
 	flush := d.flushRequested.Swap(false)
 	if left > 0 && !mayHaveWork && d.tickState.Load() != tickRequested {
 		if flush || d.received {
@@ -183,6 +185,7 @@ func (d *driver) wait() error {
 	}
 	d.datagrams = 0
 	d.received = false
+	d.gotWork = false
 	if !now.Before(d.nextTick) {
 		return nil
 	}
@@ -236,6 +239,7 @@ func (d *driver) handle(from netip.AddrPort, b []byte) {
 // receive passes a frame to the node.
 func (d *driver) receive(from netip.AddrPort, frame []byte) {
 	d.received = true
+	d.gotWork = d.gotWork || !approval.IsFrame(frame)
 	if err := d.opts.Node.Receive(d.opts.Now(), d.peers.nameOf(from), frame, d); err != nil {
 		d.counters.refused.Add(1)
 		d.log.warn("gossip frame rejected", from, err)
