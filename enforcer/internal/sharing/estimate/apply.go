@@ -121,11 +121,13 @@ func (l *Ledger) isFarAbove(level float64) bool {
 }
 
 // shareRefund plans an update for the nodes without a forecast whose level is much too low after the refund of another node.
+// A node that has never had an update still counts all its own tokens.
 func (l *Ledger) shareRefund(from *record) {
 	margin := l.rule.farMargin(l.level(), 1)
 	for i := range l.records {
 		rec := &l.records[i]
-		if rec != from && !rec.active() && rec.sent.valid && rec.sent.levelError(l, float64(rec.Used)) <= -margin {
+		mayBeTooLow := !rec.sent.valid || rec.sent.levelError(l, float64(rec.Used)) <= -margin
+		if rec != from && !rec.active() && mayBeTooLow {
 			l.SendAgain(rec.node)
 		}
 	}
