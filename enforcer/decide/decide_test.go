@@ -118,7 +118,7 @@ func TestDecisions(t *testing.T) {
 			{at: start, cost: 1, admitted: true},
 			{at: start.Add(-s), cost: 1, admitted: false, retry: 11 * s},
 		}},
-		{"a sliding window has three sub-windows", sliding(6, 3*s), []step{
+		{"a sliding window has three sub-windows", sliding(6, 3*s).Estimated(true), []step{
 			{at: start, cost: 6, admitted: true, left: 0},                          // start is 2/3 into a window of 3 s, where a sub-window begins
 			{at: start.Add(2999 * ms), cost: 1, admitted: false, retry: 167666667}, // just before the oldest sub-window counts less
 			{at: start.Add(3 * s), cost: 1, admitted: false, retry: 166666667},     // 6·(1-1/6) = 5
@@ -144,7 +144,7 @@ func TestDecisions(t *testing.T) {
 			{at: 0, debit: limit.MaxAmount, cost: decide.MaxRequests, admitted: false, left: 0, retry: decide.MaxPer / 3 * 4},
 			{at: 0, cost: math.MinInt64, admitted: true, left: decide.MaxRequests},
 		}},
-		{"a clock that steps back into a sliding window's past grants nothing", sliding(6, 3*s), []step{
+		{"a clock that steps back into a sliding window's past grants nothing", sliding(6, 3*s).Estimated(true), []step{
 			{at: start, cost: 6, admitted: true},
 			{at: start.Add(-s), cost: 1, admitted: false, retry: 4166666667},
 			{at: start.Add(-limit.Hour), cost: 0, admitted: false, retry: 3603166666667},

@@ -22,7 +22,7 @@ type scratch struct {
 	slots        []slotCharge
 
 	questions      *approval.Request // nil unless the request may ask the owners of small limits
-	localQuestions approval.Request  // those of DecideAtOnce, which asks no other node
+	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
 
 	failed int // expressions that have failed in this attempt
 

@@ -62,7 +62,8 @@ func TestACallerThatLeavesKeepsNoApprovedToken(t *testing.T) {
 		p.Run(9 * limit.Millisecond)
 		leave(f, &c)
 		p.Run(9 * limit.Millisecond)
-		if _ = p.run(&Check{Engine: f.Engine, Request: login, Answer: &ans}); ans.Outcome != request.Admitted {
+		_ = p.run(&Check{Engine: f.Engine, Request: login, Answer: &ans})
+		if ans.Outcome != request.Admitted {
 			t.Errorf("%s: the next login is %v", name, ans.Outcome)
 		}
 	}

@@ -22,7 +22,7 @@
 //   - A repeated or overtaken message counts nothing twice.
 //   - In doubt, the owner forgets: when the owners or the rate change, after a pause, and when its table is full. So nothing is
 //     handed over, and the worst outcome is that of sharing Gossip.
-//   - Nobody asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
+//   - No node asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
 //
 // The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For
 // a limit with records, it begins with the owner's record, and lasts only until the record has caught up.

@@ -65,7 +65,7 @@ func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
 // HasPeers reports whether other nodes may admit requests too. Otherwise there is nothing to approve.
 func (n *Node) HasPeers() bool { return len(n.view.Load().peers) > 0 }
 
-// ownerOf returns the owner of a key, which is nil for this node. It returns false if there is none to ask.
+// ownerOf returns the owner of a key, which is nil for this node. It returns false if no owner can be asked.
 func (n *Node) ownerOf(key limit.Key) (owner *peer, ok bool) {
 	v := n.view.Load()
 	if v.table == nil {
@@ -127,7 +127,7 @@ func (n *Node) SetView(now limit.Instant, members *pool.View) {
 	n.view.Store(next)
 }
 
-// HasOldEnforcer reports whether a node of an earlier release may own keys or make refunds. Nobody asks for approval then.
+// HasOldEnforcer reports whether a node of an earlier release may own keys or make refunds. No node asks for approval then.
 func HasOldEnforcer(peers []pool.Member) bool {
 	return slices.ContainsFunc(peers, func(m pool.Member) bool {
 		return m.Reachable && m.Revision < revision && (m.Owns || !m.Guest)

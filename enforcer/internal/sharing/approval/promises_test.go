@@ -303,7 +303,8 @@ func (l *link) Send(_ string, frame []byte) { l.deliver(l.to, frames{frame}) }
 
 func TestAQuestionAllocatesNothing(t *testing.T) {
 	p := newPair(t)
-	there, back := &link{p, p.owner}, &link{p, p.node}
+	there := &link{p, p.owner}
+	back := &link{p, p.node}
 	r := &Request{MaxWait: MaxWait}
 	allocations := testing.AllocsPerRun(100, func() {
 		r.Begin(p.now, p.node)

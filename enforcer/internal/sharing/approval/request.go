@@ -146,7 +146,7 @@ func (r *Request) Waits() bool { return r.waitsFrom != 0 }
 // Timeout returns how much longer the request waits for its owners.
 func (r *Request) Timeout(now limit.Instant) limit.Span { return max(0, r.deadline.Sub(now)) }
 
-// About returns the verdict on a counter, and the owner's reading. The verdict is Undecided if nobody was asked.
+// About returns the verdict on a counter, and the owner's reading. The verdict is Undecided if no owner was asked.
 func (r *Request) About(key limit.Key) (Verdict, decide.Reading) {
 	for i := range r.questions {
 		if q := &r.questions[i]; q.key == key {

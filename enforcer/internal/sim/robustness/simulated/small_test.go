@@ -161,7 +161,8 @@ func compareWithOneLimiter(t *testing.T, p *decide.Params, calls []*openCall) {
 	for _, c := range calls {
 		now := epoch.Add(limit.Span(c.From) + clockError/2)
 		fits := false
-		if ideal, fits = p.Take(ideal, now, 1); fits {
+		ideal, fits = p.Take(ideal, now, 1)
+		if fits {
 			want++
 		}
 		if c.Outcome == robustness.Admitted {
