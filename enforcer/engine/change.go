@@ -47,6 +47,12 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
+		// A checkpoint of a sliding window omits its times, which a strict window needs.
+		next := e.meters.recordRule(id.Limit, id.Variant)
+		if p.Algorithm() == decide.Sliding && next != nil && next.Params.Algorithm() == decide.Strict {
+			s = decide.Rescale(s, now, p, &next.Params)
+			p = &next.Params
+		}
 		if rules[p] == nil {
 			current := e.meters.recordRule(id.Limit, 0) // nil for a limit that callers send
 			rules[p] = record.NewRule(id.Limit, id.Variant, *p, current != nil && current.Exact)

@@ -104,3 +104,18 @@ func TestAPoolChangesTheAlgorithmOfGreedyClients(t *testing.T) {
 		}
 	})
 }
+
+// A checkpoint of a sliding window loses its times on the way to another node.
+func TestAPoolMakesASmallWindowStrictUnderSteadyClients(t *testing.T) {
+	const requests, per = 3, 15 * limit.Second
+	for seed := range uint64(4) {
+		p := newLivePool(t, seed, countedBy(t, policy.SlidingWindow, policy.Gossip, requests, per))
+		calls := p.callSteadily(18, per*100/88/requests)
+		p.Run(2*per + p.upTo(per))
+		p.changePolicy(countedBy(t, strictSliding, policy.Gossip, requests, per))
+		p.Run(2 * per)
+		if calls.denied > 0 {
+			t.Errorf("seed %d: clients at 88 %% got %+v", seed, *calls)
+		}
+	}
+}
