@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"slices"
 	"fmt"
 	"strings"
 	"time"
@@ -42,7 +43,8 @@ func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 			f.defaults.ModeOf(l) == v1alpha1.ModeShadow || f.defaults.SharingOf(l) != v1alpha1.SharingGossip || !isSmall(l, len(f.enforcers)) {
 			continue
 		}
-		if f.countingOf(l.Name).AsksOwner {
+		asks := func(r limitRecords) bool { return r.limit == l.Name && r.counting.AsksOwner }
+		if slices.ContainsFunc(f.records, asks) { // if an old enforcer prevents that, the upgrade will end it
 			continue
 		}
 		names = append(names, l.Name)
@@ -57,7 +59,7 @@ func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 	if len(names) > 1 {
 		subject = "limits " + strings.Join(names, ", ") + " are"
 	}
-	return fmt.Sprintf("; %s small, so a burst may pass once at each enforcer: write sharing: Exact there%s to prevent that", subject, firstBurst)
+	return fmt.Sprintf("; %s small but counted approximately, so a burst may pass once at each enforcer: write sharing: Exact there%s to prevent that", subject, firstBurst)
 }
 
 // isSmall reports whether a limit or one of its overrides has a small burst for a pool of some

@@ -19,7 +19,7 @@ import (
 // kstatus.
 func TestSharingAdvice(t *testing.T) {
 	per := func(requests int64, per string) v1alpha1.Rate { return v1alpha1.Rate{Requests: requests, Per: per} }
-	const one = "limit a is small, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that"
+	const one = "limit a is small but counted approximately, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that"
 	for name, tc := range map[string]struct {
 		enforcers int
 		defaults  *v1alpha1.LimitDefaults
@@ -45,12 +45,12 @@ func TestSharingAdvice(t *testing.T) {
 		"firstBurst, which Exact cannot have": {
 			3, nil,
 			[]v1alpha1.Limit{{Name: "a", Rate: per(3, "1m"), FirstBurst: v1alpha1.FirstBurstShare}},
-			"limit a is small, so a burst may pass once at each enforcer: write sharing: Exact there instead of firstBurst to prevent that",
+			"limit a is small but counted approximately, so a burst may pass once at each enforcer: write sharing: Exact there instead of firstBurst to prevent that",
 		},
 		"two of three limits": {
 			3, nil,
 			[]v1alpha1.Limit{{Name: "a", Rate: per(3, "1m")}, {Name: "b", Rate: per(30, "1m")}, {Name: "c", Rate: per(5, "1h")}},
-			"limits a, c are small, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that",
+			"limits a, c are small but counted approximately, so a burst may pass once at each enforcer: write sharing: Exact there to prevent that",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestALimitThatAsksItsOwnerNeedsNoAdvice(t *testing.T) {
 		facts.approvalsOff = approvalsOff(map[string]*report.State{"a": {AsksOwners: true}, "b": {AsksOwners: !hasOld}})
 		s := policyStatus(p, facts, day)
 		message := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).Message
-		if strings.Contains(message, "Exact") != hasOld || strings.Contains(s.Limits[0].Counting, "release 0.5") != hasOld {
+		if strings.Contains(message, "Exact") || strings.Contains(s.Limits[0].Counting, "release 0.5") != hasOld {
 			t.Errorf("with an old enforcer: %t; the message is %q, and the limit is counted %s", hasOld, message, s.Limits[0].Counting)
 		}
 	}
