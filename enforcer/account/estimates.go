@@ -158,7 +158,7 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		}
 	}
 	if c.verdict == approval.Approved && c.takes() {
-		l.ForgetDemand()
+		l.ForgetDemand(now, c.Cost)
 		if c.drainsBucket() {
 			l.ReportAgain()
 		}

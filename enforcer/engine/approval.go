@@ -95,8 +95,11 @@ func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if rule := s.smallRule(m); rule != nil && m.Cost > 0 {
-			isFull := r.reading.Remaining+m.Cost >= m.Quota.Burst
-			s.questions.Add(now, rule, m.Key, m.Cost, isFull)
+			known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst}
+			if r.kind == ruleset.InStore {
+				known.Expected = s.charges[r.index].Expected(now)
+			}
+			s.questions.Add(now, rule, m.Key, m.Cost, known)
 		}
 	}
 	return false

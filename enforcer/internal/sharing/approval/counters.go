@@ -26,37 +26,86 @@ type counter struct {
 	state     decide.State
 	changedAt limit.Instant
 	until     limit.Instant // when it is no longer needed
+	burst     burst
 }
 
-// take decides a question. Negative tokens are given back.
-func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount) (Verdict, decide.Reading) {
+// burst has the questions about a counter since a recent moment.
+type burst struct {
+	endsAt   limit.Instant
+	approved int16 // tokens, less those that were given back
+	expected uint8 // the highest Copy.Expected
+}
+
+// take decides a question.
+func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount, expected uint8) (Verdict, decide.Reading) {
 	sh := &cs.shards[key.Lo%shards]
 	sh.Lock()
 	defer sh.Unlock()
-	c := sh.placeOf(key)
-	state, fits := r.params.Take(cs.stateOf(now, r, key, c), now, tokens)
-	reading := r.params.DescribeNext(state, now)
+	place := sh.placeOf(key)
+	c := cs.current(now, r, key, place)
+	if now >= c.burst.endsAt {
+		c.burst = burst{endsAt: now.Add(burstTime)}
+	}
+	c.burst.expected = max(c.burst.expected, expected)
+	p := r.params
+	state, fits := p.Take(p.Debit(c.state, now, cs.forgotten(now, r, &c)), now, tokens)
 	if !fits {
-		reading.RetryAfter = max(1, r.params.RetryAfter(state, now, tokens))
+		reading := p.Describe(state, now)
+		reading.RetryAfter = max(1, p.RetryAfter(state, now, tokens))
 		return Rejected, reading
 	}
-	*c = counter{key: key, rule: r.id, state: state, changedAt: now, until: r.params.IdleAt(state)}
+	c.move(now, r, tokens)
+	*place = c
+	return Approved, p.DescribeNext(c.state, now)
+}
+
+// giveBack applies a withdrawal or a refund.
+func (cs *counters) giveBack(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount) {
+	sh := &cs.shards[key.Lo%shards]
+	sh.Lock()
+	defer sh.Unlock()
+	place := sh.placeOf(key)
+	*place = cs.current(now, r, key, place)
+	place.move(now, r, -tokens)
+}
+
+func (c *counter) move(now limit.Instant, r *Rule, tokens limit.Amount) {
+	c.state = r.params.Move(c.state, now, tokens)
+	c.burst.approved = int16(max(-MaxBurst, limit.Amount(c.burst.approved).Add(tokens)))
+	c.changedAt = now
+	c.until = r.params.IdleAt(c.state)
 	if r.record != nil {
 		c.until = now.Add(recordTime)
 	}
-	return Approved, reading
 }
 
-// stateOf returns the state of a key, given the counter at its place.
-func (cs *counters) stateOf(now limit.Instant, r *Rule, key limit.Key, c *counter) decide.State {
-	isCurrent := c.changedAt >= max(r.since, limit.Instant(cs.since.Load())) && now < c.until
-	switch {
-	case c.key == key && c.rule == r.id && isCurrent:
-		return c.state
-	case r.record != nil:
-		return r.record(now, key)
+// forgotten returns how many tokens the asking nodes know to be used, although the counter lacks them.
+func (cs *counters) forgotten(now limit.Instant, r *Rule, c *counter) limit.Amount {
+	p := r.params
+	isComplete := r.record != nil || now.Sub(cs.knownSince(r)) > p.Period()
+	if isComplete || limit.Amount(c.burst.expected) >= p.Burst() {
+		return 0
 	}
-	return decide.State{}
+	left := limit.Amount(c.burst.expected) - limit.Amount(c.burst.approved)
+	return max(0, p.Burst()-p.Used(c.state, now)-left)
+}
+
+// knownSince returns since when the owner has seen all questions about a rule.
+func (cs *counters) knownSince(r *Rule) limit.Instant {
+	return max(r.since, limit.Instant(cs.since.Load()))
+}
+
+// current returns the counter of a key, given the one at its place.
+func (cs *counters) current(now limit.Instant, r *Rule, key limit.Key, place *counter) counter {
+	isValid := place.changedAt >= cs.knownSince(r) && now < place.until
+	if place.key == key && place.rule == r.id && isValid {
+		return *place
+	}
+	c := counter{key: key, rule: r.id}
+	if r.record != nil {
+		c.state = r.record(now, key)
+	}
+	return c
 }
 
 func (cs *counters) forget(key limit.Key) {

@@ -24,8 +24,9 @@
 //     handed over, and the worst outcome is that of sharing Gossip.
 //   - No node asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
 //
-// The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For
-// a limit with records, it begins with the owner's record, and lasts only until the record has caught up.
+// The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For one
+// period after it has forgotten its counters, it also limits each burst to the most that any asking node expects to be left.
+// For a limit with records, the counter begins with the owner's record, and lasts only until the record has caught up.
 //
 // A [Request] has the questions of one request, and a [Node] sends and answers them.
 package approval

@@ -14,6 +14,7 @@ import (
 //
 //	all                            kind (1 byte), number (8)
 //	question, withdrawal, refund   key (16), rule (8), tokens (uvarint)
+//	question                       then also the tokens that its node expects to be left (1)
 //	answer                         verdict (1), remaining, reset and retry in nanoseconds (uvarints)
 const Version = 134
 
@@ -41,9 +42,10 @@ type message struct {
 	kind   kind
 	number uint64 // of the question or the refund; it rises at each node
 
-	key    limit.Key
-	rule   uint64
-	tokens limit.Amount
+	key      limit.Key
+	rule     uint64
+	tokens   limit.Amount
+	expected uint8 // see Copy.Expected
 
 	verdict Verdict
 	reading decide.Reading
@@ -60,6 +62,9 @@ func (m *message) append(b []byte) []byte {
 		b = wire.AppendKey(b, m.key)
 		b = binary.BigEndian.AppendUint64(b, m.rule)
 		b = binary.AppendUvarint(b, uint64(m.tokens))
+		if m.kind == questionKind {
+			b = append(b, m.expected)
+		}
 	case answerKind:
 		b = append(b, byte(m.verdict))
 		b = binary.AppendUvarint(b, uint64(m.reading.Remaining))
@@ -80,6 +85,9 @@ func decode(all []message, frame []byte) ([]message, error) {
 			m.key = r.Key()
 			m.rule = r.Uint64()
 			m.tokens = limit.Amount(r.Uvarint(math.MaxInt64))
+			if m.kind == questionKind {
+				m.expected = r.Byte()
+			}
 		case answerKind:
 			m.verdict = Verdict(r.Byte())
 			r.Require(m.verdict == Approved || m.verdict == Rejected || m.verdict == NoOwner)

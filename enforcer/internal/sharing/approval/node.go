@@ -80,7 +80,7 @@ func (n *Node) Refund(now limit.Instant, r *Rule, key limit.Key, tokens limit.Am
 	switch owner, ok := n.ownerOf(key); {
 	case !ok || tokens <= 0:
 	case owner == nil:
-		n.counters.take(now, r, key, -tokens)
+		n.counters.giveBack(now, r, key, tokens)
 	default:
 		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: key, rule: r.id, tokens: tokens})
 	}

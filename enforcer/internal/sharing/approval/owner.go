@@ -33,7 +33,7 @@ func (n *Node) serve(now limit.Instant, p *peer, m *message) {
 		n.counters.forget(m.key)
 	case m.kind == refundKind && isNew, known.charged:
 		known.charged = false
-		n.counters.take(now, rule, m.key, -m.tokens)
+		n.counters.giveBack(now, rule, m.key, m.tokens)
 	}
 	p.reply(&message{kind: receiptKind, number: m.number})
 }
@@ -42,7 +42,7 @@ func (n *Node) serve(now limit.Instant, p *peer, m *message) {
 func (n *Node) answer(now limit.Instant, p *peer, rule *Rule, m *message) Verdict {
 	reply := message{kind: answerKind, number: m.number, verdict: NoOwner}
 	if rule != nil && n.view.Load().table != nil {
-		reply.verdict, reply.reading = n.counters.take(now, rule, m.key, m.tokens)
+		reply.verdict, reply.reading = n.counters.take(now, rule, m.key, m.tokens, m.expected)
 	}
 	p.reply(&reply)
 	return reply.verdict

@@ -92,7 +92,7 @@ func (noWaiter) Wake() {}
 func (p *pair) ask(tokens limit.Amount) *Request {
 	r := &Request{MaxWait: MaxWait}
 	r.Begin(p.now, p.node)
-	r.Add(p.now, p.rule, alice, tokens, false)
+	r.Add(p.now, p.rule, alice, tokens, Copy{Expected: 5})
 	r.Ask(p.now, noWaiter{})
 	return r
 }
@@ -237,7 +237,7 @@ func TestInDoubtTheOwnerForgets(t *testing.T) {
 		"a reset":      {func(p *pair) { p.owner.Reset(alice) }, 5},
 		"a flood of new clients": {func(p *pair) {
 			for i := range uint64(4 * shards * setsPerShard * countersPerSet) {
-				p.owner.counters.take(p.now, p.rule, limit.Key{Lo: i}, 1)
+				p.owner.counters.take(p.now, p.rule, limit.Key{Lo: i}, 1, 5)
 			}
 		}, 0},
 	} {
@@ -308,7 +308,7 @@ func TestAQuestionAllocatesNothing(t *testing.T) {
 	r := &Request{MaxWait: MaxWait}
 	allocations := testing.AllocsPerRun(100, func() {
 		r.Begin(p.now, p.node)
-		r.Add(p.now, p.rule, alice, 1, false)
+		r.Add(p.now, p.rule, alice, 1, Copy{Expected: 5})
 		for r.Ask(p.now, noWaiter{}) {
 			p.node.Flush(p.now, there)
 			p.owner.Flush(p.now, back)

@@ -28,15 +28,16 @@ type question struct {
 	verdict Verdict
 	reading decide.Reading // of the owner's counter, if it is Approved or Rejected
 
-	rule   *Rule
-	key    limit.Key
-	tokens limit.Amount
-	owner  *peer  // nil for this node
-	number uint64 // 0 until it is sent
+	rule     *Rule
+	key      limit.Key
+	tokens   limit.Amount
+	expected uint8  // see Copy.Expected
+	owner    *peer  // nil for this node
+	number   uint64 // 0 until it is sent
 }
 
 func (q *question) message(k kind) message {
-	return message{kind: k, number: q.number, key: q.key, rule: q.rule.id, tokens: q.tokens}
+	return message{kind: k, number: q.number, key: q.key, rule: q.rule.id, tokens: q.tokens, expected: q.expected}
 }
 
 // Request has the questions of one request, between the attempts to decide it. Call Begin and Add once, Ask in each attempt,
@@ -65,14 +66,23 @@ func (r *Request) Begin(now limit.Instant, n *Node) {
 // HasBegun reports whether the request has its list of questions.
 func (r *Request) HasBegun() bool { return r.node != nil }
 
-// Add plans a question. IsFull says that the client has used no tokens, as far as this node knows.
-func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit.Amount, isFull bool) {
+// Copy describes a counter as the asking node knows it, before the request.
+type Copy struct {
+	Left     limit.Amount // tokens now
+	Expected limit.Amount // tokens after the Horizon, if no others are used
+}
+
+// Horizon returns the time for Copy.Expected, counted from the question.
+func Horizon(p *decide.Params) limit.Span { return MaxWait + burstTime + Lag(p) }
+
+// Add plans a question.
+func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit.Amount, known Copy) {
 	owner, ok := r.node.ownerOf(key)
-	q := question{rule: rule, key: key, tokens: tokens, owner: owner}
+	q := question{rule: rule, key: key, tokens: tokens, expected: uint8(min(known.Expected, MaxBurst)), owner: owner}
 	switch {
 	case !ok:
 		q.verdict = NoOwner
-	case !rule.mayAsk(now, isFull):
+	case !rule.mayAsk(now, known.Left >= rule.params.Burst()):
 		q.verdict = Flood
 	case owner != nil:
 		owner.recall(now, &q)
@@ -122,7 +132,7 @@ func (r *Request) advance(now limit.Instant, q *question, w Waiter) {
 	switch {
 	case q.verdict != Undecided:
 	case q.owner == nil:
-		q.verdict, q.reading = r.node.counters.take(now, q.rule, q.key, q.tokens)
+		q.verdict, q.reading = r.node.counters.take(now, q.rule, q.key, q.tokens, q.expected)
 	case q.number != 0:
 		q.owner.collect(now, q, w)
 	case w == nil:
@@ -181,7 +191,7 @@ func (r *Request) Cancel(now limit.Instant) {
 		switch {
 		case q.verdict != Approved:
 		case q.owner == nil:
-			r.node.counters.take(now, q.rule, q.key, -q.tokens)
+			r.node.counters.giveBack(now, q.rule, q.key, q.tokens)
 		default:
 			q.owner.giveBack(now, q.message(withdrawalKind))
 		}

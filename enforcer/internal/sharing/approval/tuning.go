@@ -53,6 +53,9 @@ const (
 	// hold return later.
 	recordTime = limit.Second
 
-	// The owner's table has 65,536 counters in 4 MiB, which is a minute of approvals for one rate.
+	// burstTime is for how long an owner takes questions for one burst. After that, the nodes' copies should have its tokens.
+	burstTime = 100 * limit.Millisecond
+
+	// The owner's table has 65,536 counters in 5 MiB, which is a minute of approvals for one rate.
 	shards, setsPerShard, countersPerSet = 64, 256, 4
 )

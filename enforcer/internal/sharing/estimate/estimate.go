@@ -313,12 +313,16 @@ func (e *Estimate) countContention(r *Rule, now limit.Instant, admitted bool) {
 	}
 }
 
-// HasDemand reports whether this node is measuring the rate of the client's requests.
-func (e *Estimate) HasDemand() bool { return e.requested.isActive() }
+// HasDemand reports whether this node has admitted a request since ForgetDemand.
+func (e *Estimate) HasDemand() bool { return e.admittedRate > 0 }
 
-// ForgetDemand keeps the requests so far out of forecasts.
-func (e *Estimate) ForgetDemand() {
+// ForgetDemand keeps the requests so far out of forecasts. A high cost of the last one still makes its report urgent, so that
+// a refund at another node does not overtake it.
+func (e *Estimate) ForgetDemand(now limit.Instant, lastCost limit.Amount) {
 	e.requested = demandMeter{price: e.requested.price}
+	if lastCost > 1 {
+		e.requested.observe(now, float64(lastCost))
+	}
 	e.admittedRate = 0
 	e.contendedUntil = 0
 }

@@ -415,3 +415,28 @@ func TestAnEditOfASmallLimitKeepsItsCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestABurstAfterAChangeGetsOnlyWhatWasLeft(t *testing.T) {
+	for _, algorithm := range []string{policy.TokenBucket, policy.SlidingWindow, policy.FixedWindow} {
+		for name, tc := range map[string]struct {
+			change func(smallPool)
+			left   int
+		}{
+			"a raise":        {func(p smallPool) { p.apply(rateOf(algorithm, 6, "1m")) }, 3},
+			"a lower rate":   {func(p smallPool) { p.apply(rateOf(algorithm, 4, "1m")) }, 1},
+			"a new enforcer": {func(p smallPool) { p.Start(3, robustness.Enforcer) }, 2},
+		} {
+			p := newSmallPool(t, 3, rateOf(algorithm, 5, "1m"))
+			for client := range 10 {
+				p.series(checkOf(client), 3, 5*limit.Millisecond)
+			}
+			p.world.Run(limit.Second)
+			tc.change(p)
+			p.world.Run(5 * limit.Second)
+			for client := range 10 {
+				p.wantBurst(algorithm+" after "+name, checkOf(client), tc.left)
+			}
+			p.wantBurst(algorithm+" after "+name, checkOf("new"), 3+tc.left)
+		}
+	}
+}
