@@ -156,7 +156,7 @@ func (c *comparison) figures(name, want string, old, current func() answer) {
 	_, _ = wait.Within(c.t.Context(), name, wait.Patience, func() error { // compare reports the problems
 		a = old()
 		b = current()
-		if len(judge(differences(a, b, time.Since(c.began)), corrections[name])) > 0 {
+		if len(judge(withoutSlidingTimes(name, differences(a, b, time.Since(c.began))), corrections[name])) > 0 {
 			return errors.New("the answers differ")
 		}
 		return nil
@@ -176,7 +176,7 @@ func (c *comparison) compare(name, want string, old, current answer) {
 	if current["status"] != want {
 		c.t.Errorf("%s: the status is %s, want %s:\n%s", name, current["status"], want, current)
 	}
-	for _, problem := range judge(differences(old, current, time.Since(c.began)), corrections[name]) {
+	for _, problem := range judge(withoutSlidingTimes(name, differences(old, current, time.Since(c.began))), corrections[name]) {
 		c.t.Errorf("%s: %s", name, problem)
 	}
 }
