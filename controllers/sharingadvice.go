@@ -1,8 +1,8 @@
 package controllers
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 

@@ -57,7 +57,9 @@ func (s *scratch) setVerdicts(about func(limit.Key) (approval.Verdict, decide.Re
 		if s.smallRule(m) == nil {
 			continue
 		}
-		switch verdict, owned := about(m.Key); r.kind {
+		verdict, owned := about(m.Key)
+		s.rejected = s.rejected || verdict == approval.Rejected
+		switch r.kind {
 		case ruleset.InStore:
 			s.charges[r.index].SetVerdict(verdict, owned.Remaining)
 		case ruleset.Recorded:
@@ -110,11 +112,12 @@ func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		switch verdict, owned := s.questions.About(m.Key); {
+		case s.smallRule(m) == nil:
 		case verdict == approval.Rejected:
 			r.admits = false
 			r.reading = owned
 			showBan(r)
-		case verdict == approval.Approved && admitted && s.smallRule(m) != nil:
+		case verdict == approval.Approved && admitted:
 			r.reading = betterReading(r.reading, owned, &s.meterOf(m).Params)
 		case verdict == approval.Approved:
 			r.reading.Remaining = min(r.reading.Remaining, owned.Remaining+m.Cost)

@@ -67,7 +67,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		if x.incurred() {
 			continue
 		}
-		if s.questions != nil && s.questions.IsRejected() && !x.shadow { // a lease for it would be missing at the approved requests
+		if s.rejected && !x.shadow { // a lease for it would be missing at the approved requests
 			x.Cost = 0
 			b.admitUncharged(now, x)
 			continue

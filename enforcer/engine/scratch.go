@@ -23,6 +23,7 @@ type scratch struct {
 
 	questions      *approval.Request // nil unless the request may ask the owners of small limits
 	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
+	rejected       bool              // by the owner of a limit that applies in this attempt
 
 	failed int // expressions that have failed in this attempt
 
@@ -44,6 +45,7 @@ func (s *scratch) reset() {
 	s.exact = s.exact[:0]
 	s.slots = s.slots[:0]
 	s.recorded = s.recorded[:0]
+	s.rejected = false
 }
 
 // usedOnce marks, in Answer.Work, an Answer that has served one request. Only an Answer that is reused gets its own scratch.

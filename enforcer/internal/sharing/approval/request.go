@@ -96,11 +96,10 @@ func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit
 
 // NeedsPeer reports whether Ask may have to wait for another node.
 func (r *Request) NeedsPeer() bool {
-	return !r.IsRejected() && slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Undecided && q.owner != nil })
+	return !r.isRejected() && slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Undecided && q.owner != nil })
 }
 
-// IsRejected reports whether any owner has rejected the request.
-func (r *Request) IsRejected() bool {
+func (r *Request) isRejected() bool {
 	return slices.ContainsFunc(r.questions, func(q question) bool { return q.verdict == Rejected })
 }
 
@@ -114,7 +113,7 @@ func (r *Request) Ask(now limit.Instant, w Waiter) (waits bool) {
 	if now >= r.deadline {
 		w = nil
 	}
-	rejected := r.IsRejected()
+	rejected := r.isRejected()
 	for i := 0; i < len(r.questions) && !rejected; i++ {
 		q := &r.questions[i]
 		r.advance(now, q, w)
