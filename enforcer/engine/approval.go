@@ -97,7 +97,7 @@ func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if rule := s.smallRule(m); rule != nil && m.Cost > 0 {
-			known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst}
+			known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst, NextAfter: r.reading.RetryAfter}
 			if r.kind == ruleset.InStore {
 				known.Expected = s.charges[r.index].Expected(now)
 			}

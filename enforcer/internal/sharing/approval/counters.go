@@ -37,7 +37,7 @@ type burst struct {
 }
 
 // take decides a question.
-func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount, expected uint8) (Verdict, decide.Reading) {
+func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount, known Copy) (Verdict, decide.Reading) {
 	sh := &cs.shards[key.Lo%shards]
 	sh.Lock()
 	defer sh.Unlock()
@@ -46,7 +46,7 @@ func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit
 	if now >= c.burst.endsAt {
 		c.burst = burst{endsAt: now.Add(burstTime)}
 	}
-	c.burst.expected = max(c.burst.expected, expected)
+	c.burst.expected = max(c.burst.expected, uint8(min(known.Expected, MaxBurst)))
 	p := r.params
 	state, fits := p.Take(p.Debit(c.state, now, cs.forgotten(now, r, &c)), now, tokens)
 	if !fits {
@@ -55,6 +55,7 @@ func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit
 		return Rejected, reading
 	}
 	c.move(now, r, tokens)
+	c.catchUp(now, r, known.NextAfter)
 	*place = c
 	return Approved, p.DescribeNext(c.state, now)
 }
@@ -66,14 +67,30 @@ func (cs *counters) giveBack(now limit.Instant, r *Rule, key limit.Key, tokens l
 	defer sh.Unlock()
 	place := sh.placeOf(key)
 	*place = cs.current(now, r, key, place)
+	place.burst = burst{endsAt: now.Add(recordTime), expected: MaxBurst} // the copies may still count these tokens
 	place.move(now, r, -tokens)
+}
+
+// catchUp empties a bucket that is empty by the asking node's copy. Other counters make up for missed usage within a period, but
+// the bucket of a client that stays at its limit never does.
+func (c *counter) catchUp(now limit.Instant, r *Rule, nextAfter limit.Span) {
+	p := r.params
+	trustsCopy := p.Algorithm() == decide.Bucket && r.record == nil && limit.Amount(c.burst.expected) < p.Burst()
+	nextAfter -= Lag(p) / 2 // the copies differ a little, and each must be from 0 to Lag behind the owner
+	if !trustsCopy || nextAfter <= p.RetryAfter(c.state, now, 1) {
+		return
+	}
+	perToken := p.Per() / limit.Span(p.Requests())
+	emptyAt := now.Add(min(nextAfter-perToken, Lag(p)))
+	c.state = p.Debit(decide.State{}, emptyAt, p.Burst())
+	c.until = p.IdleAt(c.state)
 }
 
 func (c *counter) move(now limit.Instant, r *Rule, tokens limit.Amount) {
 	c.state = r.params.Move(c.state, now, tokens)
 	c.burst.approved = int16(max(-MaxBurst, limit.Amount(c.burst.approved).Add(tokens)))
 	c.changedAt = now
-	c.until = r.params.IdleAt(c.state)
+	c.until = max(r.params.IdleAt(c.state), c.burst.endsAt)
 	if r.record != nil {
 		c.until = now.Add(recordTime)
 	}
@@ -97,13 +114,19 @@ func (cs *counters) knownSince(r *Rule) limit.Instant {
 
 // current returns the counter of a key, given the one at its place.
 func (cs *counters) current(now limit.Instant, r *Rule, key limit.Key, place *counter) counter {
-	isValid := place.changedAt >= cs.knownSince(r) && now < place.until
-	if place.key == key && place.rule == r.id && isValid {
+	isValid := place.key == key && place.changedAt >= limit.Instant(cs.since.Load()) && now < place.until
+	if isValid && r.covers(place) {
 		return *place
 	}
 	c := counter{key: key, rule: r.id}
 	if r.record != nil {
 		c.state = r.record(now, key)
+		return c
+	}
+	for i := range r.replaced {
+		if old := &r.replaced[i]; isValid && old.covers(place) {
+			c.state = decide.Rescale(place.state, r.since, old.params, r.params)
+		}
 	}
 	return c
 }

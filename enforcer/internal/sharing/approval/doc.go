@@ -20,12 +20,13 @@
 //   - The owner's counter has no tokens that the client has not used, apart from messages on their way. A node withdraws a
 //     question whose request is denied or canceled, or whose answer is late.
 //   - A repeated or overtaken message counts nothing twice.
-//   - In doubt, the owner forgets: when the owners or the rate change, after a pause, and when its table is full. So nothing is
+//   - In doubt, the owner forgets: when the owners change, after a pause, and when its table is full. So nothing is
 //     handed over, and the worst outcome is that of sharing Gossip.
 //   - No node asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
 //
 // The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For one
 // period after it has forgotten its counters, it also limits each burst to the most that any asking node expects to be left.
+// A bucket also follows a node that finds it empty.
 // For a limit with records, the counter begins with the owner's record, and lasts only until the record has caught up.
 //
 // A [Request] has the questions of one request, and a [Node] sends and answers them.

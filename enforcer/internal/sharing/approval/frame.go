@@ -14,7 +14,7 @@ import (
 //
 //	all                            kind (1 byte), number (8)
 //	question, withdrawal, refund   key (16), rule (8), tokens (uvarint)
-//	question                       then also the tokens that its node expects to be left (1)
+//	question                       then also Copy.Expected and Copy.NextAfter (uvarints)
 //	answer                         verdict (1), remaining, reset and retry in nanoseconds (uvarints)
 const Version = 134
 
@@ -42,17 +42,17 @@ type message struct {
 	kind   kind
 	number uint64 // of the question or the refund; it rises at each node
 
-	key      limit.Key
-	rule     uint64
-	tokens   limit.Amount
-	expected uint8 // see Copy.Expected
+	key    limit.Key
+	rule   uint64
+	tokens limit.Amount
+	known  Copy
 
 	verdict Verdict
 	reading decide.Reading
 }
 
 // maxMessage is above the size of any message, in bytes.
-const maxMessage = 48
+const maxMessage = 64
 
 func (m *message) append(b []byte) []byte {
 	b = append(b, byte(m.kind))
@@ -63,7 +63,8 @@ func (m *message) append(b []byte) []byte {
 		b = binary.BigEndian.AppendUint64(b, m.rule)
 		b = binary.AppendUvarint(b, uint64(m.tokens))
 		if m.kind == questionKind {
-			b = append(b, m.expected)
+			b = binary.AppendUvarint(b, uint64(m.known.Expected))
+			b = binary.AppendUvarint(b, uint64(m.known.NextAfter))
 		}
 	case answerKind:
 		b = append(b, byte(m.verdict))
@@ -86,7 +87,8 @@ func decode(all []message, frame []byte) ([]message, error) {
 			m.rule = r.Uint64()
 			m.tokens = limit.Amount(r.Uvarint(math.MaxInt64))
 			if m.kind == questionKind {
-				m.expected = r.Byte()
+				m.known.Expected = limit.Amount(r.Uvarint(math.MaxInt64))
+				m.known.NextAfter = limit.Span(r.Uvarint(math.MaxInt64))
 			}
 		case answerKind:
 			m.verdict = Verdict(r.Byte())

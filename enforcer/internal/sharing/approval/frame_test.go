@@ -10,7 +10,7 @@ import (
 
 // storedFrame has one message of each kind. Later releases must go on reading it.
 const storedFrame = "86" +
-	"01" + "0000000000000009" + "00000000000000010000000000000002" + "0000000000000007" + "03" + "05" +
+	"01" + "0000000000000009" + "00000000000000010000000000000002" + "0000000000000007" + "03" + "05" + "08" +
 	"02" + "0000000000000009" + "00000000000000010000000000000002" + "0000000000000007" + "03" +
 	"03" + "000000000000000a" + "00000000000000010000000000000002" + "0000000000000007" + "01" +
 	"04" + "0000000000000009" + "02" + "04" + "06" + "05" +
@@ -26,7 +26,7 @@ func encode(all []message) []byte {
 
 func TestTheFormatStays(t *testing.T) {
 	frame := encode([]message{
-		{kind: questionKind, expected: 5, number: 9, key: alice, rule: 7, tokens: 3},
+		{kind: questionKind, known: Copy{Expected: 5, NextAfter: 8}, number: 9, key: alice, rule: 7, tokens: 3},
 		{kind: withdrawalKind, number: 9, key: alice, rule: 7, tokens: 3},
 		{kind: refundKind, number: 10, key: alice, rule: 7, tokens: 1},
 		{kind: answerKind, number: 9, verdict: Rejected, reading: decide.Reading{Remaining: 4, ResetAfter: 6, RetryAfter: 5}},

@@ -41,19 +41,28 @@ type view struct {
 func New(requestTick, requestFlush func()) *Node {
 	n := &Node{requestTick: requestTick, requestFlush: requestFlush, members: pool.Alone()}
 	n.view.Store(&view{})
-	n.SetRules(0, nil)
+	n.rules.Store(new(map[uint64]*Rule))
 	return n
 }
 
-// SetRules replaces the rules, and ignores those that are nil. A rate that the node had before keeps its counters.
+// SetRules replaces the rules, and ignores those that are nil. A limit that stays small keeps its counters.
 func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
+	before := *n.rules.Load()
+	ratesOf := map[uint64][]rate{}
+	for _, old := range before {
+		if old.record == nil {
+			ratesOf[old.limit] = append(ratesOf[old.limit], old.rate)
+		}
+	}
 	byID := map[uint64]*Rule{}
 	for _, r := range rules {
 		if r == nil {
 			continue
 		}
 		r.since = now
-		if old := (*n.rules.Load())[r.id]; old != nil {
+		r.replaced = ratesOf[r.limit]
+		if old := before[r.id]; old != nil {
+			r.replaced = old.replaced
 			r.since = old.since
 			r.spentUntil.Store(old.spentUntil.Load())
 		}

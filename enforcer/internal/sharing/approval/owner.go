@@ -42,7 +42,7 @@ func (n *Node) serve(now limit.Instant, p *peer, m *message) {
 func (n *Node) answer(now limit.Instant, p *peer, rule *Rule, m *message) Verdict {
 	reply := message{kind: answerKind, number: m.number, verdict: NoOwner}
 	if rule != nil && n.view.Load().table != nil {
-		reply.verdict, reply.reading = n.counters.take(now, rule, m.key, m.tokens, m.expected)
+		reply.verdict, reply.reading = n.counters.take(now, rule, m.key, m.tokens, m.known)
 	}
 	p.reply(&reply)
 	return reply.verdict

@@ -237,7 +237,7 @@ func TestInDoubtTheOwnerForgets(t *testing.T) {
 		"a reset":      {func(p *pair) { p.owner.Reset(alice) }, 5},
 		"a flood of new clients": {func(p *pair) {
 			for i := range uint64(4 * shards * setsPerShard * countersPerSet) {
-				p.owner.counters.take(p.now, p.rule, limit.Key{Lo: i}, 1, 5)
+				p.owner.counters.take(p.now, p.rule, limit.Key{Lo: i}, 1, Copy{Expected: 5})
 			}
 		}, 0},
 	} {

@@ -28,16 +28,16 @@ type question struct {
 	verdict Verdict
 	reading decide.Reading // of the owner's counter, if it is Approved or Rejected
 
-	rule     *Rule
-	key      limit.Key
-	tokens   limit.Amount
-	expected uint8  // see Copy.Expected
-	owner    *peer  // nil for this node
-	number   uint64 // 0 until it is sent
+	rule   *Rule
+	key    limit.Key
+	tokens limit.Amount
+	known  Copy
+	owner  *peer  // nil for this node
+	number uint64 // 0 until it is sent
 }
 
 func (q *question) message(k kind) message {
-	return message{kind: k, number: q.number, key: q.key, rule: q.rule.id, tokens: q.tokens, expected: q.expected}
+	return message{kind: k, number: q.number, key: q.key, rule: q.rule.id, tokens: q.tokens, known: q.known}
 }
 
 // Request has the questions of one request, between the attempts to decide it. Call Begin and Add once, Ask in each attempt,
@@ -68,8 +68,9 @@ func (r *Request) HasBegun() bool { return r.node != nil }
 
 // Copy describes a counter as the asking node knows it, before the request.
 type Copy struct {
-	Left     limit.Amount // tokens now
-	Expected limit.Amount // tokens after the Horizon, if no others are used
+	Left      limit.Amount // tokens now
+	Expected  limit.Amount // tokens after the Horizon, if no others are used
+	NextAfter limit.Span   // until the next token, if the request takes the last one
 }
 
 // Horizon returns the time for Copy.Expected, counted from the question.
@@ -78,7 +79,7 @@ func Horizon(p *decide.Params) limit.Span { return MaxWait + burstTime + Lag(p) 
 // Add plans a question.
 func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit.Amount, known Copy) {
 	owner, ok := r.node.ownerOf(key)
-	q := question{rule: rule, key: key, tokens: tokens, expected: uint8(min(known.Expected, MaxBurst)), owner: owner}
+	q := question{rule: rule, key: key, tokens: tokens, known: known, owner: owner}
 	switch {
 	case !ok:
 		q.verdict = NoOwner
@@ -131,7 +132,7 @@ func (r *Request) advance(now limit.Instant, q *question, w Waiter) {
 	switch {
 	case q.verdict != Undecided:
 	case q.owner == nil:
-		q.verdict, q.reading = r.node.counters.take(now, q.rule, q.key, q.tokens, q.expected)
+		q.verdict, q.reading = r.node.counters.take(now, q.rule, q.key, q.tokens, q.known)
 	case q.number != 0:
 		q.owner.collect(now, q, w)
 	case w == nil:

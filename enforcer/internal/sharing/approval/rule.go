@@ -29,19 +29,29 @@ type Record func(now limit.Instant, key limit.Key) decide.State
 
 // Rule is one small rate of a limit. Make one with NewRule, and pass it to Node.SetRules before you use it.
 type Rule struct {
+	rate
+	limit    uint64
+	record   Record
+	replaced []rate // by the edit that brought this rate; their counters carry over
+
+	spentUntil atomic.Int64 // an Instant; each approval moves it by approvalEvery
+}
+
+// rate is the part of a Rule that gives a counter its meaning.
+type rate struct {
 	id     uint64 // changes with the rate, so an owner with another policy does not judge a question
 	params *decide.Params
-	record Record
-
-	since      limit.Instant // since when this node has had the rate without a break
-	spentUntil atomic.Int64  // an Instant; each approval moves it by approvalEvery
+	since  limit.Instant // since when this node has had the rate without a break
 }
+
+func (r *rate) covers(c *counter) bool { return c.rule == r.id && c.changedAt >= r.since }
 
 // NewRule returns the Rule for a rate of a limit. The record is nil if the limit has none.
 func NewRule(limitID uint64, p *decide.Params, record Record) *Rule {
 	const anyTime = 1 << 60 // the end of its window tells time zones and start days apart
-	rate := fmt.Sprintf("%d %d %d %d %d %d %t", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), record != nil)
-	return &Rule{id: ring.Hash(limit.NodeID(rate)), params: p, record: record}
+	text := fmt.Sprintf("%d %d %d %d %d %d %t", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), record != nil)
+	params := *p // a replaced rate must not keep all its policies in memory
+	return &Rule{rate: rate{id: ring.Hash(limit.NodeID(text)), params: &params}, limit: limitID, record: record}
 }
 
 // mayAsk reports whether the budget has room for another approval. A client with a full counter may use only half of what

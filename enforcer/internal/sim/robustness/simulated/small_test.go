@@ -224,11 +224,13 @@ type obedient struct {
 	pause   limit.Span
 	state   decide.State // of one limiter that has seen the admitted requests
 	retries bool
+
+	judgedFrom time.Duration
 }
 
 func (c *obedient) send() {
 	in := checkOf(c.name)
-	in.Node = c.random.IntN(len(c.nodes))
+	in.Node = c.random.IntN(3)
 	var out *openCall
 	out = c.sendAfter(0, &in, func() { c.world.At(c.world.Now().Add(c.receive(&out.answer.Verdict)), c.send) })
 }
@@ -236,7 +238,7 @@ func (c *obedient) send() {
 func (c *obedient) receive(v *request.Verdict) (wait limit.Span) {
 	params := &c.policy.Meters[0].Params
 	now := c.world.Now()
-	if v.Denied && c.retries {
+	if v.Denied && c.retries && c.Now() >= c.judgedFrom {
 		c.t.Errorf("at %v, client %d is denied again, for %v", c.Now(), c.name, v.RetryAfter.Duration())
 	}
 	c.retries = v.Denied
@@ -244,7 +246,8 @@ func (c *obedient) receive(v *request.Verdict) (wait limit.Span) {
 		c.state = params.Debit(c.state, now, 1)
 		return c.pause
 	}
-	if want := params.RetryAfter(c.state, now, 1); params.Algorithm() == decide.Bucket && v.RetryAfter > want+limit.Second {
+	want := params.RetryAfter(c.state, now, 1)
+	if params.Algorithm() == decide.Bucket && c.Now() >= c.judgedFrom && v.RetryAfter > want+limit.Second {
 		c.t.Errorf("at %v, client %d must wait for %v instead of %v", c.Now(), c.name, v.RetryAfter.Duration(), want.Duration())
 	}
 	return limit.Span(quotafields.WaitSeconds(v)) * limit.Second
@@ -438,5 +441,42 @@ func TestABurstAfterAChangeGetsOnlyWhatWasLeft(t *testing.T) {
 			}
 			p.wantBurst(algorithm+" after "+name, checkOf("new"), 3+tc.left)
 		}
+	}
+}
+
+func TestAnEditKeepsUsageThatOnlyTheOwnerKnows(t *testing.T) {
+	for _, algorithm := range []string{policy.TokenBucket, policy.SlidingWindow, policy.FixedWindow} {
+		p := newSmallPool(t, 3, rateOf(algorithm, 5, "1m"))
+		for client := range 10 {
+			p.series(checkOf(client), 1+client%2, 5*limit.Millisecond)
+		}
+		p.apply(rateOf(algorithm, 6, "1m"))
+		p.world.Run(3 * limit.Second)
+		for client := range 10 {
+			p.wantBurst(algorithm, checkOf(client), 5-client%2)
+		}
+	}
+}
+
+// A bucket that never fills up would otherwise stay too full at its new owner for ever.
+func TestANewOwnerCatchesUpWithAClientAtItsLimit(t *testing.T) {
+	for _, l := range []policy.Limit{bucketOf(5, "1m"), bucketOf(5, "6s"), bucketOf(30, "1m")} {
+		p := newSmallPool(t, 3, l)
+		for i := range 20 {
+			c := &obedient{smallPool: p, name: i, pause: limit.Millisecond, judgedFrom: 50 * time.Second}
+			p.world.At(p.world.Now().Add(p.upTo(3*limit.Second)), c.send)
+		}
+		p.world.Run(10 * limit.Second)
+		p.Start(3, robustness.Enforcer)
+		p.world.Run(100 * limit.Second)
+	}
+}
+
+func TestAskingChargesAFairShareOnce(t *testing.T) {
+	p := newSmallPool(t, 3, bucketOf(5, "1m"), rateOf(policy.FairShare, 1000, "1s"))
+	in := checkOf("a")
+	in.Limits = []int{0, 1}
+	if got := admitted(p.series(in, 6, 5*limit.Millisecond)); got != 5 {
+		t.Errorf("%d calls pass, want 5", got)
 	}
 }
