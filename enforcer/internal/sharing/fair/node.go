@@ -56,6 +56,9 @@ func (n *Node) SetRules(rules map[uint64]*Rule) map[uint64]*Capacity {
 				c.setLevel(before.Level() * c.rule.Total / before.rule.Total)
 				c.levelAt = before.levelAt
 			}
+			if before != nil && c.rule.Burst < before.rule.Burst { // the usage so far may empty the smaller total bucket
+				c.recoveredAt.Store(int64(n.tickedAt.Add(limit.Second)))
+			}
 		}
 		n.sorted = append(n.sorted, c)
 		n.capacities[id] = c
