@@ -375,9 +375,7 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 	case kindPoll:
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
 	case kindClaim:
-		p.claimed = true
-		p.epoch = e.epoch
-		p.digest = e.digest
+		n.receiveClaim(now, p, e)
 	case kindConfirm:
 		p.confirmed = p.confirmed || e.epoch == n.takeover.epoch
 		n.finishTakeover(now)

@@ -250,3 +250,15 @@ func TestAHoldGrantedAloneIsUnknownUntilItArrives(t *testing.T) {
 	p.expect("settled with 30 of 100", a.Hold, -70)
 	p.backup.begin(hold.Ask{Op: hold.Renew, Hold: hold.Slot(p.key, 1)}).expectSoon("a hold that no node has", hold.Unknown)
 }
+
+// An owner that others have wrongly declared down claims its keys again.
+func TestAnOwnerThatCountsAsDownGrantsNothing(t *testing.T) {
+	p := newTrio(t)
+	announce(changes{cutOff: []*member{p.owner}}, p.backup, p.third)
+	p.backup.mustTake(take(p.key, 1, 1))
+	request := p.owner.begin(take(p.key, 2, 1))
+	request.expectSoon("while it counts as down", hold.Waiting)
+
+	announce(changes{}, p.backup, p.third)
+	request.expectSoon("once the views agree", hold.Full)
+}

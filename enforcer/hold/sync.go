@@ -175,6 +175,9 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	if n.owns(e.id) && n.takeover.awaits(e.id) {
 		n.takeover.handedOverAt = now
 	}
+	if n.owns(e.id) { // the first notice may have been lost
+		n.depose(now, from)
+	}
 	if _, keeps := n.target(e.id); keeps && !n.minority {
 		n.send(from, appendAck(n.message[:0], e.id, e.revision))
 	}

@@ -76,10 +76,32 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 		p.claimAt = now.Add(max(resendAfter, now.Sub(t.changedAt)/4))
 		n.send(p, appendClaim(n.message[:0], t.epoch, n.digest))
 	}
+	if n.takeover.partitions != nil {
+		n.depose(now, p)
+	}
 	if p.claimed && p.digest == n.digest && p.moving == 0 {
 		p.claimed = false
 		n.send(p, appendConfirm(n.message[:0], p.epoch))
 	}
+}
+
+// depose tells a peer that counts as unreachable that others own its keys now. It may be running, and not know that.
+func (n *Node) depose(now limit.Instant, p *peer) {
+	if !p.Reachable && p.Owns && p.Revision > 0 && now >= p.claimAt {
+		p.claimAt = now.Add(resendAfter)
+		n.send(p, appendClaim(n.message[:0], 0, 0))
+	}
+}
+
+// receiveClaim notes a peer's Claim. One without an epoch and a digest comes from depose, so this node claims its keys again.
+func (n *Node) receiveClaim(now limit.Instant, p *peer, e *entry) {
+	if e.epoch == 0 && e.digest == 0 {
+		n.startTakeover(now, n.owners, true)
+		return
+	}
+	p.claimed = true
+	p.epoch = e.epoch
+	p.digest = e.digest
 }
 
 // finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline. Peers of protocol revision
