@@ -43,6 +43,7 @@ func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit
 	defer sh.Unlock()
 	place := sh.placeOf(key)
 	c := cs.current(now, r, key, place)
+	now = max(now, c.changedAt) // otherwise a bucket would lack a moment of refill for its last token
 	if now >= c.burst.endsAt {
 		c.burst = burst{endsAt: now.Add(burstTime)}
 	}

@@ -344,3 +344,12 @@ func TestParallelRequestsGetExactlyTheLimit(t *testing.T) {
 		t.Errorf("%d requests are approved, want 5", approved.Load())
 	}
 }
+
+// A goroutine can stall between reading the clock and getting the lock.
+func TestAnEarlierTimeGetsTheLastToken(t *testing.T) {
+	p := newPair(t)
+	p.owner.counters.take(p.now.Add(ms), p.rule, alice, 4, Copy{Expected: 5})
+	if verdict, _ := p.owner.counters.take(p.now, p.rule, alice, 1, Copy{Expected: 5}); verdict != Approved {
+		t.Errorf("the verdict on the fifth token is %d", verdict)
+	}
+}
