@@ -113,6 +113,11 @@ func (h *History) checkBills() (all []Violation) {
 			all = append(all, Violation{Law: Billed, Limit: a.Limit, Detail: detail})
 		}
 	}
+	for position, l := range h.Script.Limits {
+		if l.Kind == Small && l.period() > time.Minute {
+			all = append(all, h.checkVisitorsBill(position, rest)...)
+		}
+	}
 	wrong := map[int][]string{}
 	for _, m := range h.crowd {
 		if a := (&account{History: h, Limit: h.Script.Limits[m.limit], position: m.limit, calls: []*Call{m.call}}); a.IsBilled() {

@@ -100,3 +100,27 @@ func (a *account) checkDeniedVisits() string {
 	}
 	return ""
 }
+
+// checkVisitorsBill checks the sum of a long Small limit in the view, which has only the hashes of its keys. It removes these
+// rows from usage.
+func (h *History) checkVisitorsBill(position int, usage map[Payer]int64) []Violation {
+	var got, low, high int64
+	for payer, tokens := range usage {
+		if payer.Limit == LimitName(position) {
+			got += tokens
+			delete(usage, payer)
+		}
+	}
+	for _, a := range h.accounts {
+		if a.position == position {
+			want := a.bill()
+			low += int64(want.low)
+			high += int64(want.high)
+		}
+	}
+	if got >= low && got <= high {
+		return nil
+	}
+	detail := fmt.Sprintf("the visitors have %d tokens in the view, want %d to %d", got, low, high)
+	return []Violation{{Law: Billed, Limit: h.Script.Limits[position], Detail: detail}}
+}
