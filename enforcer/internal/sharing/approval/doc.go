@@ -1,5 +1,5 @@
-// Package approval is the step of approximate sharing that makes small limits precise. A node learns some milliseconds late
-// what the others have admitted, so 20 parallel requests could pass a limit of 5 at each node. Therefore a node that would admit
+// Package approval is the step of approximate sharing that makes small limits precise. Usage takes some milliseconds to
+// reach the other nodes, so 20 parallel requests could pass a limit of 5 at each node. Therefore a node that would admit
 // such a request first asks the key's owner, which decides all these questions on one counter.
 //
 // That counter is only a cache. Usage is still charged, shared, stored and billed by packages gossip and record. The owner can

@@ -14,7 +14,7 @@ const (
 
 const (
 	// A node gets one approval for a rate in each approvalEvery, and can save them for savedTime. Then it stops asking.
-	// More: a flood of clients takes more CPU. Fewer: a busy site has imprecise limits.
+	// With more approvals, a flood of clients takes more CPU. With fewer, a busy site has imprecise limits.
 	approvalEvery = limit.Millisecond
 	savedTime     = limit.Second
 

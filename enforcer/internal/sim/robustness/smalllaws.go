@@ -63,7 +63,7 @@ func (a *account) visitsByKey() (all []*visit) {
 	return all
 }
 
-// checkVisits checks that a healthy pool admits no more of a burst than a single limiter, apart from calls whose owner was late.
+// checkVisits checks that a healthy pool admits at most the limit of each burst. Calls whose owner was late come on top.
 func (a *account) checkVisits() string {
 	for _, v := range a.visitsByKey() {
 		bound := smallSize
