@@ -262,3 +262,21 @@ func TestAnOwnerThatCountsAsDownGrantsNothing(t *testing.T) {
 	announce(changes{}, p.backup, p.third)
 	request.expectSoon("once the views agree", hold.Full)
 }
+
+func TestAnOwnerThatMissedItsNoticeStopsAfterItsFirstGrant(t *testing.T) {
+	p := newTrio(t)
+	notices := p.world.Withhold(t, p.owner.receives(hold.KindClaim))
+	announce(changes{cutOff: []*member{p.owner}}, p.backup, p.third)
+	p.world.Run(moment)
+	notices.Stop()
+	p.owner.mustTake(take(p.key, 1, 3))
+	p.world.Run(moment)
+	request := p.owner.begin(take(p.key, 2, 3))
+	request.expectSoon("after its first grant", hold.Waiting)
+
+	announce(changes{}, p.backup, p.third)
+	request.expectSoon("once the views agree", hold.Done)
+	notices.Deliver()
+	p.world.Run(moment)
+	p.owner.begin(take(p.key, 3, 3)).expectSoon("after the late notices", hold.Done)
+}

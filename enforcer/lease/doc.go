@@ -41,6 +41,7 @@
 // Exceptions, in which more may be admitted:
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
 //   - The owner is cut off: it grants for about 350 ms more, until package gossip notices it.
+//   - Others wrongly declare the owner down: it grants until their notice arrives, see depose.
 //   - A node cannot reach the owner: it decides standalone, as OnUnreachable says. The owner
 //     charges these tokens later, but at most those that are left. The same happens while the
 //     owner does not know the count, see unknown.go.
@@ -80,7 +81,7 @@
 //	from            to       when
 //	foreign         awaited  a new view of the pool makes this node the owner
 //	awaited         owned    every reachable node has confirmed, or a second passes without a Handover
-//	owned           awaited  this node was paused, so another one may have taken over
+//	owned           awaited  this node was paused, or learns that it counts as down, so another one may have taken over
 //	awaited, owned  leaving  a new view names another owner
 //	foreign         leaving  the old owner is gone, this node was its backup, and a third node is
 //	                         the new owner; or a Handover arrived that belongs to another node

@@ -295,8 +295,8 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 // receiveEntries handles each message in a peer's frame. It returns true if the frame needs an acknowledgement, because it
 // carries a ledger.
 func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) (acknowledge bool) {
-	v := n.view.Load()
 	for i := range f.entries {
+		v := n.view.Load() // a Claim can change it
 		e := &f.entries[i]
 		switch e.kind {
 		case kindAsk, kindRecordedAsk, kindLongAsk:
@@ -309,6 +309,9 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 		case kindCopy, kindHandover:
 			acknowledge = true
 			n.receiveLedger(now, v, p, f.seq, e)
+			if partition := ring.Partition(e.id.Key); e.kind == kindCopy && v.owned.Has(partition) {
+				n.depose(now, p, partition, out) // the first notice may have been lost
+			}
 		case kindConfirm:
 			n.takeover.receiveConfirm(now, p, e)
 		case kindClaim:

@@ -420,3 +420,39 @@ func TestANewSeedNeedsNoTakeover(t *testing.T) {
 	p.world.Run(0)
 	p.expectLedger("with the new seed", p.owner, 100, 0)
 }
+
+// declareOwnerDown gives the other two nodes a view in which the owner is unreachable. It keeps running, with its old view.
+func (p *trio) declareOwnerDown() {
+	p.owner.side++
+	p.backup.updateView()
+	p.third.updateView()
+	p.owner.side--
+	p.world.Run(2 * moment)
+}
+
+func TestAnOwnerThatCountsAsDownGrantsNothing(t *testing.T) {
+	p := newTrio(t, quota(100))
+	notices := p.world.Capture(t, p.owner.receives(lease.KindClaim))
+	p.declareOwnerDown()
+	p.expectOwns("while it counts as down", p.owner, false)
+	p.expectOutcome(p.backup, 70, lease.Admitted)
+
+	p.sendViews()
+	p.world.Run(2 * moment)
+	p.expectLedger("once the views agree", p.owner, 30, 0)
+	notices.Deliver()
+	p.world.Run(2 * moment)
+	p.expectLedger("after repeated notices", p.owner, 30, 0)
+	p.expectOutcome(p.owner, 30, lease.Admitted)
+}
+
+func TestAnOwnerThatMissedItsNoticeStopsAtItsFirstCopy(t *testing.T) {
+	p := newTrio(t, quota(100))
+	notices := p.world.Withhold(t, p.owner.receives(lease.KindClaim))
+	p.declareOwnerDown()
+	p.expectOwns("without a notice", p.owner, true)
+
+	notices.Stop()
+	p.expectOutcome(p.owner, 1, lease.Admitted)
+	p.expectOwns("after its first grant", p.owner, false)
+}
