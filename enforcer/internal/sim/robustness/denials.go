@@ -105,12 +105,12 @@ func (l Limit) isShortGossip() bool { return l.isRate() && l.Sharing == "" && !l
 // of the limit, and whether the client has asked that side for more.
 func (a *account) exceedsShareOfMinority(c *Call) bool {
 	return a.anyEvent(c.Interval, func(e *Event) bool {
-		inMinority := e.Kind == Split && e.affects(c.Node) && 2*len(e.Nodes) <= e.Before
-		if !inMinority || !(Interval{e.From + prediction, e.To}).contains(c.To) {
+		enforcers, until := e.minority()
+		if enforcers == 0 || !e.affects(c.Node) || !(Interval{e.From + prediction, until}).contains(c.To) {
 			return false
 		}
 		recent := Interval{max(e.From, c.To-a.period()), c.To}
-		share := a.refill(e, recent.length()) * float64(len(e.Nodes)) / a.nodesIn(recent)
+		share := a.refill(e, recent.length()) * float64(enforcers) / a.nodesIn(recent)
 		asked := 0
 		for _, other := range c.client.calls {
 			if other.Op != Settle && e.affects(other.Node) && recent.contains(other.To) {
@@ -121,13 +121,28 @@ func (a *account) exceedsShareOfMinority(c *Call) bool {
 	})
 }
 
+// minority returns how many enforcers an event leaves in a minority, and until when. To those that return first after a
+// restart, the missing ones look like the other side of a split.
+func (e *Event) minority() (enforcers int, until time.Duration) {
+	switch half := e.Before / 2; {
+	case e.Kind == Split && len(e.Nodes) <= half:
+		return len(e.Nodes), e.To
+	case e.Kind == Restart && half*e.Gap > int(prediction.Milliseconds()):
+		return half, e.From + time.Duration(e.Millis+half*e.Gap)*time.Millisecond
+	}
+	return 0, 0
+}
+
 // withoutSplits returns the denied calls of a client that no split explains.
 func (h *History) withoutSplits(c *client, denied []*Call) []*Call {
 	if !slices.ContainsFunc(c.limits, func(i int) bool { return h.Script.Limits[i].isShortGossip() }) {
 		return denied
 	}
 	for _, e := range h.Events {
-		rest := slices.DeleteFunc(slices.Clone(denied), func(call *Call) bool { return e.Kind == Split && e.effect().overlaps(call.Interval) })
+		if enforcers, _ := e.minority(); enforcers == 0 {
+			continue
+		}
+		rest := slices.DeleteFunc(slices.Clone(denied), func(call *Call) bool { return e.effect().overlaps(call.Interval) })
 		calls := len(denied) - len(rest)
 		if h.excuses(splitRepaid, calls > 0 && time.Duration(calls)*c.every <= splitDenials) {
 			denied = rest
