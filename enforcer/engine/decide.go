@@ -257,6 +257,8 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 				r.unavailable = true
 				r.reading.RetryAfter = retryWithoutTable
 			}
+		case ruleset.MissedTurn:
+			allowed = allowed && m.Quota.Shadow
 		case ruleset.Unlimited:
 			r.reading.Remaining = limit.MaxAmount
 			r.admits = true
@@ -328,9 +330,9 @@ func (s *scratch) applyRefusal(i int) {
 	if r.kind == ruleset.InFlight {
 		r.tokens = 1
 	}
-	r.kind = ruleset.Banned
+	r.kind = ruleset.MissedTurn
 	r.rule = nil
-	r.banLeft = s.refusals[at].retryAfter
+	r.reading.RetryAfter = s.refusals[at].retryAfter
 }
 
 // EndTurn takes a request out of all queues when its caller gives up on it before a decision. end says why the wait ended.

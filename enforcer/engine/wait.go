@@ -10,15 +10,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
 
-// This file leads a request through the queues of its limits. Package queueing describes the whole mechanism.
+// This file leads a request through the queues of its limits. Package queueing has its states and their transitions.
 //
-// A request first waits for the token buckets that each node counts itself, in a line at this node. Then it makes a stop
-// at the owner of each other limit with a queue. At each stop it waits for its slot or tokens, which the owner then keeps
-// for it. All requests make their stops in the same order, so no two can block each other. Limits of one client come
-// first, so that a client over its own limit keeps nothing of a capacity.
-//
-// A request makes no stop for tokens until a bucket has denied it. If it finds that out late, it gives up all that it has,
-// and begins again.
+// A request makes no stop for tokens until a bucket has denied it. If it finds that out late, it begins again.
 
 // queues lets the requests of a node wait. It is safe for concurrent use.
 type queues struct {
@@ -69,10 +63,19 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 // request without queueing. It must call gather again first, so that a limit whose queue refused the request denies it.
 func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
-	if turn.Stage == queueing.Refused {
+	var outcome outcome
+	switch turn.Stage {
+	case queueing.Arriving, queueing.AtStops: // its other limits may have run out while it waited
+		outcome = q.awaitOtherLimits(now, s, w)
+		if outcome == outcomeAdmitted {
+			turn.Stage = queueing.AtStops
+			outcome = q.awaitStops(now, s, w)
+		}
+	case queueing.Passed:
+		outcome = q.checkPlan(now, s, w)
+	case queueing.Refused:
 		return outcomeDenied
 	}
-	outcome := q.await(now, s, w)
 	switch outcome {
 	case outcomeAdmitted:
 		turn.Stage = queueing.Passed
@@ -83,25 +86,15 @@ func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	return outcome
 }
 
-func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
-	turn := s.turn
-	mayWait := holdWaiter(w) != nil
-	if turn.Stage == queueing.Arriving && mayWait && q.hasPlace(s) {
-		if outcome := q.checkLimits(now, s, w); outcome != outcomeAdmitted {
-			return outcome
-		}
-		if outcome := q.awaitHere(now, s, w); outcome != outcomeAdmitted {
-			return outcome
-		}
+// awaitOtherLimits handles the limits at which a request makes no stop. The outcome is admitted if none of them is in its way.
+func (q *queues) awaitOtherLimits(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	if holdWaiter(w) == nil || !q.hasPlace(s) {
+		return outcomeAdmitted // the decision checks them
 	}
-	q.planStops(s)
-	if !followsPlan(s) {
-		return q.beginAgain(now, s, w)
+	if outcome := q.checkLimits(now, s, w); outcome != outcomeAdmitted {
+		return outcome
 	}
-	if turn.Stage == queueing.Passed {
-		return outcomeAdmitted
-	}
-	return q.awaitStops(now, s, w)
+	return q.awaitHere(now, s, w)
 }
 
 // hasPlace reports whether any of a request's limits has a queue in which the request may wait.

@@ -23,11 +23,11 @@ func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
 // askOfStop returns the operation and the IDs of a waiting request's message to an owner. At its last stop, the request takes
 // the slot or tokens at once. At earlier stops it only waits for its turn, and takes them later.
 func askOfStop(stop *queueing.Stop) hold.Ask {
-	a := hold.Ask{Op: hold.Count, Hold: hold.ID(stop.Hold)}
+	a := hold.Ask{Op: hold.Keep, Hold: hold.ID(stop.Hold)}
 	switch {
 	case stop.ForSlot && stop.IsLast:
 		a.Op = hold.Take
-	case !stop.ForSlot && (stop.IsLast || stop.HadTurn):
+	case !stop.ForSlot && (stop.IsLast || stop.HadTurn()):
 		a.Op = hold.Reserve
 	}
 	a.Number = askNumber(a.Op, a.Hold)
@@ -77,7 +77,7 @@ func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
 	defer b.holds.close()
 	a := askOfStop(stop)
 	result := hold.Done // the answer may be on its way
-	if stop.PushedOut {
+	if stop.State == queueing.PushedOut {
 		result = hold.PushedOut
 	}
 	b.holds.Cancel(now, a, result, askNumber(hold.Settle, a.Hold))

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
@@ -11,81 +10,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// planStops works out at which of its limits a request must queue at the owner, and saves that list in s.stopPlan. All
-// requests use the same order, so no two can block each other. It marks the matches whose tokens come from such a queue, so
-// that their backend does not charge them again.
-func (q *queues) planStops(s *scratch) {
-	s.stopPlan = s.stopPlan[:0]
-	for i, r := range s.counters {
-		r.fromQueue = false
-		if q.placeOf(s, i) == atOwner && (r.kind == ruleset.InFlight || s.turn.StopsForTokens) {
-			s.stopPlan = append(s.stopPlan, i)
-		}
-	}
-	slices.SortFunc(s.stopPlan, func(i, j int) int {
-		a, b := &s.matched[i], &s.matched[j]
-		return cmp.Or(cmp.Compare(rankOf(s, i), rankOf(s, j)), cmp.Compare(a.Limit, b.Limit), cmp.Compare(a.Key.Hi, b.Key.Hi))
-	})
-	if len(s.stopPlan) > 1 && !q.backends.holds.AllKeep() {
-		s.stopPlan = append(s.stopPlan[:0], onlyStop(s))
-	}
-	for _, i := range s.stopPlan {
-		s.results[i].fromQueue = s.results[i].kind == ruleset.Exact
-	}
-}
-
-// onlyStop returns the index of the one match at which a request may queue while the pool has nodes of an earlier release.
-// Those nodes cannot set anything aside while a request waits elsewhere. It prefers the limit that was last found full, and
-// otherwise takes the last one at which the request would have queued.
-func onlyStop(s *scratch) int {
-	for _, i := range s.stopPlan {
-		if s.matched[i].Limit == s.turn.FullLimit {
-			return i
-		}
-	}
-	return s.stopPlan[len(s.stopPlan)-1]
-}
-
-// rankOf returns the sort key for the stop of match i. Limits of one client come before those that all clients share. Within
-// each, tokens come before slots, because a slot that is set aside sits idle, and tokens lose nothing.
-func rankOf(s *scratch, i int) (rank int) {
-	meter := s.meterOf(&s.matched[i])
-	if meter.ForAll {
-		rank += 2
-	}
-	if meter.InFlight {
-		rank++
-	}
-	return rank
-}
-
-// stopAt describes one of a request's waits at an owner: for which client, whether for a slot, and whether it is the last
-// wait. position is the index among the queues that the request must pass. The caller must set Stop.Hold.
-func stopAt(s *scratch, position int) queueing.Stop {
-	m := &s.matched[s.stopPlan[position]]
-	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
-	return queueing.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
-}
-
-// followsPlan reports whether the queues in which a request has waited so far still agree with those that it must pass now.
-// They can differ if its limits have changed during the wait.
-func followsPlan(s *scratch) bool {
-	made := s.turn.Stops
-	if len(made) > len(s.stopPlan) || s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan) {
-		return false
-	}
-	for position, stop := range made {
-		planned := stopAt(s, position)
-		if stop.Client != planned.Client || stop.ForSlot != planned.ForSlot || stop.IsLast != planned.IsLast {
-			return false
-		}
-	}
-	return true
-}
+// This file has the stage queueing.AtStops.
 
 // awaitStops makes a request wait in each owner's queue that it must pass, one after another, and then collects the tokens set
 // aside for it. The outcome is admitted if all of that succeeded, pending while the request waits, and otherwise denied.
 func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	if outcome := q.checkPlan(now, s, w); outcome != outcomeAdmitted {
+		return outcome
+	}
 	for position := range s.stopPlan {
 		if position == len(s.turn.Stops) && !q.arrive(now, s, w) {
 			return outcomeDenied
@@ -120,7 +52,7 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 	turn := s.turn
 	i := s.stopPlan[position]
 	stop := &turn.Stops[position]
-	if stop.HadTurn {
+	if stop.HadTurn() {
 		return outcomeAdmitted
 	}
 	switch q.backends.askAtStop(now, s, i, stop, max(1, turn.Left(now)), w) {
@@ -131,13 +63,16 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 			q.refuse(now, s, i, queueing.TimedOut)
 			break
 		}
-		stop.HadTurn = true
+		stop.State = queueing.Kept
+		if stop.IsLast {
+			stop.State = queueing.Taken
+		}
 		q.table.Depart(now, turn, queueing.Served)
 		return outcomeAdmitted
 	case hold.Queued:
 		q.refuse(now, s, i, queueing.TimedOut)
 	case hold.PushedOut:
-		stop.PushedOut = true
+		stop.State = queueing.PushedOut
 		q.refuse(now, s, i, queueing.Full)
 	case hold.NoAnswer: // onUnreachable decides
 		q.table.Depart(now, turn, queueing.TimedOut)
@@ -164,19 +99,19 @@ func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) o
 	outcome := outcomeAdmitted
 	for position, i := range s.stopPlan {
 		stop := &s.turn.Stops[position]
-		if stop.ForSlot || stop.IsLast || stop.Charged {
+		if stop.ForSlot || stop.State == queueing.Taken {
 			continue
 		}
 		if s.matched[i].Cost == 0 {
 			q.backends.leaveStop(now, stop)
-			stop.Charged = true
+			stop.State = queueing.Taken
 			continue
 		}
 		switch q.backends.askAtStop(now, s, i, stop, 0, w) {
 		case hold.Waiting:
 			outcome = outcomePending
 		case hold.Done:
-			stop.Charged = true
+			stop.State = queueing.Taken
 		case hold.NoAnswer:
 			return outcomeDenied
 		default: // the owner has changed

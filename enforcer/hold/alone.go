@@ -36,7 +36,7 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
-	if r := n.holds[a.Hold]; a.Op == Count || r != nil && r.open() {
+	if r := n.holds[a.Hold]; a.Op == Count || a.Op == Keep || r != nil && r.open() {
 		return true
 	}
 	if !n.mayGrant(now, &a) {

@@ -16,6 +16,7 @@ const (
 	Renew                 // let a hold end after Timeout from now, but not earlier than before
 	Take                  // take a slot if fewer than Most are in use
 	Count                 // report whether fewer than Most are in use
+	Keep                  // wait for a slot or for tokens, which the owner then keeps for a Take or Reserve with the same ID
 )
 
 // Ask is an operation on one hold, which the hold's owner performs. The Number identifies the Ask, so that repeating it
@@ -26,11 +27,11 @@ type Ask struct {
 	Number  uint64       // above 1; random, or derived from what the caller does
 	Cost    limit.Amount // of a Settle
 	Timeout limit.Span   // of a Reserve, Renew or Take
-	Most    limit.Amount // slots, for a Take or Count; with 0 none can be free, so the Ask only learns InUse
+	Most    limit.Amount // slots, for a Take, Keep or Count; with 0 none can be free, so the Ask only learns InUse
 	Parts   []Part       // at most MaxParts
 	Terms   Terms        // of a Reserve
 
-	// Wait is how long a Take, Count or Reserve may wait in the queue of its limit, see the package comment. The first half
+	// Wait is how long a Take, Keep or Reserve may wait in the queue of its limit, see the package comment. The first half
 	// of Hold must be that of the counter, and the second half random.
 	Wait limit.Span
 
@@ -124,6 +125,9 @@ func (s *asks) relist(a *pendingAsk) {
 // then NoAnswer or Queued, but the node goes on asking.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	a.Parts = a.Terms.cutMarks(a.Parts) // from the deprecated functions
+	if a.Op == Count && a.Wait > 0 {    // as release 0.5 has spelled it
+		a.Op = Keep
+	}
 	n.lastAsk = now
 	pending := n.asks.byNumber[a.Number]
 	if pending == nil {

@@ -33,7 +33,7 @@ import (
 //
 // Some options travel in fields that their operation does not use, where earlier releases ignore them. In a Settle, a
 // timeout above 0 means KeepEstimate. In a Settle or Renew, "most" above 0 means WithoutMemory. In a Take, the cost is the
-// time of CouldWait.
+// time of CouldWait. A Keep travels as a Wait with the operation Count.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
@@ -143,6 +143,9 @@ func (r *reader) ask(waits bool) Ask {
 	if !waits {
 		return a
 	}
+	if a.Op == Count {
+		a.Op = Keep
+	}
 	a.round = r.revision()
 	a.age = r.span()
 	a.Wait = limit.Forever // the asker ends the wait of a Take, so the owner only needs to know that there is one
@@ -229,6 +232,7 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 
 func appendAsk(b []byte, a *Ask, waits bool) []byte {
 	k := kindAsk
+	op := a.Op
 	cost := uint64(a.Cost)
 	timeout := millis(a.Timeout)
 	most := uint64(a.Most)
@@ -241,12 +245,15 @@ func appendAsk(b []byte, a *Ask, waits bool) []byte {
 	if a.couldWait > 0 {
 		cost = millis(a.couldWait)
 	}
+	if op == Keep {
+		op = Count
+	}
 	if waits {
 		k = kindWait
 	}
 	b = wire.AppendKey(append(b, byte(k)), limit.Key(a.Hold))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
-	b = binary.AppendUvarint(append(b, byte(a.Op)), cost)
+	b = binary.AppendUvarint(append(b, byte(op)), cost)
 	b = binary.AppendUvarint(b, timeout)
 	b = appendParts(binary.AppendUvarint(b, most), a.Parts, a.Terms)
 	if waits {

@@ -46,9 +46,9 @@
 //
 //	Take     for a slot
 //	Reserve  for tokens, which the owner takes from its Buckets; the short hold lets a Settle refund them
-//	Count    for either; the owner keeps them for a later Take or Reserve with the same ID
+//	Keep     for either; the owner keeps them for a later Take or Reserve with the same ID
 //
-// A request uses Count if it still has to wait at another limit. Kept tokens are not charged yet, and no refill replaces
+// A request uses Keep if it still has to wait at another limit. Kept tokens are not charged yet, and no refill replaces
 // them. So the rate holds when the requests pass, however long they are held up. These are the messages:
 //
 //	Wait    any node to the owner  an Ask that may wait

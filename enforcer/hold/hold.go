@@ -99,7 +99,7 @@ type Node struct {
 	apartAt   limit.Instant // when this node was last without peers, or without some of them
 	hadGuests bool          // in any view
 
-	hasOlderPeer atomic.Bool // a reachable peer is too old to let a Count or Reserve wait
+	hasOlderPeer atomic.Bool // a reachable peer is too old to let a Keep or Reserve wait
 
 	takeover takeover
 	watchdog pool.Watchdog

@@ -19,6 +19,8 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	switch {
 	case n.concernsQueue(a):
 		return n.applyInQueue(now, a, from)
+	case a.Op == Keep: // without a Part, it names no queue
+		return Full
 	case a.Op == Reserve && (r == nil || r.endedBy == unknown):
 		return n.grant(now, a, from)
 	case a.Op == Count || a.Op == Take && r == nil:

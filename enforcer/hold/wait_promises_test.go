@@ -144,7 +144,7 @@ func TestAFullQueueTellsTheFloodThatItLostAPlace(t *testing.T) {
 	oldest.expectSoon("the flood", hold.PushedOut)
 }
 
-// After a Count, the owner keeps the slot for a later Take with the same ID.
+// After a Keep, the owner has the slot for a later Take with the same ID. A Count that may wait is a Keep.
 func TestACountKeepsItsSlotForALateTake(t *testing.T) {
 	p := newBusyTrio(t)
 	count := waitForSlot(p.key, 1)
@@ -205,9 +205,9 @@ func TestARepeatedReserveTakesItsTokensOnce(t *testing.T) {
 // Kept tokens are not charged yet, and no refill replaces them. So the rate holds however long a request is held up.
 func TestNoRefillReplacesKeptTokens(t *testing.T) {
 	p, level := newBucketTrio(t, sec)
-	p.third.begin(p.waitForTokens(hold.Count, 1, 10)).expectSoon("the Count", hold.Done)
+	p.third.begin(p.waitForTokens(hold.Keep, 1, 10)).expectSoon("the Keep", hold.Done)
 	if got := level(); got != 10 {
-		t.Errorf("the bucket has %d tokens after the Count, want all 10", got)
+		t.Errorf("the bucket has %d tokens after the Keep, want all 10", got)
 	}
 	late := p.world.Withhold(t, p.third.sends(hold.KindWait))
 	first := p.third.begin(p.waitForTokens(hold.Reserve, 1, 10))

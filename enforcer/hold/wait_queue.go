@@ -132,14 +132,14 @@ func (n *Node) concernsQueue(a *Ask) bool {
 	switch a.Op {
 	case Take:
 		return a.Wait > 0 || n.byHold[a.Hold] != nil
-	case Count:
-		return a.Wait > 0
+	case Keep:
+		return true
 	default:
 		return a.Op == Reserve && a.Terms.fromQueue
 	}
 }
 
-// ForTokens returns a copy of a Count or Reserve that wants the tokens of a client from the queue of its limit.
+// ForTokens returns a copy of a Keep or Reserve that wants the tokens of a client from the queue of its limit.
 func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 	marked := *a
 	marked.Timeout = refundTime
@@ -178,7 +178,7 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 		return n.enqueue(now, q, a, from)
 	case e == nil:
 		return n.serve(now, q, a, from, now)
-	case e.status == kept && a.Op == Count: // repeated
+	case e.status == kept && a.Op == Keep: // repeated
 		return Done
 	case e.status == kept:
 		n.dequeue(e)
@@ -198,7 +198,7 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	return n.serve(now, q, a, from, e.joinedAt)
 }
 
-// serve grants an Ask its slot or tokens, or for a Count sets them aside. If they are not available, the Ask goes to its
+// serve grants an Ask its slot or tokens, or for a Keep sets them aside. If they are not available, the Ask goes to its
 // client's line. That can happen even after its turn has come: the limit may have shrunk, or a node may have granted slots
 // alone. from is the asker's node number, and since is when the Ask began to wait at this node.
 func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
@@ -206,7 +206,7 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limi
 	amount := q.amountOf(a)
 	switch {
 	case n.timeUntil(now, q, client, amount) > 0:
-	case a.Op == Count:
+	case a.Op == Keep:
 		e := n.newQueued(now, q, a, from)
 		n.setStatus(e, kept)
 		q.keeping = append(q.keeping, e)

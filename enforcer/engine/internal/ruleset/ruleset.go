@@ -64,6 +64,7 @@ const (
 	Banned                    // denied without a counter
 	Unlimited                 // admitted without a counter
 	RefusedRefund             // denied, because its limit refuses the negative cost
+	MissedTurn                // denied, because its queue has turned the request away
 
 	Backends = InStore + 1 // their number
 )

@@ -5,6 +5,32 @@
 //   - This package has what they are made of. A queue has a Line for each client, and with algorithm FairShare an Order
 //     among them. The Table has the requests that wait at one node, and a Turn is the state of one of them.
 //
+// # The states of a request
+//
+// A request first waits for the token buckets that each node counts itself, in a line at its node. Then it makes a stop at
+// the owner of each other limit with a queue. All requests make their stops in the same order, so no two can block each
+// other. Each attempt to decide a request continues from its Stage:
+//
+//	stage     the request
+//	Arriving  has nothing at any owner; it checks whether waiting can help, and may stand in a line at its node
+//	AtStops   waits at one owner, while the owners before it keep its slots and tokens
+//	Passed    has had all its turns, and is decided like any other request
+//	Refused   is decided without waiting; a limit at which it has missed its turn denies it
+//
+//	from             to        when
+//	Arriving         AtStops   no limit without a queue denies it, and the buckets of its node have its tokens
+//	AtStops          Passed    it has had its turn at each stop, and has collected the kept tokens
+//	AtStops, Passed  Arriving  its stops have changed, or another request was faster; it gives up all that it has
+//	any              Refused   waiting cannot help, its time is over, it has no place, or its caller has left
+//
+// Each Stop has a state too:
+//
+//	from    to         when
+//	InLine  Kept       its turn has come, and another stop follows
+//	InLine  Taken      its turn has come at the last stop
+//	Kept    Taken      all stops have had their turns; a kept slot is collected later, by the decision
+//	InLine  PushedOut  the queue has no place for it
+//
 // # The order
 //
 // A free slot goes to the waiting client that comes first by these rules:

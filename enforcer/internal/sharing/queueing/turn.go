@@ -5,7 +5,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // Waiter is woken when its request should be decided again. Wake must not block, and must not call the Table.
 type Waiter interface{ Wake() }
 
-// Turn is what one request remembers while it waits, see package wait. Only the goroutine that decides the request may use it.
+// Turn is what one request remembers while it waits. Only the goroutine that decides the request may use it.
 type Turn struct {
 	// Began is when the request arrived, and MaxWait how long its caller lets it wait from then on.
 	Began   limit.Instant
@@ -28,28 +28,40 @@ type Turn struct {
 	sleeper
 }
 
-// Stage is how far a request has come.
+// Stage is how far a request has come. The package comment has the transitions.
 type Stage uint8
 
 // The stages.
 const (
-	Arriving Stage = iota // it may have to wait
-	Passed                // it has had its turn at all limits, and is being decided
-	Refused               // waiting cannot help it any more
+	Arriving Stage = iota
+	AtStops
+	Passed
+	Refused
 )
 
 // Stop is a request in the queue at the owner of a counter.
 type Stop struct {
 	Client limit.Key
 	Hold   limit.Key
+	State  StopState
 
 	ForSlot bool // otherwise it is for tokens
 	IsLast  bool // so the request takes at once what it gets
-
-	HadTurn   bool
-	Charged   bool // the tokens that were kept for it
-	PushedOut bool
 }
+
+// StopState is what a request has at one Stop. The package comment has the transitions.
+type StopState uint8
+
+// The states of a Stop.
+const (
+	InLine StopState = iota
+	Kept
+	Taken
+	PushedOut
+)
+
+// HadTurn reports whether the request has got what it waited for.
+func (s *Stop) HadTurn() bool { return s.State == Kept || s.State == Taken }
 
 // seat is the room that a request takes in the queue of a limit.
 type seat struct {
