@@ -117,6 +117,12 @@ func (e *Engine) Report() Report {
 		u.Active += int64(counters)
 		r.Usage[id] = u
 	}
+	for id, n := range e.holds.LeftUnanswered() {
+		if s, waits := r.Queues[id]; waits {
+			s.Ended[queueing.Left] += n
+			r.Queues[id] = s
+		}
+	}
 	for id, n := range e.refunds.All() {
 		r.Refunds[id] = Refunds(n)
 	}

@@ -175,7 +175,7 @@ func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
 	if s.questions != nil {
 		s.questions.Cancel(now)
 	}
-	q.leaveStops(now, s.turn, queueing.Served)
+	q.leaveStops(now, s.turn, queueing.Withdrawn)
 	s.turn.Stage = queueing.Arriving
 	s.slotsReturned = true
 }

@@ -71,11 +71,14 @@ func (e *Engine) AwaitsPlace(t *queueing.Turn) bool {
 }
 
 // leaveStop cancels a request's wait at one owner. That frees its place in the queue, or the slot or tokens that it has been
-// given.
-func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
+// given. end says why.
+func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop, end queueing.End) {
 	b.holds.Lock()
 	defer b.holds.close()
 	a := askOfStop(stop)
+	if end == queueing.Withdrawn {
+		a.Remark = hold.Withdrawn
+	}
 	result := hold.Done // the answer may be on its way
 	if stop.State == queueing.PushedOut {
 		result = hold.PushedOut

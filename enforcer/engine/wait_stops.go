@@ -103,7 +103,7 @@ func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) o
 			continue
 		}
 		if s.matched[i].Cost == 0 {
-			q.backends.leaveStop(now, stop)
+			q.backends.leaveStop(now, stop, queueing.Withdrawn)
 			stop.State = queueing.Taken
 			continue
 		}
@@ -126,7 +126,7 @@ func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) o
 func (q *queues) stopAsking(now limit.Instant, turn *queueing.Turn) {
 	for i := range turn.Stops {
 		if stop := &turn.Stops[i]; !stop.ForSlot {
-			q.backends.leaveStop(now, stop)
+			q.backends.leaveStop(now, stop, queueing.TimedOut)
 		}
 	}
 	turn.Stops = slices.DeleteFunc(turn.Stops, func(stop queueing.Stop) bool { return !stop.ForSlot })
@@ -136,7 +136,7 @@ func (q *queues) stopAsking(now limit.Instant, turn *queueing.Turn) {
 func (q *queues) leaveStops(now limit.Instant, turn *queueing.Turn, end queueing.End) {
 	q.table.Depart(now, turn, end)
 	for i := range turn.Stops {
-		q.backends.leaveStop(now, &turn.Stops[i])
+		q.backends.leaveStop(now, &turn.Stops[i], end)
 	}
 	turn.Stops = nil
 }

@@ -30,6 +30,7 @@ type Ask struct {
 	Most    limit.Amount // slots, for a Take, Keep or Count; with 0 none can be free, so the Ask only learns InUse
 	Parts   []Part       // at most MaxParts
 	Terms   Terms        // of a Reserve
+	Remark  Remark
 
 	// Wait is how long a Take, Keep or Reserve may wait in the queue of its limit, see the package comment. The first half
 	// of Hold must be that of the counter, and the second half random.
@@ -188,14 +189,14 @@ func (n *Node) Drop(number uint64) {
 // hold, even after Full: the owner may have granted the slot to a repeated frame.
 //
 // Pass as result what Do returned for take, or Done if any earlier call returned Done. number is the Ask.Number for the
-// Settle.
+// Settle, which also gets the Remark of take.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
 	asked := n.asks.byNumber[take.Number]
 	n.Drop(take.Number)
 	if asked == nil && result != Done && n.holds[take.Hold] == nil {
 		return
 	}
-	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
+	settle := Ask{Op: Settle, Hold: take.Hold, Number: number, Remark: take.Remark}
 	if (result == Full || result == PushedOut) && (asked == nil || asked.sends <= 1) {
 		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no hold
 	}
@@ -271,6 +272,9 @@ func (n *Node) sendAsks(now limit.Instant) {
 			a.sends++
 			p.asks++
 			p.backoff.Sent(now)
+			if p.Revision < loadRevision {
+				a.Remark = 0
+			}
 			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
 		}
 	}

@@ -38,10 +38,12 @@ import (
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
 // and the last four entries and the result PushedOut only to those of waitRevision. A Wait that is no Take needs keepRevision.
+// A Remark needs loadRevision.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
 
+	opBits     = 4 // the higher bits of the operation are the Remark
 	headerSize = 1 + 8 + 4
 	maxMillis  = uint64(maxTimeout / limit.Millisecond)
 )
@@ -127,7 +129,9 @@ func (r *reader) parts() ([]Part, Terms) {
 func (r *reader) ask(waits bool) Ask {
 	a := Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost()}
 	a.Parts, a.Terms = r.parts()
-	r.Require(a.Number > expired && a.Op >= Reserve && a.Op <= Count)
+	a.Remark = Remark(a.Op >> opBits)
+	a.Op &= 1<<opBits - 1
+	r.Require(a.Number > expired && a.Op >= Reserve && a.Op <= Count && a.Remark <= lastRemark)
 	if a.Op == Settle {
 		a.keepsEstimate = a.Timeout > 0
 		a.Timeout = 0
@@ -253,7 +257,7 @@ func appendAsk(b []byte, a *Ask, waits bool) []byte {
 	}
 	b = wire.AppendKey(append(b, byte(k)), limit.Key(a.Hold))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
-	b = binary.AppendUvarint(append(b, byte(op)), cost)
+	b = binary.AppendUvarint(append(b, byte(op)|byte(a.Remark)<<opBits), cost)
 	b = binary.AppendUvarint(b, timeout)
 	b = appendParts(binary.AppendUvarint(b, most), a.Parts, a.Terms)
 	if waits {

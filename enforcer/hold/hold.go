@@ -143,6 +143,7 @@ func New(o Options) *Node {
 		incarnation: o.Life, maxHolds: o.MaxHolds, memory: o.Room.NewTable(), keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, searches: searches{},
 		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
 	}
+	n.unanswered = map[uint64]uint64{}
 	n.forget()
 	return n
 }

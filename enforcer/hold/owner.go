@@ -14,7 +14,7 @@ import (
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	r := n.holds[a.Hold]
 	if a.Op == Settle || r != nil {
-		n.giveUp(a.Hold)
+		n.giveUp(now, a)
 	}
 	switch {
 	case n.concernsQueue(a):

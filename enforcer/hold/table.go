@@ -52,6 +52,8 @@ type hold struct {
 
 	// renewedBy is the number of the Renew that made this revision, or 0. A Put does not carry it.
 	renewedBy uint64
+
+	waited *queued // nil unless it is an open slot that has had its turn in a queue of this node
 }
 
 // Special values of hold.endedBy, which otherwise is the number of the Ask that ended the hold.
@@ -130,6 +132,7 @@ func (n *Node) store(next *hold, from int32) *hold {
 		n.occupy(r)
 		n.count(r, 1)
 	} else {
+		r.waited = nil
 		n.ended = append(n.ended, r)
 	}
 	n.noteChange(r.id)
@@ -192,6 +195,7 @@ func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
 	if a.keepsEstimate && !r.slot {
 		r.parts = nil // nothing to correct
 	}
+	n.noteSettledSlot(now, r, a.Remark)
 	n.end(now, r, a.Cost, a.Number)
 }
 

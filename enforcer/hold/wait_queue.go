@@ -33,8 +33,9 @@ type queue struct {
 	QueueRule
 	limit    uint64
 	lines    *queueing.Lines[*queued]
-	supplies map[limit.Key]*supply // by counter
-	keeping  []*queued             // with the status kept; some have left since
+	crowds   *queueing.Lines[*queued] // see joinLine
+	supplies map[limit.Key]*supply    // by counter
+	keeping  []*queued                // with the status kept; some have left since
 
 	// Only if the clients share a capacity.
 	order    *queueing.Order
@@ -46,14 +47,17 @@ type queue struct {
 
 // queued is an Ask in a queue.
 type queued struct {
-	place  queueing.Place[*queued]
-	supply *supply
-	ask    Ask
-	asker  int32
-	round  uint32 // the highest Ask.round seen while it was in line
-	status status
+	place   queueing.Place[*queued]
+	supply  *supply
+	ask     Ask
+	asker   int32
+	round   uint32 // the highest Ask.round seen while it was in line
+	status  status
+	hadTurn bool // after a time in line
 
-	since                      limit.Instant // when the asker began to ask
+	crowd   limit.Key // zero unless it has joined one
+	inCrowd queueing.Place[*queued]
+
 	joinedAt, calledAt, sentAt limit.Instant
 }
 
@@ -76,6 +80,7 @@ type queues struct {
 	byHold     map[ID]*queued
 	changed    []estimate.ID             // clients whose line or counter has changed since the last dispatch
 	refills    queueing.Ranking[*supply] // buckets with a line, by the time of their next turn
+	unanswered map[uint64]uint64         // see LeftUnanswered
 	buckets    Buckets
 	sweptAt    limit.Instant
 }
@@ -83,6 +88,7 @@ type queues struct {
 // SetQueues replaces the queue settings of all limits, keyed by limit ID. Call it after SetCapacities.
 func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 	n.queueRules = rules
+	maps.DeleteFunc(n.unanswered, func(id, _ uint64) bool { return rules[id].UpTo == 0 })
 	for _, id := range slices.Sorted(maps.Keys(n.byLimit)) {
 		q := n.byLimit[id]
 		rule := rules[id]
@@ -114,7 +120,7 @@ func (n *Node) queueOf(id uint64) *queue {
 	if !ok {
 		return nil
 	}
-	q := &queue{QueueRule: rule, limit: id, lines: queueing.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
+	q := &queue{QueueRule: rule, limit: id, lines: queueing.NewLines[*queued](), crowds: queueing.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
 	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
 		q.order = queueing.NewOrder(capacity)
 		q.setAside = map[limit.Key]int{}
@@ -177,12 +183,12 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	case e == nil && n.isContended(q, a.Parts[0].Counter):
 		return n.enqueue(now, q, a, from)
 	case e == nil:
-		return n.serve(now, q, a, from, now)
+		return n.serve(now, q, a, from, nil)
 	case e.status == kept && a.Op == Keep: // repeated
 		return Done
 	case e.status == kept:
 		n.dequeue(e)
-		return n.serve(now, q, a, from, now)
+		return n.serve(now, q, a, from, e)
 	case e.ask.Number != a.Number: // its request has stopped waiting
 		return Full
 	case e.status == inLine:
@@ -195,34 +201,53 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 		return PushedOut
 	}
 	n.dequeue(e)
-	return n.serve(now, q, a, from, e.joinedAt)
+	return n.serve(now, q, a, from, e)
 }
 
 // serve grants an Ask its slot or tokens, or for a Keep sets them aside. If they are not available, the Ask goes to its
 // client's line. That can happen even after its turn has come: the limit may have shrunk, or a node may have granted slots
-// alone. from is the asker's node number, and since is when the Ask began to wait at this node.
-func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
+// alone. from is the asker's node number. earlier is the entry that the request has had in this queue, or nil.
+func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, earlier *queued) Result {
 	client := a.Parts[0].Counter
 	amount := q.amountOf(a)
+	chargeAt := now
+	if earlier != nil {
+		chargeAt = max(earlier.joinedAt, now.Add(-catchUpTime))
+	}
 	switch {
 	case n.timeUntil(now, q, client, amount) > 0:
 	case a.Op == Keep:
-		e := n.newQueued(now, q, a, from)
-		n.setStatus(e, kept)
-		q.keeping = append(q.keeping, e)
+		n.keep(n.newQueued(now, q, a, from), earlier)
 		return Done
 	case q.hasSlots():
-		return n.grant(now, a, from)
+		result := n.grant(now, a, from)
+		if result != Full && earlier != nil && earlier.hadTurn {
+			n.holds[a.Hold].waited = earlier
+		}
+		return result
 	case !n.mayGrant(now, a):
 		return Full
-	case n.buckets.Charge(now, q.counterOf(client), q.asideOf(client), amount, max(since, now.Add(-catchUpTime))):
+	case n.buckets.Charge(now, q.counterOf(client), q.asideOf(client), amount, chargeAt):
+		q.noteSuccess(now, client.Key, earlier) // a rate does not see the end of the request
 		return n.grant(now, a, from)
 	}
 	return n.enqueue(now, q, a, from)
 }
 
+// keep sets the slot or the tokens of e aside. It takes over from the entry with which its request has stood in line, if any.
+func (n *Node) keep(e, earlier *queued) {
+	if earlier != nil {
+		e.joinedAt = earlier.joinedAt
+		e.hadTurn = earlier.hadTurn
+		e.crowd = earlier.crowd
+	}
+	q := e.supply.queue
+	q.keeping = append(q.keeping, e)
+	n.setStatus(e, kept)
+}
+
 // enqueue adds an Ask to its client's line, and returns Queued. It returns Full if the Ask may not wait, and PushedOut if it
-// would not be served in time. If the queue overflows, an Ask of the longest line is pushed out, which may be the new one.
+// would not be served in time. If the queue overflows, an Ask is pushed out, which may be the new one.
 // from is the asker's node number.
 func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 	if a.Wait == 0 {
@@ -233,20 +258,13 @@ func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 		return PushedOut
 	}
 	e := n.newQueued(now, q, a, from)
-	priority := fair.Normal
-	if q.order != nil {
-		priority = n.capacityOf(q).Class(e.client().Variant).Priority
-	}
-	q.lines.Push(e.client().Key, priority, &e.place)
+	n.joinLine(q, e)
 	n.setStatus(e, inLine)
 	if q.lines.Len() <= q.Requests {
 		return Queued
 	}
-	line := q.lines.Yielding(&e.place)
-	loser := line.Oldest.Value // its caller is the first to leave
-	if q.keepsArrivalOrder() {
-		loser = line.Newest.Value
-	}
+	loser := q.loser(e)
+	n.noteLoss(now, loser)
 	if loser == e {
 		n.dequeue(e)
 		return PushedOut
@@ -260,8 +278,12 @@ func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
 func (q *queue) keepsArrivalOrder() bool { return !q.hasSlots() && q.order == nil }
 
 func (n *Node) newQueued(now limit.Instant, q *queue, a *Ask, from int32) *queued {
-	e := &queued{supply: q.supplyOf(a.Parts[0].Counter), ask: *a, asker: from, round: a.round, status: gone, since: now.Add(-a.age), joinedAt: now}
+	e := &queued{supply: q.supplyOf(a.Parts[0].Counter), ask: *a, asker: from, round: a.round, status: gone, joinedAt: now}
 	e.place.Value = e
+	e.place.Since = now
+	if !q.keepsArrivalOrder() {
+		e.place.Since = now.Add(-a.age)
+	}
 	n.byHold[a.Hold] = e
 	return e
 }
@@ -274,6 +296,7 @@ func (n *Node) setStatus(e *queued, to status) {
 	e.supply.count(e, 1)
 	if to != inLine {
 		e.supply.queue.lines.Remove(&e.place)
+		e.supply.queue.crowds.Remove(&e.inCrowd)
 	}
 	n.noteClient(e.client())
 }
@@ -284,14 +307,14 @@ func (n *Node) dequeue(e *queued) {
 	delete(n.byHold, e.ask.Hold)
 }
 
-// giveUp removes an Ask whose caller has left, or that has timed out.
-func (n *Node) giveUp(id ID) {
-	e := n.byHold[id]
+// giveUp removes the queued Ask for the hold of a, if there is one.
+func (n *Node) giveUp(now limit.Instant, a *Ask) {
+	e := n.byHold[a.Hold]
 	if e == nil {
 		return
 	}
-	if q := e.supply.queue; !q.keepsArrivalOrder() {
-		q.lines.NoteGivenUp(e.client().Key)
+	if a.Op == Settle && a.Remark != Withdrawn {
+		n.noteDeparture(now, e)
 	}
 	n.dequeue(e)
 }
@@ -325,6 +348,8 @@ func (n *Node) sweepQueues(now limit.Instant) {
 			continue
 		}
 		n.expireKept(now, q)
+		q.lines.Forget(now)
+		q.crowds.Forget(now)
 		if q.order != nil {
 			q.order.Forget(now)
 		}

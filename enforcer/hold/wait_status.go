@@ -64,7 +64,7 @@ func (n *Node) Clients(now limit.Instant, limitID uint64) []queueing.Client {
 	if q := n.byLimit[limitID]; q != nil {
 		for key, line := range q.lines.All {
 			e := line.Oldest.Value
-			all[key] = queueing.Client{Key: key, Variant: e.client().Variant, InUse: all[key].InUse, Waiting: line.Len, Wait: now.Sub(e.since)}
+			all[key] = queueing.Client{Key: key, Variant: e.client().Variant, InUse: all[key].InUse, Waiting: line.Len, Wait: now.Sub(e.joinedAt) + e.ask.age}
 		}
 	}
 	return slices.Collect(maps.Values(all))

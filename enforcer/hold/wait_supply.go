@@ -230,15 +230,21 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	}
 	d := queueing.Demand{Variant: client.Variant}
 	if q.hasSlots() {
-		d.InUse = n.sharesOf(q.limit).InUse(client.Key) - n.doubted[client.Key] + q.setAside[client.Key]
+		d.InUse = n.slotsOf(q, client.Key)
 	}
 	if line := q.lines.Of(client.Key); line != nil {
 		d.Waits = true
-		d.Since = line.Oldest.Value.since
+		d.Since = line.Oldest.Since
 		d.Variant = line.Newest.Value.client().Variant
 		d.Cost = line.Next().Value.ask.Parts[0].Tokens
+		q.lines.Spare(line, n.isWithinMinimum(q, line))
 	}
 	q.order.Set(now, client.Key, d)
+}
+
+// slotsOf returns the slots of a capacity that count against a client.
+func (n *Node) slotsOf(q *queue, client limit.Key) int {
+	return n.sharesOf(q.limit).InUse(client) - n.doubted[client] + q.setAside[client]
 }
 
 // dispatchCounter gives waiting Asks their turns for as long as a client's counter has free slots or tokens. For a bucket, it
@@ -286,8 +292,9 @@ func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
 		return false
 	}
 	key, _ = q.order.FirstForSlot(now)
-	q.order.GrantSlot(now, key)
-	n.callServed(now, q.lines.Of(key).Next().Value)
+	e := q.standIn(now, q.lines.Of(key).Next().Value, 1)
+	q.order.GrantSlot(now, e.client().Key)
+	n.callServed(now, e)
 	return true
 }
 
@@ -311,7 +318,8 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 		left = n.timeUntil(now, q, e.client(), free.Add(missing))
 	case left == 0:
 		if q.order != nil {
-			q.order.GrantTokens(now, key)
+			e = q.standIn(now, e, free)
+			q.order.GrantTokens(now, e.client().Key)
 		}
 		n.callServed(now, e)
 		return true
@@ -328,7 +336,7 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 // the client has been served, which affects whom the queue picks next.
 func (n *Node) callServed(now limit.Instant, e *queued) {
 	q := e.supply.queue
-	q.lines.Of(e.client().Key).NoteServed()
+	e.hadTurn = true
 	n.call(now, e, called)
 	n.tellOrder(now, q, e.client())
 }

@@ -295,12 +295,16 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
 		}
 	}
-	return newSettle(e, holds, common, costs, random)
+	u := newSettle(e, holds, common, costs, random)
+	if holds.waited {
+		u.noteResponse(resp)
+	}
+	return u
 }
 
 // Needs returns the parts of the response that the holds of a reservation read.
 func (h Holds) Needs() request.Needs {
-	all := request.Needs{End: len(h.slots) > 0}
+	all := request.Needs{End: len(h.slots) > 0, Headers: h.waited}
 	for i := range h.responses {
 		all = union(all, h.responses[i].Limit.Needs)
 	}

@@ -36,6 +36,7 @@ type Holds struct {
 	responses []engine.ResponseHold // from a handle, without their Limit
 
 	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
+	waited    bool     // for a slot, so its queue needs to know whether a response begins; not in a handle
 }
 
 // responseMark announces response holds in a handle. It is the zero key, with which no ticket begins, so enforcers of earlier

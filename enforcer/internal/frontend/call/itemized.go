@@ -96,7 +96,9 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 	} else if s.Cost != nil {
 		common = holds.callerCost(*s.Cost)
 	}
-	return newSettle(e, holds, common, it.costs, random), nil
+	u := newSettle(e, holds, common, it.costs, random)
+	u.noteResponse(s.Response)
+	return u, nil
 }
 
 // lags reports whether this node lacks the cost expression of a hold, and may just be late in getting the policy. The caller

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -91,5 +92,7 @@ func (r *Reserve) Holds() Holds {
 	if !r.granted || granted.SlotsOnly && len(granted.Handle().Slots)+len(granted.ResponseHolds()) == 0 {
 		return Holds{}
 	}
-	return holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
+	holds := holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
+	holds.waited = len(holds.slots) > 0 && r.turn.Waited >= lease.Patience // less may be just the way to the owner
+	return holds
 }

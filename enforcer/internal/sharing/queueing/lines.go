@@ -10,9 +10,16 @@ import (
 // Lines has the waiting requests of one limit, in one line for each client. It is not safe for concurrent use. Make one
 // with NewLines.
 type Lines[T any] struct {
-	byClient map[limit.Key]*Line[T]
-	longest  Ranking[*Line[T]]
-	len      int
+	byClient   map[limit.Key]*Line[T]
+	byPriority [fair.High - fair.Low + 1]linesOfPriority[T]
+	len        int
+	spells     map[limit.Key]*spell // of the clients that have recently lost a request
+}
+
+// linesOfPriority finds the line that loses a request when the queue is full.
+type linesOfPriority[T any] struct {
+	longest Ranking[*Line[T]]
+	places  int
 }
 
 // Line has the requests of one client, in the order of their arrival. It is never empty.
@@ -20,15 +27,19 @@ type Line[T any] struct {
 	Oldest, Newest *Place[T]
 	Len            int
 
+	leader *Place[T] // the oldest request that has arrived after the client's last spell, or nil
+
 	client   limit.Key
+	weight   float64
+	position int // in linesOfPriority.longest
 	priority fair.Priority
-	position int // in Lines.longest
-	jumps    int // see Next
+	spared   bool
 }
 
 // Place is one request in a Line.
 type Place[T any] struct {
 	Value T
+	Since limit.Instant // when the request arrived
 
 	line         *Line[T]
 	older, newer *Place[T]
@@ -36,13 +47,28 @@ type Place[T any] struct {
 
 // NewLines returns Lines without a request.
 func NewLines[T any]() *Lines[T] {
-	before := func(a, b *Line[T]) bool { return cmp.Or(a.compare(b), compareKeys(a.client, b.client)) < 0 }
-	return &Lines[T]{byClient: map[limit.Key]*Line[T]{}, longest: NewRanking(before, func(l *Line[T]) *int { return &l.position })}
+	before := func(a, b *Line[T]) bool {
+		if order := a.compare(b); order != 0 {
+			return order < 0
+		}
+		return compareKeys(a.client, b.client) < 0
+	}
+	q := &Lines[T]{byClient: map[limit.Key]*Line[T]{}, spells: map[limit.Key]*spell{}}
+	for i := range q.byPriority {
+		q.byPriority[i].longest = NewRanking(before, func(l *Line[T]) *int { return &l.position })
+	}
+	return q
 }
 
-// compare is negative if l gives up a request before o does.
+// compare is negative if l gives up a request before o does. Both must have the same priority.
 func (l *Line[T]) compare(o *Line[T]) int {
-	return cmp.Or(cmp.Compare(o.Len, l.Len), cmp.Compare(l.priority, o.priority))
+	switch {
+	case l.spared == o.spared:
+		return cmp.Compare(float64(o.Len)*l.weight, float64(l.Len)*o.weight)
+	case l.spared:
+		return 1
+	}
+	return -1
 }
 
 func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
@@ -56,32 +82,67 @@ func (q *Lines[T]) Clients() int { return len(q.byClient) }
 // Of returns the line of a client, or nil.
 func (q *Lines[T]) Of(client limit.Key) *Line[T] { return q.byClient[client] }
 
-// All yields the lines, the longest one first.
+// Line returns the line in which a request stands, or nil.
+func (p *Place[T]) Line() *Line[T] { return p.line }
+
+// All yields the lines, in an order that makes simulations repeatable.
 func (q *Lines[T]) All(yield func(limit.Key, *Line[T]) bool) {
-	for _, l := range q.longest.sorted.all {
-		if !yield(l.client, l) {
-			return
+	for i := range q.byPriority {
+		for _, l := range q.byPriority[i].longest.sorted.all {
+			if !yield(l.client, l) {
+				return
+			}
 		}
 	}
 }
 
-// Push appends a request to the line of a client.
-func (q *Lines[T]) Push(client limit.Key, priority fair.Priority, p *Place[T]) {
+func (q *Lines[T]) peersOf(l *Line[T]) *linesOfPriority[T] { return &q.byPriority[l.priority-fair.Low] }
+
+// Push adds a request to the line of a client, behind all that have arrived no later. The class may be zero.
+func (q *Lines[T]) Push(client limit.Key, class fair.Class, p *Place[T]) {
 	l := q.byClient[client]
-	if l == nil {
-		l = &Line[T]{client: client, Oldest: p}
+	switch {
+	case l == nil:
+		l = &Line[T]{client: client, priority: class.Priority}
 		q.byClient[client] = l
-	} else {
-		l.Newest.newer = p
+	case l.priority != class.Priority:
+		q.peersOf(l).longest.Drop(l)
+		q.peersOf(l).places -= l.Len
+		l.priority = class.Priority
+		q.peersOf(l).places += l.Len
+	}
+	l.weight = max(1, class.Weight)
+	l.insert(p)
+	if (l.leader == nil || p.Since < l.leader.Since) && !q.spells[client].covers(p.Since) {
+		l.leader = p
+	}
+	q.resize(l, 1)
+}
+
+func (l *Line[T]) insert(p *Place[T]) {
+	var newer *Place[T]
+	older := l.Newest
+	for older != nil && older.Since > p.Since {
+		newer = older
+		older = older.older
 	}
 	p.line = l
-	p.older = l.Newest
-	p.newer = nil
-	l.Newest = p
-	l.Len++
-	l.priority = priority
-	q.len++
-	q.longest.Put(l)
+	l.link(older, p)
+	l.link(p, newer)
+}
+
+// link makes two requests neighbours. Nil stands for an end of the line.
+func (l *Line[T]) link(older, newer *Place[T]) {
+	if older == nil {
+		l.Oldest = newer
+	} else {
+		older.newer = newer
+	}
+	if newer == nil {
+		l.Newest = older
+	} else {
+		newer.older = older
+	}
 }
 
 // Remove takes a request out of its line, if it is in one.
@@ -90,57 +151,50 @@ func (q *Lines[T]) Remove(p *Place[T]) {
 	if l == nil {
 		return
 	}
-	if p.older == nil {
-		l.Oldest = p.newer
-	} else {
-		p.older.newer = p.newer
+	if l.leader == p {
+		l.leader = p.newer
 	}
-	if p.newer == nil {
-		l.Newest = p.older
-	} else {
-		p.newer.older = p.older
-	}
+	l.link(p.older, p.newer)
 	p.line = nil
 	p.older = nil
 	p.newer = nil
-	q.len--
-	l.Len--
+	q.resize(l, -1)
+}
+
+// resize follows each request that joins or leaves a line.
+func (q *Lines[T]) resize(l *Line[T], by int) {
+	peers := q.peersOf(l)
+	l.Len += by
+	peers.places += by
+	q.len += by
 	if l.Len > 0 {
-		q.longest.Put(l)
+		peers.longest.Put(l)
 		return
 	}
-	q.longest.Drop(l)
+	peers.longest.Drop(l)
 	delete(q.byClient, l.client)
 }
 
-// jumpsPerLoss is the number of newest requests that go first for each one that has timed out. Larger: a client whose
-// requests would all be served in time keeps losing the oldest ones. Smaller: under overload, more are served too late.
-const jumpsPerLoss = 2
-
-// NoteGivenUp notes that a request of a client has timed out, or that its caller has left.
-func (q *Lines[T]) NoteGivenUp(client limit.Key) {
-	if l := q.byClient[client]; l != nil {
-		l.jumps = min(l.jumps+jumpsPerLoss, l.Len)
+// Spare sets whether all requests of a line are within its client's minimum.
+func (q *Lines[T]) Spare(l *Line[T], spared bool) {
+	if l.spared != spared {
+		l.spared = spared
+		q.peersOf(l).longest.Put(l)
 	}
 }
 
-// Next returns the request to serve. That is the oldest one. But a client whose requests time out has too many, and the
-// callers of its oldest ones are about to leave too. So its newest ones go first.
-func (l *Line[T]) Next() *Place[T] {
-	if l.jumps == 0 {
-		return l.Oldest
-	}
-	return l.Newest
-}
-
-// NoteServed notes that the request from Next is served.
-func (l *Line[T]) NoteServed() { l.jumps = max(0, l.jumps-1) }
-
-// Yielding returns the line that gives up a request if the last one, p, is one too many. That is the longest line, so a
-// flood pushes out only its own requests. Of equally long lines it is one of the lowest priority, and that of p if possible.
+// Yielding returns the line that gives up a request if the last one, p, is one too many. See "A full queue" in the package
+// comment. Of equal lines it is that of p, if possible.
 func (q *Lines[T]) Yielding(p *Place[T]) *Line[T] {
-	if longest := q.longest.First(); longest.compare(p.line) < 0 {
-		return longest
+	var loser *Line[T]
+	for i := range q.byPriority {
+		l := q.byPriority[i].longest.First()
+		if l != nil && !l.spared && (loser == nil || q.peersOf(l).places > q.peersOf(loser).places) {
+			loser = l
+		}
 	}
-	return p.line
+	if loser == nil || loser.priority == p.line.priority && loser.compare(p.line) == 0 {
+		return p.line
+	}
+	return loser
 }

@@ -240,6 +240,26 @@ func (o *Order) welcome(now limit.Instant, c *contender, size float64) {
 	o.enter(now, c)
 }
 
+// IsNewcomer reports whether a client has had no turn recently.
+func (o *Order) IsNewcomer(key limit.Key) bool {
+	c := o.clients[key]
+	return c == nil || !c.known && c.InUse == 0
+}
+
+// Trade swaps the places of two waiting clients. It returns false and does nothing if their classes differ.
+func (o *Order) Trade(now limit.Instant, key, otherKey limit.Key) bool {
+	c, other := o.clients[key], o.clients[otherKey]
+	if c.class != other.class {
+		return false
+	}
+	o.withdraw(now, c)
+	o.withdraw(now, other)
+	c.service, other.service = other.service, c.service
+	o.enter(now, c)
+	o.enter(now, other)
+	return true
+}
+
 // Forget removes the clients that have had no request for memoryTime.
 func (o *Order) Forget(now limit.Instant) {
 	for key, c := range o.clients {

@@ -61,6 +61,21 @@
 // token as it refills. A client may pass if its service is not beyond the front. So the bucket saves the share of the costly
 // request, and the tokens that the others leave.
 // For a costly request within a minimum, it saves that minimum.
+//
+// # Overload
+//
+// The oldest request of a line goes first. In a lasting overload, each request would then begin just before its caller
+// leaves. So the queue counts losses. A request is lost if it is pushed out, if it times out or leaves as the oldest of its
+// line, or if it has waited for a slot and its caller leaves before the response.
+//
+// Lasting losses begin a spell. Requests that arrive before its end go last, the newest first, and their losses never count.
+// So a spell cannot renew itself. Newcomers have no line to reverse. Those of one priority and weight form a crowd with a
+// spell of its own, in which they trade their places in the order.
+//
+// # A full queue
+//
+// The priority with the most places loses one, and within it the longest line for its weight. So a flood pushes out only its
+// own requests, and a crowd spares the other priorities. Requests within a minimum keep their places.
 package queueing
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
@@ -82,6 +97,9 @@ const (
 	Left                // its caller has left
 
 	Ends = Left + 1
+
+	// Withdrawn is no end, and is not counted: the request begins again.
+	Withdrawn = Ends
 )
 
 // Bounds are the upper bounds of Stats.Waits. No wait is longer than the last one by more than a timer's delay.

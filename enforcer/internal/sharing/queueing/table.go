@@ -138,6 +138,9 @@ func (t *Table) vacate(now limit.Instant, turn *Turn, s *seat, end End) {
 }
 
 func (s *Stats) count(end End, waited limit.Span) {
+	if end == Withdrawn {
+		return
+	}
 	s.Ended[end]++
 	if end == Served {
 		at, _ := slices.BinarySearch(Bounds[:], waited)
@@ -222,7 +225,7 @@ func (t *Table) join(now limit.Instant, turn *Turn, q *queue, b *Bucket) bool {
 	}
 	turn.place.Value = turn
 	turn.counter = b.Counter
-	q.lines.Push(b.Counter, fair.Normal, &turn.place)
+	q.lines.Push(b.Counter, fair.Class{}, &turn.place)
 	if q.lines.Len() <= q.Requests {
 		return true
 	}

@@ -1,0 +1,140 @@
+package hold
+
+import (
+	"maps"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has what a queue does if it cannot serve all requests. Package queueing has the rules, see "Overload" and "A
+// full queue" there.
+
+// Remark tells a queue why an Ask was sent. It changes only the order of requests, and owners of earlier releases do not get it.
+type Remark uint8
+
+// The remarks.
+const (
+	Unanswered Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
+	Withdrawn                    // in a Settle: the request has not waited in vain, but goes on elsewhere
+
+	lastRemark = Withdrawn
+)
+
+// joinLine adds an Ask to the line of its client. The only request of a newcomer also joins the crowd of its priority and weight.
+func (n *Node) joinLine(q *queue, e *queued) {
+	client := e.client()
+	if q.order == nil {
+		q.lines.Push(client.Key, fair.Class{}, &e.place)
+		return
+	}
+	class := n.capacityOf(q).Class(client.Variant)
+	q.lines.Push(client.Key, class, &e.place)
+	line := e.place.Line()
+	switch {
+	case class.Minimum > 0:
+		q.lines.Spare(line, n.isWithinMinimum(q, line))
+	case line.Len == 1 && q.order.IsNewcomer(client.Key):
+		e.crowd = limit.Key{Hi: uint64(class.Priority), Lo: uint64(class.Weight)}
+		e.inCrowd.Since = e.place.Since
+		e.inCrowd.Value = e
+		q.crowds.Push(e.crowd, class, &e.inCrowd)
+	case line.Len == 2: // it has a line of its own now
+		q.crowds.Remove(&line.Oldest.Value.inCrowd)
+		q.crowds.Remove(&line.Newest.Value.inCrowd)
+	}
+}
+
+// isWithinMinimum reports whether a client's minimum covers all its waiting requests. A minimum rate covers one request, and
+// those of a further second.
+func (n *Node) isWithinMinimum(q *queue, line *queueing.Line[*queued]) bool {
+	e := line.Newest.Value
+	switch minimum := n.capacityOf(q).Class(e.client().Variant).Minimum; {
+	case minimum == 0:
+		return false
+	case q.hasSlots():
+		return float64(n.slotsOf(q, e.client().Key)+line.Len) <= minimum
+	default:
+		return float64(line.Len-1)*float64(q.amountOf(&e.ask)) <= minimum
+	}
+}
+
+// loser returns the Ask that loses its place if the last one is one too many.
+func (q *queue) loser(last *queued) *queued {
+	line := q.lines.Yielding(&last.place)
+	if q.keepsArrivalOrder() {
+		return line.Newest.Value
+	}
+	e := line.Oldest.Value // its caller is the first to leave
+	if crowd := e.inCrowd.Line(); crowd != nil {
+		return crowd.Oldest.Value
+	}
+	return e
+}
+
+// standIn returns the Ask that gets the turn of e. In a spell of its crowd, that is the one of another newcomer, unless it
+// needs more than what is free.
+func (q *queue) standIn(now limit.Instant, e *queued, free limit.Amount) *queued {
+	if !e.inCrowd.GoesLast() {
+		return e
+	}
+	other := e.inCrowd.Line().Next().Value
+	if other == e || q.amountOf(&other.ask) > free || !q.order.Trade(now, e.client().Key, other.client().Key) {
+		return e
+	}
+	return other
+}
+
+// noteLoss notes that a request has waited in vain.
+func (n *Node) noteLoss(now limit.Instant, e *queued) {
+	q := e.supply.queue
+	if q.keepsArrivalOrder() {
+		return
+	}
+	q.lines.NoteLoss(now, e.client().Key, e.place.Since)
+	if e.crowd != (limit.Key{}) {
+		q.crowds.NoteLoss(now, e.crowd, e.place.Since)
+	}
+	n.noteClient(e.client())
+}
+
+// noteSuccess notes that a request was served in time. e is nil if it has not waited.
+func (q *queue) noteSuccess(now limit.Instant, client limit.Key, e *queued) {
+	if e == nil {
+		q.lines.NoteSuccess(client, now)
+		return
+	}
+	q.lines.NoteSuccess(client, e.place.Since)
+	q.crowds.NoteSuccess(e.crowd, e.place.Since)
+}
+
+// noteDeparture judges a request that has timed out, or whose caller has left. That proves no overload while an older
+// request of its line is still patient.
+func (n *Node) noteDeparture(now limit.Instant, e *queued) {
+	if e.status == inLine && !e.inCrowd.Leads() {
+		e.crowd = limit.Key{}
+	}
+	if e.place.Leads() || e.hadTurn {
+		n.noteLoss(now, e)
+	}
+}
+
+// noteSettledSlot tells the queue of a slot whether its request has got an answer.
+func (n *Node) noteSettledSlot(now limit.Instant, r *hold, remark Remark) {
+	if !r.slot || len(r.parts) == 0 {
+		return
+	}
+	client := r.parts[0].Counter
+	switch q := n.byLimit[client.Limit]; {
+	case q == nil:
+	case remark == 0:
+		q.noteSuccess(now, client.Key, r.waited)
+	case remark == Unanswered && r.waited != nil:
+		n.unanswered[client.Limit]++
+		n.noteLoss(now, r.waited)
+	}
+}
+
+// LeftUnanswered returns for each limit ID how many callers have waited here for a slot, and then left before their response.
+func (n *Node) LeftUnanswered() map[uint64]uint64 { return maps.Clone(n.unanswered) }
