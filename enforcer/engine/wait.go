@@ -12,7 +12,7 @@ import (
 
 // This file leads a request through the queues of its limits. Package queueing has its states and their transitions.
 //
-// A request makes no stop for tokens until a bucket has denied it. If it finds that out late, it begins again.
+// A request with at most one shared limit makes no stop for tokens until a bucket has denied it. If it finds that out late, it begins again.
 
 // queues lets the requests of a node wait. It is safe for concurrent use.
 type queues struct {
@@ -134,6 +134,9 @@ func (q *queues) checkLimits(now limit.Instant, s *scratch, w lease.Waiter) outc
 // answer first. Once one Exact bucket with a queue denies, the request will queue at the owners of all such buckets, so their
 // answers are no longer needed.
 func (q *queues) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (pending bool) {
+	if s.turn.Stage == queueing.Arriving && !s.turn.StopsForTokens {
+		s.turn.StopsForTokens = q.needsAllStops(now, s)
+	}
 	q.planStops(s)
 	pending = q.backends.probeRates(now, s, w)
 	if s.turn.StopsForTokens {

@@ -42,6 +42,11 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 	a := askOfStop(stop)
 	minority := b.holds.protocols.view.Minority
 	a.Wait = wait
+	a.HasWaited(now.Sub(s.turn.Began))
+	if s.turn.Moves && s.meterOf(&s.matched[i]).ForAll {
+		s.turn.Moves = false
+		a.Remark = hold.Moved
+	}
 	if !stop.ForSlot {
 		if minority { // no owner would ever call it
 			return hold.NoAnswer
@@ -51,13 +56,21 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 	}
 	slots := slotBackend{b}
 	c := s.slots[s.results[i].index]
-	c.ask.Op = a.Op
-	c.ask.Number = a.Number
-	c.ask.Wait = a.Wait
+	a.Parts = c.ask.Parts
+	a.Most = c.ask.Most
+	a.Timeout = c.ask.Timeout
+	c.ask = a
 	if minority && slots.onUnreachable(&c) != policy.Deny {
 		w = nil
 	}
 	return slots.askLocked(now, &c, holdWaiter(w))
+}
+
+// reachesOwner reports whether the owner of the Exact bucket of match i answers.
+func (b *backendSet) reachesOwner(now limit.Instant, s *scratch, i int) bool {
+	b.holds.open(now)
+	defer b.holds.Unlock()
+	return !b.holds.Unreachable(now, hold.Slot(s.exact[s.results[i].index].ID.Key, 0))
 }
 
 // AwaitsPlace reports whether a request has asked for a place in an owner's queue, and has no answer yet.

@@ -14,11 +14,50 @@ import (
 
 // checkPlan plans the stops of a request. The outcome is admitted if those that it has made still fit. Otherwise it begins again.
 func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	turn := s.turn
 	q.planStops(s)
 	if !followsPlan(s) {
 		return q.beginAgain(now, s, w)
 	}
-	return outcomeAdmitted
+	loads := q.backends.holds.Loads()
+	if loads == turn.Loads || holdWaiter(w) == nil || hadAllTurns(s) {
+		return outcomeAdmitted
+	}
+	turn.Loads = loads
+	q.planStops(s)
+	if followsPlan(s) {
+		return outcomeAdmitted
+	}
+	turn.Moves = true // its deadline bounds how often, so this is none of maxBeginnings
+	q.giveUpAll(now, s)
+	w.Wake()
+	return outcomePending
+}
+
+// hadAllTurns reports whether a request has no stop left to wait at.
+func hadAllTurns(s *scratch) bool {
+	made := s.turn.Stops
+	return len(made) == len(s.stopPlan) && (len(made) == 0 || made[len(made)-1].HadTurn())
+}
+
+// needsAllStops reports whether a request should stop for its tokens although no bucket has denied it. With several shared
+// limits, it would otherwise lose its slot for want of a token. It does not begin to wait for a bucket that cannot be checked.
+func (q *queues) needsAllStops(now limit.Instant, s *scratch) bool {
+	shared := 0
+	for i := range s.counters {
+		if q.placeOf(s, i) == atOwner && s.meterOf(&s.matched[i]).ForAll {
+			shared++
+		}
+	}
+	if shared < 2 {
+		return false
+	}
+	for i, r := range s.counters {
+		if r.kind == ruleset.Exact && q.placeOf(s, i) == atOwner && !q.backends.reachesOwner(now, s, i) {
+			return false
+		}
+	}
+	return true
 }
 
 // planStops works out at which of its limits a request must queue at the owner, and saves that list in s.stopPlan. All
@@ -56,12 +95,12 @@ func onlyStop(s *scratch) int {
 	return s.stopPlan[len(s.stopPlan)-1]
 }
 
-// rankOf returns the sort key for the stop of match i. Limits of one client come before those that all clients share. Within
-// each, tokens come before slots, because a slot that is set aside sits idle, and tokens lose nothing.
+// rankOf returns the sort key for the stop of match i. Limits of one client come first, and then the shared ones from the
+// busiest on. Otherwise tokens come before slots, because a slot that is set aside sits idle, and tokens lose nothing.
 func rankOf(s *scratch, i int) (rank int) {
 	meter := s.meterOf(&s.matched[i])
 	if meter.ForAll {
-		rank += 2
+		rank = 2 * int(1+queueing.StaysFirst-s.turn.Loads.Of(meter.Limit))
 	}
 	if meter.InFlight {
 		rank++

@@ -37,7 +37,7 @@ type Ask struct {
 	Wait limit.Span
 
 	// These fields are only for an Ask that may wait. round grows whenever the asker has to repeat a queued Ask, so that
-	// both sides can tell late messages from new ones. age is the time since the asker began to ask.
+	// both sides can tell late messages from new ones. age is the time since its request arrived.
 	round uint32
 	age   limit.Span
 
@@ -49,6 +49,14 @@ type Ask struct {
 // CouldWait sets how long a Take at a shadow limit would be allowed to wait if the limit were enforced. The owner uses that to
 // simulate the queue. Owners of earlier releases ignore it.
 func (a *Ask) CouldWait(d limit.Span) { a.couldWait = d }
+
+// HasWaited sets how long the request of an Ask has waited before, which gives it an earlier place. Set Wait first.
+func (a *Ask) HasWaited(d limit.Span) {
+	if a.Wait > 0 {
+		a.age = d
+		a.Wait += d
+	}
+}
 
 // KeepEstimate returns a Settle that ends a hold and leaves the reserved tokens charged. The caller must set Ask.Hold and
 // Ask.Number. An owner running an earlier release charges 1 token instead, which is right for a limit that counts requests.
@@ -136,7 +144,7 @@ func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 		if result != Waiting && result != Queued {
 			return result
 		}
-		pending = &pendingAsk{Ask: a, began: now}
+		pending = &pendingAsk{Ask: a, began: now.Add(-a.age)}
 		n.asks.list = append(n.asks.list, pending)
 		n.asks.byNumber[a.Number] = pending
 		n.asks.open++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -28,6 +29,7 @@ import (
 //	Queued:  kind 1 | number 8 | round | epoch 4
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
+//	Load:    kind 1 | limit 8 | load
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
@@ -37,8 +39,8 @@ import (
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
-// and the last four entries and the result PushedOut only to those of waitRevision. A Wait that is no Take needs keepRevision.
-// A Remark needs loadRevision.
+// and the entries from Wait to Poll and the result PushedOut only to those of waitRevision. A Wait that is no Take needs keepRevision.
+// The later entries and a Remark need loadRevision.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
@@ -62,6 +64,7 @@ const (
 	kindQueued
 	kindTurn
 	kindPoll
+	kindLoad
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -89,6 +92,8 @@ type entry struct {
 	inUse    uint64
 	epoch    uint32
 	digest   uint64
+	limit    uint64
+	load     queueing.Load
 }
 
 func decode(b []byte) (*frame, error) {
@@ -184,6 +189,9 @@ func (r *reader) entry() (e entry) {
 		e.ask.Number = r.Uint64()
 		e.ask.round = r.revision()
 	case kindPoll:
+	case kindLoad:
+		e.limit = r.Uint64()
+		e.load = queueing.Load(r.Uvarint(uint64(queueing.StaysFirst)))
 	case kindAnswer:
 		e.ask.Number = r.Uint64()
 		e.result = Result(r.Byte())
@@ -276,6 +284,10 @@ func appendQueued(b []byte, number uint64, round, epoch uint32) []byte {
 
 func appendTurn(b []byte, number uint64, round uint32) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindTurn)), number), uint64(round))
+}
+
+func appendLoad(b []byte, limitID uint64, load queueing.Load) []byte {
+	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindLoad)), limitID), uint64(load))
 }
 
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {

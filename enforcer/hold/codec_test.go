@@ -34,7 +34,12 @@ func TestTheBytesOnTheWire(t *testing.T) {
 			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Reserve, Parts: parts, Wait: limit.Second, round: 2}, true),
 			"07" + holdID + "0000000000000009" + "01" + "00" + "00" + "00" + "01" + counter + "f403" + "02" + "00" + "e807",
 		},
-		"a Queued":  {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
+		"a Queued": {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
+		"a Keep with a remark": {
+			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Keep, Remark: Moved, Wait: limit.Second}, true),
+			"07" + holdID + "0000000000000009" + "35" + "00" + "00" + "00" + "00" + "00" + "00" + "e807",
+		},
+		"a Load":    {appendLoad(nil, 9, 20), "0b" + "0000000000000009" + "14"},
 		"a Turn":    {appendTurn(nil, 9, 300), "09" + "0000000000000009" + "ac02"},
 		"a Claim":   {appendClaim(nil, 7, 9), "05" + "00000007" + "0000000000000009"},
 		"a Confirm": {appendConfirm(nil, 7), "06" + "00000007"},

@@ -55,6 +55,7 @@
 //	Queued  answer to Wait, Poll   "It has a place", and an epoch that grows when the owner forgets the node's Asks
 //	Turn    owner to that node     "Ask again": its turn has come, or it has lost its place
 //	Poll    node to the owner      one message for all its queued Asks
+//	Load    owner to all           how busy a shared limit is; once a second, if a request can have several
 //
 // After Queued, the asking node (the asker) parks its Ask: it stops resending it. When the Ask's turn comes, the owner calls
 // it with a Turn, and serves it only when it arrives again. So a node that has crashed gets nothing. A queue is neither

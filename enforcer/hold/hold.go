@@ -120,6 +120,7 @@ type Node struct {
 	denied     uint64                 // number of the Ask that shares have just denied, see unavailableTo
 
 	queues
+	loads
 	lastEpoch uint32 // the highest queueEpoch given to any peer
 
 	keepsChanges bool
@@ -143,6 +144,7 @@ func New(o Options) *Node {
 		incarnation: o.Life, maxHolds: o.MaxHolds, memory: o.Room.NewTable(), keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, searches: searches{},
 		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
 	}
+	n.announced = map[uint64]announcement{}
 	n.unanswered = map[uint64]uint64{}
 	n.forget()
 	return n
@@ -375,6 +377,8 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 		n.receiveTurn(e.ask.Number, e.ask.round)
 	case kindPoll:
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
+	case kindLoad:
+		n.receiveLoad(now, e.limit, e.load)
 	case kindClaim:
 		n.receiveClaim(now, p, e)
 	case kindConfirm:

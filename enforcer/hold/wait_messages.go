@@ -144,17 +144,20 @@ func (n *Node) park(a *pendingAsk, p *peer) {
 	a.leaveWindow()
 	a.parkedIn = *in
 	a.wasQueued = true
+	a.Remark = 0 // the owner has it
 	a.alerted = false
 	a.parkedIn[a.Number] = a
 }
 
 // unpark schedules Asks that were waiting in an owner's queue to be sent again, oldest first.
 func (n *Node) unpark(parked map[uint64]*pendingAsk) {
-	for _, a := range slices.SortedFunc(maps.Values(parked), func(a, b *pendingAsk) int {
-		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.Number, b.Number))
-	}) {
+	for _, a := range slices.SortedFunc(maps.Values(parked), compareAges) {
 		n.askAgain(a)
 	}
+}
+
+func compareAges(a, b *pendingAsk) int {
+	return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.Number, b.Number))
 }
 
 // askAgain schedules a queued Ask to be sent again. It raises the Ask's round, so that the owner can tell it from a late

@@ -18,8 +18,9 @@ type Remark uint8
 const (
 	Unanswered Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
 	Withdrawn                    // in a Settle: the request has not waited in vain, but goes on elsewhere
+	Moved                        // in an Ask that may wait: the request has waited at another limit, until this one became the busiest
 
-	lastRemark = Withdrawn
+	lastRemark = Moved
 )
 
 // joinLine adds an Ask to the line of its client. The only request of a newcomer also joins the crowd of its priority and weight.

@@ -41,6 +41,11 @@ type queue struct {
 	order    *queueing.Order
 	setAside map[limit.Key]int // slots, by client
 
+	// Only if its Group has further limits, see wait_loads.go.
+	hasRivals bool
+	counter   estimate.ID // zero until the first Ask
+	gauge     queueing.Gauge
+
 	usage   usage   // of a SharedRate
 	lengths lengths // of the requests of a Shadow
 }
@@ -88,6 +93,7 @@ type queues struct {
 // SetQueues replaces the queue settings of all limits, keyed by limit ID. Call it after SetCapacities.
 func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 	n.queueRules = rules
+	n.groups = groupsOf(rules)
 	maps.DeleteFunc(n.unanswered, func(id, _ uint64) bool { return rules[id].UpTo == 0 })
 	for _, id := range slices.Sorted(maps.Keys(n.byLimit)) {
 		q := n.byLimit[id]
@@ -97,6 +103,7 @@ func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 			return
 		}
 		q.QueueRule = rule
+		q.hasRivals = n.groups[rule.Group] != nil
 		if q.order != nil {
 			q.order.SetRule(now, n.capacityOf(q))
 		}
@@ -121,6 +128,8 @@ func (n *Node) queueOf(id uint64) *queue {
 		return nil
 	}
 	q := &queue{QueueRule: rule, limit: id, lines: queueing.NewLines[*queued](), crowds: queueing.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
+	q.hasRivals = n.groups[rule.Group] != nil
+	q.gauge = queueing.NewGauge(n.announced[id].load)
 	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
 		q.order = queueing.NewOrder(capacity)
 		q.setAside = map[limit.Key]int{}
@@ -178,7 +187,11 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 // client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place. from
 // is the asker's node number.
 func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
+	q.counter = q.counterOf(a.Parts[0].Counter)
 	e := n.byHold[a.Hold]
+	if e == nil && a.Remark == Moved {
+		q.gauge.NoteMove(now)
+	}
 	switch {
 	case e == nil && n.isContended(q, a.Parts[0].Counter):
 		return n.enqueue(now, q, a, from)
@@ -228,6 +241,7 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, earlier *q
 	case !n.mayGrant(now, a):
 		return Full
 	case n.buckets.Charge(now, q.counterOf(client), q.asideOf(client), amount, chargeAt):
+		n.measure(chargeAt, q)
 		q.noteSuccess(now, client.Key, earlier) // a rate does not see the end of the request
 		return n.grant(now, a, from)
 	}
@@ -331,13 +345,14 @@ func (n *Node) endWait(now limit.Instant, id ID) {
 	}
 }
 
-// sweepQueues does the periodic upkeep of the queues, if it is due. It measures the usage of shared rates, releases slots and
+// sweepQueues does the periodic upkeep of the queues, if it is due. It measures usage and loads, releases slots and
 // tokens that were set aside but never collected, and lets the fair order forget idle clients.
 func (n *Node) sweepQueues(now limit.Instant) {
 	if now.Sub(n.sweptAt) < sweepTime {
 		return
 	}
 	n.sweptAt = now
+	n.expireLoads(now)
 	for _, id := range slices.Sorted(maps.Keys(n.queueRules)) {
 		q := n.byLimit[id]
 		if n.queueRules[id].SharedRate != nil && n.owns(ID(Capacity(id))) {
@@ -347,6 +362,7 @@ func (n *Node) sweepQueues(now limit.Instant) {
 		if q == nil {
 			continue
 		}
+		n.announceLoad(now, q)
 		n.expireKept(now, q)
 		q.lines.Forget(now)
 		q.crowds.Forget(now)

@@ -24,6 +24,9 @@ type Buckets interface {
 	// Promise sets how many tokens of a bucket are saved for its queue. Other requests get only what it has beyond that.
 	Promise(key limit.Key, tokens limit.Amount)
 
+	// FullAt returns when a bucket has refilled its used tokens.
+	FullAt(key limit.Key) limit.Instant
+
 	// Spent returns how many tokens a bucket has given out. The count may begin again at 0.
 	Spent(key limit.Key) limit.Amount
 }
@@ -95,11 +98,15 @@ func (s *supply) count(e *queued, sign int) {
 	}
 }
 
+// mostOf returns the slots that a counter allows.
+func (q *queue) mostOf(counter estimate.ID) limit.Amount {
+	return cmp.Or(q.Most[counter.Variant], q.Most[0])
+}
+
 // freeSlots returns how many slots of a client's counter are neither in use nor set aside.
 func (n *Node) freeSlots(q *queue, client estimate.ID) limit.Amount {
 	counter := q.counterOf(client)
-	most := cmp.Or(q.Most[counter.Variant], q.Most[0])
-	return most - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client)
+	return q.mostOf(counter) - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client)
 }
 
 // timeUntil returns how long it takes until a client's counter has amount slots or tokens free, or 0 if it has them now.
@@ -194,6 +201,7 @@ func (n *Node) dispatch(now limit.Instant) {
 	for _, client := range n.changed { // without those that its own calls add
 		if q := n.byLimit[client.Limit]; q != nil {
 			n.dispatchCounter(now, q, client)
+			n.measure(now, q)
 		}
 	}
 	n.changed = n.changed[:0]

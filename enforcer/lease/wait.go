@@ -78,6 +78,17 @@ func (n *Node) Promise(key limit.Key, tokens limit.Amount) {
 	}
 }
 
+// FullAt returns when a bucket has refilled its used tokens, or 0 if it has no ledger here.
+func (n *Node) FullAt(key limit.Key) limit.Instant {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if l := sh.ledgers.find(key); l != nil {
+		return l.params.IdleAt(l.state)
+	}
+	return 0
+}
+
 // Spent returns how many tokens a bucket has given out since this node made its ledger.
 func (n *Node) Spent(key limit.Key) limit.Amount {
 	sh := n.shardOf(key)

@@ -151,7 +151,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	checkScope(f, field, l)
 	checkKeyVisibility(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
-	c.snapshot.addQueue(out.ID, l)
+	c.snapshot.addQueue(out.ID, p, l)
 	written := l
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
@@ -258,7 +258,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Sharing: sharing, sharingUnset: l.Sharing == "", OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
-		Waits: l.waits(), Shadow: shadow, ForAll: len(l.Key) == 0 || l.Algorithm == FairShare,
+		Waits: l.waits(), Shadow: shadow, ForAll: l.isForAll(),
 	})
 	m := &s.Meters[len(s.Meters)-1]
 	m.Params = params.Estimated(m.isEstimated())

@@ -93,15 +93,26 @@ func (q *ShadowQueue) bucket() decide.Params {
 func (m *Meter) HasQueue() bool { return m.Waits || m.Shadow != nil }
 
 // addQueue adds the queue of a limit, if it has one.
-func (s *Snapshot) addQueue(id uint64, l *Limit) {
+func (s *Snapshot) addQueue(id uint64, p *Policy, l *Limit) {
 	if !l.waits() {
 		return
 	}
 	if s.Queues == nil {
 		s.Queues = map[uint64]queueing.Rule{}
 	}
-	s.Queues[id] = l.Wait.rule()
+	rule := l.Wait.rule()
+	switch {
+	case !l.isForAll():
+	case len(p.Targets) > 0: // a route has the limits of several domains
+		rule.Group = "targets"
+	default:
+		rule.Group = "domain " + p.Domain
+	}
+	s.Queues[id] = rule
 }
+
+// isForAll reports whether all clients of a limit use one counter or capacity.
+func (l *Limit) isForAll() bool { return len(l.Key) == 0 || l.Algorithm == FairShare }
 
 // checkWait reports errors in the wait of a limit. Out has its expressions.
 func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {

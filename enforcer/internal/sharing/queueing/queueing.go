@@ -31,6 +31,16 @@
 //	Kept    Taken      all stops have had their turns; a kept slot is collected later, by the decision
 //	InLine  PushedOut  the queue has no place for it
 //
+// # Several limits
+//
+// Limits of one client come first, so that a client over its own limit keeps nothing of a capacity. Of the shared limits,
+// the busiest comes first. Nearly all requests wait there, so its order decides. Each owner announces its Load every second.
+// When the order changes, the waiting requests begin again, and keep their age. Nodes that disagree block each other only
+// until they have heard the same loads.
+//
+// Two equally tight limits would swap their places all the time. So a limit stays first for a time that grows with the number
+// of requests that have moved to it.
+//
 // # The order
 //
 // A free slot goes to the waiting client that comes first by these rules:
@@ -84,6 +94,9 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 type Rule struct {
 	UpTo     limit.Span
 	Requests int // of all clients together
+
+	// Group is the same for the shared limits that can apply to one request. It is empty for a limit of each client.
+	Group string
 }
 
 // End is how a wait has ended.

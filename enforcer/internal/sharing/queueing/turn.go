@@ -21,7 +21,10 @@ type Turn struct {
 	Stops      []Stop // the stops that it has reached
 	Beginnings int    // how often it has given up all stops, and begun again
 
-	StopsForTokens bool   // a bucket with exact sharing has denied it
+	Loads *Loads // that have ordered its stops
+	Moves bool   // new Loads have made it begin again, and it has not reached a shared limit since
+
+	StopsForTokens bool   // a bucket with exact sharing has denied it, or it has several shared limits
 	FullLimit      uint64 // the limit on requests in flight that has last denied it, or 0
 
 	atStop, inLine seat
