@@ -39,7 +39,7 @@ type Hold struct {
 	id       string            // "" if Options.Fallback has granted the hold
 	request  *limitsv1.Request // nil for the slots of a check
 	estimate int64             // may be Unknown
-	awaited  *awaitedResponse  // nil unless a check has reserved for a response cost
+	awaited  *awaitedResponse  // nil unless a check has reserved for a response cost, or has waited for a slot
 
 	mu       sync.Mutex
 	ended    bool

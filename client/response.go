@@ -138,13 +138,28 @@ func (h *Hold) serveStream(stream grpc.ServerStream, next func(grpc.ServerStream
 	if h == nil || h.awaited == nil {
 		return next(stream)
 	}
-	return h.serveCall(stream.Context(), func(ctx context.Context) error { return next(streamWith{stream, ctx}) })
+	var sent atomic.Bool
+	err := h.serveCall(stream.Context(), func(ctx context.Context) error { return next(streamWith{stream, ctx, &sent}) })
+	if sent.Load() { // its response has begun, even if the client has canceled it since
+		h.awaited.response.Status = http.StatusOK
+	}
+	return err
 }
 
 // streamWith is a stream with another context.
 type streamWith struct {
 	grpc.ServerStream
-	ctx context.Context
+	ctx  context.Context
+	sent *atomic.Bool // a message
+}
+
+// SendMsg implements grpc.ServerStream.
+func (s streamWith) SendMsg(m any) error {
+	err := s.ServerStream.SendMsg(m)
+	if err == nil {
+		s.sent.Store(true)
+	}
+	return err
 }
 
 // Context implements grpc.ServerStream.

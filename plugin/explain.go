@@ -308,6 +308,7 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	}
 	add("notifyAt", f.NotifyAt)
 	add("priority", f.Priority)
+	add("reserved", f.Reserved)
 	add("scope", f.Scope)
 	add("keyVisibility", f.KeyVisibility)
 	add("sharing", f.Sharing)

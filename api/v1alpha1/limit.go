@@ -29,6 +29,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.ban)",message="a client that has used up its rate either waits or is banned: remove wait or ban",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.charge) || self.charge != 'Always'",message="charge Always counts work that is already done, so waiting cannot slow it down: remove wait or charge",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && self.algorithm == 'FairShare' || self.overrides.all(o, !has(o.priority))",message="a priority orders the clients that wait for a shared capacity: give the limit algorithm FairShare and wait, or remove priority"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && has(self.inFlight) || self.overrides.all(o, !has(o.reserved) || !o.reserved)",message="reserved keeps slots free in a queue: give the limit inFlight and wait, or remove reserved"
 // +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || !has(o.rate.from)))",message="rate.from needs algorithm FixedWindow: use it, or select a rate with overrides[].when"
 // +kubebuilder:validation:XValidation:rule="!has(self.notifyAt) || self.algorithm == 'FixedWindow'",message="notifyAt needs the periods of algorithm FixedWindow: use it, or remove notifyAt",fieldPath=".notifyAt"
 type Limit struct {
@@ -116,9 +117,9 @@ type Limit struct {
 
 	// Wait lets requests wait for a slot of inFlight, or for the tokens of a
 	// TokenBucket or FairShare. Without it, they are denied at once. It does not
-	// go with ban, charge Always, or a cost that reads the response. In mode
-	// Shadow no request waits, but those that the queue would have served count
-	// as admitted.
+	// go with ban or charge Always, and a cost that reads the response needs
+	// FairShare. In mode Shadow no request waits, but those that the queue would
+	// have served count as admitted.
 	//
 	// +optional
 	Wait *Wait `json:"wait,omitempty"`

@@ -6,6 +6,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) || has(self.priority) ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, inFlight, unlimited: true and deny: true; with algorithm FairShare, weight, minimum and priority replace rate"
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || has(self.rate)",message="the burst of an override goes with its rate: add rate, or remove burst"
 // +kubebuilder:validation:XValidation:rule="has(self.key) || has(self.when)",message="an override selects clients by key or when: add one of them"
+// +kubebuilder:validation:XValidation:rule="!has(self.reserved) || !self.reserved || has(self.minimum)",message="reserved keeps the slots of a minimum free: add minimum, or remove reserved"
 type Override struct {
 	// When selects requests, for example those of a plan. It is a list of boolean
 	// expressions that must all be true. A client keeps its usage if another
@@ -68,6 +69,14 @@ type Override struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000000000
 	Minimum *int64 `json:"minimum,omitempty"`
+
+	// Reserved keeps the unused slots of the minimum free, until a minute after the
+	// client's last request. So the minimum holds against long requests of others,
+	// at the price of idle slots. It needs minimum, and a limit with inFlight and
+	// wait.
+	//
+	// +optional
+	Reserved bool `json:"reserved,omitempty"`
 
 	// Priority is High, Normal or Low. The default is Normal. It needs algorithm
 	// FairShare and wait. The next turn goes to a waiting client that is below its

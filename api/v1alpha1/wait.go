@@ -13,8 +13,8 @@ type Wait struct {
 	UpTo string `json:"upTo"`
 
 	// Requests is how many requests may wait, of all clients together. The default
-	// is 1000. If the queue is full, the client with the most waiting requests
-	// loses one.
+	// is 1000. If the queue is full, the priority with the most waiting requests
+	// loses one, from the client that has the most for its weight.
 	//
 	// +optional
 	// +kubebuilder:validation:Minimum=1

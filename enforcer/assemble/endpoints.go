@@ -86,6 +86,7 @@ func fitMinimums(l *policy.Limit) {
 	for i := 0; sum > l.InFlight.Requests && i < len(l.Overrides); i++ {
 		if o := &l.Overrides[i]; o.Minimum > 0 {
 			o.Minimum = o.Minimum * l.InFlight.Requests / sum
+			o.Reserved = o.Reserved && o.Minimum > 0
 			o.Weight = max(1, o.Weight) // an override with nothing left would be invalid
 		}
 	}

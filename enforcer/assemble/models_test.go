@@ -67,3 +67,23 @@ func TestAQueueForASharedRateNeedsNewEnforcers(t *testing.T) {
 		},
 	})
 }
+
+func TestReservedSlotsAndQueuesForResponseCostsNeedNewEnforcers(t *testing.T) {
+	queued := func(s *v1alpha1.RateLimitPolicySpec) *v1alpha1.Limit {
+		l := &s.Limits[0]
+		l.Algorithm = v1alpha1.AlgorithmFairShare
+		l.Key = []v1alpha1.Expression{"request.path"}
+		l.Wait = &v1alpha1.Wait{UpTo: "5s"}
+		return l
+	}
+	expectVersion(t, 15, map[string]func(*v1alpha1.RateLimitPolicySpec){
+		"wait with a cost from the response": func(s *v1alpha1.RateLimitPolicySpec) { queued(s).Cost = "response.status" },
+		"overrides[].reserved": func(s *v1alpha1.RateLimitPolicySpec) {
+			minimum := int64(1)
+			l := queued(s)
+			l.Rate = v1alpha1.Rate{}
+			l.InFlight = &v1alpha1.InFlight{Requests: 4, Timeout: "1m"}
+			l.Overrides = []v1alpha1.Override{{Key: []v1alpha1.KeyPattern{"/pay"}, Minimum: &minimum, Reserved: true}}
+		},
+	})
+}

@@ -59,6 +59,7 @@ func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
 	if !ok {
 		return // the limit is gone
 	}
+	b.holds.ReportCost(now, c)
 	if c.Tokens < 0 {
 		c.Tokens = -b.tokenParamsLocked(now, id, ref).Refundable(-c.Tokens, c.Since, now)
 	}

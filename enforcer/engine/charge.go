@@ -38,7 +38,7 @@ func (e *Engine) billRuleOf(c charge) *record.Rule {
 // addToChargeLocked adds tokens to the counter or the bill of a charge. Negative tokens refund a charge that was made just now.
 func (e *Engine) addToChargeLocked(now limit.Instant, c charge, tokens limit.Amount) {
 	if !c.onBill {
-		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: c.Counter, Tokens: tokens}, Since: now})
+		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: c.Counter, Tokens: tokens}, Cost: max(0, tokens), Since: now})
 		return
 	}
 	if rule := e.billRuleOf(c); rule != nil {

@@ -88,6 +88,9 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 	}
 	e.queues.table.SetRules(s.Queues)
 	e.holds.SetQueues(now, atOwners)
+	if e.holds.NeedsTick() { // waiting requests may get new slots
+		e.requestTick()
+	}
 }
 
 // slotQueueOf returns the queue settings of a limit on requests in flight. The caller fills in Most, the slots of each

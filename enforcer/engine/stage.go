@@ -13,6 +13,7 @@ import (
 
 // A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
 // is the only one that waits in a queue. The second one has only those limits. If it is denied, the caller undoes the first.
+// A limit with a queue that reads the usage reserves its average at the headers. Its body is still read, to ask for the usage.
 
 // Stage splits the decision of a request into two reservations, for a caller that sees bodies. The first is made at the
 // headers, and the second has the limits that need the body. The zero value decides all limits at once.
@@ -34,6 +35,7 @@ type Stage struct {
 	second  bool
 	earlier []request.Verdict // of the first reservation
 	counted []int32           // the groups for which it has counted the call
+	queued  []uint64          // the limits of Later that the first reservation has decided, because only that one can wait
 
 	asked map[limit.Key]limit.Amount // the tokens that earlier attempts have asked each counter's owner for
 }
@@ -52,10 +54,14 @@ func (e *Engine) ReadsBodies(domain string) bool {
 // Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer given at the
 // headers, whose verdicts carry over. expected is the model usage predicted for the request, if known.
 func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
+	later := st.Later
+	if len(st.queued) > 0 {
+		later = slices.DeleteFunc(slices.Clone(later), func(l *policy.CompiledLimit) bool { return slices.Contains(st.queued, l.ID) })
+	}
 	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
-		return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
+		return slices.ContainsFunc(later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
 	})
-	return &Stage{Expected: expected, Later: st.Later, second: true, earlier: earlier, counted: st.counted}
+	return &Stage{Expected: expected, Later: later, second: true, earlier: earlier, counted: st.counted}
 }
 
 func sameLimit(a, b *request.Quota) bool {
@@ -73,6 +79,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 		st.Later = nil
 		st.Skipped = nil
 		st.counted = nil
+		st.queued = nil
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
@@ -110,6 +117,10 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.BodyFollows && st.Expected == nil:
 		st.Later = append(st.Later, limitFor(l, m))
+		if hasQueue(s, m) {
+			st.queued = append(st.queued, l.ID)
+			return true
+		}
 		m.Awaited = false
 		return !l.Shadow() && e.backends.tokensLeft(now, s.rules, m) <= 0
 	}

@@ -193,7 +193,7 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 	denier := -1
 	for i, r := range s.counters {
 		switch {
-		case s.matched[i].Quota.Shadow && r.kind != ruleset.InFlight || q.chargesAlways(r):
+		case s.matched[i].Quota.Shadow && r.kind != ruleset.InFlight || q.chargesAlways(r) && !s.reservesFor(&s.matched[i]):
 			return false
 		case r.admits || s.matched[i].Quota.Shadow:
 		case r.unavailable || q.placeOf(s, i) == nowhere:

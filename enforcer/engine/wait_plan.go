@@ -19,6 +19,7 @@ func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	if !followsPlan(s) {
 		return q.beginAgain(now, s, w)
 	}
+	keepCosts(s)
 	loads := q.backends.holds.Loads()
 	if loads == turn.Loads || holdWaiter(w) == nil || hadAllTurns(s) {
 		return outcomeAdmitted
@@ -32,6 +33,17 @@ func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	q.giveUpAll(now, s)
 	w.Wake()
 	return outcomePending
+}
+
+// keepCosts gives each limit the cost that a request has asked its owner for. An estimate can change during the wait, but the
+// settlement must replace what the owner has charged.
+func keepCosts(s *scratch) {
+	for position, stop := range s.turn.Stops {
+		if i := s.stopPlan[position]; !stop.ForSlot {
+			s.matched[i].Cost = stop.Cost
+			s.results[i].tokens = stop.Cost
+		}
+	}
 }
 
 // hadAllTurns reports whether a request has no stop left to wait at.
@@ -113,7 +125,7 @@ func rankOf(s *scratch, i int) (rank int) {
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
-	return queueing.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
+	return queueing.Stop{Client: m.Key, Cost: m.Cost, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
 }
 
 // followsPlan reports whether the queues in which a request has waited so far still agree with those that it must pass now.

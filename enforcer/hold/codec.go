@@ -30,6 +30,7 @@ import (
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
 //	Load:    kind 1 | limit 8 | load
+//	Cost:    kind 1 | one part, with the estimate as its tokens | real cost
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
@@ -65,6 +66,7 @@ const (
 	kindTurn
 	kindPoll
 	kindLoad
+	kindCost
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -94,6 +96,7 @@ type entry struct {
 	digest   uint64
 	limit    uint64
 	load     queueing.Load
+	cost     limit.Amount
 }
 
 func decode(b []byte) (*frame, error) {
@@ -118,13 +121,17 @@ func (r *reader) span() limit.Span { return limit.Span(r.Uvarint(maxMillis)) * l
 
 func (r *reader) cost() limit.Amount { return limit.Amount(r.Uvarint(uint64(decide.MaxFixedRequests))) }
 
+func (r *reader) part() Part {
+	id := estimate.ID{Key: r.Key(), Limit: r.Uint64(), Variant: uint16(r.Uvarint(math.MaxUint16))}
+	return Part{id, r.cost()}
+}
+
 func (r *reader) parts() ([]Part, Terms) {
 	var all []Part
 	count := r.Byte()
 	r.Require(count <= MaxParts)
 	for range min(count, MaxParts) {
-		id := estimate.ID{Key: r.Key(), Limit: r.Uint64(), Variant: uint16(r.Uvarint(math.MaxUint16))}
-		all = append(all, Part{id, r.cost()})
+		all = append(all, r.part())
 	}
 	var terms Terms
 	charges := terms.cutMarks(all)
@@ -189,6 +196,9 @@ func (r *reader) entry() (e entry) {
 		e.ask.Number = r.Uint64()
 		e.ask.round = r.revision()
 	case kindPoll:
+	case kindCost:
+		e.parts = []Part{r.part()}
+		e.cost = r.cost()
 	case kindLoad:
 		e.limit = r.Uint64()
 		e.load = queueing.Load(r.Uvarint(uint64(queueing.StaysFirst)))
@@ -288,6 +298,10 @@ func appendTurn(b []byte, number uint64, round uint32) []byte {
 
 func appendLoad(b []byte, limitID uint64, load queueing.Load) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindLoad)), limitID), uint64(load))
+}
+
+func appendCost(b []byte, reserved Part, cost limit.Amount) []byte {
+	return binary.AppendUvarint(appendPart(append(b, byte(kindCost)), reserved), uint64(min(cost, decide.MaxFixedRequests)))
 }
 
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {

@@ -40,6 +40,7 @@ func TestTheBytesOnTheWire(t *testing.T) {
 			"07" + holdID + "0000000000000009" + "35" + "00" + "00" + "00" + "00" + "00" + "00" + "e807",
 		},
 		"a Load":    {appendLoad(nil, 9, 20), "0b" + "0000000000000009" + "14"},
+		"a Cost":    {appendCost(nil, parts[0], 300), "0c" + counter + "f403" + "ac02"},
 		"a Turn":    {appendTurn(nil, 9, 300), "09" + "0000000000000009" + "ac02"},
 		"a Claim":   {appendClaim(nil, 7, 9), "05" + "00000007" + "0000000000000009"},
 		"a Confirm": {appendConfirm(nil, 7), "06" + "00000007"},

@@ -36,11 +36,14 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 // the clients' shares decide. A denial by the queue or the shares is remembered, so that the answer can report all slots as in
 // use.
 func (n *Node) admits(a Ask) bool {
-	if len(n.byLimit) > 0 && len(a.Parts) > 0 {
+	if len(n.queueRules) > 0 && len(a.Parts) > 0 {
 		client := a.Parts[0].Counter
-		if q := n.byLimit[client.Limit]; q != nil && n.isContended(q, client) {
-			n.denied = a.Number
-			return false
+		if q := n.queueOf(client.Limit); q != nil {
+			q.noteDemand(client.Variant)
+			if n.isContended(q, client) {
+				n.denied = a.Number
+				return false
+			}
 		}
 	}
 	if c, ok := clientOf(a.Hold, a.Parts); ok && n.capacities[c.Limit] != nil {

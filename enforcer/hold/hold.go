@@ -379,6 +379,8 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
 	case kindLoad:
 		n.receiveLoad(now, e.limit, e.load)
+	case kindCost:
+		n.receiveCost(now, e.parts[0], e.cost)
 	case kindClaim:
 		n.receiveClaim(now, p, e)
 	case kindConfirm:

@@ -98,6 +98,13 @@ const (
 	// later. Smaller: more CPU for slow buckets.
 	refillCheckTime = 250 * limit.Millisecond
 
+	// refundDelay is how long after the message Cost its refund may reach the bucket. Larger: more looks at the bucket. Smaller:
+	// the refund may lie there for refillCheckTime, while the refill overflows.
+	refundDelay = 4 * interval
+
+	// reservedSweeps is for how many sweeps a minimum stays reserved after its client's last request.
+	reservedSweeps = int(limit.Minute / sweepTime)
+
 	// sweepTime is the time between two passes over the clients of a queue. Larger: more memory. Smaller: more CPU.
 	sweepTime = limit.Second
 

@@ -34,7 +34,8 @@ func (n *Node) measure(since limit.Instant, q *queue) {
 		return
 	}
 	if q.hasSlots() {
-		inUse := n.slots[q.counter.Key.Hi].inUse
+		reserved, _ := n.reservedSlots(q, 0)
+		inUse := n.slots[q.counter.Key.Hi].inUse + reserved
 		q.gauge.Use(float64(inUse)/float64(q.mostOf(q.counter)), since, limit.Never)
 	} else {
 		q.gauge.Use(1, since, n.buckets.FullAt(q.counter.Key))

@@ -38,16 +38,19 @@ type queue struct {
 	keeping  []*queued                // with the status kept; some have left since
 
 	// Only if the clients share a capacity.
-	order    *queueing.Order
-	setAside map[limit.Key]int // slots, by client
+	order          *queueing.Order
+	setAside       map[limit.Key]int // slots, by client
+	asideByVariant map[uint16]int    // the same by override
+	reserved       []reservedMinimum
 
 	// Only if its Group has further limits, see wait_loads.go.
 	hasRivals bool
 	counter   estimate.ID // zero until the first Ask
 	gauge     queueing.Gauge
 
-	usage   usage   // of a SharedRate
-	lengths lengths // of the requests of a Shadow
+	usage    usage         // of a SharedRate
+	refundAt limit.Instant // of its last request that has cost less than its estimate
+	lengths  lengths       // of the requests of a Shadow
 }
 
 // queued is an Ask in a queue.
@@ -106,6 +109,7 @@ func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
 		q.hasRivals = n.groups[rule.Group] != nil
 		if q.order != nil {
 			q.order.SetRule(now, n.capacityOf(q))
+			n.setReserved(q)
 		}
 		for _, line := range q.lines.All {
 			n.changed = append(n.changed, line.Oldest.Value.client())
@@ -133,6 +137,8 @@ func (n *Node) queueOf(id uint64) *queue {
 	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
 		q.order = queueing.NewOrder(capacity)
 		q.setAside = map[limit.Key]int{}
+		q.asideByVariant = map[uint16]int{}
+		n.setReserved(q)
 	}
 	n.byLimit[id] = q
 	return q
@@ -187,6 +193,7 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 // client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place. from
 // is the asker's node number.
 func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
+	q.noteDemand(a.Parts[0].Counter.Variant)
 	q.counter = q.counterOf(a.Parts[0].Counter)
 	e := n.byHold[a.Hold]
 	if e == nil && a.Remark == Moved {
@@ -330,6 +337,9 @@ func (n *Node) giveUp(now limit.Instant, a *Ask) {
 	if a.Op == Settle && a.Remark != Withdrawn {
 		n.noteDeparture(now, e)
 	}
+	if e.hadTurn { // it has not used its tokens
+		n.receiveCost(now, e.ask.Parts[0], 0)
+	}
 	n.dequeue(e)
 }
 
@@ -364,8 +374,9 @@ func (n *Node) sweepQueues(now limit.Instant) {
 		}
 		n.announceLoad(now, q)
 		n.expireKept(now, q)
-		q.lines.Forget(now)
-		q.crowds.Forget(now)
+		n.ageReserved(q)
+		q.lines.Sweep(now)
+		q.crowds.Sweep(now)
 		if q.order != nil {
 			q.order.Forget(now)
 		}

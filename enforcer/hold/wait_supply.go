@@ -94,6 +94,9 @@ func (s *supply) count(e *queued, sign int) {
 		s.aside += amount
 		if q.order != nil && q.hasSlots() {
 			addTo(q.setAside, e.client().Key, sign)
+			if variant := e.client().Variant; variant > 0 {
+				addTo(q.asideByVariant, variant, sign)
+			}
 		}
 	}
 }
@@ -103,10 +106,10 @@ func (q *queue) mostOf(counter estimate.ID) limit.Amount {
 	return cmp.Or(q.Most[counter.Variant], q.Most[0])
 }
 
-// freeSlots returns how many slots of a client's counter are neither in use nor set aside.
+// freeSlots returns how many slots of a client's counter are not in use, set aside, or reserved for others.
 func (n *Node) freeSlots(q *queue, client estimate.ID) limit.Amount {
 	counter := q.counterOf(client)
-	return q.mostOf(counter) - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client)
+	return q.mostOf(counter) - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client) - n.reservedForOthers(q, client.Variant)
 }
 
 // timeUntil returns how long it takes until a client's counter has amount slots or tokens free, or 0 if it has them now.
@@ -122,8 +125,15 @@ func (n *Node) timeUntil(now limit.Instant, q *queue, client estimate.ID, amount
 }
 
 // isContended reports whether serving a new request of a client would overtake the queue. It would if Asks are in line for the
-// same counter, or all its unused slots are set aside for earlier Asks.
+// same counter, or all its unused slots are set aside for earlier Asks or reserved for others.
 func (n *Node) isContended(q *queue, client estimate.ID) bool {
+	switch {
+	case q.reserved == nil:
+	case n.hasReservedSlot(q, client):
+		return false
+	case n.freeSlots(q, client) <= 0:
+		return true
+	}
 	s := q.supplies[q.counterOf(client).Key]
 	return s != nil && (s.wanted > 0 || s.aside > 0 && q.hasSlots() && n.freeSlots(q, client) <= 0)
 }
@@ -296,11 +306,20 @@ func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
 		n.callServed(now, e)
 		return true
 	}
-	if n.freeSlots(q, s.client) <= 0 {
+	hasSlot := func(variant uint16) bool { return n.freeSlots(q, estimate.ID{Variant: variant}) > 0 }
+	found := false
+	if hasSlot(0) {
+		key, found = q.order.FirstForSlot(now)
+	} else if q.reserved != nil {
+		key, found = q.order.FirstForReservedSlot(hasSlot)
+	}
+	if !found {
 		return false
 	}
-	key, _ = q.order.FirstForSlot(now)
 	e := q.standIn(now, q.lines.Of(key).Next().Value, 1)
+	if q.reserved != nil && !hasSlot(e.client().Variant) { // only its newest request is sure to match the override
+		e = q.lines.Of(key).Newest.Value
+	}
 	q.order.GrantSlot(now, e.client().Key)
 	n.callServed(now, e)
 	return true
@@ -334,6 +353,9 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 	}
 	if s.aside > 0 { // no refill replaces those tokens, so it may be of no use to look soon
 		left = max(left, interval)
+	}
+	if now.Sub(q.refundAt) < refundDelay {
+		left = min(left, interval)
 	}
 	s.refillAt = now.Add(min(max(left, 1), refillCheckTime))
 	n.refills.Put(s)

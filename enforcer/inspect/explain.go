@@ -77,9 +77,10 @@ type Finding struct {
 	TimeZone string `json:"timeZone,omitempty"`
 	StartDay int32  `json:"startDay,omitempty"`
 
-	// Wait is the queue of the limit, with its defaults, or nil if no request waits. Priority is that of the client's override.
+	// Wait is the queue of the limit, with its defaults, or nil if no request waits. Priority and Reserved are those of the client's override.
 	Wait     *policy.Wait `json:"wait,omitempty"`
 	Priority string       `json:"priority,omitempty"`
+	Reserved bool         `json:"reserved,omitempty"`
 
 	// OnDeny is the field of the limit, or nil.
 	OnDeny *policy.OnDeny `json:"onDeny,omitempty"`

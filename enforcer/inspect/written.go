@@ -71,5 +71,6 @@ func (f *Finding) addWritten(l *policy.Limit) {
 	f.Wait = &policy.Wait{UpTo: l.Wait.UpTo, Requests: cmp.Or(l.Wait.Requests, policy.DefaultWaiting)}
 	if o := f.Override; o != nil {
 		f.Priority = l.Overrides[o.Index].Priority
+		f.Reserved = l.Overrides[o.Index].Reserved
 	}
 }

@@ -27,6 +27,9 @@ func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Am
 		return 0
 	}
 	n.recall(now, n.view.Load(), sh, l)
+	if l.params.ChargesAlways() { // RetryAfter would wait for only one token
+		aside = aside.Add(cost - 1)
+	}
 	return max(1, l.params.RetryAfter(l.params.Debit(l.leasedState(now), now, aside), now, cost))
 }
 

@@ -31,7 +31,8 @@ import (
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
 // Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
-func NewestVersion() int { return 14 }
+// Version 15 added Override.Reserved. Its readers also accept Limit.Wait with a cost from the response.
+func NewestVersion() int { return 15 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -189,6 +190,9 @@ type Override struct {
 	// Weight and Minimum are the share of a client of algorithm FairShare. A Weight of 0 means 1.
 	Weight  int64 `json:"weight,omitempty"`
 	Minimum int64 `json:"minimum,omitempty"`
+
+	// Reserved keeps the unused slots of the Minimum from other clients. It needs Limit.InFlight and Limit.Wait.
+	Reserved bool `json:"reserved,omitempty"`
 
 	// Priority is High, Normal or Low. It needs algorithm FairShare and Limit.Wait. Empty means Normal.
 	Priority string `json:"priority,omitempty"`

@@ -45,7 +45,7 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 	m.Fair.Total = float64(total.Requests()) / per
 	for _, o := range l.Overrides {
 		priority, _ := priorityOf(o.Priority) // checkWait reports an error
-		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priority})
+		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priority, Reserved: o.Reserved})
 	}
 	if m.CountsPrices() {
 		m.Params, _ = decide.TokenBucket(fair.BucketSize, m.Fair.BurstTime, fair.BucketSize) // all within their bounds

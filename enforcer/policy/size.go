@@ -80,6 +80,9 @@ type Size struct {
 	// These are true if they are for an expression, see expression.Size.
 	Extended, NewVariables, InNetwork, JSON, SHA256 bool
 
+	// WaitsForResponseCost means that a limit has wait and a cost from the response.
+	WaitsForResponseCost bool
+
 	// Warnings has the first of the limits' Warnings, and counts the others.
 	Warnings string
 }
@@ -164,6 +167,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.Memory += partBytes + 2*int64(len(w)) // the expression has the text too
 	}
 	s.Memory += l.indexMemory()
+	s.WaitsForResponseCost = s.WaitsForResponseCost || l.hasWait && l.ResponseCost != nil
 	for field, e := range l.expressions() {
 		size := e.Size()
 		s.Memory += partBytes

@@ -224,8 +224,8 @@ type CompiledLimit struct {
 	// PlainKey means that the values of Key are no secret (keyVisibility: Plain).
 	PlainKey bool
 
-	oneRate, dependsOnRequest bool
-	features                  capability.Feature
+	oneRate, dependsOnRequest, hasWait bool
+	features                           capability.Feature
 
 	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
 	From  *From

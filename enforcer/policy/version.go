@@ -12,6 +12,9 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
+			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
+		}},
 		{14, "wait with a rate of algorithm FairShare", (*Limit).sharesRateWithWait},
 		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {
@@ -65,6 +68,9 @@ const plansVersion = 12
 // bodiesVersion is the lowest version whose readers know the format JSONRPC, and Policy.KeepsStreamOptions.
 const bodiesVersion = 13
 
+// sharesVersion is the lowest version whose readers know Override.Reserved and Size.WaitsForResponseCost.
+const sharesVersion = 15
+
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
 
@@ -99,6 +105,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.WaitsForResponseCost && f.version < sharesVersion {
+		return sharesVersion, "wait with a cost from the response"
+	}
 	if size.SHA256 && f.version < plansVersion {
 		return plansVersion, "sha256()"
 	}

@@ -116,7 +116,7 @@ func (l *Limit) isForAll() bool { return len(l.Key) == 0 || l.Algorithm == FairS
 
 // checkWait reports errors in the wait of a limit. Out has its expressions.
 func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
-	checkPriorities(f, field, l)
+	checkOrder(f, field, l)
 	if l.Wait == nil {
 		return
 	}
@@ -136,12 +136,15 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 		f.add(field, "a request can wait for a slot or for a token bucket, but not for a window of algorithm %s: use inFlight, TokenBucket or FairShare, or remove wait", l.Algorithm)
 	case l.Ban != "":
 		f.add(field, "a client that has used up its rate either waits or is banned: remove wait or ban")
-	case l.Charge == Always || out.Reads.AfterResponse():
-		f.add(field, "this limit counts work that is already done, so waiting cannot slow it down: remove wait")
+	case l.Charge == Always:
+		f.add(field, "this limit counts work that is already done, so waiting cannot slow it down: remove wait or charge")
+	case out.Reads.AfterResponse() && l.Algorithm != FairShare:
+		f.add(field, "only a shared rate lets requests wait for a cost from the response: use algorithm FairShare, or remove wait")
 	}
 }
 
-func checkPriorities(f *faults, field string, l *Limit) {
+// checkOrder reports errors in the fields of overrides that need a queue.
+func checkOrder(f *faults, field string, l *Limit) {
 	for i, o := range l.Overrides {
 		at := fmt.Sprintf("%s.overrides[%d].priority", field, i)
 		switch _, known := priorityOf(o.Priority); {
@@ -149,6 +152,8 @@ func checkPriorities(f *faults, field string, l *Limit) {
 			f.add(at, "%q: use High, Normal or Low", o.Priority)
 		case o.Priority != "" && l.Wait == nil:
 			f.add(at, "a priority orders the requests that wait: add wait to the limit, or remove priority")
+		case o.Reserved && (o.Minimum == 0 || l.InFlight == nil || l.Wait == nil):
+			f.add(fmt.Sprintf("%s.overrides[%d].reserved", field, i), "it keeps the slots of a minimum free in a queue: add minimum, and give the limit inFlight and wait, or remove reserved")
 		}
 	}
 }

@@ -19,7 +19,8 @@ func TestErrorsInAWait(t *testing.T) {
 		},
 		"either waits or is banned": func(l *Limit) { l.Ban = "1m" },
 		"waiting cannot slow it":    func(l *Limit) { l.Charge = Always },
-		"work that is already done": func(l *Limit) { l.Cost = "response.status" },
+		"work that is already done": func(l *Limit) { l.Charge = Always },
+		"only a shared rate":        func(l *Limit) { l.Cost = "response.status" },
 		"belong to algorithm Fair":  func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}} },
 		"use High, Normal or Low":   func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: "low"}} },
 		"add wait to the limit": func(l *Limit) {

@@ -641,6 +641,13 @@ spec:
                                 Month: remove it, or use one of them'
                               rule: '!has(self.from) || !has(self.from.startDay) ||
                                 self.per in [''Week'', ''Month'']'
+                          reserved:
+                            description: |-
+                              Reserved keeps the unused slots of the minimum free, until a minute after the
+                              client's last request. So the minimum holds against long requests of others,
+                              at the price of idle slots. It needs minimum, and a limit with inFlight and
+                              wait.
+                            type: boolean
                           unlimited:
                             description: Unlimited admits all requests of these clients.
                             type: boolean
@@ -723,6 +730,9 @@ spec:
                         - message: 'an override selects clients by key or when: add
                             one of them'
                           rule: has(self.key) || has(self.when)
+                        - message: 'reserved keeps the slots of a minimum free: add
+                            minimum, or remove reserved'
+                          rule: '!has(self.reserved) || !self.reserved || has(self.minimum)'
                       maxItems: 256
                       minItems: 1
                       type: array
@@ -909,15 +919,15 @@ spec:
                       description: |-
                         Wait lets requests wait for a slot of inFlight, or for the tokens of a
                         TokenBucket or FairShare. Without it, they are denied at once. It does not
-                        go with ban, charge Always, or a cost that reads the response. In mode
-                        Shadow no request waits, but those that the queue would have served count
-                        as admitted.
+                        go with ban or charge Always, and a cost that reads the response needs
+                        FairShare. In mode Shadow no request waits, but those that the queue would
+                        have served count as admitted.
                       properties:
                         requests:
                           description: |-
                             Requests is how many requests may wait, of all clients together. The default
-                            is 1000. If the queue is full, the client with the most waiting requests
-                            loses one.
+                            is 1000. If the queue is full, the priority with the most waiting requests
+                            loses one, from the client that has the most for its weight.
                           format: int64
                           maximum: 10000
                           minimum: 1
@@ -1122,6 +1132,10 @@ spec:
                       priority'
                     rule: '!has(self.overrides) || has(self.wait) && self.algorithm
                       == ''FairShare'' || self.overrides.all(o, !has(o.priority))'
+                  - message: 'reserved keeps slots free in a queue: give the limit
+                      inFlight and wait, or remove reserved'
+                    rule: '!has(self.overrides) || has(self.wait) && has(self.inFlight)
+                      || self.overrides.all(o, !has(o.reserved) || !o.reserved)'
                   - message: 'rate.from needs algorithm FixedWindow: use it, or select
                       a rate with overrides[].when'
                     rule: self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from))

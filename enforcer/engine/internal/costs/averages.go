@@ -62,10 +62,17 @@ func (c *Averages) Observe(id uint64, cost limit.Amount) {
 }
 
 // Of returns the average of a limit, at least 1.
-func (c *Averages) Of(id uint64) limit.Amount {
+func (c *Averages) Of(id uint64) limit.Amount { return c.Or(id, 1) }
+
+// Or is like Of, but returns a fallback if the limit has no average yet.
+func (c *Averages) Or(id uint64, fallback limit.Amount) limit.Amount {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return max(1, limit.Amount(c.mean[id]+.5))
+	mean, known := c.mean[id]
+	if !known {
+		return fallback
+	}
+	return max(1, limit.Amount(mean+.5))
 }
 
 // FromResponses reports whether a limit has a response cost.

@@ -93,6 +93,9 @@ func (r *Reserve) Holds() Holds {
 		return Holds{}
 	}
 	holds := holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
-	holds.waited = len(holds.slots) > 0 && r.turn.Waited >= lease.Patience // less may be just the way to the owner
+	holds.waited = len(holds.slots) > 0 && HasWaited(r.Answer)
 	return holds
 }
+
+// HasWaited reports whether a request has stood in a queue. A shorter time may be just its way to the owner.
+func HasWaited(ans *request.Answer) bool { return ans.Waited >= lease.Patience }

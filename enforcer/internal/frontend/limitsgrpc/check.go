@@ -246,6 +246,9 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	d.Hold = s.callers.Bind(c.hold, c.namespace)
 	if c.hold != "" && c.in.GetReportsResponse() {
 		d.ResponseReads = responseReadsOf(s.frontend.ResponseLimits(c.hold))
+		if d.ResponseReads == nil && call.HasWaited(&c.ans) { // its queue needs to know whether a response begins
+			d.ResponseReads = &limitsv1.ResponseReads{}
+		}
 	}
 	return d
 }

@@ -12,7 +12,9 @@ type Class struct {
 	Weight  float64 // at least 1
 	Minimum float64 // in the unit of Rule.Total
 
-	Priority Priority // only for requests that wait
+	// These are only for requests that wait.
+	Priority Priority
+	Reserved bool // the unused slots of the Minimum are not lent
 }
 
 // Priority ranks the clients that wait.

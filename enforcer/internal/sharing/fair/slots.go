@@ -20,6 +20,7 @@ type Slots struct {
 	rule         *Rule // of the last call to Admits
 	clients      map[limit.Key]slotClient
 	active, held []float64 // numbers of clients, by variant
+	inUseBy      []int     // slots, by variant
 	queue        queue
 
 	inUse, heldInUse int // slots of all clients, and of those that are held back
@@ -74,9 +75,11 @@ func (s *Slots) sum(c slotClient, sign int) {
 	for int(c.variant) >= len(s.active) {
 		s.active = append(s.active, 0)
 		s.held = append(s.held, 0)
+		s.inUseBy = append(s.inUseBy, 0)
 	}
 	s.active[c.variant] += float64(sign)
 	s.inUse += sign * int(c.inUse)
+	s.inUseBy[c.variant] += sign * int(c.inUse)
 	s.kept += sign * c.kept()
 	if c.held {
 		s.held[c.variant] += float64(sign)
@@ -180,6 +183,14 @@ func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 
 // InUse returns the slots of a client.
 func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
+
+// InUseBy returns the slots of all clients with a variant.
+func (s *Slots) InUseBy(variant uint16) int {
+	if int(variant) >= len(s.inUseBy) {
+		return 0
+	}
+	return s.inUseBy[variant]
+}
 
 // IsBelowPart reports whether a client could take another slot within what it is guaranteed.
 func (s *Slots) IsBelowPart(r *Rule, key limit.Key, variant uint16) bool {

@@ -27,7 +27,8 @@ type Line[T any] struct {
 	Oldest, Newest *Place[T]
 	Len            int
 
-	leader *Place[T] // the oldest request that has arrived after the client's last spell, or nil
+	leader        *Place[T]     // the oldest request that has arrived after the client's last spell, or nil
+	patientBefore limit.Instant // requests that have arrived earlier keep their places in a spell
 
 	client   limit.Key
 	weight   float64

@@ -74,7 +74,7 @@ func TestOnlyLastingLossesBeginASpell(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: the order is %s, want %s", name, got, c.want)
 		}
-		lines.Forget(limit.Instant(limit.Minute))
+		lines.Sweep(limit.Instant(limit.Minute))
 		if len(lines.spells) > 0 {
 			t.Errorf("%s: the losses are remembered after a minute", name)
 		}

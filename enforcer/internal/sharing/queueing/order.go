@@ -13,6 +13,10 @@ const (
 	// Smaller: a client with long requests escapes their cost by a shorter pause, and more regular clients count as newcomers.
 	memoryTime = 10 * limit.Second
 
+	// settleTime is the same for a client with open estimates. Larger: more memory if some are never settled. Smaller: a client
+	// with one long request at a time is judged by its estimates.
+	settleTime = 5 * limit.Minute
+
 	// maxUnserved is the number of clients above which an Order forgets a newcomer as soon as it leaves without a grant. A
 	// flood of invented keys would otherwise take memory for each request.
 	maxUnserved = 2 * MaxRequests
@@ -21,10 +25,11 @@ const (
 // Order decides which client gets the next slot or the next tokens of a capacity, by the rules in the package comment. It
 // is not safe for concurrent use. Make one with NewOrder.
 type Order struct {
-	rule        *fair.Rule
-	clients     map[limit.Key]*contender
-	tiers       [fair.High - fair.Low + 1]tier
-	withMinimum []*contender // that wait; each needs an override of its own, so they are few
+	rule         *fair.Rule
+	clients      map[limit.Key]*contender
+	tiers        [fair.High - fair.Low + 1]tier
+	withMinimum  []*contender // that wait; each needs an override of its own, so they are few
+	hasEstimates bool         // a request has been settled with a real cost
 }
 
 // contender is a client that waits, or has done so recently.
@@ -42,6 +47,8 @@ type contender struct {
 	// Only for a rate.
 	waitsSince    limit.Instant // without a pause, unlike Demand.Since
 	owedAt        limit.Instant // when its minimum entitles it to more tokens
+	unsettled     float64       // tokens in its service that may be estimates
+	doorStep      float64       // what its first request has added to the door, until that is settled
 	aheadPosition int           // in front.ahead
 
 	lane     *lane   // while it waits
@@ -164,6 +171,14 @@ func (o *Order) FirstForSlot(now limit.Instant) (limit.Key, bool) {
 	return limit.Key{}, false
 }
 
+// FirstForReservedSlot is FirstForSlot while all free slots are reserved. hasSlot reports whether one is for a variant.
+func (o *Order) FirstForReservedSlot(hasSlot func(variant uint16) bool) (limit.Key, bool) {
+	if c := o.firstBelowMinimum(func(c *contender) bool { return hasSlot(c.Variant) }); c != nil {
+		return c.key, true
+	}
+	return limit.Key{}, false
+}
+
 // firstBelowMinimum returns the first of the clients that rule 1 prefers, or nil.
 func (o *Order) firstBelowMinimum(isBelow func(*contender) bool) (first *contender) {
 	for _, c := range o.withMinimum {
@@ -234,7 +249,7 @@ func (o *Order) welcome(now limit.Instant, c *contender, size float64) {
 	if c.known {
 		return
 	}
-	o.tierOf(c).raiseDoor(size)
+	c.doorStep = o.tierOf(c).raiseDoor(size)
 	o.withdraw(now, c)
 	c.known = true
 	o.enter(now, c)
@@ -260,10 +275,15 @@ func (o *Order) Trade(now limit.Instant, key, otherKey limit.Key) bool {
 	return true
 }
 
-// Forget removes the clients that have had no request for memoryTime.
+// Forget removes the clients that have had no request for memoryTime, unless a real cost is still to come.
 func (o *Order) Forget(now limit.Instant) {
+	isCrowded := len(o.clients) > maxUnserved
 	for key, c := range o.clients {
-		if c.idle() && now.Sub(c.seenAt) > memoryTime {
+		memory := memoryTime
+		if o.hasEstimates && c.unsettled > 0 && !isCrowded {
+			memory = settleTime
+		}
+		if c.idle() && now.Sub(c.seenAt) > memory {
 			o.tierOf(c).front.drop(c)
 			delete(o.clients, key)
 		}

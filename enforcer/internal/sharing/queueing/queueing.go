@@ -53,7 +53,8 @@
 //  5. It has waited longer.
 //
 // Rule 3 keeps a client with long requests from taking many slots before their length shows. Rule 4 decides if there are
-// more clients than slots. For a rate, the service is the cost of the requests, and rule 3 holds for every client.
+// more clients than slots. For a rate, the service is the cost of the requests, and rule 3 holds for every client. An
+// estimate counts until its settlement brings the real cost.
 //
 // A client that begins to wait is raised to the floor, which is the least service of the waiting clients at the last
 // grant. So a pause earns no credit.
@@ -79,8 +80,10 @@
 // line, or if it has waited for a slot and its caller leaves before the response.
 //
 // Lasting losses begin a spell. Requests that arrive before its end go last, the newest first, and their losses never count.
-// So a spell cannot renew itself. Newcomers have no line to reverse. Those of one priority and weight form a crowd with a
-// spell of its own, in which they trade their places in the order.
+// So a spell cannot renew itself. A caller that has waited much longer than any lost one is patient, and keeps its place.
+//
+// Newcomers have no line to reverse. Those of one priority and weight form a crowd with a spell of its own, in which they
+// trade their places in the order.
 //
 // # A full queue
 //

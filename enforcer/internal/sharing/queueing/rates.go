@@ -102,10 +102,43 @@ func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
 		t.charge(c, o.rule.Burst)
 	}
 	if c.class.Minimum > 0 {
-		seconds := min(tokens/c.class.Minimum, limit.Hour.Duration().Seconds())
-		refill := limit.Span(seconds * float64(limit.Second))
+		refill := c.refillOf(tokens)
 		credit := minimumCredit + min(refill, now.Sub(c.waitsSince))
 		c.owedAt = min(max(c.owedAt, now.Add(-credit)), now).Add(refill)
+	}
+}
+
+// refillOf returns the time in which a client's minimum yields some tokens, at most an hour.
+func (c *contender) refillOf(tokens float64) limit.Span {
+	seconds := min(tokens/c.class.Minimum, limit.Hour.Duration().Seconds())
+	return limit.Span(seconds * float64(limit.Second))
+}
+
+// Correct replaces the estimate of a request by its real cost, in the client's service, in its minimum and in the door. It
+// needs no memory for each request. A further cost of a running request has an estimate of 0.
+func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.Amount) {
+	o.hasEstimates = o.hasEstimates || cost > 0
+	c := o.clients[key]
+	if c == nil {
+		return
+	}
+	t := o.tierOf(c)
+	extra := float64(cost)
+	if estimate > 0 {
+		growth := float64(cost)/float64(estimate) - 1
+		counted := min(float64(estimate), c.unsettled) // a request that has not waited is not in the service
+		extra = growth * counted
+		c.unsettled -= counted
+		t.door += min(growth, outlier-1) * c.doorStep
+		c.doorStep = 0
+	}
+	o.withdraw(now, c)
+	c.service += extra / c.class.Weight
+	c.seenAt = now
+	o.enter(now, c)
+	t.front.free -= extra // the bucket changes by as much, and that is no refill
+	if c.class.Minimum > 0 {
+		c.owedAt = c.owedAt.Add(c.refillOf(float64(cost)) - c.refillOf(float64(estimate)))
 	}
 }
 
@@ -113,6 +146,7 @@ func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
 // With more credit, it could turn to cheap requests and delay all others for long.
 func (t *tier) charge(c *contender, burst float64) {
 	tokens := float64(c.Cost)
+	c.unsettled += tokens
 	t.front.noteGrant(tokens, t.floor)
 	c.service = max(c.service+tokens/c.class.Weight, t.front.at-burst/c.class.Weight)
 	t.waiting.put(c)

@@ -2,7 +2,6 @@ package queueing
 
 import (
 	"cmp"
-	"maps"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -20,6 +19,10 @@ const (
 	// lastingTime is how long losses must go on. Smaller: workers that restart together cause a spell. Larger: as for spellLosses.
 	lastingTime = limit.Second
 
+	// A caller that has waited patientFactor times as long as any lost one keeps its place in a spell. Larger: patient callers
+	// time out because others cancel early. Smaller: more requests begin just before their callers leave.
+	patientFactor = 2
+
 	// spellTime is the length of a spell. Larger: patient callers are denied for longer after an overload. Smaller: a lasting
 	// overload has to prove itself more often, which wastes capacity.
 	spellTime = 25 * limit.Second
@@ -30,13 +33,19 @@ type spell struct {
 	score         float64
 	since, lostAt limit.Instant // of the first and of the last loss in the score
 	until         limit.Instant // the end of the last spell
+	patience      limit.Span    // the highest age of a lost request, since the first loss in the score
 }
 
 // covers reports whether a request has arrived before the end of the last spell. s may be nil.
 func (s *spell) covers(arrival limit.Instant) bool { return s != nil && arrival < s.until }
 
 // Next returns the request to serve. That is the oldest one, but those that a spell covers go last, and the newest of them first.
-func (l *Line[T]) Next() *Place[T] { return cmp.Or(l.leader, l.Newest) }
+func (l *Line[T]) Next() *Place[T] {
+	if l.Oldest.Since < l.patientBefore {
+		return l.Oldest
+	}
+	return cmp.Or(l.leader, l.Newest)
+}
 
 // Leads reports whether a request is the oldest of its line that no spell covers.
 func (p *Place[T]) Leads() bool { return p.line != nil && p.line.leader == p }
@@ -49,16 +58,21 @@ func (p *Place[T]) GoesLast() bool {
 // NoteLoss notes that a request of a client has waited in vain. That can change the result of Next.
 func (q *Lines[T]) NoteLoss(now limit.Instant, client limit.Key, arrival limit.Instant) {
 	s := q.spells[client]
-	if s.covers(arrival) || s == nil && len(q.spells) >= maxUnserved {
+	switch {
+	case s.covers(arrival):
+		s.patience = max(s.patience, now.Sub(arrival))
 		return
-	}
-	if s == nil {
+	case s == nil && len(q.spells) >= maxUnserved:
+		return
+	case s == nil:
 		s = &spell{}
 		q.spells[client] = s
 	}
 	if s.score == 0 {
 		s.since = now
+		s.patience = 0
 	}
+	s.patience = max(s.patience, now.Sub(arrival))
 	s.lostAt = now
 	s.score = min(s.score+1, 2*spellLosses)
 	if s.score < spellLosses || now.Sub(s.since) < lastingTime {
@@ -78,9 +92,14 @@ func (q *Lines[T]) NoteSuccess(client limit.Key, arrival limit.Instant) {
 	}
 }
 
-// Forget drops the old losses of the clients that no longer wait.
-func (q *Lines[T]) Forget(now limit.Instant) {
-	maps.DeleteFunc(q.spells, func(client limit.Key, s *spell) bool {
-		return now.Sub(max(s.lostAt, s.until)) > memoryTime && q.byClient[client] == nil
-	})
+// Sweep finds the callers that have proved patient, and forgets the old losses of clients that no longer wait. Call it about
+// once a second.
+func (q *Lines[T]) Sweep(now limit.Instant) {
+	for client, s := range q.spells {
+		if l := q.byClient[client]; l != nil {
+			l.patientBefore = now.Add(-patientFactor * s.patience)
+		} else if now.Sub(max(s.lostAt, s.until)) > memoryTime {
+			delete(q.spells, client)
+		}
+	}
 }

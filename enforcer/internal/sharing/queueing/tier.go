@@ -129,16 +129,17 @@ func (t *tier) raiseFloor(now limit.Instant) {
 // first returns the least served of the waiting clients, or nil.
 func (t *tier) first() *contender { return t.waiting.leastServed(t.clock, math.Inf(1)) }
 
-// raiseDoor charges the first request of a newcomer to all later newcomers.
-func (t *tier) raiseDoor(size float64) {
+// raiseDoor charges the first request of a newcomer to all later newcomers. It returns by how much the door has risen.
+func (t *tier) raiseDoor(size float64) float64 {
 	if !t.isContended() {
-		return
+		return 0
 	}
 	t.usual = cmp.Or(t.usual, size)
 	size = min(size, outlier*t.usual)
 	t.usual += (size - t.usual) / usualSamples
 	weight := max(1, t.newWeight, t.knownWeight*newcomersPart/(1-newcomersPart))
 	t.door = max(t.door, t.floor) + size/weight
+	return size / weight
 }
 
 // firstBelow returns the least served of the waiting clients whose load is below a share. A share is above the average

@@ -47,6 +47,7 @@ type Stop struct {
 	Client limit.Key
 	Hold   limit.Key
 	State  StopState
+	Cost   limit.Amount // the tokens that it asks for
 
 	ForSlot bool // otherwise it is for tokens
 	IsLast  bool // so the request takes at once what it gets
