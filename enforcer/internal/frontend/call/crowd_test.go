@@ -16,6 +16,7 @@ type crowd struct {
 	maxWait limit.Span
 	costs   map[string]limit.Amount // by client; the default is 1
 
+	steps            int // of all requests
 	inUse, mostInUse int
 	work             map[string]limit.Span // of the admitted requests, by client
 	ended            []*visit
@@ -29,6 +30,8 @@ type visit struct {
 	node   int
 	length limit.Span // of its work
 	then   func()     // runs after the work, or after the denial
+
+	decided func() // plays the service in place of the crowd; may be nil
 
 	realCost limit.Amount // -1: its estimate
 
@@ -100,6 +103,7 @@ func (v *visit) step() {
 	if !v.alive() {
 		return
 	}
+	v.steps++
 	if pending, _ := v.Step(v.Now(), v); pending {
 		v.setTimer()
 	} else {
@@ -138,6 +142,10 @@ func (v *visit) leave() {
 func (v *visit) finish() {
 	v.over = true
 	v.took = v.Now().Sub(v.began)
+	if v.decided != nil {
+		v.decided()
+		return
+	}
 	v.ended = append(v.ended, v)
 	if !v.granted {
 		v.after(100 * limit.Millisecond)

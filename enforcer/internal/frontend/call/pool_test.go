@@ -23,8 +23,12 @@ type simulatedPool struct {
 }
 
 func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simulatedPool {
+	return newSeededPool(t, 1, size, snapshot)
+}
+
+func newSeededPool(t *testing.T, seed uint64, size int, snapshot *policy.Snapshot) *simulatedPool {
 	suite.WithoutRace(t, "a simulated pool has only one goroutine")
-	p := &simulatedPool{World: sim.New(1, limit.Instant(1_798_761_600*limit.Second)), t: t}
+	p := &simulatedPool{World: sim.New(seed, limit.Instant(1_798_761_600*limit.Second)), t: t}
 	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
 	for range size {
 		p.add(snapshot)
@@ -36,7 +40,11 @@ func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simula
 // add starts a node. Call announce afterwards.
 func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 	name := fmt.Sprint(len(p.nodes))
-	e, err := engine.New(engine.Options{Node: limit.NodeID(name), Seed: match.Seed{byte(len(p.nodes))}, Born: p.Now(), MaxKeys: 1000})
+	var due limit.Instant // of the next Tick
+	wake := func() { due = 0 }
+	e, err := engine.New(engine.Options{
+		Node: limit.NodeID(name), Seed: match.Seed{byte(len(p.nodes))}, Born: p.Now(), MaxKeys: 1000, Wake: wake, Hurry: wake,
+	})
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -47,6 +55,7 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 			return
 		}
 		p.frames++
+		wake()
 		_ = e.Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
 		e.Flush(p.Now(), out)
 	})
@@ -55,7 +64,11 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 		if !slices.Contains(p.nodes, e) {
 			return false
 		}
-		e.Tick(p.Now(), out)
+		if p.Now() >= due {
+			due = limit.Never
+			next := p.Now().Add(e.Tick(p.Now(), out))
+			due = min(due, next)
+		}
 		return true
 	})
 }

@@ -126,3 +126,14 @@ func TestAReservationOfZeroWaitsItsTurn(t *testing.T) {
 		}
 	}
 }
+
+// The average falls while requests wait with their earlier estimates. Before the first response, there is none.
+func TestAQueueForAModelKeepsItsRate(t *testing.T) {
+	for _, usage := range []int64{100, 2000} {
+		g := &group{name: "a", workers: 200, usage: usage, upTo: 60}
+		trial{t, 1}.pool(modelRate(1000, 4000)).play(0, 60, g)
+		if g.tokens < 900 || g.tokens > 1200 {
+			t.Errorf("calls of %d tokens use %.0f a second, want about 1000", usage, g.tokens)
+		}
+	}
+}

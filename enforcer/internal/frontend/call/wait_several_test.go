@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // slotsOfEach returns a limit with slots for each client, and a queue.
@@ -177,6 +178,40 @@ func TestATurnAtTheEndOfAWaitIsNoOutage(t *testing.T) {
 			if v.Answer.Unavailable() || (early == 15*ms && !v.granted) {
 				t.Errorf("node %d, %v before the end: %+v", node, early.Duration(), v.Answer.Verdict)
 			}
+		}
+	}
+}
+
+// Each change of the order makes all waiting requests begin again.
+func TestEquallyTightLimitsRarelyMoveALongQueue(t *testing.T) {
+	for seed := range suite.Size[uint64](1, 4) {
+		limits := []policy.Limit{capacity(16), callRate(78, 1)}
+		for _, l := range limits {
+			l.Wait.Requests = 10_000
+		}
+		a := &group{name: "a", length: .2, spread: 1, workers: 500, upTo: 60}
+		b := &group{name: "b", length: .2, spread: 1, workers: 1500, upTo: 60}
+		p := trial{t, seed}.pool(limits...)
+		p.play(0, 90, a, b)
+		steps := float64(p.steps) / (90 * (a.calls + b.calls))
+		t.Logf("%.1f steps for each grant; %.1f and %.1f calls a second", steps, a.calls, b.calls)
+		if steps > 8 || min(a.calls, b.calls) < .7*78/2 || a.denials+b.denials > 0 || p.mostInUse > 16 {
+			t.Errorf("seed %d: %.1f steps for each grant, and up to %d slots: %+v, %+v", seed, steps, p.mostInUse, a, b)
+		}
+	}
+}
+
+// Nodes of release 0.5 always stop for tokens first, so all others must do the same.
+func TestLoadsDecideOnlyWhileAllNodesKnowThem(t *testing.T) {
+	const revisionOfRelease5 = 10
+	p := trial{t, 1}.pool(capacity(8), callRate(50, 5))
+	for _, revision := range []uint8{gossip.NewestRevision(), revisionOfRelease5, gossip.NewestRevision()} {
+		p.announce(revision, 12*limit.Second)
+		short := &group{name: "short", length: .4, workers: 20, end: 30}
+		long := &group{name: "long", length: 4, workers: 20, end: 30}
+		p.play(15, 30, short, long)
+		if isFair := short.slots > 3.5; isFair == (revision == revisionOfRelease5) || short.slots+long.slots < 7.5 || p.mostInUse > 8 {
+			t.Errorf("revision %d: the clients have %.1f and %.1f slots, and up to %d together", revision, short.slots, long.slots, p.mostInUse)
 		}
 	}
 }
