@@ -22,7 +22,7 @@ type recordedCharge struct {
 func (recordBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reservesFor(m)}
-	c.Cautious = m.Meter != match.OwnMeter && s.rules.Meters[m.Meter].Cautious
+	c.Cautious = m.Meter != match.OwnMeter && s.rules.Snapshot.Meters[m.Meter].Cautious
 	s.recorded = append(s.recorded, recordedCharge{Charge: c, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.recorded) - 1)
 }

@@ -58,7 +58,7 @@ func (b *backendSet) rereadExact(now limit.Instant, x *exactCharge, reading *dec
 // isRevocable reports whether the store drops charge c if the request is denied. It does, unless the limit has charge: Always
 // and the cost is not a reserved estimate.
 func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
-	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
+	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
 }
 
 // describePriced converts the reading of a FairShare client's bucket from prices to tokens. It does nothing for other limits.

@@ -128,7 +128,7 @@ func (t *meterTable) addCallerMeterLocked(now limit.Instant, r callerrate.Rate) 
 	if r.IsLong() {
 		t.protocols.start(now, record.Version)
 	}
-	t.setMetersLocked(now, t.rules().Meters)
+	t.setMetersLocked(now, t.rules().Meters())
 	ref, ok := t.store.Ref(m.Limit, m.Variant)
 	if ok {
 		o.set(r, ref)

@@ -24,7 +24,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.setQueuesLocked(now, snapshot)
 	e.records.SetBans(rules.Bans)
 	e.records.SetOwnRules(rules.GlobalRules())
-	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters))
+	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
 	e.setRulesLocked(now, rules)
 	e.refunds.KeepOnly(snapshot)
 	e.gossip.Start(now)

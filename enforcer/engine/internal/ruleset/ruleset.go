@@ -2,6 +2,7 @@
 package ruleset
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
@@ -22,9 +23,9 @@ import (
 type Rules struct {
 	Snapshot  *policy.Snapshot // nil until the node has policies
 	Refs      []account.Ref    // by position in Snapshot.Meters
-	Meters    []account.Meter  // of the snapshot, in the form for the store
 	Kinds     []Kind           // by position in Snapshot.Meters
 	Plain     []bool           // the same: the store decides alone
+	byID      []int32          // the positions in Snapshot.Meters, by limit and variant; a map would exceed the memory budget of policies
 	ByRef     map[account.Ref]*policy.Meter
 	MayWait   bool // some limit needs the owner of its counters
 	Queues    bool // some limit has the field wait
@@ -35,13 +36,12 @@ type Rules struct {
 
 	Recording    bool           // long limits have records; false beside an earlier release
 	RecordRules  []*record.Rule // by position in Snapshot.Meters; nil for a meter without records
-	recordRuleOf map[meterID]*record.Rule
+	hasRecords   bool
 	fromOf       map[uint64]*policy.From // of the limits whose own rate has one
 	Bans         record.Bans             // nil without any
 	HoldsMovedAt limit.Instant           // when a limit last lost its records, and its holds moved
 
-	Small       []*approval.Rule // by position in Snapshot.Meters, for those that ask their owner; nil without any
-	smallRuleOf map[meterID]*approval.Rule
+	Small []*approval.Rule // by position in Snapshot.Meters, for those that ask their owner; nil without any
 
 	Capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
@@ -87,15 +87,13 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 
 // New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindSmall before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
-	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Meters: make([]account.Meter, 0, len(s.Meters))}
+	rules := &Rules{Snapshot: s, Seed: seed, Since: now}
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		rules.MayWait = rules.MayWait || m.InFlight || m.Sharing == policy.Exact
+		rules.byID = append(rules.byID, int32(i))
 		rules.Slots = rules.Slots || m.InFlight
 		rules.Queues = rules.Queues || m.HasQueue()
-		rules.Meters = append(rules.Meters, account.Meter{
-			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
-		})
 		if m.Ban > 0 && m.Variant == 0 {
 			if rules.Bans == nil {
 				rules.Bans = record.Bans{}
@@ -103,7 +101,35 @@ func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 			rules.Bans[m.Limit] = record.NewBan(m.Limit, m.Ban)
 		}
 	}
+	slices.SortFunc(rules.byID, func(a, b int32) int { return rules.compare(a, meterID{s.Meters[b].Limit, s.Meters[b].Variant}) })
 	return rules
+}
+
+func (rules *Rules) compare(position int32, id meterID) int {
+	m := &rules.Snapshot.Meters[position]
+	return cmp.Or(cmp.Compare(m.Limit, id.limit), cmp.Compare(m.Variant, id.variant))
+}
+
+// find returns the entry of a meter in a list by position, or nil.
+func find[T any](rules *Rules, list []*T, id meterID) *T {
+	at, found := slices.BinarySearchFunc(rules.byID, id, rules.compare)
+	if !found || list == nil {
+		return nil
+	}
+	return list[rules.byID[at]]
+}
+
+// Meters returns those of the snapshot, in the form for the store.
+func (rules *Rules) Meters() []account.Meter {
+	if rules.Snapshot == nil {
+		return nil
+	}
+	all := make([]account.Meter, len(rules.Snapshot.Meters))
+	for i := range all {
+		m := &rules.Snapshot.Meters[i]
+		all[i] = account.Meter{Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious}
+	}
+	return all
 }
 
 // SetRefs notes where the store keeps the Meters.
@@ -120,7 +146,7 @@ func (rules *Rules) ChooseBackends(recording bool) {
 	meters := rules.Snapshot.Meters
 	records := rules.Snapshot.Records()
 	rules.RecordRules = make([]*record.Rule, len(meters))
-	rules.recordRuleOf = map[meterID]*record.Rule{}
+	rules.hasRecords = false
 	rules.Recording = recording
 	rules.Kinds = nil
 	rules.Plain = nil
@@ -129,7 +155,7 @@ func (rules *Rules) ChooseBackends(recording bool) {
 		m := &meters[i]
 		if records[m.Limit].Kept && recording {
 			rules.RecordRules[i] = newRule(m)
-			rules.recordRuleOf[meterID{m.Limit, m.Variant}] = rules.RecordRules[i]
+			rules.hasRecords = true
 		}
 		if m.From != nil && m.Variant == 0 {
 			rules.fromOf[m.Limit] = m.From
@@ -179,11 +205,14 @@ func (rules *Rules) Claims() map[uint64]memquota.Claim {
 }
 
 // NeedsRecords reports whether a limit has records or a ban.
-func (rules *Rules) NeedsRecords() bool { return len(rules.recordRuleOf) > 0 || rules.Bans != nil }
+func (rules *Rules) NeedsRecords() bool { return rules.hasRecords || rules.Bans != nil }
 
 // RuleOf returns the rule for the records of a meter, or nil if it has none.
 func (rules *Rules) RuleOf(id uint64, variant uint16) *record.Rule {
-	return rules.recordRuleOf[meterID{id, variant}]
+	if !rules.hasRecords {
+		return nil
+	}
+	return find(rules, rules.RecordRules, meterID{id, variant})
 }
 
 // Records reports whether the limit of a meter has records. The limit may be one that callers send.

@@ -11,14 +11,14 @@ import (
 func (rules *Rules) FindSmall(records *record.Node) {
 	meters := rules.Snapshot.Meters
 	rules.Small = make([]*approval.Rule, len(meters))
-	rules.smallRuleOf = map[meterID]*approval.Rule{}
+	found := false
 	for i := range meters {
 		if m := &meters[i]; m.AsksOwner() {
 			rules.Small[i] = approval.NewRule(m.Limit, &m.Params, recordOf(records, rules.RecordRules[i]))
-			rules.smallRuleOf[meterID{m.Limit, m.Variant}] = rules.Small[i]
+			found = true
 		}
 	}
-	if len(rules.smallRuleOf) == 0 {
+	if !found {
 		rules.Small = nil
 	}
 }
@@ -33,5 +33,5 @@ func recordOf(records *record.Node, rule *record.Rule) approval.Record {
 
 // SmallRuleOf returns the rule of a meter that asks its owner, or nil.
 func (rules *Rules) SmallRuleOf(id uint64, variant uint16) *approval.Rule {
-	return rules.smallRuleOf[meterID{id, variant}]
+	return find(rules, rules.Small, meterID{id, variant})
 }

@@ -124,8 +124,8 @@ func (cs *counters) current(now limit.Instant, r *Rule, key limit.Key, place *co
 		c.state = r.record(now, key)
 		return c
 	}
-	for i := range r.replaced {
-		if old := &r.replaced[i]; isValid && old.covers(place) {
+	for old := r.replaced; old != nil; old = old.next {
+		if isValid && old.covers(place) {
 			c.state = decide.Rescale(place.state, r.since, old.params, r.params)
 		}
 	}

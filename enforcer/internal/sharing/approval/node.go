@@ -48,10 +48,11 @@ func New(requestTick, requestFlush func()) *Node {
 // SetRules replaces the rules, and ignores those that are nil. A limit that stays small keeps its counters.
 func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
 	before := *n.rules.Load()
-	ratesOf := map[uint64][]rate{}
+	ratesOf := map[uint64]*replacedRate{}
 	for _, old := range before {
 		if old.record == nil {
-			ratesOf[old.limit] = append(ratesOf[old.limit], old.rate)
+			params := *old.params // a replaced rate must not keep all its policies in memory
+			ratesOf[old.limit] = &replacedRate{rate{id: old.id, params: &params, since: old.since}, ratesOf[old.limit]}
 		}
 	}
 	byID := map[uint64]*Rule{}

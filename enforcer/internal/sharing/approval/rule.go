@@ -32,7 +32,7 @@ type Rule struct {
 	rate
 	limit    uint64
 	record   Record
-	replaced []rate // by the edit that brought this rate; their counters carry over
+	replaced *replacedRate // the first of those that the edit to this rate has replaced; their counters carry over
 
 	spentUntil atomic.Int64 // an Instant; each approval moves it by approvalEvery
 }
@@ -44,14 +44,19 @@ type rate struct {
 	since  limit.Instant // since when this node has had the rate without a break
 }
 
+// replacedRate is one in a list. A slice would make each Rule larger.
+type replacedRate struct {
+	rate
+	next *replacedRate
+}
+
 func (r *rate) covers(c *counter) bool { return c.rule == r.id && c.changedAt >= r.since }
 
 // NewRule returns the Rule for a rate of a limit. The record is nil if the limit has none.
 func NewRule(limitID uint64, p *decide.Params, record Record) *Rule {
 	const anyTime = 1 << 60 // the end of its window tells time zones and start days apart
 	text := fmt.Sprintf("%d %d %d %d %d %d %t", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), record != nil)
-	params := *p // a replaced rate must not keep all its policies in memory
-	return &Rule{rate: rate{id: ring.Hash(limit.NodeID(text)), params: &params}, limit: limitID, record: record}
+	return &Rule{rate: rate{id: ring.Hash(limit.NodeID(text)), params: p}, limit: limitID, record: record}
 }
 
 // mayAsk reports whether the budget has room for another approval. A client with a full counter may use only half of what
