@@ -113,9 +113,40 @@ func TestRequestsWaitAtARealEnforcer(t *testing.T) {
 	}
 }
 
+func TestTheHandlerReportsAClientThatLeavesBeforeItsResponse(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := startWith(t, enforcer.Options{}, queuePolicy)
+		c := connect(t, client.Options{Target: e.Addresses().RLS, MaxWait: time.Minute})
+		take := func() *client.Hold {
+			slot, err := c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return slot
+		}
+		for _, responds := range []bool{true, false} {
+			time.AfterFunc(time.Second, take().Release)
+			ctx, leave := context.WithCancel(t.Context())
+			next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				if responds {
+					w.WriteHeader(http.StatusOK)
+				}
+				leave()
+			})
+			c.Handler("queue", next).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+		}
+		take().Release() // so both slots have returned
+		awaitQueueMetric(t, e, `sluice_queue_dropped_total{limit="one",namespace="shop",policy="queue",reason="caller_gone"} 1`)
+	})
+}
+
 func awaitWaiting(t *testing.T, e *enforcertest.Enforcer, n int) {
 	t.Helper()
-	want := fmt.Sprintf(`sluice_queue_requests{limit="one",namespace="shop",policy="queue"} %d`, n)
+	awaitQueueMetric(t, e, fmt.Sprintf(`sluice_queue_requests{limit="one",namespace="shop",policy="queue"} %d`, n))
+}
+
+func awaitQueueMetric(t *testing.T, e *enforcertest.Enforcer, want string) {
+	t.Helper()
 	enforcertest.Soon(t, "the metric "+want, func() error {
 		resp, err := http.Get("http://" + e.Addresses().Admin + "/metrics")
 		if err != nil {

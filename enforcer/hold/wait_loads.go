@@ -34,8 +34,10 @@ func (n *Node) measure(since limit.Instant, q *queue) {
 		return
 	}
 	if q.hasSlots() {
-		reserved, _ := n.reservedSlots(q, 0)
-		inUse := n.slots[q.counter.Key.Hi].inUse + reserved
+		inUse := n.slots[q.counter.Key.Hi].inUse
+		if reserved, _ := n.reservedSlots(q, 0); inUse > 0 { // an idle pool sends nothing
+			inUse += reserved
+		}
 		q.gauge.Use(float64(inUse)/float64(q.mostOf(q.counter)), since, limit.Never)
 	} else {
 		q.gauge.Use(1, since, n.buckets.FullAt(q.counter.Key))

@@ -180,7 +180,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 			all = append(all, &client{name: fmt.Sprint("honest-", n), limits: []int{i}, behaviour: b, node: -1})
 		}
 	}
-	return append(all, pairedClients(s)...)
+	return slices.Concat(all, pairedClients(s), clientsOfTwoQueues(s))
 }
 
 // route selects the node for the next call.

@@ -143,7 +143,7 @@ func (a *account) laws(yield func(Law, func() string) bool) {
 	switch {
 	case a.Kind == FairSlots:
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Denial, a.checkStarvation) && yield(Yield, a.checkIdleSlots) &&
-			(!a.Wait || yield(Doubled, a.checkFreeSlots))
+			(!a.Wait || yield(Doubled, a.checkFreeSlots)) && (!a.Reserved || yield(Denial, a.checkReservedSlot))
 	case a.hasSlots():
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Doubled, a.checkFreeSlots) && yield(Yield, a.checkIdleSlots)
 	case a.Kind == Banning:

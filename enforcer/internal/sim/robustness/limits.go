@@ -33,6 +33,10 @@ type Limit struct {
 	// Paired means that further clients wait both at this limit and at the first capacity with a queue.
 	Paired bool `json:"paired,omitempty"`
 
+	// These are for a capacity with a queue.
+	Reserved bool `json:"reserved,omitempty"` // one of its slots is reserved for the client "honest"
+	Usage    bool `json:"usage,omitempty"`    // the cost of its tokens comes from the response
+
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 
 	Plans Plans `json:"plans,omitempty"` // of a long limit
@@ -157,13 +161,16 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 		if l.isSharedQueue() {
 			out.Overrides = []policy.Override{{Key: []string{patient}, Weight: patientWeight}}
 		}
+		if l.Reserved {
+			out.Overrides = append(out.Overrides, policy.Override{Key: []string{privileged}, Minimum: 1, Reserved: true})
+		}
 		if l.Kind == Banning {
 			out.Ban = "1h"
 		}
 		if l.isFair() {
 			out.Algorithm = policy.FairShare
 		}
-		if l.Kind == Priced {
+		if l.readsUsage() {
 			out.Cost = "usage.output"
 		}
 		if l.Kind == Always {

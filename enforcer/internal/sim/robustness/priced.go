@@ -21,6 +21,9 @@ func pricedLimit(seed uint64) []Limit {
 // settlesCosts reports whether clients reserve tokens, and settle the real cost.
 func (l Limit) settlesCosts() bool { return l.Kind == Budget || l.Kind == Priced }
 
+// readsUsage reports whether clients settle with a usage.
+func (l Limit) readsUsage() bool { return l.Kind == Priced || l.Usage }
+
 // quitting is how a client of a Priced limit tries to get its requests for free. Each of them must cost its estimate.
 type quitting uint8
 

@@ -268,7 +268,7 @@ func (r *runner) request(c *client, node, cost int) {
 func (r *runner) settle(x release, node int) {
 	c := x.reserve.client
 	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve, repeats: x.repeats}
-	call.Priced = r.Script.Limits[c.limits[0]].Kind == Priced
+	call.Priced = slices.ContainsFunc(c.limits, func(i int) bool { return r.Script.Limits[i].readsUsage() })
 	call.Aborted = c.quits == aborts
 	r.send(call, func() {
 		const repeatedPart = 4

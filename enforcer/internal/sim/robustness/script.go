@@ -123,6 +123,7 @@ func Generate(seed uint64) Script {
 	addSharedQueues(&s)
 	addChanges(&s)
 	addSmallLimits(&s)
+	varySharedQueues(&s)
 	return s
 }
 

@@ -41,13 +41,16 @@ func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 }
 
 // checkSlotsInUse counts the slots in use whenever another one was granted.
-func (a *account) checkSlotsInUse() string {
+func (a *account) checkSlotsInUse() string { return a.checkSlotsBelow(0) }
+
+// checkSlotsBelow is checkSlotsInUse for clients that must leave some slots.
+func (a *account) checkSlotsBelow(reserved float64) string {
 	lacksOwner := func(c *Call) bool { return a.excuses(slotUnchecked, a.mayLackOwner(c)) }
 	lacksOwnerOrStalls := func(c *Call) bool { return lacksOwner(c) || a.followsStall(c) }
 	var open []slotUse
 	for _, u := range a.slotUses() {
 		open = append(slices.DeleteFunc(open, func(o slotUse) bool { return o.To <= u.From }), u)
-		size := a.sizeIn(u.reserve.Interval)
+		size := a.sizeIn(u.reserve.Interval) - reserved
 		exceeds := func(lacksOwner func(*Call) bool, outages int) bool { // slots from before a halving may be above the limit
 			before := a.countSlots(open[:len(open)-1], u.From, lacksOwner, outages)
 			return a.countSlots(open, u.From, lacksOwner, outages) > max(size, before)

@@ -78,10 +78,17 @@ func waitingClients(l Limit) map[string]behaviour {
 	const ms = time.Millisecond
 	honest := behaviour{honest: true, every: 300 * ms, begins: time.Second}
 	if !l.hasSlots() { // only a reservation can be limited to some at a time
-		return map[string]behaviour{
+		all := map[string]behaviour{
 			"greedy": {every: 10 * ms}, "impatient": {every: 20 * ms, impatient: true}, "honest": honest,
 			"visitors": {every: 10 * ms, parallel: 8, keeps: 10 * ms, visits: true},
 		}
+		for name, b := range all {
+			if l.Usage { // a check would cost nothing
+				b.parallel = cmp.Or(b.parallel, sharedQueueLength+20)
+				all[name] = b
+			}
+		}
+		return all
 	}
 	honest.parallel = 1
 	honest.keeps = 100 * ms
@@ -201,7 +208,7 @@ func (a *account) shortages() []Interval {
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.at, b.at) })
 	all := []Interval{always}
 	inUse := 0.0
-	leaked := a.leaked(forever)
+	leaked := a.leaked(forever) + a.mayStayFree()
 	for _, c := range changes {
 		inUse += c.by
 		isShort := inUse < a.leastSizeIn(Interval{c.at, c.at})-leaked

@@ -152,6 +152,8 @@ func adapt(s robustness.Script) robustness.Script {
 	s.Limits = slices.Clone(s.Limits)
 	for i := range s.Limits {
 		l := &s.Limits[i]
+		l.Reserved = false // it has neither
+		l.Usage = false
 		if l.Kind == robustness.Rate && l.Sharing == "" && l.Algorithm == policy.FixedWindow { // it exceeds windows of a second
 			l.PerMinute = cmp.Or(l.PerMinute, 600)
 		}
