@@ -7,7 +7,8 @@
 --   txn.ratelimit_policy   RateLimit-Policy
 
 local address = "abns@sluice"  -- where `listen sluice` listens
-local patience = 600000        -- milliseconds; longer than all tries of `listen sluice`, whose timeouts apply
+local patience = 600           -- seconds; longer than all tries of `listen sluice`, whose timeouts apply
+local tries = 4                -- a reload can close a new connection to `listen sluice`
 
 -- These fields belong to one connection, or to the request's body, which stays here.
 local hop = {"connection", "content-length", "expect", "keep-alive", "te", "transfer-encoding", "upgrade"}
@@ -20,6 +21,7 @@ local function describe(txn)
     for i = 0, #values do table.insert(headers[name], values[i]) end
   end
   for _, name in ipairs(hop) do headers[name] = nil end
+  headers["host"]               = headers["host"] or {"sluice"}
   headers["x-forwarded-method"] = {txn.f:method()}
   headers["x-forwarded-host"]   = {txn.f:req_hdr("host")}
   headers["x-forwarded-uri"]    = {txn.f:pathq()}
@@ -27,22 +29,77 @@ local function describe(txn)
   return headers
 end
 
-core.register_action("sluice", {"http-req"}, function(txn, domain)
-  local answer = core.httpclient():get{
-    url = "http://sluice/v1/auth/" .. domain .. "?headers=x-forwarded&hops=1",
-    dst = address, headers = describe(txn), timeout = patience,
-  }
-  local status = answer.status or 0
-  txn:set_var("txn.sluice", status)
-  for _, name in ipairs{"ratelimit", "ratelimit-policy"} do
-    local value = answer.headers and answer.headers[name]
-    if value then txn:set_var("txn." .. name:gsub("-", "_"), value[0]) end
+-- encode returns the text of a call. HAProxy has already rejected fields with line breaks.
+local function encode(domain, headers)
+  local lines = {"GET /v1/auth/" .. domain .. "?headers=x-forwarded&hops=1 HTTP/1.1"}
+  for name, values in pairs(headers) do
+    for _, value in ipairs(values) do lines[#lines + 1] = name .. ": " .. value end
   end
-  if status < 400 or status > 499 then return end
+  return table.concat(lines, "\r\n") .. "\r\n\r\n"
+end
+
+local function read_body(socket, headers)
+  if not headers["transfer-encoding"] then
+    local length = tonumber(headers["content-length"] or 0)
+    return length > 0 and socket:receive(length) or ""
+  end
+  local body = ""
+  while true do
+    local length = tonumber(socket:receive("*l") or "", 16) or 0
+    if length == 0 then return body end
+    body = body .. (socket:receive(length) or "")
+    socket:receive("*l")
+  end
+end
+
+-- read_answer returns the status, the first value of each field, and the body. It returns nil if there is no answer.
+local function read_answer(socket)
+  local status = (socket:receive("*l") or ""):match("^HTTP/1%.%d (%d+)")
+  if not status then return nil end
+  local headers = {}
+  while true do
+    local name, value = (socket:receive("*l") or ""):match("^([^:]+): *(.*)")
+    if not name then break end
+    name = name:lower()
+    headers[name] = headers[name] or value
+  end
+  return {status = tonumber(status), headers = headers, body = read_body(socket, headers)}
+end
+
+-- ask returns the answer of `listen sluice`, or nil.
+--
+-- When a client leaves, `option abortonclose` interrupts the script, and HAProxy closes the script's socket. That takes a
+-- waiting request out of the queue. A call with core.httpclient would keep waiting, and use up a token.
+local function ask(call)
+  for _ = 1, tries do
+    local socket = core.tcp()
+    local answer
+    if socket:connect(address) then
+      socket:settimeout(patience)
+      socket:send(call)
+      answer = read_answer(socket)
+    end
+    socket:close()
+    if answer then return answer end
+  end
+end
+
+core.register_action("sluice", {"http-req"}, function(txn, domain)
+  local answer = ask(encode(domain, describe(txn)))
+  -- `listen sluice` answers even if all enforcers are down. So the request itself may be at fault, and must not fail open.
+  if not answer then return txn:done(txn:reply{status = 503}) end
+
+  local status = answer.status
+  for _, name in ipairs{"ratelimit", "ratelimit-policy"} do
+    local value = answer.headers[name]
+    if value then txn:set_var("txn." .. name:gsub("-", "_"), value) end
+  end
+  -- A denial leaves txn.sluice unset until its reply is ready, so haproxy.cfg denies it even if the script is interrupted.
+  if status < 400 or status > 499 then return txn:set_var("txn.sluice", status) end
 
   local reply = txn:reply{status = status, body = answer.body}  -- 429, or 400 for an invalid path
-  for name, values in pairs(answer.headers) do
-    if name ~= "content-length" and name ~= "connection" then reply:add_header(name, values[0]) end
-  end
+  for _, name in ipairs(hop) do answer.headers[name] = nil end
+  for name, value in pairs(answer.headers) do reply:add_header(name, value) end
+  txn:set_var("txn.sluice", status)
   txn:done(reply)
 end, 1)

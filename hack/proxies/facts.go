@@ -42,6 +42,7 @@ var facts = []fact{
 	{"a 403 of the application stays one", forbidden},
 	{"HEAD, OPTIONS, PUT", methods},
 	{"900 KB body, chunked body, 8 KB cookie", large},
+	{"about 100 headers get an answer", manyHeaders},
 	{"WebSocket", webSocket},
 	{"HTTP/2", http2},
 }
@@ -153,6 +154,22 @@ func noEscape(ctx context.Context, i instance) error {
 func repeatedHeader(ctx context.Context, i instance) error {
 	_, err := i.expect(ctx, http.StatusBadRequest, ask{target: "/", repeated: http.Header{"X-Api-Key": {newID(), newID()}}})
 	return err
+}
+
+// manyHeaders checks requests near a proxy's limit on headers, which the call to the enforcer can exceed. Such a call with
+// core.httpclient crashes HAProxy 2.6.
+func manyHeaders(ctx context.Context, i instance) error {
+	headers := map[string]string{}
+	for n := 1; n <= 100; n++ {
+		headers[fmt.Sprint("X-", n)] = "a"
+		if n < 90 {
+			continue
+		}
+		if _, err := i.send(ctx, ask{target: "/", header: headers}); err != nil {
+			return fmt.Errorf("with %d headers: %w", n, err)
+		}
+	}
+	return nil
 }
 
 // spellings checks that servers and limits agree which paths are the same.

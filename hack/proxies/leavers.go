@@ -12,9 +12,9 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
-// checkLeavers checks that a GET does not run after its client has left. At each proxy, one request takes the token, the
+// checkLeavers checks that a GET leaves the queue with its client, and does not run. At each proxy, one request takes the token, the
 // client of the second leaves while it waits, and a third one follows when the queue is empty.
-func (s *stage) checkLeavers(pool program.Pool, waiters []waiter) error {
+func (s *stage) checkLeavers(pool program.Pool, waiters []waiter, h2 bool) error {
 	const target, patience = "/counted/slow", 500 * time.Millisecond // a quarter of the time until the next token
 	pass := func(w waiter) error {
 		_, err := w.expect(s.Context, http.StatusOK, w.request(target))
@@ -23,10 +23,16 @@ func (s *stage) checkLeavers(pool program.Pool, waiters []waiter) error {
 	leave := func(w waiter) error {
 		impatient, cancel := context.WithTimeout(s.Context, patience)
 		defer cancel()
-		if _, err := w.send(impatient, w.request(target)); !errors.Is(err, context.DeadlineExceeded) {
+		a := w.request(target)
+		a.h2 = h2
+		if _, err := w.send(impatient, a); !errors.Is(err, context.DeadlineExceeded) {
 			return errors.Join(err, errors.New("a request without a token does not wait"))
 		}
 		return nil
+	}
+	goneBefore, err := callersGone(pool)
+	if err != nil {
+		return err
 	}
 	meter := stall.Start()
 	before := s.app.counted.Load()
@@ -38,6 +44,19 @@ func (s *stage) checkLeavers(pool program.Pool, waiters []waiter) error {
 	if abandoned > 0 {
 		return fmt.Errorf("%d requests have run after their clients left", abandoned)
 	}
-	s.Say("waits: ✓ no GET runs after its client has left")
+	gone, err := callersGone(pool)
+	if err != nil {
+		return err
+	}
+	if kept := len(waiters) - (gone - goneBefore); kept > 0 {
+		return meter.Judge(os.Stdout, fmt.Errorf("%d requests kept waiting after their clients left (HTTP/2: %t)", kept, h2))
+	}
+	s.Say("waits: ✓ a GET leaves the queue with its client, and does not run (HTTP/2: %t)", h2)
 	return nil
+}
+
+// callersGone returns how many requests have left the queue of the limit "slow" with their callers.
+func callersGone(pool program.Pool) (int, error) {
+	metrics, err := pool.Metrics()
+	return int(metrics.Sum("sluice_queue_dropped_total", `limit="slow"`, `reason="caller_gone"`)), err
 }

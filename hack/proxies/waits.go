@@ -59,7 +59,11 @@ func (s *stage) checkWaits() error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(s.checkDelay(waiters), s.checkUploads(waiters), s.checkLeavers(pool, waiters), s.checkWaitingRollout(pool, waiters))
+	err = errors.Join(
+		s.checkDelay(waiters), s.checkUploads(waiters),
+		s.checkLeavers(pool, waiters, false), s.checkLeavers(pool, waiters, true),
+		s.checkWaitingRollout(pool, waiters),
+	)
 	if err != nil {
 		return fmt.Errorf("waiting requests: %w; files and logs are in %s", err, s.Dir)
 	}
