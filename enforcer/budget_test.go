@@ -122,7 +122,7 @@ func (r *running) reaches(client string, used, held float64) {
 	enforcertest.Soon(r.t, "the balance", func() error { return r.checkBalance(client, used, held) })
 }
 
-// awaitSum waits until a metric without labels has a sum over a pool.
+// awaitSum waits until a series has a sum over a pool.
 func awaitSum(pool []*running, metric string, want float64) {
 	pool[0].t.Helper()
 	enforcertest.Soon(pool[0].t, metric, func() error {

@@ -52,6 +52,7 @@ type Counts struct {
 	Refunds []Refunds // only limits that have had one
 
 	Queues []Queue // only limits with wait
+	Slots  []Slots // only limits with inFlight
 
 	Estimates []Estimates // only limits and reasons that have had one
 
@@ -177,7 +178,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
-		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable,
+		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable, slotsInUse, slotCapacity,
 	} {
 		ch <- d
 	}

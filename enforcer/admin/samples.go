@@ -7,6 +7,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	n := c.read()
 	n.collectLimits(ch)
 	n.collectQueues(ch)
+	n.collectSlots(ch)
 	n.collectCounters(ch)
 	n.collectNetwork(ch)
 	n.collectStorage(ch)

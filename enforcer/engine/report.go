@@ -155,6 +155,36 @@ func (e *Engine) Report() Report {
 	return r
 }
 
+// SlotUsage is a node's part of the slots of one limit. The parts of a pool add up to the whole.
+type SlotUsage struct {
+	Meter *policy.Meter
+	InUse int64
+
+	// Shared means that all clients share a known number of slots. One node then reports that number as Capacity.
+	Shared   bool
+	Capacity int64
+}
+
+// SlotUsage describes each limit on requests in flight, even an idle one.
+func (e *Engine) SlotUsage() (all []SlotUsage) {
+	s := e.Snapshot()
+	for i := 0; s != nil && i < len(s.Meters); i++ {
+		if m := &s.Meters[i]; m.InFlight && m.Variant == 0 {
+			all = append(all, SlotUsage{Meter: m, Shared: m.ForAll && m.From == nil})
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range all {
+		u := &all[i]
+		u.InUse = int64(e.holds.OwnedSlots(u.Meter.Limit))
+		if u.Shared && e.holds.OwnsCapacity(u.Meter.Limit) {
+			u.Capacity = int64(u.Meter.Params.Burst())
+		}
+	}
+	return all
+}
+
 // SlotClients lists the clients of a limit with a queue, busiest first. It includes only clients whose counters this node owns.
 // The parameter most caps their number.
 func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []queueing.Client {

@@ -82,8 +82,18 @@ func (e *Reporter) counts() admin.Counts {
 	c.Limits = limitsOf(now, &r)
 	c.Refunds = refundsOf(&r)
 	c.Queues = queuesOf(&r)
+	c.Slots = slotsOf(e.Engine.SlotUsage())
 	c.Estimates = estimatesOf(r.Snapshot, e.Engine.EstimatedCosts())
 	return c
+}
+
+// slotsOf names the limits of the engine's slots.
+func slotsOf(usage []engine.SlotUsage) (all []admin.Slots) {
+	for _, u := range usage {
+		q := u.Meter.Quota
+		all = append(all, admin.Slots{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit, InUse: u.InUse, Capacity: u.Capacity, Shared: u.Shared})
+	}
+	return all
 }
 
 // estimatesOf names the limits of the engine's counts.
