@@ -1,5 +1,5 @@
-# A backend that grows with its queue. Each ready pod adds 8 slots, and requests wait their turn
-# for one. KEDA (https://keda.sh) adds pods while requests wait.
+# A backend that grows with its load. Each ready pod adds 8 slots, and requests wait their turn
+# for one. KEDA (https://keda.sh) scales by running plus waiting requests, so it adds pods before the slots run out.
 # Prometheus must scrape the enforcers (config/monitoring), and callers must declare that they can
 # wait: set maxWait of the Gateway in the EnforcerPool.
 apiVersion: sluice.dev/v1alpha1
@@ -27,21 +27,24 @@ metadata:
   namespace: shop
 spec:
   scaleTargetRef: {name: search}
-  minReplicaCount: 2
+  minReplicaCount: 2 # not 0: without a ready pod, requests get 503 at once, and no queue forms
   maxReplicaCount: 20 # one client can fill the queue, so this is also what a flood may cost
   triggers:
   - type: prometheus
-    metricType: Value # grow while more requests than the threshold wait, however many pods there are
+    metricType: AverageValue # the threshold is for each pod
     metadata:
       serverAddress: http://prometheus-operated.monitoring.svc:9090
-      query: sum(avg_over_time(sluice_queue_requests{namespace="shop", policy="search", limit="capacity"}[1m]))
-      threshold: "8"
-      ignoreNullValues: "false" # a missing metric is an error, not an empty queue
+      # Sum first, then average. Otherwise slots count twice for a minute after an enforcer is replaced.
+      query: |
+        avg_over_time((
+          sum(sluice_limit_slots_in_use{namespace="shop", policy="search", limit="capacity"})
+          + sum(sluice_queue_requests{namespace="shop", policy="search", limit="capacity"})
+        )[1m:15s])
+      threshold: "5.6" # 70 % of a pod's 8 slots
+      ignoreNullValues: "false" # a missing metric is an error, not an idle backend
   advanced:
     horizontalPodAutoscalerConfig:
       behavior:
-        # A queue says that pods are missing, but not how many. An empty one does not say that any is spare.
+        # Even a small overload fills the queue, which then overstates how many pods are missing.
         scaleUp:
           policies: [{type: Percent, value: 50, periodSeconds: 60}]
-        scaleDown:
-          policies: [{type: Pods, value: 1, periodSeconds: 300}]

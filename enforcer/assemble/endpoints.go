@@ -36,7 +36,7 @@ func (in *Input) measure(next, last *policy.Policy) (*measured, error) {
 		return nil, err
 	}
 	return &measured{resized(next, func(i int, l *policy.Limit) {
-		multiply(l, max(1, in.endpoints(next, last, i))) // with none, a queue could not form and start the backend
+		multiply(l, max(1, in.endpoints(next, last, i))) // a limit needs at least one slot
 		fitMinimums(l)
 	}), largest.size}, nil
 }

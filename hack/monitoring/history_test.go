@@ -50,8 +50,6 @@ func (h *history) add(t *testing.T, pod string, before, after scrape) {
 // result for as long as `for` demands.
 func (h *history) firing(t *testing.T) map[string]string {
 	t.Helper()
-	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
-	t.Cleanup(func() { _ = engine.Close() })
 	alerts := map[string]string{}
 	for _, g := range readRules(t).Groups {
 		for _, r := range g.Rules {
@@ -61,16 +59,7 @@ func (h *history) firing(t *testing.T) map[string]string {
 			}
 			fires := true
 			for at := h.end.Add(-wait); fires && !at.After(h.end); at = at.Add(time.Minute) {
-				query, err := engine.NewInstantQuery(t.Context(), h, nil, r.Expr, at)
-				if err != nil {
-					t.Fatal(err)
-				}
-				result, err := query.Exec(t.Context()).Vector()
-				if err != nil {
-					t.Fatalf("%s: %v", r.Alert, err)
-				}
-				fires = len(result) > 0
-				query.Close()
+				fires = len(h.query(t, r.Expr, at)) > 0
 			}
 			if fires {
 				alerts[r.Alert] = r.Annotations["runbook_url"]
@@ -78,6 +67,23 @@ func (h *history) firing(t *testing.T) map[string]string {
 		}
 	}
 	return alerts
+}
+
+// query returns the result of an expression at a time.
+func (h *history) query(t *testing.T, expr string, at time.Time) promql.Vector {
+	t.Helper()
+	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
+	t.Cleanup(func() { _ = engine.Close() })
+	query, err := engine.NewInstantQuery(t.Context(), h, nil, expr, at)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(query.Close)
+	result, err := query.Exec(t.Context()).Vector()
+	if err != nil {
+		t.Fatalf("%s: %v", expr, err)
+	}
+	return result
 }
 
 // Querier implements storage.Queryable.

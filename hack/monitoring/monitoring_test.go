@@ -56,7 +56,7 @@ func read(t *testing.T, path string) string {
 }
 
 func TestQueriesUseExportedMetrics(t *testing.T) {
-	queries := map[string]string{}
+	queries := map[string]string{"autoscaling": readTrigger(t).Metadata.Query}
 	for _, g := range readRules(t).Groups {
 		for _, r := range g.Rules {
 			queries["alert "+r.Alert] = r.Expr
