@@ -207,7 +207,7 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: The queue of {{ $labels.namespace }}/{{ $labels.policy }}/{{ $labels.limit }} drops {{ $value | humanizePercentage }} of its requests
-        description: They time out, find the queue full, or their callers leave before they get a slot or tokens.
+        description: They time out, find the queue full, or their callers leave before the response.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicequeuedropsrequests
 
     # Do the enforcers count together?

@@ -25,9 +25,6 @@ func (n *Node) countSlot(r *hold, by int) {
 	if !n.reportsCounter(r.id.Hi, c) {
 		return
 	}
-	if n.owned.slots == nil {
-		n.owned.slots = map[uint64]int{}
-	}
 	addTo(n.owned.slots, c.limit, by)
 	if !existed || c.inUse == 0 {
 		addTo(n.owned.counters, c.limit, by)

@@ -95,7 +95,7 @@ type slotCount struct {
 
 func newTable() table {
 	return table{
-		holds: map[ID]*hold{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}},
+		holds: map[ID]*hold{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}, slots: map[uint64]int{}},
 		doubted: map[limit.Key]int{},
 	}
 }

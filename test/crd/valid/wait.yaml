@@ -10,7 +10,7 @@ spec:
     wait: {upTo: 1m, requests: 10000}
     overrides:
     - {key: ["gold-*"], priority: High}
-    - {key: [reindex], priority: Low, minimum: 2, weight: 3}
+    - {key: [reindex], priority: Low, minimum: 2, weight: 3, reserved: true}
   - {name: slots, inFlight: {requests: 8, timeout: 10m}, wait: {upTo: 1ms, requests: 1}}
   - {name: tokens, rate: {requests: 10, per: 1s}, charge: WhenAdmitted, wait: {upTo: 5s}}
   - name: vendor
