@@ -30,7 +30,7 @@ func (n *Node) joinLine(q *queue, e *queued) {
 		q.lines.Push(client.Key, fair.Class{}, &e.place)
 		return
 	}
-	class := n.capacityOf(q).Class(client.Variant)
+	class := q.order.Class(client.Variant)
 	q.lines.Push(client.Key, class, &e.place)
 	line := e.place.Line()
 	switch {
@@ -51,7 +51,7 @@ func (n *Node) joinLine(q *queue, e *queued) {
 // those of a further second.
 func (n *Node) isWithinMinimum(q *queue, line *queueing.Line[*queued]) bool {
 	e := line.Newest.Value
-	switch minimum := n.capacityOf(q).Class(e.client().Variant).Minimum; {
+	switch minimum := q.order.Class(e.client().Variant).Minimum; {
 	case minimum == 0:
 		return false
 	case q.hasSlots():

@@ -1,8 +1,6 @@
 package hold
 
 import (
-	"cmp"
-
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -103,7 +101,10 @@ func (s *supply) count(e *queued, sign int) {
 
 // mostOf returns the slots that a counter allows.
 func (q *queue) mostOf(counter estimate.ID) limit.Amount {
-	return cmp.Or(q.Most[counter.Variant], q.Most[0])
+	if most := q.Most[counter.Variant]; most > 0 {
+		return most
+	}
+	return q.Most[0]
 }
 
 // freeSlots returns how many slots of a client's counter are not in use, set aside, or reserved for others.

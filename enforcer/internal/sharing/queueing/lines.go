@@ -48,12 +48,7 @@ type Place[T any] struct {
 
 // NewLines returns Lines without a request.
 func NewLines[T any]() *Lines[T] {
-	before := func(a, b *Line[T]) bool {
-		if order := a.compare(b); order != 0 {
-			return order < 0
-		}
-		return compareKeys(a.client, b.client) < 0
-	}
+	before := func(a, b *Line[T]) bool { return a.compare(b) < 0 }
 	q := &Lines[T]{byClient: map[limit.Key]*Line[T]{}, spells: map[limit.Key]*spell{}}
 	for i := range q.byPriority {
 		q.byPriority[i].longest = NewRanking(before, func(l *Line[T]) *int { return &l.position })
@@ -71,8 +66,6 @@ func (l *Line[T]) compare(o *Line[T]) int {
 	}
 	return -1
 }
-
-func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
 // Len returns the number of requests of all clients.
 func (q *Lines[T]) Len() int { return q.len }

@@ -92,7 +92,12 @@ func (c *contender) compareAge(o *contender) int {
 	return cmp.Or(cmp.Compare(c.Since, o.Since), compareKeys(c.key, o.key))
 }
 
+func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
+
 func (o *Order) tierOf(c *contender) *tier { return &o.tiers[c.class.Priority-fair.Low] }
+
+// Class returns the class of a variant.
+func (o *Order) Class(variant uint16) fair.Class { return o.rule.Class(variant) }
 
 // SetRule replaces the weights, minimums and priorities.
 func (o *Order) SetRule(now limit.Instant, rule *fair.Rule) {
@@ -232,8 +237,7 @@ func (o *Order) GrantSlot(now limit.Instant, key limit.Key) {
 	t.raiseFloor(now)
 	if t.waitingWeight > c.class.Weight {
 		t.catchUp(c)
-		c.contested++
-		t.waiting.put(c)
+		c.contested++ // Set moves it to its new lane
 	}
 }
 
