@@ -16,7 +16,7 @@ type crowd struct {
 	maxWait limit.Span
 	costs   map[string]limit.Amount // by client; the default is 1
 
-	steps            int // of all requests
+	moves            int // of waiting requests to another limit
 	inUse, mostInUse int
 	work             map[string]limit.Span // of the admitted requests, by client
 	ended            []*visit
@@ -103,11 +103,13 @@ func (v *visit) step() {
 	if !v.alive() {
 		return
 	}
-	v.steps++
 	if pending, _ := v.Step(v.Now(), v); pending {
 		v.setTimer()
 	} else {
 		v.finish()
+	}
+	if v.turn.Moves {
+		v.moves++
 	}
 	v.flush()
 }

@@ -193,10 +193,10 @@ func TestEquallyTightLimitsRarelyMoveALongQueue(t *testing.T) {
 		b := &group{name: "b", length: .2, spread: 1, workers: 1500, upTo: 60}
 		p := trial{t, seed}.pool(limits...)
 		p.play(0, 90, a, b)
-		steps := float64(p.steps) / (90 * (a.calls + b.calls))
-		t.Logf("%.1f steps for each grant; %.1f and %.1f calls a second", steps, a.calls, b.calls)
-		if steps > 8 || min(a.calls, b.calls) < .7*78/2 || a.denials+b.denials > 0 || p.mostInUse > 16 {
-			t.Errorf("seed %d: %.1f steps for each grant, and up to %d slots: %+v, %+v", seed, steps, p.mostInUse, a, b)
+		moves := float64(p.moves) / (90 * (a.calls + b.calls))
+		t.Logf("%.1f moves for each grant; %.1f and %.1f calls a second", moves, a.calls, b.calls)
+		if moves > 1.5 || min(a.calls, b.calls) < .7*78/2 || a.denials+b.denials > 0 || p.mostInUse > 16 {
+			t.Errorf("seed %d: %.1f moves for each grant, and up to %d slots: %+v, %+v", seed, moves, p.mostInUse, a, b)
 		}
 	}
 }
