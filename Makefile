@@ -207,7 +207,7 @@ keys: bin/local/suite ## Simulate exact limits of a million clients on a thousan
 	@bin/local/suite -packages enforcer/lease long $(ALONE) -run SharesTheKeysEvenly -nodes 1000 -keys 1000000
 
 .PHONY: queue
-queue: build ## Measure how real enforcers share 20 workers or a rate, beside HAProxy and an ideal queue; needs nginx (5 minutes); QUEUE=--help lists the flags
+queue: build ## Measure how real enforcers share 20 workers or a rate, beside HAProxy and an ideal queue; needs nginx (6 minutes); QUEUE=--help lists the flags
 	go build -o bin/local/queue ./hack/queue
 	@exec bin/local/queue $(QUEUE)
 

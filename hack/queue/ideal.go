@@ -11,12 +11,14 @@ import (
 
 // idealQueue is a fair queue in the clients' own process, so it costs no time. It shares no code with Sluice.
 type idealQueue struct {
-	overrides []override
+	overrides   []override
+	slots       int
+	newestFirst bool // for clients with a timeout
 
 	mu      sync.Mutex
 	busy    int            // guarded by mu
 	inUse   map[string]int // by client, without zeros; guarded by mu
-	waiting []*ticket      // oldest first; guarded by mu
+	waiting []*ticket      // the first one wins a tie; guarded by mu
 }
 
 // ticket is a request that waits.
@@ -59,12 +61,18 @@ func (o override) rank() int {
 }
 
 func newIdealQueue(s *scenario) gate {
-	return &idealQueue{overrides: s.overrides, inUse: map[string]int{}}
+	return &idealQueue{overrides: s.overrides, slots: s.atOnce(), newestFirst: s.modest.timeout > 0, inUse: map[string]int{}}
 }
 
 func (q *idealQueue) pass(ctx context.Context, client string, _ int, work func()) (bool, error) {
 	t := newTicket(client, q.overrides)
-	q.change(func() { q.waiting = append(q.waiting, t) })
+	q.change(func() {
+		at := len(q.waiting)
+		if q.newestFirst {
+			at = 0
+		}
+		q.waiting = slices.Insert(q.waiting, at, t)
+	})
 	t.await(ctx)
 	granted := true
 	q.change(func() {
@@ -91,8 +99,8 @@ func (q *idealQueue) change(f func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	f()
-	for ; q.busy < workers && len(q.waiting) > 0; q.busy++ {
-		perWeight := workers / q.weightsLocked()
+	for ; q.busy < q.slots && len(q.waiting) > 0; q.busy++ {
+		perWeight := float64(q.slots) / q.weightsLocked()
 		surplus := func(t *ticket) float64 { return float64(q.inUse[t.client]) - perWeight*t.weight() } // slots above its part
 		next := slices.MinFunc(q.waiting, func(a, b *ticket) int {
 			return cmp.Or(cmp.Compare(q.rankLocked(a), q.rankLocked(b)), cmp.Compare(surplus(a), surplus(b)))

@@ -22,11 +22,11 @@ import (
 )
 
 const usage = `Send the same clients to a backend of 20 workers through Sluice, HAProxy and an ideal queue.
-Two scenarios share a rate instead; one of them needs nginx.
+Two scenarios share a rate instead; one of them needs nginx. Two more use the cookbook's vendor.yaml.
 Prints tables, and exits non-zero if Sluice with wait misses a goal. It needs a quiet machine.
 
 Usage:
-  make queue                                          all scenarios (5 minutes)
+  make queue                                          all scenarios (6 minutes)
   make queue QUEUE='--only greedy,long'               some
   make queue QUEUE='--picture docs/images/queue.svg'  also draw the picture of the README
 
@@ -123,6 +123,14 @@ func startContenders(stage *program.Stage, opts options, chosen []scenario) (map
 	all := map[string][]contender{}
 	for i := range chosen {
 		s := &chosen[i]
+		if s.cookbook {
+			g, err := startVendor(stage, filepath.Join(opts.bin, "enforcer"), s.name)
+			if err != nil {
+				return nil, err
+			}
+			all[s.name] = []contender{{withWait, func(*scenario) gate { return g }}}
+			continue
+		}
 		if s.rate == nil {
 			all[s.name] = forSlots
 			continue
@@ -143,8 +151,10 @@ func startContenders(stage *program.Stage, opts options, chosen []scenario) (map
 func startSlotContenders(stage *program.Stage, opts options, pool program.Pool, chosen []scenario) ([]contender, error) {
 	all := []contender{
 		{ideal, newIdealQueue},
-		{withWait, func(s *scenario) gate { return &sluice{pool: pool, domain: domainOf(s, true), wait: true} }},
-		{withoutWait, func(s *scenario) gate { return &sluice{pool: pool, domain: domainOf(s, false)} }},
+		{withWait, func(s *scenario) gate {
+			return &sluice{pool: pool, domain: domainOf(s, true), header: "client", wait: maxWait}
+		}},
+		{withoutWait, func(s *scenario) gate { return &sluice{pool: pool, domain: domainOf(s, false), header: "client"} }},
 	}
 	path, env := findProxy("haproxy", opts.haproxy, opts.bin)
 	if path == "" {

@@ -32,6 +32,7 @@ type result struct {
 type work struct {
 	client   string // of a greedy one, or modestName or probeName
 	from, to time.Duration
+	late     bool // its client had left before the end
 }
 
 func (r *result) addModest(sent, waited time.Duration, admitted bool) {
@@ -66,7 +67,7 @@ func (r *result) used(from, to time.Duration, clients ...string) float64 {
 			sum += max(0, min(w.to, to)-max(w.from, from))
 		}
 	}
-	return 100 * sum.Seconds() / (to - from).Seconds() / workers
+	return 100 * sum.Seconds() / (to - from).Seconds() / float64(r.scenario.atOnce())
 }
 
 // clients returns the names of the clients in work.
@@ -87,6 +88,13 @@ func (r *result) share(client string) float64 { return r.used(r.from, r.to, clie
 
 func (r *result) busy() float64 { return r.used(r.from, r.to, r.clients()...) }
 
+// timely is like busy, but counts only the requests whose clients were still there for the answer.
+func (r *result) timely() float64 {
+	answered := *r
+	answered.work = slices.DeleteFunc(slices.Clone(r.work), func(w work) bool { return w.late })
+	return answered.busy()
+}
+
 // p99 returns the 99th percentile of waits, or 0 if there are none.
 func (r *result) p99() time.Duration {
 	if len(r.waits) == 0 {
@@ -102,6 +110,11 @@ func (r *result) misses() (all []string) {
 		if !met {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
+	}
+	if s.modest.timeout > 0 {
+		check(r.timely() >= s.timely, "%.1f %% of the capacity ends in timely answers, want at least %v %%", r.timely(), s.timely)
+		check(r.served(r.denied) >= s.answered, "%.1f %% of the modest requests were answered in time, want at least %v %%", r.served(r.denied), s.answered)
+		return all
 	}
 	if s.rate == nil {
 		check(r.busy() >= leastBusy, "the workers are %.1f %% busy, want at least %d %%", r.busy(), leastBusy)
@@ -136,8 +149,8 @@ func (r *result) wrongCount() error {
 	if r.scenario.rate != nil {
 		return r.excess()
 	}
-	if r.peak > workers {
-		return fmt.Errorf("%d requests ran at once, want at most %d", r.peak, workers)
+	if r.peak > r.scenario.atOnce() {
+		return fmt.Errorf("%d requests ran at once, want at most %d", r.peak, r.scenario.atOnce())
 	}
 	return nil
 }
@@ -179,7 +192,7 @@ func printTable(out io.Writer, results []*result, usage, capacity string, most f
 		return
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(table, "\nSCENARIO\tTHROUGH\t%s\tMODEST DENIED\tTHEIR WAIT, P99\tSHARES OF %s, %%\n", usage, capacity)
+	fmt.Fprintf(table, "\nSCENARIO\tTHROUGH\t%s\tTIMELY ANSWERS\tMODEST DENIED OR LATE\tTHEIR WAIT, P99\tSHARES OF %s, %%\n", usage, capacity)
 	for _, r := range results {
 		denied := "-"
 		wait := "-"
@@ -196,7 +209,7 @@ func printTable(out io.Writer, results []*result, usage, capacity string, most f
 		for _, client := range r.clients() {
 			shares = append(shares, fmt.Sprintf("%s %.1f", client, r.share(client)))
 		}
-		fmt.Fprintf(table, "%s\t%s\t%.1f %%\t%d\t%s\t%s\t%s\n", r.scenario.name, r.contender, r.busy(), most(r), denied, wait, strings.Join(shares, ", "))
+		fmt.Fprintf(table, "%s\t%s\t%.1f %%\t%d\t%.1f %%\t%s\t%s\t%s\n", r.scenario.name, r.contender, r.busy(), most(r), r.timely(), denied, wait, strings.Join(shares, ", "))
 	}
 	_ = table.Flush() // a failed output has no one to read the error
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -43,10 +44,11 @@ type gate interface {
 // run sends the requests of a scenario through a gate, to workers that sleep. The workers have no limit of their own, so
 // a gate that admits too many requests shows in the result.
 type run struct {
-	gate  gate
-	began time.Time
-	stop  context.CancelCauseFunc
-	keys  atomic.Int64 // the number of new keys so far
+	gate    gate
+	timeout time.Duration // of modest requests
+	began   time.Time
+	stop    context.CancelCauseFunc
+	keys    atomic.Int64 // the number of new keys so far
 
 	mu     sync.Mutex
 	busy   int     // guarded by mu
@@ -56,7 +58,7 @@ type run struct {
 // runScenario returns after runTime, when the last modest request has ended.
 func runScenario(ctx context.Context, s *scenario, c contender) (*result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
-	r := &run{gate: c.gateOf(s), began: time.Now(), stop: stop}
+	r := &run{gate: c.gateOf(s), timeout: s.modest.timeout, began: time.Now(), stop: stop}
 	r.result = &result{scenario: s, contender: c.name, from: cmp.Or(s.from, warmUp), to: cmp.Or(s.to, runTime)}
 	var loops sync.WaitGroup
 	for i := range s.greedy {
@@ -114,7 +116,7 @@ func (r *run) modest(ctx context.Context, m *modest) {
 			sent := at
 			client := fmt.Sprint(modestName, random.IntN(m.clients))
 			enforcer := random.IntN(poolSize)
-			length := lengthAround(short, random)
+			length := lengthAround(cmp.Or(m.length, short), random)
 			requests.Go(func() {
 				sleep(ctx, time.Duration(i)) // nanoseconds, so that a burst has the same order in each simulated run
 				waited, admitted := r.request(ctx, modestName, client, enforcer, length)
@@ -134,11 +136,18 @@ func (r *run) modest(ctx context.Context, m *modest) {
 	}
 }
 
-// request sends one request. Waited is the time until a worker began it.
+// request sends one request. Waited is the time until a worker began it. A request whose client has timed out counts
+// as denied, although its worker finishes it.
 func (r *run) request(ctx context.Context, group, client string, enforcer int, length time.Duration) (waited time.Duration, admitted bool) {
 	sent := time.Since(r.began)
 	started := make(chan time.Duration, 1)
-	admitted, err := r.gate.pass(ctx, client, enforcer, func() {
+	call := ctx
+	if r.timeout > 0 && group == modestName {
+		var cancel context.CancelFunc
+		call, cancel = context.WithTimeout(ctx, r.timeout)
+		defer cancel()
+	}
+	admitted, err := r.gate.pass(call, client, enforcer, func() {
 		from := time.Since(r.began)
 		at := 0
 		started <- from
@@ -148,22 +157,25 @@ func (r *run) request(ctx context.Context, group, client string, enforcer int, l
 				res.peak = max(res.peak, r.busy)
 			}
 			at = len(res.work)
-			res.work = append(res.work, work{group, from, from + length})
+			res.work = append(res.work, work{client: group, from: from, to: from + length})
 		})
 		sleep(ctx, length)
 		r.record(func(res *result) {
 			r.busy--
+			res.work[at].late = timedOut(call)
 			res.work[at].to = time.Since(r.began)
 		}) // a timer can be late
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		r.stop(err)
 	}
-	if err != nil || !admitted {
+	if err != nil || !admitted || timedOut(call) {
 		return 0, false
 	}
 	return <-started - sent, true
 }
+
+func timedOut(ctx context.Context) bool { return errors.Is(ctx.Err(), context.DeadlineExceeded) }
 
 func (r *run) record(change func(*result)) {
 	r.mu.Lock()

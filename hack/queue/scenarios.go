@@ -1,6 +1,9 @@
 package main
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	workers = 20                     // of the backend
@@ -12,6 +15,9 @@ const (
 
 	// leastBusy is the goal for the part of the workers' time or of the rate that is used, in percent.
 	leastBusy = 95
+
+	// vendorFile is the cookbook's policy for a vendor, relative to the root of the repository.
+	vendorFile = "config/cookbook/vendor.yaml"
 )
 
 // scenario describes the clients of a backend, and what Sluice with wait must achieve for them.
@@ -21,6 +27,8 @@ type scenario struct {
 	greedy      []greedy
 	modest      modest
 	overrides   []override
+	slots       int  // by default one for each worker
+	cookbook    bool // Sluice reads vendorFile; rate, overrides and slots only repeat what it says
 
 	from, to time.Duration // the time that counts; by default from warmUp to runTime
 
@@ -29,7 +37,14 @@ type scenario struct {
 	gap    float64 // the goal for the difference between the shares of the first two greedy clients, in points
 	spread float64 // the goal for result.spread, in percent
 	served float64 // the goal for the difference between the served parts of modest requests and probes, in points
+
+	// If modest clients have a timeout, these goals replace leastBusy and p99. Both are in percent.
+	timely   float64 // the goal for result.timely
+	answered float64 // the goal for the part of the modest requests that is answered in time
 }
+
+// atOnce returns how many requests may run at a time.
+func (s *scenario) atOnce() int { return cmp.Or(s.slots, workers) }
 
 // rate is a limit on the requests that may begin, however long they take.
 type rate struct {
@@ -47,11 +62,13 @@ type greedy struct {
 	visitors  bool          // each request has a new key, so the loops are a crowd of one-time clients
 }
 
-// modest describes clients that stay within their parts on average. They send short requests, and never retry.
+// modest describes clients that never retry. Except for the impatient ones, they stay within their parts on average.
 type modest struct {
 	clients   int
 	start     time.Duration
-	perSecond float64 // of all clients together, at random times
+	perSecond float64       // of all clients together, at random times
+	length    time.Duration // the mean of their requests; short by default
+	timeout   time.Duration // for the wait plus the work; 0: none
 
 	burst int // instead of perSecond: so many at once
 	every time.Duration
@@ -73,7 +90,11 @@ type share struct {
 	want, within float64
 }
 
-var oneGreedy = []greedy{{name: "greedy", loops: 40, length: short}}
+var (
+	oneGreedy   = []greedy{{name: "greedy", loops: 40, length: short}}
+	interactive = modest{clients: 1, perSecond: 2, timeout: maxWait}
+	lowBatch    = []override{{Key: []string{"batch"}, Priority: "Low", Minimum: 1}}
+)
 
 var scenarios = []scenario{{
 	name: "greedy", about: "a greedy client and four modest ones",
@@ -142,6 +163,26 @@ var scenarios = []scenario{{
 	rate:   &rate{perSecond: 10, burst: 1},
 	greedy: []greedy{caller("a", 0), caller("b", 0), caller("c", 1), caller("d", 1), caller("e", 2), caller("f", 2)},
 	spread: 10,
+}, {
+	name: "batch-short", about: "the cookbook's vendor.yaml, with interactive calls beside batch calls of 0.1 s",
+	cookbook: true, slots: 4, overrides: lowBatch, rate: &rate{perSecond: 8, burst: 1, fair: true},
+	greedy: []greedy{{name: "batch", loops: 20, length: 100 * time.Millisecond}}, modest: interactive,
+	timely: 80, answered: 90,
+}, {
+	name: "batch-long", about: "the cookbook's vendor.yaml, with interactive calls beside batch calls of 5 s",
+	cookbook: true, slots: 4, overrides: lowBatch,
+	greedy: []greedy{{name: "batch", loops: 20, length: 5 * time.Second}}, modest: interactive,
+	timely: 80, answered: 90,
+}, {
+	name: "impatient", about: "four clients send 150 % of the capacity, and give up on a request after 5 s",
+	modest: modest{clients: 4, perSecond: 1.5 * workers / short.Seconds(), timeout: maxWait},
+	from:   3 * maxWait, // in the order of arrival, the waits reach the timeout at this time
+	timely: 80,
+}, {
+	name: "impatient-long", about: "1,000 clients send 150 % of the capacity in requests of 1 s, and give up after 5 s",
+	modest: modest{clients: 1000, perSecond: 1.5 * workers, length: time.Second, timeout: maxWait},
+	from:   3 * maxWait,
+	timely: 80,
 }}
 
 // caller returns a client that sends one request after another to one enforcer.

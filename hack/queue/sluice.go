@@ -86,20 +86,27 @@ func startPool(stage *program.Stage, binary string, chosen []scenario) (program.
 	return stage.StartPool(program.PoolOptions{Size: poolSize, Binary: binary, Flags: []string{"--policies", file}})
 }
 
+// startVendor starts enforcers that read vendorFile. Each scenario needs a pool of its own, because the file sets the domain.
+func startVendor(stage *program.Stage, binary, name string) (gate, error) {
+	pool, err := stage.StartPool(program.PoolOptions{Name: name, Size: poolSize, Binary: binary, Flags: []string{"--policies", vendorFile}})
+	return &sluice{pool: pool, domain: "vendor", header: "x-work", wait: time.Minute}, err
+}
+
 // sluice is a gate that reserves a slot for each request, as an application does with the HTTP API.
 type sluice struct {
 	pool   program.Pool
 	domain string
-	wait   bool
+	header string // that names the client
+	wait   time.Duration
 }
 
 func (s *sluice) pass(ctx context.Context, client string, enforcer int, work func()) (bool, error) {
 	api := "http://" + s.pool[enforcer].HTTP + "/v1/"
 	wait := ""
-	if s.wait {
-		wait = fmt.Sprintf(`, "wait": "%v"`, maxWait)
+	if s.wait > 0 {
+		wait = fmt.Sprintf(`, "wait": "%v"`, s.wait)
 	}
-	status, body, err := post(ctx, api+"reserve/"+s.domain, "", fmt.Sprintf(`{"headers": {"client": %q}, "cost": 1%s}`, client, wait))
+	status, body, err := post(ctx, api+"reserve/"+s.domain, "", fmt.Sprintf(`{"headers": {%q: %q}, "cost": 1%s}`, s.header, client, wait))
 	if err != nil || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		return false, err
 	}
@@ -108,8 +115,14 @@ func (s *sluice) pass(ctx context.Context, client string, enforcer int, work fun
 		return false, fmt.Errorf("a reservation got %d without a hold: %s", status, body)
 	}
 	work()
+	settlement := `{"cost": 1}`
+	if timedOut(ctx) {
+		settlement = `{"response": {"aborted": true}}`
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxWait) // the slot must return even if the client has left
+	defer cancel()
 	for {
-		switch status, body, err := post(ctx, api+"settle/"+answer.Hold, "", `{"cost": 0}`); {
+		switch status, body, err := post(ctx, api+"settle/"+answer.Hold, "", settlement); {
 		case err != nil || status < http.StatusMultipleChoices || status == http.StatusGone:
 			return true, err
 		case status != http.StatusServiceUnavailable:
