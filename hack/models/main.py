@@ -12,11 +12,13 @@ import test_denials
 import test_estimates
 import test_flood
 import test_forms
+import test_shares
 import test_usage
 from client import Case
 from stage import HERE, Stage
 
 TOGETHER = ["ext_proc", "module", "cookbook"]
+SHARES = ["shares-ext_proc", "shares-module"]
 FLOODS = ["flood-ext_proc", "flood-module"]
 
 
@@ -27,7 +29,11 @@ def run(name: str, patterns: list[str]) -> None:
     policies = (HERE / "policies.yaml").read_text()
     modules = [test_estimates, test_usage, test_denials, test_bodies, test_forms]
     if name == "cookbook":
-        modules, policies = [test_cookbook], test_cookbook.policies()
+        modules = [test_cookbook]
+        policies = test_cookbook.policies("authorization", "spend", "rates", "queue")
+    elif name in SHARES:
+        modules = [test_shares]
+        policies = test_cookbook.policies("x-team", "shares")
     elif name in FLOODS:
         modules = [test_flood]
     suite = unittest.TestSuite(map(loader.loadTestsFromModule, modules))
@@ -53,10 +59,10 @@ def run_together(names: list[str], patterns: list[str]) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("stage", nargs="?", choices=TOGETHER + FLOODS)
+    parser.add_argument("stage", nargs="?", choices=TOGETHER + SHARES + FLOODS)
     parser.add_argument("-k", action="append", default=[])
     args = parser.parse_args()
-    rounds = [[args.stage]] if args.stage else [TOGETHER, *([name] for name in FLOODS)]
+    rounds = [[args.stage]] if args.stage else [TOGETHER, SHARES, *([name] for name in FLOODS)]
     passed = [run_together(names, args.k) for names in rounds]
     sys.exit(not all(passed))
 

@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import json
 import threading
+import time
 import uuid
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -23,6 +24,7 @@ class Account:
     """How the server treats one API key, and what it has seen of it."""
 
     output: int = 50  # tokens of each answer
+    delay: float = 0  # seconds before each answer
     stall_after: int | None = None  # events; the server then waits for the client to leave. 0: no headers
     hang_up: bool = False  # instead of waiting
     gate: threading.Event | None = None  # answers wait for it
@@ -82,6 +84,7 @@ class Handler(BaseHTTPRequestHandler):
         if not whole:
             self.close_connection = True
             return
+        time.sleep(self.account.delay)
         if self.account.gate:
             self.account.gate.wait(PATIENCE)
         if self.account.stall_after == 0:

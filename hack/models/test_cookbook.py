@@ -11,11 +11,11 @@ from stage import ROOT
 SPEND = "model-spend/spend"
 
 
-def policies() -> str:
-    """The stage has no Gateway and no tokens, so a domain replaces the route, and the API key the team."""
-    files = (ROOT / "config" / "cookbook" / f"model-{name}.yaml" for name in ("spend", "rates", "queue"))
+def policies(header: str, *names: str) -> str:
+    """The stage has no Gateway and no tokens, so a domain replaces the route, and a header names the team."""
+    files = (ROOT / "config" / "cookbook" / f"model-{name}.yaml" for name in names)
     text = re.sub(r"  targetRefs:\n.*\n", "  domain: shop\n", "---\n".join(f.read_text() for f in files))
-    return text.replace("jwt['org']", "request.headers['authorization']")
+    return text.replace("jwt['org']", f"request.headers['{header}']")
 
 
 class Cookbook(Case):
