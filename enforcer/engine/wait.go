@@ -12,7 +12,7 @@ import (
 
 // This file leads a request through the queues of its limits. Package queueing has its states and their transitions.
 //
-// A request with at most one shared limit makes no stop for tokens until a bucket has denied it. If it finds that out late, it begins again.
+// Most requests make no stop for tokens until a bucket has denied them. One that finds that out late begins again.
 
 // queues lets the requests of a node wait. It is safe for concurrent use.
 type queues struct {

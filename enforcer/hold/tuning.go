@@ -98,6 +98,10 @@ const (
 	// later. Smaller: more CPU for slow buckets.
 	refillCheckTime = 250 * limit.Millisecond
 
+	// A caller is about to leave if its age is within leavingMargin of the last one that has. Larger: more requests are overtaken.
+	// Smaller than the jitter of callers: more slots stay in use until their timeout. maxSkipped bounds the work for one slot.
+	leavingMargin, maxSkipped = 25 * limit.Millisecond, 256
+
 	// refundDelay is how long after the message Cost its refund may reach the bucket. Larger: more looks at the bucket. Smaller:
 	// the refund may lie there for refillCheckTime, while the refill overflows.
 	refundDelay = 4 * interval

@@ -74,17 +74,37 @@ func (q *queue) loser(last *queued) *queued {
 	return e
 }
 
-// standIn returns the Ask that gets the turn of e. In a spell of its crowd, that is the one of another newcomer, unless it
+// standIn returns the Ask that gets the turn of e. For a newcomer, that may be the one of another in its crowd, unless it
 // needs more than what is free.
 func (q *queue) standIn(now limit.Instant, e *queued, free limit.Amount) *queued {
-	if !e.inCrowd.GoesLast() {
-		return e
+	place := &e.inCrowd
+	switch {
+	case place.Line() == nil:
+		return q.skipLeaving(now, &e.place)
+	case place.GoesLast():
+		place = place.Line().Next()
 	}
-	other := e.inCrowd.Line().Next().Value
+	other := q.skipLeaving(now, place)
 	if other == e || q.amountOf(&other.ask) > free || !q.order.Trade(now, e.client().Key, other.client().Key) {
 		return e
 	}
 	return other
+}
+
+// skipLeaving returns the first Ask from a place on whose caller is not about to leave, judging by the last one that has left.
+// A caller that leaves while its answer is on the way may never return its slot.
+func (q *queue) skipLeaving(now limit.Instant, first *queueing.Place[*queued]) *queued {
+	if !q.hasSlots() || q.leavingAge == 0 {
+		return first.Value
+	}
+	place := first
+	for skipped := 0; place != nil && skipped < maxSkipped; skipped++ {
+		if left := q.leavingAge - now.Sub(place.Since); max(left, -left) > leavingMargin {
+			return place.Value
+		}
+		place = place.Newer()
+	}
+	return first.Value
 }
 
 // noteLoss notes that a request has waited in vain.
@@ -113,6 +133,7 @@ func (q *queue) noteSuccess(now limit.Instant, client limit.Key, e *queued) {
 // noteDeparture judges a request that has timed out, or whose caller has left. That proves no overload while an older
 // request of its line is still patient.
 func (n *Node) noteDeparture(now limit.Instant, e *queued) {
+	e.supply.queue.leavingAge = now.Sub(e.place.Since)
 	if e.status == inLine && !e.inCrowd.Leads() {
 		e.crowd = limit.Key{}
 	}

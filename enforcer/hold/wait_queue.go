@@ -37,6 +37,8 @@ type queue struct {
 	supplies map[limit.Key]*supply    // by counter
 	keeping  []*queued                // with the status kept; some have left since
 
+	leavingAge limit.Span // of the last request that has timed out or left
+
 	// Only if the clients share a capacity.
 	order          *queueing.Order
 	setAside       map[limit.Key]int // slots, by client

@@ -300,7 +300,7 @@ func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
 	q := s.queue
 	key := s.client.Key
 	if q.order == nil {
-		e := q.lines.Of(key).Next().Value
+		e := q.skipLeaving(now, q.lines.Of(key).Next())
 		if n.freeSlots(q, e.client()) <= 0 {
 			return false
 		}

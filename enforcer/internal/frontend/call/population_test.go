@@ -35,10 +35,12 @@ type group struct {
 	upTo     float64 // by default 5
 	patience float64 // for the wait and the work together; 0 means no end
 	hidden   bool    // the proxy does not tell that the caller has left
+	finishes bool    // the service does not stop its work when the caller leaves
 	retries  int
 
 	// The results, after the warm-up. Slots is the average in use, and the others are per second.
 	answers, failures, denials float64
+	closeCalls                 int // grants within 2 ms of the moment at which their callers leave
 	slots, calls, tokens       float64
 }
 
@@ -182,7 +184,12 @@ func (c *caller) decided() {
 	response := &request.Response{Status: 200, Usage: request.Usage{Input: g.usage, Seen: true, Final: true}}
 	end := c.Now().Add(v.length)
 	if leaves := v.began.Add(seconds(g.patience)); g.patience > 0 && !g.hidden && leaves < end {
-		end = leaves
+		if !g.finishes {
+			end = leaves
+		}
+		if leaves.Sub(c.Now()) < 2*ms {
+			g.closeCalls++
+		}
 		response = &request.Response{Aborted: true}
 	}
 	g.slots += max(0, float64(min(end, c.to).Sub(max(c.Now(), c.from)))) / float64(c.to.Sub(c.from))

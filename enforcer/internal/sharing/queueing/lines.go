@@ -79,6 +79,9 @@ func (q *Lines[T]) Of(client limit.Key) *Line[T] { return q.byClient[client] }
 // Line returns the line in which a request stands, or nil.
 func (p *Place[T]) Line() *Line[T] { return p.line }
 
+// Newer returns the next request of a line, or nil.
+func (p *Place[T]) Newer() *Place[T] { return p.newer }
+
 // All yields the lines, in an order that makes simulations repeatable.
 func (q *Lines[T]) All(yield func(limit.Key, *Line[T]) bool) {
 	for i := range q.byPriority {
