@@ -68,6 +68,15 @@ func (l *ledger) chargeDebt(now limit.Instant, cost limit.Amount) {
 	l.charge(now, min(cost, max(0, l.unleased(now).Add(maxDebt))))
 }
 
+// keepEarlyRefund keeps the part of a refund for which a shared bucket has no room, up to its leased tokens. The settlement of a
+// short request can overtake the report that its estimate was used.
+func (l *ledger) keepEarlyRefund(now limit.Instant, refund limit.Amount) {
+	if l.keepsDebt && refund > 0 {
+		overflow := max(0, refund.Sub(l.params.Used(l.state, now)))
+		l.earlyRefund = min(l.earlyRefund.Add(overflow), l.leased)
+	}
+}
+
 // owe adds an already incurred cost to the next Ask, for the owner to charge. It caps the total that the owner has not
 // confirmed, so that the total fits into the counts of a new generation of the lease. The cap loses nothing in practice: it
 // is 2^51 tokens, and a counter with a record counts by its cells anyway.

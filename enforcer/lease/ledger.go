@@ -37,6 +37,8 @@ type ledger struct {
 	promised limit.Amount // tokens that waiting requests want, see wait.go
 	spent    limit.Amount // all tokens that charge has counted
 
+	earlyRefund limit.Amount // see keepEarlyRefund
+
 	lastCost    limit.Amount // of a request, here or at a node that has asked
 	localDemand demandMeter  // of requests at the owner itself
 	throttle    throttle     // limits these requests
@@ -133,6 +135,7 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 	if cost >= 0 && (max(1, cost) > left || !l.params.ChargesAlways() && !l.allowsLocal(now, left, cost)) {
 		return false
 	}
+	l.keepEarlyRefund(now, -cost)
 	l.charge(now, cost)
 	return true
 }
@@ -150,6 +153,7 @@ func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 // expireLeases charges the tokens of leases that have ended: their nodes may have used
 // them, at the latest just before the end.
 func (l *ledger) expireLeases(now limit.Instant) {
+	l.earlyRefund = min(l.earlyRefund, l.leased)
 	if l.leased == 0 {
 		return
 	}
@@ -242,9 +246,12 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 		return nil, 0, 0
 	}
 	used = l.settle(b, excess(a.Settled, b.settled))
-	l.charge(now, used)
+	offset := min(used, l.earlyRefund)
+	l.earlyRefund -= offset
+	l.charge(now, used-offset)
 	l.release(node, excess(a.Returned, b.returned))
 	refunded, b.refunded = limit.Amount(excess(a.Refunded, b.refunded)), max(b.refunded, a.Refunded)
+	l.keepEarlyRefund(now, refunded)
 	l.charge(now, -refunded)
 	if owed := excess(a.Owed, b.owed); owed > 0 {
 		b.owed += owed
