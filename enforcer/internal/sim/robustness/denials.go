@@ -102,11 +102,11 @@ func (a *account) isQueueFullAfterCrash(c *Call) bool {
 func (l Limit) isShortGossip() bool { return l.isRate() && l.Sharing == "" && !l.isExact() }
 
 // exceedsShareOfMinority reports whether a call's node has been in a minority for so long that its side admits only its share
-// of the limit, and whether the client has asked that side for more.
+// of the limit, and whether the client has asked that side for more. The node needs a moment to find the others again.
 func (a *account) exceedsShareOfMinority(c *Call) bool {
 	return a.anyEvent(c.Interval, func(e *Event) bool {
 		enforcers, until := e.minority()
-		if enforcers == 0 || !e.affects(c.Node) || !(Interval{e.From + prediction, until}).contains(c.To) {
+		if enforcers == 0 || !e.affects(c.Node) || !(Interval{e.From + prediction, until + splitDenials}).contains(c.To) {
 			return false
 		}
 		recent := Interval{max(e.From, c.To-a.period()), c.To}
