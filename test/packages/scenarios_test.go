@@ -38,6 +38,7 @@ var scenarios = []struct {
 	{"denial", (*scene).denial},
 	{"waiting", (*scene).waiting},
 	{"a cancelled wait", (*scene).cancelledWait},
+	{"cancelled work", (*scene).cancelledWork},
 	{"settlement", (*scene).settlement},
 	{"renewal", (*scene).renewal},
 	{"a crashed worker", (*scene).crashedWorker},
@@ -130,6 +131,24 @@ func (s *scene) cancelledWait() {
 	first.prints("cancelled")
 	s.start(next).prints("admitted")
 	s.pool.awaitUsage(s.t, "slot", 2)
+}
+
+// The queue must learn of it. A blocking call cannot be cancelled, but only interrupted.
+func (s *scene) cancelledWork() {
+	var settlement atomic.Value
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.pool.url)))
+	worker, _ := s.occupy(job{url: serve(s.t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/settle/") {
+			settlement.Store(string(must(httputil.DumpRequest(r, true))))
+		}
+		proxy.ServeHTTP(w, r)
+	})})
+	worker.signal(os.Interrupt)
+	worker.prints("cancelled")
+	s.start(job{Domain: "slot", Wait: long, Work: reports(s.t, "{}")}).prints("admitted")
+	if last := fmt.Sprint(settlement.Load()); strings.Contains(last, `"aborted"`) == slices.Contains(s.form.command, "blocking") {
+		s.t.Errorf("the settlement is %s", last)
+	}
 }
 
 func (s *scene) settlement() {

@@ -16,7 +16,7 @@ export class Decide {
   readonly cost: number;
   /** Empty if the request has passed without a decision. */
   answer: Answer = {};
-  readonly #waits: boolean;
+  readonly waits: boolean;
   readonly #failsOpen: boolean;
   readonly #signal?: AbortSignal;
   readonly #backoff: Backoff;
@@ -35,15 +35,15 @@ export class Decide {
     this.domain = domain;
     this.request = request;
     this.cost = cost;
-    this.#waits = waitMs > 0;
-    this.#failsOpen = failOpen ?? (!this.#waits && cost >= 0);
+    this.waits = waitMs > 0;
+    this.#failsOpen = failOpen ?? (!this.waits && cost >= 0);
     this.#signal = signal;
     if (signal) setMaxListeners(0, signal); // many calls may share it
     this.#backoff = new Backoff(waitMs || pool.timeoutMs, signal);
   }
 
   async run(action: "check" | "reserve", fields: object = {}): Promise<Decision> {
-    if (this.#waits) {
+    if (this.waits) {
       const identity = [action, this.domain, this.request];
       const decision = await this.pool.inLine(identity, this.#backoff.leftMs, this.#signal, () =>
         this.#ask(action, fields),
@@ -62,7 +62,7 @@ export class Decide {
 
   async #ask(action: string, fields: object): Promise<Decision> {
     for (;;) {
-      const waitMs = this.#waits ? Math.min(this.#backoff.leftMs, longestWaitMs) : 0;
+      const waitMs = this.waits ? Math.min(this.#backoff.leftMs, longestWaitMs) : 0;
       const wait = waitMs > 0 ? formatDuration(waitMs) : undefined;
       const body = { ...this.request, ...fields, cost: this.cost, wait };
       const result = await this.pool.send(action, this.domain, body, waitMs, this.#signal);
@@ -98,7 +98,7 @@ export class Decide {
   async #pauseOrDeny({ status, answer, headers, description }: Result): Promise<void> {
     const unavailable = answer.unavailable || status === 503;
     const retryAfterMs = answer.retryAfter === undefined ? undefined : parseDuration(answer.retryAfter);
-    if (this.#waits && (unavailable || retryAfterMs !== undefined)) {
+    if (this.waits && (unavailable || retryAfterMs !== undefined)) {
       const repeats = await this.#backoff.pause(retryAfterMs);
       if (repeats) return;
     }
@@ -115,7 +115,7 @@ export class Decide {
   async #pauseAfterFailure({ failure, isOwnFault, description }: Result): Promise<boolean> {
     if (isOwnFault) {
       const problem = "this process is stalled, or has too many open files";
-      const repeats = this.#waits && failure === "not charged" && (await this.#backoff.pause());
+      const repeats = this.waits && failure === "not charged" && (await this.#backoff.pause());
       if (!repeats) throw new UnavailableError(`${problem}: ${description}`, 503, { "retry-after": "1" });
       this.pool.warnRarely(problem, description);
       return true;
@@ -123,7 +123,7 @@ export class Decide {
     this.#failures++;
     if (failure === "maybe charged") return false;
     if (this.#failures >= maxFailures) {
-      if (!this.#waits) return false;
+      if (!this.waits) return false;
       this.pool.warnRarely("no enforcer answers, so waiting calls keep trying", description);
     }
     return this.#backoff.pause();

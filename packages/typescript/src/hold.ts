@@ -57,11 +57,23 @@ export class Reservation implements Hold {
     });
     try {
       return await work(this);
+    } catch (error) {
+      if (error instanceof Error && ["AbortError", "TimeoutError"].includes(error.name)) this.#abandon();
+      throw error;
     } finally {
       if (this.lost) this.#warn("was not renewed in time, so its work lost its slots");
       this.#ended.abort();
       await this.#settle();
     }
+  }
+
+  /** Tells the queue that the work was in vain, so that it can detect an overload. */
+  #abandon(): void {
+    const call = this.#call;
+    const hasReport = Object.keys(this.#settlement).length > 1 || this.#settlement.cost !== call.cost;
+    if (!call.waits || !call.answer.slotTimeout || hasReport) return;
+    const response = { status: 0, aborted: true };
+    this.report({ response });
   }
 
   /** Runs until the end of the work aborts it. */

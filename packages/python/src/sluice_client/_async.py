@@ -76,6 +76,10 @@ class AsyncClient:
         renewals = asyncio.create_task(self._renew(reservation))
         try:
             yield Hold(reservation)
+        except (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError):
+            if wait > 0:
+                reservation.abandon()
+            raise
         finally:
             reservation.end()
             renewals.cancel()

@@ -35,6 +35,12 @@ class Reservation:
             self.lapsed = True
         return self.lapsed
 
+    def abandon(self) -> None:
+        """Tells the queue that the work was in vain, so that it can detect an overload."""
+        has_report = self.settlement != {"cost": self.call.cost}
+        if "slotTimeout" in self.call.answer and not has_report:
+            self.settlement |= {"response": {"aborted": True}, "request": self.call.fields}
+
     def end(self) -> None:
         if self.is_lost():
             log.warning("a hold of %r was not renewed in time, so its work lost its slots", self.call.domain)
