@@ -40,7 +40,7 @@ spec:
           sum(sluice_limit_slots_in_use{namespace="shop", policy="search", limit="capacity"})
           + sum(sluice_queue_requests{namespace="shop", policy="search", limit="capacity"})
         )[1m:15s])
-      threshold: "5.6" # 70 % of a pod's 8 slots
+      threshold: "5.6" # 70 % of a pod's 8 slots; lower it by the part that you reserve for minimums
       ignoreNullValues: "false" # a missing metric is an error, not an idle backend
   advanced:
     horizontalPodAutoscalerConfig:

@@ -15,9 +15,9 @@ spec:
     when: ["request.method == 'POST'"]
     algorithm: FairShare
     key: ["jwt['org']"]
-    cost: usage.total # a call reserves the average cost, and pays its real usage when it ends
+    cost: usage.total # a call reserves its prompt plus max_tokens, and pays its real usage when it ends
     rate: {requests: 600000, per: 1m}
-    burst: 40000 # about four of your largest calls
+    burst: 40000 # about four of your largest calls, including max_tokens
     wait: {upTo: 30s}
     overrides:
     - {key: [support], weight: 3}

@@ -171,6 +171,7 @@ func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.questions = r.Questions
 	s.slotsReturned = false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
+	s.stage = r.Stage
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
 	}
@@ -187,6 +188,7 @@ func (s *scratch) endReservation() {
 	s.matcher.Reserves = false
 	s.turn = nil
 	s.expected = nil
+	s.stage = nil
 }
 
 // reserveMatches decides a reservation whose limits have been matched. The plans say for each match whether its charge is

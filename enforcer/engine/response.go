@@ -38,6 +38,8 @@ type ResponseHold struct {
 	// countedAsOne means that the usage statistics have counted one token instead of the estimate, which is usually far above
 	// the real cost. The settlement adds the rest.
 	countedAsOne bool
+
+	revisedAt limit.Instant // 0 unless Revise has replaced the Estimate
 }
 
 func (h *ResponseHold) formula() costs.Formula {
@@ -65,6 +67,9 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 		if m := &s.matched[i]; s.awaitsResponse(m) {
 			estimates = true
 			m.Cost = e.estimate(s, m, req)
+			if !s.expects(m) && hasQueue(s, m) {
+				m.Cost = e.estimateInQueue(m, req, r.Stage)
+			}
 			if m.Cost == 1 {
 				continue
 			}
@@ -81,22 +86,11 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 // estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
 // model is expected to have, if known, and otherwise the limit's average cost.
 func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
-	if !s.expects(m) && hasQueue(s, m) {
-		return e.costs.Or(m.Limit, firstEstimate(m.Quota))
-	}
 	if !s.expects(m) {
 		return e.costs.Of(m.Limit)
 	}
 	f := costs.Formula{Limit: s.rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
 	return max(1, min(f.Expected(req, s.expected), m.Quota.Burst))
-}
-
-// firstEstimate returns what a limit with a queue reserves until this node has seen a real cost: the tokens of a second, or a
-// sixtieth of a long period, but at most a quarter of the burst. With a single token, any number of requests would pass
-// before the first response.
-func firstEstimate(q *request.Quota) limit.Amount {
-	perSecond := float64(q.Requests) / min(q.Per, limit.Minute).Duration().Seconds()
-	return max(1, min(limit.Amount(perSecond), q.Burst/4))
 }
 
 // expects reports whether the estimate of a match comes from the model usage that the request is expected to have

@@ -13,7 +13,7 @@ import (
 
 // A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
 // is the only one that waits in a queue. The second one has only those limits. If it is denied, the caller undoes the first.
-// A limit with a queue that reads the usage reserves its average at the headers. Its body is still read, to ask for the usage.
+// A limit with a queue that reads the usage is decided at the headers, and revises its estimate at the body, see wait_estimates.go.
 
 // Stage splits the decision of a request into two reservations, for a caller that sees bodies. The first is made at the
 // headers, and the second has the limits that need the body. The zero value decides all limits at once.
@@ -56,7 +56,7 @@ func (e *Engine) ReadsBodies(domain string) bool {
 func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
 	later := st.Later
 	if len(st.queued) > 0 {
-		later = slices.DeleteFunc(slices.Clone(later), func(l *policy.CompiledLimit) bool { return slices.Contains(st.queued, l.ID) })
+		later = slices.DeleteFunc(slices.Clone(later), func(l *policy.CompiledLimit) bool { return st.revises(l.ID) })
 	}
 	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
 		return slices.ContainsFunc(later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
@@ -117,7 +117,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.BodyFollows && st.Expected == nil:
 		st.Later = append(st.Later, limitFor(l, m))
-		if hasQueue(s, m) {
+		if hasQueue(s, m) && s.turn != nil {
 			st.queued = append(st.queued, l.ID)
 			return true
 		}

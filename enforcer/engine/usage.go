@@ -34,8 +34,8 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		}
 		takes := r.admits || r.incurred
 		tokens := r.tokens
-		if s.expected != nil && r.rule != nil && s.expects(m) {
-			tokens = 1 // see ResponseHold.countedAsOne
+		if s.expected != nil && r.rule != nil && s.expects(m) || s.stage.revises(m.Limit) {
+			tokens = 1 // the settlement adds the rest
 		}
 		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
 		if r.kind.CountsTokens() && takes {

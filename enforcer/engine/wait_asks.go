@@ -56,7 +56,7 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 	}
 	slots := slotBackend{b}
 	c := s.slots[s.results[i].index]
-	a.Parts = c.ask.Parts
+	a.Parts = s.withSharedRates(c.ask.Parts)
 	a.Most = c.ask.Most
 	a.Timeout = c.ask.Timeout
 	c.ask = a
@@ -64,6 +64,18 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queue
 		w = nil
 	}
 	return slots.askLocked(now, &c, holdWaiter(w))
+}
+
+// withSharedRates appends a Part for each shared rate at which a request stops, so that the owner of its slot can tell those
+// queues if the caller leaves.
+func (s *scratch) withSharedRates(parts []hold.Part) []hold.Part {
+	for _, i := range s.stopPlan {
+		m := &s.matched[i]
+		if meter := s.meterOf(m); meter.Fair != nil && !meter.InFlight && len(parts) < hold.MaxParts {
+			parts = append(parts, hold.Part{Counter: counterID(m.Key, meter)})
+		}
+	}
+	return parts
 }
 
 // reachesOwner reports whether the owner of the Exact bucket of match i answers.

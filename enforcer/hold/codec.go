@@ -30,7 +30,8 @@ import (
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
 //	Load:    kind 1 | limit 8 | load
-//	Cost:    kind 1 | one part, with the estimate as its tokens | real cost
+//	Cost:    kind 1 | one part, with the estimate as its tokens | cost | that is an estimate too 1
+//	Loss:    kind 1 | one part | age
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
@@ -67,6 +68,7 @@ const (
 	kindPoll
 	kindLoad
 	kindCost
+	kindLoss
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -81,22 +83,23 @@ type frame struct {
 
 // entry is one message. The fields of other kinds are zero.
 type entry struct {
-	kind     kind
-	id       ID
-	revision uint32
-	endedBy  uint64
-	slot     bool
-	left     limit.Span
-	parts    []Part
-	terms    Terms
-	ask      Ask // an Answer has only the Number, and Queued and Turn also the round
-	result   Result
-	inUse    uint64
-	epoch    uint32
-	digest   uint64
-	limit    uint64
-	load     queueing.Load
-	cost     limit.Amount
+	kind       kind
+	id         ID
+	revision   uint32
+	endedBy    uint64
+	slot       bool
+	left       limit.Span
+	parts      []Part
+	terms      Terms
+	ask        Ask // an Answer has only the Number, Queued and Turn also the round, and a Loss only the age
+	result     Result
+	inUse      uint64
+	epoch      uint32
+	digest     uint64
+	limit      uint64
+	load       queueing.Load
+	cost       limit.Amount
+	isEstimate bool
 }
 
 func decode(b []byte) (*frame, error) {
@@ -199,6 +202,10 @@ func (r *reader) entry() (e entry) {
 	case kindCost:
 		e.parts = []Part{r.part()}
 		e.cost = r.cost()
+		e.isEstimate = r.Byte() == 1
+	case kindLoss:
+		e.parts = []Part{r.part()}
+		e.ask.age = r.span()
 	case kindLoad:
 		e.limit = r.Uint64()
 		e.load = queueing.Load(r.Uvarint(uint64(queueing.StaysFirst)))
@@ -300,8 +307,13 @@ func appendLoad(b []byte, limitID uint64, load queueing.Load) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindLoad)), limitID), uint64(load))
 }
 
-func appendCost(b []byte, reserved Part, cost limit.Amount) []byte {
-	return binary.AppendUvarint(appendPart(append(b, byte(kindCost)), reserved), uint64(min(cost, decide.MaxFixedRequests)))
+func appendCost(b []byte, reserved Part, cost limit.Amount, isEstimate bool) []byte {
+	b = binary.AppendUvarint(appendPart(append(b, byte(kindCost)), reserved), uint64(min(cost, decide.MaxFixedRequests)))
+	return append(b, byte(bit(isEstimate)))
+}
+
+func appendLoss(b []byte, client Part, age limit.Span) []byte {
+	return binary.AppendUvarint(appendPart(append(b, byte(kindLoss)), client), millis(age))
 }
 
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {

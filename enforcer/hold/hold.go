@@ -43,6 +43,9 @@ type Correction struct {
 	// Since is when this node got the hold. That is just after the reservation, unless the hold has
 	// moved here in a change of the pool.
 	Since limit.Instant
+
+	// IsEstimate means that Cost is only a better estimate, and another Correction follows. This package never sets it.
+	IsEstimate bool
 }
 
 // Waiter is a caller that waits for the owner's answer.
@@ -380,7 +383,9 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 	case kindLoad:
 		n.receiveLoad(now, e.limit, e.load)
 	case kindCost:
-		n.receiveCost(now, e.parts[0], e.cost)
+		n.receiveCost(now, e.parts[0], e.cost, e.isEstimate)
+	case kindLoss:
+		n.receiveLoss(now, e.parts[0].Counter, e.ask.age)
 	case kindClaim:
 		n.receiveClaim(now, p, e)
 	case kindConfirm:

@@ -53,7 +53,7 @@ type hold struct {
 	// renewedBy is the number of the Renew that made this revision, or 0. A Put does not carry it.
 	renewedBy uint64
 
-	waited *queued // nil unless it is an open slot that has had its turn in a queue of this node
+	waited *queued // nil unless it is an open slot of a request that has waited
 }
 
 // Special values of hold.endedBy, which otherwise is the number of the Ask that ended the hold.
@@ -204,7 +204,7 @@ func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
 func (n *Node) end(now limit.Instant, r *hold, cost limit.Amount, by uint64) {
 	if r.hasTokens() {
 		for _, p := range r.parts {
-			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
+			n.corrected = append(n.corrected, Correction{Part: Part{p.Counter, cost - p.Tokens}, Cost: cost, Since: r.since})
 		}
 	}
 	n.noteEnd(now, r)

@@ -9,15 +9,21 @@ func (n *Node) ReportCost(now limit.Instant, c Correction) {
 		return
 	}
 	reserved := Part{c.Counter, c.Cost - c.Tokens}
-	owner, _ := n.keepers(ID(Capacity(c.Counter.Limit)))
-	if owner == self {
-		n.receiveCost(now, reserved, c.Cost)
-	} else if p := n.peers[owner]; p != nil && p.Revision >= loadRevision {
-		n.send(p, appendCost(n.message[:0], reserved, c.Cost))
+	if !n.tellOwner(c.Counter.Limit, appendCost(n.message[:0], reserved, c.Cost, c.IsEstimate)) {
+		n.receiveCost(now, reserved, c.Cost, c.IsEstimate)
 	}
 }
 
-func (n *Node) receiveCost(now limit.Instant, reserved Part, cost limit.Amount) {
+// tellOwner sends a message to the owner of a capacity, if that understands it. It returns false if this node is the owner.
+func (n *Node) tellOwner(limitID uint64, message []byte) (isPeer bool) {
+	owner, _ := n.keepers(ID(Capacity(limitID)))
+	if p := n.peers[owner]; p != nil && p.Revision >= loadRevision {
+		n.send(p, message)
+	}
+	return owner != self
+}
+
+func (n *Node) receiveCost(now limit.Instant, reserved Part, cost limit.Amount, isEstimate bool) {
 	q := n.byLimit[reserved.Counter.Limit]
 	if q == nil || q.SharedRate == nil {
 		return
@@ -25,6 +31,6 @@ func (n *Node) receiveCost(now limit.Instant, reserved Part, cost limit.Amount) 
 	if cost < reserved.Tokens {
 		q.refundAt = now
 	}
-	q.order.Correct(now, reserved.Counter.Key, reserved.Tokens, cost)
+	q.order.Correct(now, reserved.Counter.Key, reserved.Tokens, cost, isEstimate)
 	n.noteClient(reserved.Counter)
 }

@@ -11,7 +11,7 @@ import (
 // This file has the messages of Asks that wait, see the package comment.
 
 // waitRevision is the first revision of the protocols in which a Take can wait in a queue. From keepRevision on, a Keep or
-// Reserve can wait too. Nodes of loadRevision know remarks, and the messages Load and Cost.
+// Reserve can wait too. Nodes of loadRevision know remarks, and the messages Load, Cost and Loss.
 const waitRevision, keepRevision, loadRevision = 6, 10, 12
 
 // AllKeep reports whether all reachable peers run a release that lets a Keep or Reserve wait in a queue. It can be false

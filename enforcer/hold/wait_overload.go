@@ -3,6 +3,7 @@ package hold
 import (
 	"maps"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -23,7 +24,7 @@ const (
 	lastRemark = Moved
 )
 
-// joinLine adds an Ask to the line of its client. The only request of a newcomer also joins the crowd of its priority and weight.
+// joinLine adds an Ask to the line of its client. The only request of a newcomer, or of any client of a rate, also joins a crowd.
 func (n *Node) joinLine(q *queue, e *queued) {
 	client := e.client()
 	if q.order == nil {
@@ -36,8 +37,8 @@ func (n *Node) joinLine(q *queue, e *queued) {
 	switch {
 	case class.Minimum > 0:
 		q.lines.Spare(line, n.isWithinMinimum(q, line))
-	case line.Len == 1 && q.order.IsNewcomer(client.Key):
-		e.crowd = limit.Key{Hi: uint64(class.Priority), Lo: uint64(class.Weight)}
+	case line.Len == 1 && (!q.hasSlots() || q.order.IsNewcomer(client.Key)):
+		e.crowd = q.crowdOf(client)
 		e.inCrowd.Since = e.place.Since
 		e.inCrowd.Value = e
 		q.crowds.Push(e.crowd, class, &e.inCrowd)
@@ -45,6 +46,12 @@ func (n *Node) joinLine(q *queue, e *queued) {
 		q.crowds.Remove(&line.Oldest.Value.inCrowd)
 		q.crowds.Remove(&line.Newest.Value.inCrowd)
 	}
+}
+
+// crowdOf returns the key of a crowd. Each priority and weight has one for newcomers, and one for other clients.
+func (q *queue) crowdOf(client estimate.ID) limit.Key {
+	class := q.order.Class(client.Variant)
+	return limit.Key{Hi: uint64(class.Priority)<<1 | bit(q.order.IsNewcomer(client.Key)), Lo: uint64(class.Weight)}
 }
 
 // isWithinMinimum reports whether a client's minimum covers all its waiting requests. A minimum rate covers one request, and
@@ -74,7 +81,7 @@ func (q *queue) loser(last *queued) *queued {
 	return e
 }
 
-// standIn returns the Ask that gets the turn of e. For a newcomer, that may be the one of another in its crowd, unless it
+// standIn returns the Ask that gets the turn of e. That may be another one of its crowd, unless it
 // needs more than what is free.
 func (q *queue) standIn(now limit.Instant, e *queued, free limit.Amount) *queued {
 	place := &e.inCrowd
@@ -155,8 +162,24 @@ func (n *Node) noteSettledSlot(now limit.Instant, r *hold, remark Remark) {
 	case remark == Unanswered && r.waited != nil:
 		n.unanswered[client.Limit]++
 		n.noteLoss(now, r.waited)
+		for _, rate := range r.waited.ask.Parts[1:] { // they do not see the end of a request, but one may decide the order
+			age := now.Sub(r.waited.place.Since)
+			if !n.tellOwner(rate.Counter.Limit, appendLoss(n.message[:0], rate, age)) {
+				n.receiveLoss(now, rate.Counter, age)
+			}
+		}
 	}
 }
 
-// LeftUnanswered returns for each limit ID how many callers have waited here for a slot, and then left before their response.
+func (n *Node) receiveLoss(now limit.Instant, client estimate.ID, age limit.Span) {
+	if q := n.byLimit[client.Limit]; q != nil && q.SharedRate != nil {
+		q.lines.NoteLoss(now, client.Key, now.Add(-age))
+		if q.lines.Of(client.Key) == nil {
+			q.crowds.NoteLoss(now, q.crowdOf(client), now.Add(-age))
+		}
+		n.noteClient(client)
+	}
+}
+
+// LeftUnanswered returns for each limit ID how many callers have got a slot here after a wait, and then left before their response.
 func (n *Node) LeftUnanswered() map[uint64]uint64 { return maps.Clone(n.unanswered) }

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -242,11 +243,7 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, earlier *q
 		n.keep(n.newQueued(now, q, a, from), earlier)
 		return Done
 	case q.hasSlots():
-		result := n.grant(now, a, from)
-		if result != Full && earlier != nil && earlier.hadTurn {
-			n.holds[a.Hold].waited = earlier
-		}
-		return result
+		return n.grantSlot(now, q, a, from, earlier)
 	case !n.mayGrant(now, a):
 		return Full
 	case n.buckets.Charge(now, q.counterOf(client), q.asideOf(client), amount, chargeAt):
@@ -255,6 +252,19 @@ func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, earlier *q
 		return n.grant(now, a, from)
 	}
 	return n.enqueue(now, q, a, from)
+}
+
+// grantSlot grants a slot, and remembers whether its request has waited, here or at an earlier stop.
+func (n *Node) grantSlot(now limit.Instant, q *queue, a *Ask, from int32, earlier *queued) Result {
+	if earlier == nil && a.age >= lease.Patience {
+		earlier = n.newQueued(now, q, a, from)
+		n.dequeue(earlier)
+	}
+	result := n.grant(now, a, from)
+	if result != Full && earlier != nil && (earlier.hadTurn || now.Sub(earlier.place.Since) >= lease.Patience) {
+		n.holds[a.Hold].waited = earlier
+	}
+	return result
 }
 
 // keep sets the slot or the tokens of e aside. It takes over from the entry with which its request has stood in line, if any.
@@ -340,7 +350,7 @@ func (n *Node) giveUp(now limit.Instant, a *Ask) {
 		n.noteDeparture(now, e)
 	}
 	if e.hadTurn { // it has not used its tokens
-		n.receiveCost(now, e.ask.Parts[0], 0)
+		n.receiveCost(now, e.ask.Parts[0], 0, false)
 	}
 	n.dequeue(e)
 }

@@ -50,8 +50,7 @@ class Shares(Case):
         share = 100 * counted.count(HEAVY) * sizes[HEAVY] / sum(sizes[team] for team in counted)
         print(f"{self.stage.front_end}, {sizes}: {HEAVY} got {share:.1f} %; used {used[-1]} of {allowed:.0f}")
         self.assertAlmostEqual(share, 75, delta=5)
-        # A call reserves only the average, so the last large calls can leave a debt.
-        self.assertLessEqual(used[-1], allowed + WORKERS * (LARGE - SMALL))
+        self.assertLessEqual(used[-1], allowed)
         options = [request.get("stream_options") for request in c.account.received if request["stream"]]
         self.assertTrue(options)
         self.assertEqual(options, [{"include_usage": True}] * len(options))

@@ -1,6 +1,6 @@
 policies: [../model-shares.yaml]
 tests:
-- name: after four large calls, another team waits for the tokens of an average call
+- name: after four large calls, another team waits for the tokens of a large one
   steps:
   - request: {method: POST, path: /v1/messages, json: {model: large}, claims: {org: support}}
     response:

@@ -314,11 +314,13 @@ func (b *Bodies) secondDecision() Reserve {
 	if b.Model != nil {
 		expected = b.Model.Expected()
 	}
+	f := b.first.frontend
+	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected)
 	if b.req.Patience > 0 {
 		b.req.Patience -= b.req.MaxWait
 	}
 	b.req.MaxWait = 0
-	op := Reserve{Check: Check{Engine: b.first.frontend.Engine, Request: b.req, Answer: b.ans}, Reservation: newReservation(0)}
+	op := Reserve{Check: Check{Engine: f.Engine, Request: b.req, Answer: b.ans}, Reservation: newReservation(0)}
 	r := &op.Reservation
 	first := &b.final
 	r.SlotsOnly = first.SlotsOnly

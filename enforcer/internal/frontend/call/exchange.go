@@ -263,6 +263,7 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 		return
 	}
 	op := NewEnd(f.Engine, x.holds, limit.Amount(cost), req, resp, random())
+	op.settleRevised(f.Runner.now(), x.holds.responses)
 	if resp != nil && resp.Background != "" {
 		op.deferCosts(f.Runner.now(), x.holds.responses, resp.Background)
 	}

@@ -59,6 +59,13 @@ func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, response
 	return h
 }
 
+// revise gives the holds from a queue a better estimate, once the body of their request is known.
+func (h Holds) revise(now limit.Instant, e *engine.Engine, st *engine.Stage, req *request.Request, expected *request.Usage) {
+	for i := range h.responses {
+		e.Revise(now, &h.responses[i], st, req, expected)
+	}
+}
+
 // split returns the slots, and all other holds.
 func (h Holds) split() (slots, tokens Holds) {
 	return Holds{slots: h.slots}, Holds{tokens: h.tokens, tickets: h.tickets}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -31,6 +32,7 @@ type group struct {
 	length, spread float64      // the mean and the sigma of a lognormal distribution; by default 1 and 0.17
 	cost, real     limit.Amount // with a real cost, the cost is an estimate
 	usage          int64        // what a model reports
+	expected       int64        // the usage by the body of the request; 0 if the caller sees no bodies
 
 	upTo     float64 // by default 5
 	patience float64 // for the wait and the work together; 0 means no end
@@ -158,6 +160,9 @@ func (p *population) call(g *group, key string, then func(answered bool)) {
 	v.Reservation.SlotsOnly = g.real == 0
 	v.Reservation.AwaitsResponse = true
 	v.Reservation.Timeout = responseTimeout
+	if g.expected > 0 {
+		v.Reservation.Stage = &engine.Stage{BodyFollows: true}
+	}
 	c := &caller{p, g, v, then}
 	v.decided = c.decided
 	if g.patience > 0 {
@@ -195,11 +200,18 @@ func (c *caller) decided() {
 	g.slots += max(0, float64(min(end, c.to).Sub(max(c.Now(), c.from)))) / float64(c.to.Sub(c.from))
 	c.add(&g.calls, 1)
 	c.add(&g.tokens, float64(cmp.Or(limit.Amount(g.usage), g.real, g.cost)))
+	if g.expected > 0 {
+		c.in(.003, func() {
+			v.Holds().revise(c.Now(), v.Engine, v.Reservation.Stage, v.Request, &request.Usage{Input: g.expected})
+		})
+	}
 	c.inUse++
 	c.mostInUse = max(c.mostInUse, c.inUse)
 	c.At(end, func() {
 		c.inUse--
-		NewEnd(v.Engine, v.Holds(), cmp.Or(g.real, -1), v.Request, response, c.Rand().Uint64()).Send(c.Now())
+		op := NewEnd(v.Engine, v.Holds(), cmp.Or(g.real, -1), v.Request, response, c.Rand().Uint64())
+		op.settleRevised(c.Now(), v.Holds().responses)
+		op.Send(c.Now())
 		v.flush()
 		c.tell(!response.Aborted)
 	})

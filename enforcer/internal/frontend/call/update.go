@@ -3,6 +3,7 @@ package call
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -124,6 +125,18 @@ func (t *terms) costOf(id hold.ID) limit.Amount {
 		return realCost(cost)
 	}
 	return t.cost
+}
+
+// settleRevised settles the holds whose estimates this node has revised. Their owners only have to end them.
+func (u *Update) settleRevised(now limit.Instant, holds []engine.ResponseHold) {
+	for i := range holds {
+		h := &holds[i]
+		if !u.engine.SettleRevised(now, h, u.costOf(h.ID)) {
+			continue
+		}
+		at := slices.IndexFunc(u.owned, func(o ownedHold) bool { return o.ask.Hold == h.ID })
+		u.owned[at].ask = u.askWith(h.ID, keepEstimate)
+	}
 }
 
 // deferCosts handles a response that a model goes on computing in the background. Where possible, it records the cost of each

@@ -83,8 +83,10 @@ func (n *askNumbers) next() uint64 {
 }
 
 // newAsk returns the Ask that settles or renews one hold.
-func (u *Update) newAsk(id hold.ID) hold.Ask {
-	ask := hold.Ask{Op: u.op, Timeout: u.timeout, Cost: u.costOf(id)}
+func (u *Update) newAsk(id hold.ID) hold.Ask { return u.askWith(id, u.costOf(id)) }
+
+func (u *Update) askWith(id hold.ID, cost limit.Amount) hold.Ask {
+	ask := hold.Ask{Op: u.op, Timeout: u.timeout, Cost: cost}
 	if ask.Cost == keepEstimate {
 		ask = hold.KeepEstimate()
 	}

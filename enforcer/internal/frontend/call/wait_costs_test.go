@@ -137,3 +137,16 @@ func TestAQueueForAModelKeepsItsRate(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeCallsDoNotPassAtThePriceOfSmallOnes(t *testing.T) {
+	for _, burst := range []int64{40_000, 600_000} {
+		small := &group{name: "support", rate: 2, usage: 300, expected: 1000}
+		large := &group{name: "batch", rate: .01, batch: 100, begin: 10, length: 10, usage: 10_000, expected: 10_000, upTo: 30}
+		late := &group{name: "late", rate: 2, begin: 20, usage: 300, expected: 300}
+		trial{t, 1}.pool(modelRate(10_000, burst, lowBatch(60_000))).play(10, 40, small, large, late)
+		used := 30 * (small.tokens + large.tokens + late.tokens) / float64(burst+300_000)
+		if used > 1 || used < .8 || small.denials+late.denials > 0 {
+			t.Errorf("with a burst of %d, the calls use %.2f of the limit: %+v, %+v", burst, used, small, late)
+		}
+	}
+}

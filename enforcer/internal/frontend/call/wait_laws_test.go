@@ -141,10 +141,10 @@ func TestSharesFollowRealUsage(t *testing.T) {
 			return min(a.tokens, b.tokens) / 2000
 		}
 	}
-	modelParts := func(gold, other int64) func(trial) float64 {
+	modelParts := func(gold, other, expected int64) func(trial) float64 {
 		return func(tr trial) float64 {
-			a := &group{name: "gold", length: 2, workers: 24, usage: gold, upTo: 60}
-			b := &group{name: "other", length: 2, workers: 24, usage: other, upTo: 60}
+			a := &group{name: "gold", length: 2, workers: 24, usage: gold, expected: expected, upTo: 60}
+			b := &group{name: "other", length: 2, workers: 24, usage: other, expected: expected, upTo: 60}
 			tr.pool(modelRate(2000, 8000, weighted("gold", 3))).play(40, 160, a, b)
 			return 1 - max(math.Abs(a.tokens/2000-.75), math.Abs(b.tokens/2000-.25))
 		}
@@ -152,8 +152,8 @@ func TestSharesFollowRealUsage(t *testing.T) {
 	checkLaws(t, []law{
 		{"smaller part if one team estimates fivefold", 45, smallerPart(1000, 200)},
 		{"smaller part if one team estimates a tenth", 45, smallerPart(100, 1000)},
-		{"accuracy for a model if the heavier team has small calls", 95, modelParts(200, 1000)},
-		{"accuracy for a model if it has large calls", 95, modelParts(1000, 200)},
+		{"accuracy for a model if the heavier team has small calls", 95, modelParts(200, 1000, 1500)},
+		{"accuracy for a model if it has large calls, and no body is read", 95, modelParts(1000, 200, 0)},
 		{"part of a minimum with fivefold estimates", 85, func(tr trial) float64 {
 			batch := &group{name: "batch", length: 2, workers: 8, cost: 1000, real: 200, upTo: 60}
 			tr.pool(tokenRate(2000, 4000, lowBatch(60*400))).play(20, 100, batch, &group{name: "b", workers: 8, cost: 500, upTo: 60})
@@ -188,6 +188,11 @@ func TestOverloadEndsInAnswers(t *testing.T) {
 		{"answers for 80 keys at load 1.5", 80, answers(80, 1.5)},
 		{"answers for a crowd at load 1.5", 80, answers(newKeys, 1.5)},
 		{"answers for a crowd at load 4", 80, answers(newKeys, 4)},
+		{"answers for 40 keys beside a rate that abandoned work reaches", 70, func(tr trial) float64 {
+			g := &group{name: "a", rate: 10, keys: 40, patience: 3}
+			tr.pool(capacity(4), callRate(5, 2)).play(0, 80, g)
+			return g.answers / 4
+		}},
 		{"served after a spike with retries", 80, func(tr trial) float64 {
 			g := &group{name: "a", rate: 6, keys: newKeys, patience: 5, retries: 2}
 			tr.pool(capacity(8)).play(28, 78, g, &group{name: "b", rate: 16, keys: newKeys, patience: 5, begin: 10, end: 18})

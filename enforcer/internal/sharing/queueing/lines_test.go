@@ -47,7 +47,7 @@ func TestOnlyLastingLossesBeginASpell(t *testing.T) {
 		"too few":                {3, 0, limit.Second, "abcd"},
 		"all at once":            {50, 0, limit.Millisecond, "abcd"},
 		"among many answers":     {20, 8, limit.Second, "abcd"},
-		"no spell renews itself": {25, 0, limit.Second, "cdba"},
+		"no spell renews itself": {22, 0, limit.Second, "cdba"},
 	} {
 		var client limit.Key
 		lines := NewLines[string]()

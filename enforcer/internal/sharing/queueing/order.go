@@ -265,11 +265,15 @@ func (o *Order) IsNewcomer(key limit.Key) bool {
 	return c == nil || !c.known && c.InUse == 0
 }
 
-// Trade swaps the places of two waiting clients. It returns false and does nothing if their classes differ.
+// Trade reports whether another waiting client may have the turn of a client. Newcomers swap their places. Other clients keep
+// their service, so the other one may be ahead by at most one request.
 func (o *Order) Trade(now limit.Instant, key, otherKey limit.Key) bool {
 	c, other := o.clients[key], o.clients[otherKey]
 	if c.class != other.class {
 		return false
+	}
+	if c.known || other.known {
+		return other.service <= c.service+float64(c.Cost)/c.class.Weight
 	}
 	o.withdraw(now, c)
 	o.withdraw(now, other)

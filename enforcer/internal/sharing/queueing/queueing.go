@@ -83,7 +83,8 @@
 // So a spell cannot renew itself. A caller that has waited much longer than any lost one is patient, and keeps its place.
 //
 // Newcomers have no line to reverse. Those of one priority and weight form a crowd with a spell of its own, in which they
-// trade their places in the order.
+// trade their places in the order. At a rate, known clients with a single request would be served by age too, so they form a
+// second crowd.
 //
 // # A full queue
 //

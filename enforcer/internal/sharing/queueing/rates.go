@@ -115,8 +115,9 @@ func (c *contender) refillOf(tokens float64) limit.Span {
 }
 
 // Correct replaces the estimate of a request by its real cost, in the client's service, in its minimum and in the door. It
-// needs no memory for each request. A further cost of a running request has an estimate of 0.
-func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.Amount) {
+// needs no memory for each request. A further cost of a running request has an estimate of 0. isEstimate means that
+// the cost will be corrected again.
+func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.Amount, isEstimate bool) {
 	o.hasEstimates = o.hasEstimates || cost > 0
 	c := o.clients[key]
 	if c == nil {
@@ -128,12 +129,23 @@ func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.A
 		growth := float64(cost)/float64(estimate) - 1
 		counted := min(float64(estimate), c.unsettled) // a request that has not waited is not in the service
 		extra = growth * counted
-		c.unsettled -= counted
-		t.door += min(growth, outlier-1) * c.doorStep
-		c.doorStep = 0
+		doorGrowth := min(growth, outlier-1) * c.doorStep
+		t.door += doorGrowth
+		if isEstimate {
+			c.unsettled += extra
+			c.doorStep += doorGrowth
+		} else {
+			c.unsettled -= counted
+			c.doorStep = 0
+		}
 	}
 	o.withdraw(now, c)
 	c.service += extra / c.class.Weight
+	if extra < 0 { // the estimate may have raised the floor too
+		drop := min(-extra/c.class.Weight, max(0, t.floor-c.service))
+		t.floor -= drop
+		t.door -= drop
+	}
 	c.seenAt = now
 	o.enter(now, c)
 	t.front.free -= extra // the bucket changes by as much, and that is no refill

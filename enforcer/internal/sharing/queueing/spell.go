@@ -25,7 +25,10 @@ const (
 
 	// spellTime is the length of a spell. Larger: patient callers are denied for longer after an overload. Smaller: a lasting
 	// overload has to prove itself more often, which wastes capacity.
-	spellTime = 25 * limit.Second
+	spellTime = 20 * limit.Second
+
+	// repeatedSpellTime is the length of a spell that begins within that time after the last one.
+	repeatedSpellTime = 30 * limit.Second
 )
 
 // spell has the evidence that a line is overloaded.
@@ -79,7 +82,11 @@ func (q *Lines[T]) NoteLoss(now limit.Instant, client limit.Key, arrival limit.I
 		return
 	}
 	s.score = 0
-	s.until = now.Add(spellTime)
+	length := spellTime
+	if s.until > 0 && now.Sub(s.until) < repeatedSpellTime {
+		length = repeatedSpellTime
+	}
+	s.until = now.Add(length)
 	if l := q.byClient[client]; l != nil {
 		l.leader = nil
 	}

@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// This file has the estimates of a shared rate with a queue and a cost from the response.
+//
+// A request to a model waits before its body is read. So it waits for the tokens of a large call, and returns what its body
+// does not need. With the average instead, many large calls could pass at once.
+
+// callsInBurst is how many large calls fit into the burst that docs/shares.md advises.
+const callsInBurst = 4
+
+// revises reports whether the body will bring a better estimate for a limit. st may be nil.
+func (st *Stage) revises(limitID uint64) bool {
+	return st != nil && slices.Contains(st.queued, limitID)
+}
+
+// estimateInQueue returns the tokens for which a request waits. st may be nil.
+func (e *Engine) estimateInQueue(m *match.Charge, req *request.Request, st *Stage) limit.Amount {
+	large := max(1, m.Quota.Burst/callsInBurst)
+	if st.revises(m.Limit) {
+		return large
+	}
+	// Without an average, a single token would let any number of requests pass before the first response.
+	perSecond := float64(m.Quota.Requests) / min(m.Quota.Per, limit.Minute).Duration().Seconds()
+	return max(1, req.Cost, e.costs.Or(m.Limit, min(limit.Amount(perSecond), large)))
+}
+
+// Revise replaces the estimate of a hold from the headers by the cost of the expected usage. It does nothing unless the hold's
+// limit has a queue, and reads the usage. st is the Stage of its reservation.
+func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *request.Request, expected *request.Usage) {
+	if st.revises(h.LimitID) {
+		e.replaceEstimate(now, h, max(1, min(h.formula().Expected(req, expected), h.Limit.Quota.Burst)), now, true)
+		h.revisedAt = now
+	}
+}
+
+// SettleRevised charges the real cost of a hold whose estimate Revise has replaced, and reports whether it is one. The hold's
+// owner knows only the first estimate, so settle it with hold.KeepEstimate then.
+func (e *Engine) SettleRevised(now limit.Instant, h *ResponseHold, cost limit.Amount) bool {
+	if h.revisedAt == 0 {
+		return false
+	}
+	e.replaceEstimate(now, h, cost, h.revisedAt, false)
+	if ref, ok := e.store.Ref(h.LimitID, 0); ok && cost > 1 { // the usage has counted one token so far
+		e.store.TallyCall(ref, true, cost-1, false)
+	}
+	return true
+}
+
+func (e *Engine) replaceEstimate(now limit.Instant, h *ResponseHold, cost limit.Amount, since limit.Instant, isEstimate bool) {
+	e.holds.open(now)
+	defer e.holds.close()
+	cost = e.meters.rules().BoundCost(cost)
+	difference := hold.Part{Counter: h.charge.Counter, Tokens: cost - h.Estimate}
+	e.backends.correctLocked(now, hold.Correction{Part: difference, Cost: cost, Since: since, IsEstimate: isEstimate})
+	h.Estimate = cost
+}
