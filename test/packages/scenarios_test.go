@@ -146,7 +146,7 @@ func (s *scene) cancelledWork() {
 	worker.signal(os.Interrupt)
 	worker.prints("cancelled")
 	s.start(job{Domain: "slot", Wait: long, Work: reports(s.t, "{}")}).prints("admitted")
-	if last := fmt.Sprint(settlement.Load()); strings.Contains(last, `"aborted"`) == slices.Contains(s.form.command, "blocking") {
+	if last := fmt.Sprint(settlement.Load()); strings.Contains(last, `"aborted"`) == slices.Contains(s.form.driver, "blocking") {
 		s.t.Errorf("the settlement is %s", last)
 	}
 }
