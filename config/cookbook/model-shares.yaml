@@ -1,5 +1,6 @@
 # Teams share a model's 600,000 tokens a minute. When tokens run short, calls wait: support gets three times as many tokens
 # as another team, and batch gets what is left, but at least a tenth.
+# Send a realistic max_tokens with each call. Otherwise unusually long answers leave a debt, which delays all teams.
 # Requests wait only if the Gateway allows it: set maxWait in the pool's gateways.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy

@@ -19,7 +19,7 @@ type Queue struct {
 var (
 	queueLength  = desc("queue_requests", "Requests that wait their turn at a limit with wait. Each enforcer counts its own and those of its guests, so add up the pool.", "namespace", "policy", "limit")
 	queueWaits   = desc("queue_wait_seconds", "Time that requests have waited until they got their slot or tokens. With slots, this includes those that could have waited but got one at once.", "namespace", "policy", "limit")
-	queueDrops   = desc("queue_dropped_total", "Requests that have waited in vain, by reason: timeout (wait.upTo or the caller's time has passed), full (the queue had no room) or caller_gone (the caller left while it waited, or after its wait for a slot but before the response).", "namespace", "policy", "limit", "reason")
+	queueDrops   = desc("queue_dropped_total", "Requests that waited and were not served, by reason: timeout (wait.upTo or the caller's time has passed), full (the queue had no room) or caller_gone (the caller left while it waited, or after its wait for a slot but before the response).", "namespace", "policy", "limit", "reason")
 	couldNotWait = desc("queue_could_not_wait_total", "Requests that a limit with wait denied at once, because their callers had declared no time to wait. The status of the policy has the remedies.", "namespace", "policy", "limit")
 )
 

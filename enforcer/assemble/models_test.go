@@ -77,7 +77,11 @@ func TestReservedSlotsAndQueuesForResponseCostsNeedNewEnforcers(t *testing.T) {
 		return l
 	}
 	expectVersion(t, 15, map[string]func(*v1alpha1.RateLimitPolicySpec){
-		"wait with a cost from the response": func(s *v1alpha1.RateLimitPolicySpec) { queued(s).Cost = "response.status" },
+		"wait with a cost from the response": func(s *v1alpha1.RateLimitPolicySpec) {
+			l := queued(s)
+			l.Cost = new(v1alpha1.Expression("response.status"))
+			l.Burst = new(int64(1))
+		},
 		"overrides[].reserved": func(s *v1alpha1.RateLimitPolicySpec) {
 			minimum := int64(1)
 			l := queued(s)

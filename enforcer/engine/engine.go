@@ -132,6 +132,7 @@ type Engine struct {
 	upgrade   upgradeProgress
 
 	costs                     costs.Averages
+	peaks                     costs.Peaks // of the clients of queues for a model's tokens
 	refunds                   limitstats.RefundCounts
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
 }

@@ -12,7 +12,7 @@ import (
 
 // This file leads a request through the queues of its limits. Package queueing has its states and their transitions.
 //
-// Most requests make no stop for tokens until a bucket has denied them. One that finds that out late begins again.
+// Most requests make no stop for tokens until a bucket has denied them. A request that finds that out late begins again.
 
 // queues lets the requests of a node wait. It is safe for concurrent use.
 type queues struct {

@@ -34,12 +34,18 @@ func (e *Engine) estimateInQueue(m *match.Charge, req *request.Request, st *Stag
 }
 
 // Revise replaces the estimate of a hold from the headers by the cost of the expected usage. It does nothing unless the hold's
-// limit has a queue, and reads the usage. st is the Stage of its reservation.
-func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *request.Request, expected *request.Usage) {
-	if st.revises(h.LimitID) {
-		e.replaceEstimate(now, h, max(1, min(h.formula().Expected(req, expected), h.Limit.Quota.Burst)), now, true)
-		h.revisedAt = now
+// limit has a queue, and reads the usage. st is the Stage of its reservation. isBounded means that the request states a maximum
+// for its output. Otherwise the estimate stays as high as the client's recent costs.
+func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *request.Request, expected *request.Usage, isBounded bool) {
+	if !st.revises(h.LimitID) {
+		return
 	}
+	estimate := max(1, min(h.formula().Expected(req, expected), h.Limit.Quota.Burst))
+	if !isBounded {
+		estimate = max(estimate, e.peaks.AtMost(h.Key(), h.Estimate))
+	}
+	e.replaceEstimate(now, h, estimate, now, true)
+	h.revisedAt = now
 }
 
 // SettleRevised charges the real cost of a hold whose estimate Revise has replaced, and reports whether it is one. The hold's
@@ -51,6 +57,9 @@ func (e *Engine) SettleRevised(now limit.Instant, h *ResponseHold, cost limit.Am
 	e.replaceEstimate(now, h, cost, h.revisedAt, false)
 	if ref, ok := e.store.Ref(h.LimitID, 0); ok && cost > 1 { // the usage has counted one token so far
 		e.store.TallyCall(ref, true, cost-1, false)
+	}
+	if cost > 0 {
+		e.peaks.Observe(h.Key(), cost)
 	}
 	return true
 }

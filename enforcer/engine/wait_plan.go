@@ -29,7 +29,7 @@ func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	if followsPlan(s) {
 		return outcomeAdmitted
 	}
-	turn.Moves = true // its deadline bounds how often, so this is none of maxBeginnings
+	turn.Moves = true // its deadline bounds how often, so this does not count toward maxBeginnings
 	q.giveUpAll(now, s)
 	w.Wake()
 	return outcomePending
@@ -53,7 +53,7 @@ func hadAllTurns(s *scratch) bool {
 }
 
 // needsAllStops reports whether a request should stop for its tokens although no bucket has denied it. With several shared
-// limits, it would otherwise lose its slot for want of a token. It does not begin to wait for a bucket that cannot be checked.
+// limits, it would otherwise lose its slot whenever a token is missing. It does not begin to wait for a bucket that cannot be checked.
 func (q *queues) needsAllStops(now limit.Instant, s *scratch) bool {
 	shared := 0
 	for i := range s.counters {

@@ -112,7 +112,7 @@ const (
 	// sweepTime is the time between two passes over the clients of a queue. Larger: more memory. Smaller: more CPU.
 	sweepTime = limit.Second
 
-	// announcementTime is how long the load of a limit counts without a new announcement. Larger: a node that hears no more
+	// announcementTime is how long the load of a limit counts without a new announcement. Larger: a node that misses them
 	// disagrees with the others for longer. Smaller than a takeover: waiting requests move twice after a crash.
 	announcementTime = 5 * limit.Second
 

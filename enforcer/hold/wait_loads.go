@@ -28,7 +28,7 @@ type announcement struct {
 // are woken then. It is safe for concurrent use.
 func (n *Node) Loads() *queueing.Loads { return n.agreed.Load() }
 
-// measure tells the gauge of a queue what is in use since a time. What is kept for a waiting request is not.
+// measure tells the gauge of a queue what is in use since a time. Kept slots and tokens do not count.
 func (n *Node) measure(since limit.Instant, q *queue) {
 	if !q.hasRivals {
 		return

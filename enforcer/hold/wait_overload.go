@@ -18,7 +18,7 @@ type Remark uint8
 // The remarks.
 const (
 	Unanswered Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
-	Withdrawn                    // in a Settle: the request has not waited in vain, but goes on elsewhere
+	Withdrawn                    // in a Settle: the request is not lost, but continues elsewhere
 	Moved                        // in an Ask that may wait: the request has waited at another limit, until this one became the busiest
 
 	lastRemark = Moved
@@ -114,7 +114,7 @@ func (q *queue) skipLeaving(now limit.Instant, first *queueing.Place[*queued]) *
 	return first.Value
 }
 
-// noteLoss notes that a request has waited in vain.
+// noteLoss notes that a request is lost.
 func (n *Node) noteLoss(now limit.Instant, e *queued) {
 	q := e.supply.queue
 	if q.keepsArrivalOrder() {

@@ -140,6 +140,8 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 		f.add(field, "this limit counts work that is already done, so waiting cannot slow it down: remove wait or charge")
 	case out.Reads.AfterResponse() && l.Algorithm != FairShare:
 		f.add(field, "only a shared rate lets requests wait for a cost from the response: use algorithm FairShare, or remove wait")
+	case out.Reads.AfterResponse() && l.Burst == 0:
+		f.add(field, "with a cost from the response, the burst decides what a waiting request reserves: add burst, with the cost of about four of your largest calls")
 	}
 }
 

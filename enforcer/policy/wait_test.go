@@ -20,9 +20,13 @@ func TestErrorsInAWait(t *testing.T) {
 		"either waits or is banned": func(l *Limit) { l.Ban = "1m" },
 		"waiting cannot slow it":    func(l *Limit) { l.Charge = Always },
 		"or remove reserved":        func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Minimum: 1, Reserved: true}} },
-		"only a shared rate":        func(l *Limit) { l.Cost = "response.status" },
-		"belong to algorithm Fair":  func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}} },
-		"use High, Normal or Low":   func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: "low"}} },
+		"add burst": func(l *Limit) {
+			l.Algorithm = FairShare
+			l.Cost = "response.status"
+		},
+		"only a shared rate":       func(l *Limit) { l.Cost = "response.status" },
+		"belong to algorithm Fair": func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}} },
+		"use High, Normal or Low":  func(l *Limit) { l.Overrides = []Override{{Key: []string{"a"}, Priority: "low"}} },
 		"add wait to the limit": func(l *Limit) {
 			l.Wait = nil
 			l.Overrides = []Override{{Key: []string{"a"}, Priority: PriorityLow}}

@@ -67,7 +67,7 @@ export class Reservation implements Hold {
     }
   }
 
-  /** Tells the queue that the work was in vain, so that it can detect an overload. */
+  /** Tells the queue that the work was wasted, so that it can detect an overload. */
   #abandon(): void {
     const call = this.#call;
     const hasReport = Object.keys(this.#settlement).length > 1 || this.#settlement.cost !== call.cost;

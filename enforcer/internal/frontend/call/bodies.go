@@ -315,7 +315,7 @@ func (b *Bodies) secondDecision() Reserve {
 		expected = b.Model.Expected()
 	}
 	f := b.first.frontend
-	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected)
+	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected, b.Model == nil || b.Model.BoundsOutput())
 	if b.req.Patience > 0 {
 		b.req.Patience -= b.req.MaxWait
 	}

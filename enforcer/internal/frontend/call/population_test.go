@@ -32,7 +32,7 @@ type group struct {
 	length, spread float64      // the mean and the sigma of a lognormal distribution; by default 1 and 0.17
 	cost, real     limit.Amount // with a real cost, the cost is an estimate
 	usage          int64        // what a model reports
-	expected       int64        // the usage by the body of the request; 0 if the caller sees no bodies
+	expected       int64        // by the body, which has no max_tokens if this is below the usage; 0 if no body is read
 
 	upTo     float64 // by default 5
 	patience float64 // for the wait and the work together; 0 means no end
@@ -202,7 +202,7 @@ func (c *caller) decided() {
 	c.add(&g.tokens, float64(cmp.Or(limit.Amount(g.usage), g.real, g.cost)))
 	if g.expected > 0 {
 		c.in(.003, func() {
-			v.Holds().revise(c.Now(), v.Engine, v.Reservation.Stage, v.Request, &request.Usage{Input: g.expected})
+			v.Holds().revise(c.Now(), v.Engine, v.Reservation.Stage, v.Request, &request.Usage{Input: g.expected}, g.expected >= g.usage)
 		})
 	}
 	c.inUse++

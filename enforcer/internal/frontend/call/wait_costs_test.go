@@ -139,14 +139,22 @@ func TestAQueueForAModelKeepsItsRate(t *testing.T) {
 }
 
 func TestLargeCallsDoNotPassAtThePriceOfSmallOnes(t *testing.T) {
-	for _, burst := range []int64{40_000, 600_000} {
+	for _, c := range []struct{ burst, expected int64 }{{40_000, 10_000}, {600_000, 10_000}, {40_000, 1000}} {
 		small := &group{name: "support", rate: 2, usage: 300, expected: 1000}
-		large := &group{name: "batch", rate: .01, batch: 100, begin: 10, length: 10, usage: 10_000, expected: 10_000, upTo: 30}
+		large := &group{name: "batch", rate: .01, batch: 100, begin: 10, length: 10, usage: 10_000, expected: c.expected, upTo: 30}
 		late := &group{name: "late", rate: 2, begin: 20, usage: 300, expected: 300}
-		trial{t, 1}.pool(modelRate(10_000, burst, lowBatch(60_000))).play(10, 40, small, large, late)
-		used := 30 * (small.tokens + large.tokens + late.tokens) / float64(burst+300_000)
+		trial{t, 1}.pool(modelRate(10_000, c.burst, lowBatch(60_000))).play(10, 40, small, large, late)
+		used := 30 * (small.tokens + large.tokens + late.tokens) / float64(c.burst+300_000)
 		if used > 1 || used < .8 || small.denials+late.denials > 0 {
-			t.Errorf("with a burst of %d, the calls use %.2f of the limit: %+v, %+v", burst, used, small, late)
+			t.Errorf("%+v: the calls use %.2f of the limit: %+v, %+v", c, used, small, late)
 		}
+	}
+}
+
+func TestSmallCallsWithoutAMaximumSoonPassAtOnce(t *testing.T) {
+	g := &group{name: "a", rate: .1, batch: 20, length: 2, usage: 300, expected: 200, upTo: .5}
+	trial{t, 1}.pool(modelRate(10_000, 40_000)).play(25, 45, g)
+	if g.served() < 1 {
+		t.Errorf("only %.2f of the calls are served within half a second", g.served())
 	}
 }

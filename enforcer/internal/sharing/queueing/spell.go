@@ -58,7 +58,7 @@ func (p *Place[T]) GoesLast() bool {
 	return p.line != nil && (p.line.leader == nil || p.Since < p.line.leader.Since)
 }
 
-// NoteLoss notes that a request of a client has waited in vain. That can change the result of Next.
+// NoteLoss notes that a request of a client is lost. That can change the result of Next.
 func (q *Lines[T]) NoteLoss(now limit.Instant, client limit.Key, arrival limit.Instant) {
 	s := q.spells[client]
 	switch {

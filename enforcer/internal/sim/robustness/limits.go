@@ -161,6 +161,9 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 		if l.isSharedQueue() {
 			out.Overrides = []policy.Override{{Key: []string{patient}, Weight: patientWeight}}
 		}
+		if l.Usage {
+			out.Burst = size
+		}
 		if l.Reserved {
 			out.Overrides = append(out.Overrides, policy.Override{Key: []string{privileged}, Minimum: 1, Reserved: true})
 		}

@@ -36,7 +36,7 @@ class Reservation:
         return self.lapsed
 
     def abandon(self) -> None:
-        """Tells the queue that the work was in vain, so that it can detect an overload."""
+        """Tells the queue that the work was wasted, so that it can detect an overload."""
         has_report = self.settlement != {"cost": self.call.cost}
         if "slotTimeout" in self.call.answer and not has_report:
             self.settlement |= {"response": {"aborted": True}, "request": self.call.fields}

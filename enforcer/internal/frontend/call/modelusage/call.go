@@ -122,6 +122,11 @@ func (c *Call) Expected() request.Usage {
 	return request.Usage{Input: c.prompt.input(c.model()), Output: c.expectedOutput(), Model: c.model()}
 }
 
+// BoundsOutput reports whether the request states a maximum for its output, or has no output.
+func (c *Call) BoundsOutput() bool {
+	return c.Expected().Output == 0 || c.prompt.stated.output(0) > 0
+}
+
 // onlyStores reports whether the body has shown that a request of the kind Work has nothing for a model.
 func (c *Call) onlyStores() bool { return c.target != "" && c.prompt.onlyMetadata() }
 
