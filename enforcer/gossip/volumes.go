@@ -40,7 +40,7 @@ func (v *volumes) reseed(running bool) {
 
 // AwaitVolumes tells a node without a view how many enforcers with volumes its pool had. Call VolumeLoaded afterwards.
 func (n *Node) AwaitVolumes(enforcers int) {
-	if enforcers > 1 {
+	if enforcers > 0 { // even a single enforcer may be asked by guests before it has read its volume
 		n.volumes = volumes{enforcers: enforcers, loading: true, missing: true}
 		n.poolView = nil
 	}
