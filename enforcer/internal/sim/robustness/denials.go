@@ -106,14 +106,15 @@ func (l Limit) isShortGossip() bool { return l.isRate() && l.Sharing == "" && !l
 func (a *account) exceedsShareOfMinority(c *Call) bool {
 	return a.anyEvent(c.Interval, func(e *Event) bool {
 		enforcers, until := e.minority()
-		if enforcers == 0 || !e.affects(c.Node) || !(Interval{e.From + prediction, until + splitDenials}).contains(c.To) {
+		inMinority := enforcers > 0 && (e.affects(c.Node) || 2*enforcers == e.Before) // both halves of a pool are
+		if !inMinority || !(Interval{e.From + prediction, until + splitDenials}).contains(c.To) {
 			return false
 		}
 		recent := Interval{max(e.From, c.To-a.period()), c.To}
 		share := a.refill(e, recent.length()) * float64(enforcers) / a.nodesIn(recent)
 		asked := 0
 		for _, other := range c.client.calls {
-			if other.Op != Settle && e.affects(other.Node) && recent.contains(other.To) {
+			if other.Op != Settle && e.affects(other.Node) == e.affects(c.Node) && recent.contains(other.To) {
 				asked += other.Cost
 			}
 		}
