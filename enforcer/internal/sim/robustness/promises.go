@@ -68,8 +68,8 @@ func (a *account) gossipQuotaExcess(e *Event) float64 {
 	case oneCrash:
 		return a.sum(e.start().widen(unsent, unsent), nil)
 	default:
-		before := Interval{0, e.From}
-		left := a.sizeIn(e.effect()) - a.sum(before, nil) + a.total(before, a.unrecorded)
+		known := a.sum(Interval{0, e.From - unsent}, nil) // to both sides
+		left := a.sizeIn(e.effect()) - known + a.total(Interval{0, e.From}, a.unrecorded)
 		return min(max(0, left), a.sum(e.effect(), nil))
 	}
 }

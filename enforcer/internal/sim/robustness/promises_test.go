@@ -49,7 +49,7 @@ var firstTable = []struct {
 		{"Too much by two requests, or by those of a few milliseconds.", 11 + 2},
 		{"As when healthy.", 13},
 		{"Up to 1 s of the client's traffic too much.", 13 + 3 + 4},
-		{"Each side may admit what was left.", 13 + 17},
+		{"Each side may admit what was left 0.5 s before it.", 13 + 17 + 3},
 	}},
 	{"quota or budget, `sharing: Exact`", Limit{Kind: Quota, Sharing: "Exact", OnUnreachable: "Deny"}, Bound, withElevenLeft, [4]cell{
 		{"Never too much.", 11},
