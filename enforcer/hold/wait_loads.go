@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -28,6 +29,14 @@ type announcement struct {
 // are woken then. It is safe for concurrent use.
 func (n *Node) Loads() *queueing.Loads { return n.agreed.Load() }
 
+// measurable has the method of Buckets that loads need. Adding it there would break programs for release 0.5.
+type measurable interface {
+	// FullAt returns when a bucket has refilled its used tokens.
+	FullAt(key limit.Key) limit.Instant
+}
+
+var _ measurable = (*lease.Node)(nil)
+
 // measure tells the gauge of a queue what is in use since a time. Kept slots and tokens do not count.
 func (n *Node) measure(since limit.Instant, q *queue) {
 	if !q.hasRivals {
@@ -39,8 +48,8 @@ func (n *Node) measure(since limit.Instant, q *queue) {
 			inUse += reserved
 		}
 		q.gauge.Use(float64(inUse)/float64(q.mostOf(q.counter)), since, limit.Never)
-	} else {
-		q.gauge.Use(1, since, n.buckets.FullAt(q.counter.Key))
+	} else if buckets, ok := n.buckets.(measurable); ok {
+		q.gauge.Use(1, since, buckets.FullAt(q.counter.Key))
 	}
 }
 

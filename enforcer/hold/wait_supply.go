@@ -22,9 +22,6 @@ type Buckets interface {
 	// Promise sets how many tokens of a bucket are saved for its queue. Other requests get only what it has beyond that.
 	Promise(key limit.Key, tokens limit.Amount)
 
-	// FullAt returns when a bucket has refilled its used tokens.
-	FullAt(key limit.Key) limit.Instant
-
 	// Spent returns how many tokens a bucket has given out. The count may begin again at 0.
 	Spent(key limit.Key) limit.Amount
 }
