@@ -180,7 +180,8 @@ func (c *caller) giveUp() {
 
 // decided plays the service, which stops its work when it sees the caller leave.
 func (c *caller) decided() {
-	g, v := c.group, c.visit
+	g := c.group
+	v := c.visit
 	if !v.granted {
 		c.add(&g.denials, 1)
 		c.tell(false)
