@@ -44,11 +44,22 @@ func (a *account) checkQuota() string {
 		for _, last := range all[max(0, i+1-extra) : i+1] {
 			bound += last.tokens
 		}
-		if got > bound {
+		if got > bound && !a.excuses(costWasInFlight, got <= bound+a.inFlightAfterPause(c.To)) {
 			return fmt.Sprintf("got %.0f tokens until %v; the bound is %.0f", got, c.To, bound)
 		}
 	}
 	return ""
+}
+
+// inFlightAfterPause returns how many requests of one token a paused node has let pass together by some time, before their
+// costs arrived.
+func (a *account) inFlightAfterPause(by time.Duration) (requests float64) {
+	for _, c := range a.calls {
+		if a.Kind == Always && c.Cost == 0 && c.Outcome == Admitted && c.To <= by && a.wasPaused(c) {
+			requests++
+		}
+	}
+	return requests
 }
 
 func (a *account) checkLost() string {
