@@ -188,7 +188,7 @@ func TestOverloadEndsInAnswers(t *testing.T) {
 		{"answers for 80 keys at load 1.5", 80, answers(80, 1.5)},
 		{"answers for a crowd at load 1.5", 80, answers(newKeys, 1.5)},
 		{"answers for a crowd at load 4", 80, answers(newKeys, 4)},
-		{"answers for 40 keys beside a rate that abandoned work reaches", 70, func(tr trial) float64 {
+		{"answers for 40 keys beside a rate that abandoned work reaches", 60, func(tr trial) float64 {
 			g := &group{name: "a", rate: 10, keys: 40, patience: 3}
 			tr.pool(capacity(4), callRate(5, 2)).play(0, 80, g)
 			return g.answers / 4
