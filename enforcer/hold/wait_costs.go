@@ -3,7 +3,7 @@ package hold
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
 // ReportCost tells the queue of a shared rate what a request has really cost. It ignores the Corrections of other limits.
-// The message is sent once, because it changes no count, and only the order of clients.
+// The message is sent once, because losing it affects only the order of clients.
 func (n *Node) ReportCost(now limit.Instant, c Correction) {
 	if n.queueRules[c.Counter.Limit].SharedRate == nil {
 		return

@@ -54,8 +54,8 @@ func (q *queue) crowdOf(client estimate.ID) limit.Key {
 	return limit.Key{Hi: uint64(class.Priority)<<1 | bit(q.order.IsNewcomer(client.Key)), Lo: uint64(class.Weight)}
 }
 
-// isWithinMinimum reports whether a client's minimum covers all its waiting requests. A minimum rate covers one request, and
-// those of a further second.
+// isWithinMinimum reports whether a client's minimum covers all its waiting requests. A minimum rate covers one request, plus
+// as many as it pays for in a second.
 func (n *Node) isWithinMinimum(q *queue, line *queueing.Line[*queued]) bool {
 	e := line.Newest.Value
 	switch minimum := q.order.Class(e.client().Variant).Minimum; {

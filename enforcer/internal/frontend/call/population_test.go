@@ -31,7 +31,7 @@ type group struct {
 
 	length, spread float64      // the mean and the sigma of a lognormal distribution; by default 1 and 0.17
 	cost, real     limit.Amount // with a real cost, the cost is an estimate
-	usage          int64        // what a model reports
+	usage          int64        // the tokens that a model reports
 	expected       int64        // by the body, which has no max_tokens if this is below the usage; 0 if no body is read
 
 	upTo     float64 // by default 5

@@ -127,7 +127,7 @@ func TestAReservationOfZeroWaitsItsTurn(t *testing.T) {
 	}
 }
 
-// The average falls while requests wait with their earlier estimates. Before the first response, there is none.
+// The average falls while requests wait with their earlier estimates. Before the first response, there is no average.
 func TestAQueueForAModelKeepsItsRate(t *testing.T) {
 	for _, usage := range []int64{100, 2000} {
 		g := &group{name: "a", workers: 200, usage: usage, upTo: 60}

@@ -48,7 +48,7 @@ type contender struct {
 	waitsSince    limit.Instant // without a pause, unlike Demand.Since
 	owedAt        limit.Instant // when its minimum entitles it to more tokens
 	unsettled     float64       // tokens in its service that may be estimates
-	doorStep      float64       // what its first request has added to the door, until that is settled
+	doorStep      float64       // the rise of the door for its first request; 0 once that request is settled
 	aheadPosition int           // in front.ahead
 
 	lane     *lane   // while it waits

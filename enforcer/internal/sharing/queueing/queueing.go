@@ -82,7 +82,7 @@
 // Lasting losses begin a spell. Requests that arrive before its end go last, the newest first, and their losses never count.
 // So a spell cannot renew itself. A caller that has waited much longer than any lost one is patient, and keeps its place.
 //
-// Newcomers have no line to reverse. Those of one priority and weight form a crowd with a spell of its own, in which they
+// A newcomer has no line to reverse. So newcomers of one priority and weight form a crowd. During its spell, they
 // trade their places in the order. At a rate, known clients with a single request would be served by age too, so they form a
 // second crowd.
 //
