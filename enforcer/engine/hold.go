@@ -172,9 +172,6 @@ func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.slotsReturned = false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	s.stage = r.Stage
-	if r.Stage != nil {
-		s.expected = r.Stage.Expected
-	}
 	if !r.SlotsOnly {
 		s.work = account.Reserved
 		s.matcher.Reserves = true
@@ -187,7 +184,6 @@ func (s *scratch) endReservation() {
 	s.work = 0
 	s.matcher.Reserves = false
 	s.turn = nil
-	s.expected = nil
 	s.stage = nil
 }
 

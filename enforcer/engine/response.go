@@ -39,6 +39,7 @@ type ResponseHold struct {
 	// the real cost. The settlement adds the rest.
 	countedAsOne bool
 
+	hasQueue  bool          // so the real cost counts for the client's peak
 	revisedAt limit.Instant // 0 unless Revise has replaced the Estimate
 }
 
@@ -67,9 +68,6 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 		if m := &s.matched[i]; s.awaitsResponse(m) {
 			estimates = true
 			m.Cost = e.estimate(s, m, req)
-			if !s.expects(m) && hasQueue(s, m) {
-				m.Cost = e.estimateInQueue(m, req, r.Stage)
-			}
 			if m.Cost == 1 {
 				continue
 			}
@@ -84,19 +82,26 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 }
 
 // estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
-// model is expected to have, if known, and otherwise the limit's average cost.
+// model is expected to have, if known, and otherwise the limit's average cost. A limit with a queue is more cautious.
 func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
 	if !s.expects(m) {
+		if hasQueue(s, m) {
+			return e.estimateInQueue(m, req, s.stage)
+		}
 		return e.costs.Of(m.Limit)
 	}
 	f := costs.Formula{Limit: s.rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
-	return max(1, min(f.Expected(req, s.expected), m.Quota.Burst))
+	estimate := max(1, min(f.Expected(req, s.stage.Expected), m.Quota.Burst))
+	if s.stage.Unbounded && hasQueue(s, m) {
+		return max(estimate, e.peaks.AtMost(m.Key, largeCall(m)))
+	}
+	return estimate
 }
 
 // expects reports whether the estimate of a match comes from the model usage that the request is expected to have
 // (Stage.Expected), and not from the limit's average cost.
 func (s *scratch) expects(m *match.Charge) bool {
-	if s.expected == nil || !s.awaitsResponse(m) {
+	if s.stage == nil || s.stage.Expected == nil || !s.awaitsResponse(m) {
 		return false
 	}
 	l := s.rules.Snapshot.BodyReaders[m.Limit]
@@ -150,6 +155,7 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
+	h.hasQueue = hasQueue(s, m)
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():
 		h.ID = hold.ID(ticket.ID())

@@ -27,8 +27,7 @@ type scratch struct {
 
 	failed int // expressions that have failed in this attempt
 
-	expected *request.Usage // see Stage.Expected
-	stage    *Stage         // of the reservation, or nil
+	stage *Stage // of the reservation, or nil
 }
 
 func newScratch() *scratch {

@@ -24,6 +24,9 @@ type Stage struct {
 	// Expected is the usage to reserve. While it is nil, the limits that read the usage need the body.
 	Expected *request.Usage
 
+	// Unbounded means that the request states no maximum for its output, so it may use much more than Expected.
+	Unbounded bool
+
 	// Stored means that the request runs no model: it only asks a model server to count tokens, or reads what the server has
 	// stored. Limits that count only a model's usage do not apply.
 	Stored bool
@@ -61,7 +64,7 @@ func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
 	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
 		return slices.ContainsFunc(later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
 	})
-	return &Stage{Expected: expected, Later: later, second: true, earlier: earlier, counted: st.counted}
+	return &Stage{Expected: expected, Unbounded: st.Unbounded, Later: later, second: true, earlier: earlier, counted: st.counted}
 }
 
 func sameLimit(a, b *request.Quota) bool {

@@ -34,7 +34,7 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		}
 		takes := r.admits || r.incurred
 		tokens := r.tokens
-		if s.expected != nil && r.rule != nil && s.expects(m) || s.stage.revises(m.Limit) {
+		if s.stage != nil && (r.rule != nil && s.expects(m) || s.stage.revises(m.Limit)) {
 			tokens = 1 // the settlement adds the rest
 		}
 		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)

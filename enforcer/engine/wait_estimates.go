@@ -17,6 +17,8 @@ import (
 // callsInBurst is how many large calls fit into the burst that docs/shares.md advises.
 const callsInBurst = 4
 
+func largeCall(m *match.Charge) limit.Amount { return max(1, m.Quota.Burst/callsInBurst) }
+
 // revises reports whether the body will bring a better estimate for a limit. st may be nil.
 func (st *Stage) revises(limitID uint64) bool {
 	return st != nil && slices.Contains(st.queued, limitID)
@@ -24,7 +26,7 @@ func (st *Stage) revises(limitID uint64) bool {
 
 // estimateInQueue returns the tokens for which a request waits. st may be nil.
 func (e *Engine) estimateInQueue(m *match.Charge, req *request.Request, st *Stage) limit.Amount {
-	large := max(1, m.Quota.Burst/callsInBurst)
+	large := largeCall(m)
 	if st.revises(m.Limit) {
 		return large
 	}
@@ -34,14 +36,14 @@ func (e *Engine) estimateInQueue(m *match.Charge, req *request.Request, st *Stag
 }
 
 // Revise replaces the estimate of a hold from the headers by the cost of the expected usage. It does nothing unless the hold's
-// limit has a queue, and reads the usage. st is the Stage of its reservation. isBounded means that the request states a maximum
-// for its output. Otherwise the estimate stays as high as the client's recent costs.
-func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *request.Request, expected *request.Usage, isBounded bool) {
+// limit has a queue, and reads the usage. st is the Stage of its reservation. If that is Unbounded, the estimate stays as high
+// as the client's recent costs.
+func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *request.Request, expected *request.Usage) {
 	if !st.revises(h.LimitID) {
 		return
 	}
 	estimate := max(1, min(h.formula().Expected(req, expected), h.Limit.Quota.Burst))
-	if !isBounded {
+	if st.Unbounded {
 		estimate = max(estimate, e.peaks.AtMost(h.Key(), h.Estimate))
 	}
 	e.replaceEstimate(now, h, estimate, now, true)
@@ -49,17 +51,18 @@ func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *requ
 }
 
 // SettleRevised charges the real cost of a hold whose estimate Revise has replaced, and reports whether it is one. The hold's
-// owner knows only the first estimate, so settle it with hold.KeepEstimate then.
+// owner knows only the first estimate, so settle it with hold.KeepEstimate then. For any hold at a limit with a queue, it
+// also notes the cost for the client's next estimates.
 func (e *Engine) SettleRevised(now limit.Instant, h *ResponseHold, cost limit.Amount) bool {
+	if h.hasQueue && cost > 0 {
+		e.peaks.Observe(h.Key(), cost)
+	}
 	if h.revisedAt == 0 {
 		return false
 	}
 	e.replaceEstimate(now, h, cost, h.revisedAt, false)
 	if ref, ok := e.store.Ref(h.LimitID, 0); ok && cost > 1 { // the usage has counted one token so far
 		e.store.TallyCall(ref, true, cost-1, false)
-	}
-	if cost > 0 {
-		e.peaks.Observe(h.Key(), cost)
 	}
 	return true
 }

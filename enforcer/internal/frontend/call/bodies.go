@@ -313,9 +313,10 @@ func (b *Bodies) secondDecision() Reserve {
 	var expected request.Usage
 	if b.Model != nil {
 		expected = b.Model.Expected()
+		b.final.Stage.Unbounded = b.kind == modelusage.Work && !b.Model.BoundsOutput()
 	}
 	f := b.first.frontend
-	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected, b.Model == nil || b.Model.BoundsOutput())
+	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected)
 	if b.req.Patience > 0 {
 		b.req.Patience -= b.req.MaxWait
 	}

@@ -60,9 +60,9 @@ func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, response
 }
 
 // revise gives the holds from a queue a better estimate, once the body of their request is known.
-func (h Holds) revise(now limit.Instant, e *engine.Engine, st *engine.Stage, req *request.Request, expected *request.Usage, isBounded bool) {
+func (h Holds) revise(now limit.Instant, e *engine.Engine, st *engine.Stage, req *request.Request, expected *request.Usage) {
 	for i := range h.responses {
-		e.Revise(now, &h.responses[i], st, req, expected, isBounded)
+		e.Revise(now, &h.responses[i], st, req, expected)
 	}
 }
 

@@ -34,7 +34,7 @@ type group struct {
 	usage          int64        // the tokens that a model reports
 	expected       int64        // by the body, which has no max_tokens if this is below the usage; 0 if no body is read
 
-	upTo     float64 // by default 5
+	upTo     float64 // by default 5; negative for callers that cannot wait
 	patience float64 // for the wait and the work together; 0 means no end
 	hidden   bool    // the proxy does not tell that the caller has left
 	finishes bool    // the service does not stop its work when the caller leaves
@@ -156,12 +156,15 @@ func (p *population) call(g *group, key string, then func(answered bool)) {
 	v := p.newVisit(key, anyNode, seconds(g.length*math.Exp(spread*p.Rand().NormFloat64()-spread*spread/2)), nil)
 	v.Request.HTTP.Headers = request.Values{"client": key, "team": g.team}
 	v.Request.Cost = max(1, g.cost)
-	v.Request.MaxWait = seconds(cmp.Or(g.upTo, 5))
+	v.Request.MaxWait = seconds(max(0, cmp.Or(g.upTo, 5)))
 	v.Reservation.SlotsOnly = g.real == 0
 	v.Reservation.AwaitsResponse = true
 	v.Reservation.Timeout = responseTimeout
 	if g.expected > 0 {
-		v.Reservation.Stage = &engine.Stage{BodyFollows: true}
+		v.Reservation.Stage = &engine.Stage{BodyFollows: true, Unbounded: g.expected < g.usage}
+	}
+	if g.expected > 0 && g.upTo < 0 { // it is decided with its body
+		v.Reservation.Stage.Expected = &request.Usage{Input: g.expected}
 	}
 	c := &caller{p, g, v, then}
 	v.decided = c.decided
@@ -203,13 +206,17 @@ func (c *caller) decided() {
 	c.add(&g.tokens, float64(cmp.Or(limit.Amount(g.usage), g.real, g.cost)))
 	if g.expected > 0 {
 		c.in(.003, func() {
-			v.Holds().revise(c.Now(), v.Engine, v.Reservation.Stage, v.Request, &request.Usage{Input: g.expected}, g.expected >= g.usage)
+			v.Holds().revise(c.Now(), v.Engine, v.Reservation.Stage, v.Request, &request.Usage{Input: g.expected})
 		})
 	}
 	c.inUse++
 	c.mostInUse = max(c.mostInUse, c.inUse)
 	c.At(end, func() {
 		c.inUse--
+		if !slices.Contains(c.nodes, v.Engine) {
+			c.tell(false)
+			return
+		}
 		op := NewEnd(v.Engine, v.Holds(), cmp.Or(g.real, -1), v.Request, response, c.Rand().Uint64())
 		op.settleRevised(c.Now(), v.Holds().responses)
 		op.Send(c.Now())

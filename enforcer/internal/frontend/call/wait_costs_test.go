@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // The tokens of a costly request take 8 s to refill, and a modest client uses a fifth of the rate.
@@ -152,9 +155,54 @@ func TestLargeCallsDoNotPassAtThePriceOfSmallOnes(t *testing.T) {
 }
 
 func TestSmallCallsWithoutAMaximumSoonPassAtOnce(t *testing.T) {
-	g := &group{name: "a", rate: .1, batch: 20, length: 2, usage: 300, expected: 200, upTo: .5}
-	trial{t, 1}.pool(modelRate(10_000, 40_000)).play(25, 45, g)
-	if g.served() < 1 {
-		t.Errorf("only %.2f of the calls are served within half a second", g.served())
+	for _, upTo := range []float64{.5, -1} {
+		g := &group{name: "a", rate: .2, batch: 20, length: 2, usage: 300, expected: 200, upTo: upTo}
+		trial{t, 1}.pool(modelRate(10_000, 40_000)).play(24, 44, g)
+		if g.served() < 1 {
+			t.Errorf("upTo %v: only %.2f of the calls are served", upTo, g.served())
+		}
+	}
+}
+
+func TestLargeCallsThatCannotWaitKeepTheRate(t *testing.T) {
+	for _, expected := range []int64{10_000, 100} {
+		g := &group{name: "a", rate: 20, length: 10, usage: 10_000, expected: expected, upTo: -1}
+		trial{t, 1}.pool(modelRate(10_000, 40_000)).play(0, 30, g)
+		if used := 30 * g.tokens / 340_000; used > 1 || used < .8 {
+			t.Errorf("calls that expect %d tokens use %.2f of the limit", expected, used)
+		}
+	}
+}
+
+func TestRevisedEstimatesKeepTheRateThroughACrash(t *testing.T) {
+	for _, ownerCrashes := range []bool{true, false} {
+		p := &population{crowd: crowdWhoseLastNodeOwns(t, ownerCrashes, modelRate(10_000, 40_000))}
+		p.in(20, func() { p.nodes = p.nodes[:2] })
+		p.in(22, func() { p.announce(gossip.NewestRevision(), 0) })
+		g := &group{name: "a", rate: 20, length: 3, usage: 2000, expected: 4000}
+		p.play(0, 60, g)
+		if used := 60 * g.tokens / 640_000; used > 1.07 || used < .8 { // a new owner may begin with a full bucket
+			t.Errorf("owner crashes: %v: the calls use %.2f of the limit", ownerCrashes, used)
+		}
+	}
+}
+
+func TestAWebSocketFindsASharedRateUsedUp(t *testing.T) {
+	for node := range 3 {
+		p := trial{t, 1}.pool(modelRate(10, 1000))
+		v := p.newVisit("a", node, limit.Minute, nil)
+		v.Reservation.AwaitsResponse = true
+		v.Reservation.Timeout = responseTimeout
+		v.Reservation.Stage = &engine.Stage{Expected: &request.Usage{}}
+		v.step()
+		p.Run(100 * ms)
+		total := 0
+		for h := &v.Holds().responses[0]; total < 5000 && !v.Engine.UsedUp(p.Now(), h); total += 100 {
+			v.Engine.ChargeResponse(p.Now(), h, nil, used(100))
+			p.Run(200 * ms)
+		}
+		if total < 1000 || total > 1300 {
+			t.Errorf("node %d: the socket uses %d tokens, want about 1000", node, total)
+		}
 	}
 }
