@@ -30,8 +30,8 @@ import (
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
 //	Load:    kind 1 | limit 8 | load
-//	Cost:    kind 1 | one part, with the estimate as its tokens | cost | that is an estimate too 1
-//	Loss:    kind 1 | one part | age
+//	Cost:    kind 1 | number | one part, with the estimate as its tokens | cost | that is an estimate too 1
+//	Loss:    kind 1 | number | one part | age
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
@@ -91,7 +91,7 @@ type entry struct {
 	left       limit.Span
 	parts      []Part
 	terms      Terms
-	ask        Ask // an Answer has only the Number, Queued and Turn also the round, and a Loss only the age
+	ask        Ask // Answer and Cost have only the Number, Queued and Turn also the round, and Loss also the age
 	result     Result
 	inUse      uint64
 	epoch      uint32
@@ -200,10 +200,12 @@ func (r *reader) entry() (e entry) {
 		e.ask.round = r.revision()
 	case kindPoll:
 	case kindCost:
+		e.ask.Number = r.Uvarint(math.MaxUint64)
 		e.parts = []Part{r.part()}
 		e.cost = r.cost()
 		e.isEstimate = r.Byte() == 1
 	case kindLoss:
+		e.ask.Number = r.Uvarint(math.MaxUint64)
 		e.parts = []Part{r.part()}
 		e.ask.age = r.span()
 	case kindLoad:
@@ -307,13 +309,15 @@ func appendLoad(b []byte, limitID uint64, load queueing.Load) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindLoad)), limitID), uint64(load))
 }
 
-func appendCost(b []byte, reserved Part, cost limit.Amount, isEstimate bool) []byte {
-	b = binary.AppendUvarint(appendPart(append(b, byte(kindCost)), reserved), uint64(min(cost, decide.MaxFixedRequests)))
+func appendCost(b []byte, number uint64, reserved Part, cost limit.Amount, isEstimate bool) []byte {
+	b = binary.AppendUvarint(append(b, byte(kindCost)), number)
+	b = binary.AppendUvarint(appendPart(b, reserved), uint64(min(cost, decide.MaxFixedRequests)))
 	return append(b, byte(bit(isEstimate)))
 }
 
-func appendLoss(b []byte, client Part, age limit.Span) []byte {
-	return binary.AppendUvarint(appendPart(append(b, byte(kindLoss)), client), millis(age))
+func appendLoss(b []byte, number uint64, client Part, age limit.Span) []byte {
+	b = binary.AppendUvarint(append(b, byte(kindLoss)), number)
+	return binary.AppendUvarint(appendPart(b, client), millis(age))
 }
 
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {

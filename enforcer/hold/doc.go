@@ -59,6 +59,8 @@
 //	Cost    any node to the owner  the estimate and the real cost of a request at a shared rate; sent once
 //	Loss    owner to another       a request has left unanswered; its Ask for a slot names its shared rates in further Parts
 //
+// A Cost or Loss has a number, by which the owner ignores a duplicate.
+//
 // After Queued, the asking node (the asker) parks its Ask: it stops resending it. When the Ask's turn comes, the owner calls
 // it with a Turn, and serves it only when it arrives again. So a node that has crashed gets nothing. A queue is neither
 // copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes an Ask from

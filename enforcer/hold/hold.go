@@ -124,7 +124,8 @@ type Node struct {
 
 	queues
 	loads
-	lastEpoch uint32 // the highest queueEpoch given to any peer
+	lastEpoch  uint32 // the highest queueEpoch given to any peer
+	lastNotice uint64 // the number of the last Cost or Loss
 
 	keepsChanges bool
 	changes      map[ID]struct{} // since the last TakeChanges
@@ -383,9 +384,13 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 	case kindLoad:
 		n.receiveLoad(now, e.limit, e.load)
 	case kindCost:
-		n.receiveCost(now, e.parts[0], e.cost, e.isEstimate)
+		if p.notices.add(p.Incarnation, e.ask.Number) {
+			n.receiveCost(now, e.parts[0], e.cost, e.isEstimate)
+		}
 	case kindLoss:
-		n.receiveLoss(now, e.parts[0].Counter, e.ask.age)
+		if p.notices.add(p.Incarnation, e.ask.Number) {
+			n.receiveLoss(now, e.parts[0].Counter, e.ask.age)
+		}
 	case kindClaim:
 		n.receiveClaim(now, p, e)
 	case kindConfirm:

@@ -9,7 +9,7 @@ func (n *Node) ReportCost(now limit.Instant, c Correction) {
 		return
 	}
 	reserved := Part{c.Counter, c.Cost - c.Tokens}
-	if !n.tellOwner(c.Counter.Limit, appendCost(n.message[:0], reserved, c.Cost, c.IsEstimate)) {
+	if !n.tellOwner(c.Counter.Limit, appendCost(n.message[:0], n.nextNotice(), reserved, c.Cost, c.IsEstimate)) {
 		n.receiveCost(now, reserved, c.Cost, c.IsEstimate)
 	}
 }

@@ -29,6 +29,7 @@ type waits struct {
 	// As the owner.
 	queueEpoch uint32    // grows when this node forgets the peer's Asks
 	calls      []*queued // Asks whose Turn the peer has not answered, the oldest first
+	notices    seenNotices
 
 	// As the asker.
 	parked   map[uint64]*pendingAsk // Asks in the peer's queues, by number

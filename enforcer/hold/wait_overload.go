@@ -164,7 +164,7 @@ func (n *Node) noteSettledSlot(now limit.Instant, r *hold, remark Remark) {
 		n.noteLoss(now, r.waited)
 		for _, rate := range r.waited.ask.Parts[1:] { // they do not see the end of a request, but one may decide the order
 			age := now.Sub(r.waited.place.Since)
-			if !n.tellOwner(rate.Counter.Limit, appendLoss(n.message[:0], rate, age)) {
+			if !n.tellOwner(rate.Counter.Limit, appendLoss(n.message[:0], n.nextNotice(), rate, age)) {
 				n.receiveLoss(now, rate.Counter, age)
 			}
 		}
