@@ -2,14 +2,14 @@ package v1alpha1
 
 // Condition types of a RateLimitPolicy and of an EnforcerPool. Each has an
 // observedGeneration. True is the wanted value of all of them, except Moved,
-// Stalled, ValuesMissing and Warning.
+// Reconciling, Stalled, ValuesMissing and Warning.
 const (
 	// ConditionAccepted says whether the policy is valid, alone and together with
 	// the other policies. It does not say whether enforcers run it.
 	//
 	// Reasons for True: Accepted.
 	// Reasons for False: Invalid, DomainConflict, BudgetExceeded, EnforcersTooOld,
-	// PoolNotFound, NotAllowedByPool, TableNotAllowed.
+	// PoolNotFound, NotAllowedByPool, TableNotAllowed, CountsConflict.
 	ConditionAccepted = "Accepted"
 
 	// ConditionProgrammed says whether every ready enforcer of the pool runs this
@@ -39,11 +39,12 @@ const (
 
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
-	// condition is absent otherwise. Ready does not depend on it.
+	// condition is absent otherwise. Ready does not depend on it. A pool has it
+	// only with the reason QuotaRemoved.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
-	// NoDatabase, Unsupported, ValueChanged, NoTraffic.
+	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -67,11 +68,21 @@ const (
 	// Reasons for False: BuildFailed, InvalidCertificateRef, InvalidSecretRef, Stuck.
 	ConditionProgressing = "Progressing"
 
-	// ConditionStalled says that a pool needs help, for kstatus. It is True while
-	// Progressing is False with the reason Stuck, and in a wrong namespace. It is
-	// absent otherwise.
+	// ConditionReconciling says that a policy or pool is not in force yet, but may
+	// get there by itself. It is absent otherwise, and while Stalled is True. Flux,
+	// Argo CD and other tools that follow kstatus keep waiting.
 	//
-	// Reasons for True: Stuck, WrongNamespace.
+	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled and
+	// RestoringCounts.
+	ConditionReconciling = "Reconciling"
+
+	// ConditionStalled says that a policy or pool needs help, so those tools report
+	// a failure. It is absent otherwise. A problem that another object of the same
+	// commit may solve, such as a missing route or pool, is Reconciling for its
+	// first 30 seconds. The condition ends by itself once its cause is gone.
+	//
+	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled and
+	// EarlierCountsFound.
 	ConditionStalled = "Stalled"
 
 	// ConditionScaling says whether the pool's autoscaler can read its metrics
@@ -157,6 +168,15 @@ const (
 	// another namespace too.
 	ReasonDomainConflict = "DomainConflict"
 
+	// ReasonCountsConflict: because of the field formerly, a limit would have the
+	// same counts as a limit of another policy. The message names that limit.
+	ReasonCountsConflict = "CountsConflict"
+
+	// ReasonQuotaRemoved: a quota has disappeared while clients had used some of
+	// it. The message says how a renamed limit continues its counts. The warning
+	// ends when they apply again, or after one period, and at most after a day.
+	ReasonQuotaRemoved = "QuotaRemoved"
+
 	// ReasonBudgetExceeded: the policy needs more memory than an expression, its
 	// namespace or its pool may have, or it makes calls too expensive. The message
 	// has the figure and the remedy. The last accepted version, if any, stays in
@@ -233,6 +253,18 @@ const (
 	// quotes the Deployment, and names the pods that are not ready, with the
 	// reason of each. With volumes, the reason stays RollingOut.
 	ReasonStuck = "Stuck"
+
+	// ReasonImageNotPulled: a pod of the pool cannot pull its image. The message
+	// names the pod, and quotes its node.
+	ReasonImageNotPulled = "ImageNotPulled"
+
+	// ReasonRestoringCounts: the pool has run without its database, and is about to
+	// return to the counts that are stored there.
+	ReasonRestoringCounts = "RestoringCounts"
+
+	// ReasonEarlierCountsFound: the storage has counts of an earlier pool, which
+	// cannot be added to the current ones. Choose with spec.storage.keepCounts.
+	ReasonEarlierCountsFound = "EarlierCountsFound"
 
 	// ReasonBuildFailed: the API server rejected an object of the pool. The
 	// message names the object and has the error.

@@ -30,10 +30,13 @@ import (
 // +kubebuilder:printcolumn:name="Digest",type=string,priority=1,JSONPath=`.status.document.digest`
 // +kubebuilder:printcolumn:name="Image",type=string,priority=1,JSONPath=`.status.image`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
+// +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`
+// +kubebuilder:printcolumn:name="Stalled",type=string,JSONPath=`.status.conditions[?(@.type=="Stalled")].reason`
+// +kubebuilder:printcolumn:name="Warning",type=string,JSONPath=`.status.conditions[?(@.type=="Warning")].reason`
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 48 && !self.metadata.name.contains('.')",message="the name of a pool has at most 48 characters and no '.': it becomes part of other names"
 // +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('(^|-)enforcers$')",message="the name of a pool is not 'enforcers' and does not end with '-enforcers': Service sluice-x-enforcers would be of this pool and of pool sluice-x; use another word"
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 42 || !has(self.spec) || !has(self.spec.storage) || has(self.spec.storage.postgres)",message="the name of a pool with spec.storage has at most 42 characters, because the names of its pods are longer: remove storage, set storage.postgres, or create a pool with a shorter name"
-// +kubebuilder:validation:XValidation:rule="!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec) || !has(oldSelf.spec.storage) || has(self.spec.storage.postgres) || has(oldSelf.spec.storage.postgres) || self.spec.storage == oldSelf.spec.storage || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'NoVolumes')",fieldPath=".spec.storage",message="the volumes of running enforcers cannot change: remove storage, wait until the pool is Ready, delete the old PersistentVolumeClaims, and set the new storage"
+// +kubebuilder:validation:XValidation:rule="!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec) || !has(oldSelf.spec.storage) || has(self.spec.storage.postgres) || has(oldSelf.spec.storage.postgres) || self.spec.storage.size == oldSelf.spec.storage.size && (has(self.spec.storage.storageClassName) ? has(oldSelf.spec.storage.storageClassName) && self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName : !has(oldSelf.spec.storage.storageClassName)) || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'NoVolumes')",fieldPath=".spec.storage",message="the volumes of running enforcers cannot change: remove storage, wait until the pool is Ready, delete the old PersistentVolumeClaims, and set the new storage"
 type EnforcerPool struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -69,8 +72,8 @@ type EnforcerPoolStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions are Published, Available, Progressing, Scaling, Stalled,
-	// CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed
-	// and Ready.
+	// CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed,
+	// Reconciling, Warning and Ready.
 	//
 	// +optional
 	// +listType=map
@@ -140,6 +143,14 @@ type EnforcerPoolStatus struct {
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=64
 	Gateways []GatewayStatus `json:"gateways,omitempty"`
+
+	// RemovedQuotas are the latest quotas that have disappeared while clients had
+	// used some of them. They cause the warning QuotaRemoved.
+	//
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	RemovedQuotas []RemovedQuota `json:"removedQuotas,omitempty"`
 
 	// GossipKeyRotation is the value of spec.gossipKeyRotation of the last
 	// completed rotation.

@@ -34,13 +34,23 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.notifyAt) || self.algorithm == 'FixedWindow'",message="notifyAt needs the periods of algorithm FixedWindow: use it, or remove notifyAt",fieldPath=".notifyAt"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
-	// show it. If you rename a limit, its counters start anew.
+	// show it. If you rename a limit, its counters start anew, unless it has formerly.
 	//
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="a limit's name is made of lower case letters, digits and '-', and begins and ends with a letter or digit"
 	Name string `json:"name"`
+
+	// Formerly lets a limit continue its counts and bills after you rename it or
+	// its policy, within one namespace. Write the original names, also after a
+	// second rename, and keep the field for good. The SQL views go on showing the
+	// original names. Two limits cannot have the same counts.
+	//
+	// Example: {policy: api, limit: monthly}
+	//
+	// +optional
+	Formerly *FormerName `json:"formerly,omitempty"`
 
 	// When selects the requests to which the limit applies. It is a list of
 	// boolean expressions that must all be true. Without it, the limit applies to

@@ -14,13 +14,13 @@ type RateLimitPolicyStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing
-	// and Warning.
+	// Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing,
+	// Reconciling, Stalled and Warning.
 	//
 	// +optional
 	// +listType=map
 	// +listMapKey=type
-	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
 	// Ancestors has an entry for each Gateway through which requests reach the

@@ -26,7 +26,27 @@ type Storage struct {
 	//
 	// +optional
 	Postgres *PostgresStorage `json:"postgres,omitempty"`
+
+	// KeepCounts decides which counts apply if an established pool finds those of
+	// an earlier pool in its storage. They cannot be added up. Current keeps the
+	// pool's counts, and Earlier replaces them for good. Without the field, the
+	// pool keeps its counts, and is Stalled with the reason EarlierCountsFound.
+	// A change restarts the enforcers one by one.
+	//
+	// +optional
+	KeepCounts KeepCounts `json:"keepCounts,omitempty"`
 }
+
+// KeepCounts chooses between the counts of a pool and those of an earlier one.
+//
+// +kubebuilder:validation:Enum=Current;Earlier
+type KeepCounts string
+
+// The values of KeepCounts.
+const (
+	KeepCountsCurrent KeepCounts = "Current"
+	KeepCountsEarlier KeepCounts = "Earlier"
+)
 
 // PostgresStorage describes the database of a pool. A change restarts the
 // enforcers one by one.

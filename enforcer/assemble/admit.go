@@ -26,6 +26,8 @@ func (in *Input) admit(candidates []*candidate) (again bool) {
 	slices.SortFunc(candidates, func(a, b *candidate) int {
 		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.name.String(), b.name.String()))
 	})
+	rivals := mayShareCounts(candidates)
+	refuseClaims(rivals)
 	domains := in.newOwners(candidates)
 	used := newLedger(in.Pool)
 	for _, c := range candidates {
@@ -45,6 +47,7 @@ func (in *Input) admit(candidates []*candidate) (again bool) {
 	if in.Standalone {
 		admitExcessive(candidates, domains, used)
 	}
+	handOverCounts(rivals)
 	for _, c := range candidates {
 		if c.outcome.Accepted() {
 			c.outcome.Warning = cmp.Or(c.outcome.Warning, used.warning(c.version))

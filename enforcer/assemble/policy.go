@@ -88,6 +88,9 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	} else if s := defaults.SharingOf(l); s != v1alpha1.SharingGossip || choosesGossip(l, defaults) {
 		out.Sharing = string(s)
 	}
+	if f := l.Formerly; f != nil {
+		out.Formerly = &policy.FormerName{Policy: f.Policy, Limit: f.Limit}
+	}
 	if w := l.Wait; w != nil {
 		out.Wait = &policy.Wait{UpTo: w.UpTo, Requests: ptr.Deref(w.Requests, 0)}
 	}

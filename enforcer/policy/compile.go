@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -59,6 +57,9 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 			all = append(all, &Error{Policy: p.String(), Field: "metadata.name", Message: "the document has two policies of this name"})
 			continue
 		}
+		if n > 0 && p.Namespace != d.Policies[order[n-1]].Namespace {
+			c.claims = nil
+		}
 		if err := c.add(p); err != nil {
 			all = append(all, err)
 		}
@@ -98,6 +99,9 @@ type compiler struct {
 	snapshot    *Snapshot
 	expressions *expressions
 	policies    int32 // that were added before
+
+	// claims has the limits of the current namespace, by the names of their counts.
+	claims map[Name]Name
 }
 
 // add compiles a policy into the snapshot.
@@ -122,6 +126,8 @@ func (c *compiler) add(p *Policy) error {
 		field := fmt.Sprintf("spec.limits[%d]", i)
 		if slices.ContainsFunc(p.Limits[:i], func(o Limit) bool { return o.Name == l.Name }) {
 			f.add(field+".name", "%q is the name of another limit of this policy: use another one", l.Name)
+		} else {
+			c.claimCounts(f, field, p, l)
 		}
 		limits = append(limits, c.limit(f, field, p, l))
 	}
@@ -263,20 +269,4 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 	m := &s.Meters[len(s.Meters)-1]
 	m.Params = params.Estimated(m.isEstimated())
 	return len(s.Meters) - 1, q
-}
-
-// LimitID returns the ID of a limit, as in Meter.Limit. It is the same for all versions of the
-// limit, on every enforcer. Only algorithm FairShare changes it, and a queue for its rate, because their counters
-// have other units.
-func LimitID(p *Policy, l *Limit) uint64 {
-	var text []byte
-	text = joinParts(text, []string{p.Namespace, p.Name, l.Name})
-	if l.Algorithm == FairShare {
-		text = append(text, FairShare...)
-	}
-	if l.QueuesForSharedRate() {
-		text = append(text, " with a queue"...)
-	}
-	sum := sha256.Sum256(text)
-	return binary.BigEndian.Uint64(sum[:])
 }

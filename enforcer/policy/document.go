@@ -31,7 +31,7 @@ import (
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
 // Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
-// Version 15 added Override.Reserved. Its readers also accept Limit.Wait with a cost from the response.
+// Version 15 added Override.Reserved and Limit.Formerly. Its readers also accept Limit.Wait with a cost from the response.
 func NewestVersion() int { return 15 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
@@ -134,6 +134,9 @@ type Limit struct {
 	KeyVisibility string `json:"keyVisibility,omitempty"`
 
 	OnDeny *OnDeny `json:"onDeny,omitempty"`
+
+	// Formerly is the name whose counts the limit continues, or nil.
+	Formerly *FormerName `json:"formerly,omitempty"`
 
 	// NotifyAt has percentages of a client's quota.
 	NotifyAt []int32 `json:"notifyAt,omitempty"`

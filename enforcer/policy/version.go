@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{sharesVersion, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
 		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
 		}},
@@ -68,7 +69,7 @@ const plansVersion = 12
 // bodiesVersion is the lowest version whose readers know the format JSONRPC, and Policy.KeepsStreamOptions.
 const bodiesVersion = 13
 
-// sharesVersion is the lowest version whose readers know Override.Reserved and Size.WaitsForResponseCost.
+// sharesVersion is the lowest version whose readers know Override.Reserved, Limit.Formerly and Size.WaitsForResponseCost.
 const sharesVersion = 15
 
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.

@@ -53,6 +53,15 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Status
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Stalled")].reason
+      name: Stalled
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Warning")].reason
+      name: Warning
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -2595,6 +2604,17 @@ spec:
                   The PersistentVolumeClaims stay when you remove this field, scale down or
                   delete the pool. Delete them yourself.
                 properties:
+                  keepCounts:
+                    description: |-
+                      KeepCounts decides which counts apply if an established pool finds those of
+                      an earlier pool in its storage. They cannot be added up. Current keeps the
+                      pool's counts, and Earlier replaces them for good. Without the field, the
+                      pool keeps its counts, and is Stalled with the reason EarlierCountsFound.
+                      A change restarts the enforcers one by one.
+                    enum:
+                    - Current
+                    - Earlier
+                    type: string
                   postgres:
                     description: |-
                       Postgres stores the counts in a PostgreSQL database instead of volumes. Size
@@ -3087,8 +3107,8 @@ spec:
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
-                  CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed
-                  and Ready.
+                  CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed,
+                  Reconciling, Warning and Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -3340,6 +3360,74 @@ spec:
                   spec.storage.postgres.poolName, or its default.
                 maxLength: 128
                 type: string
+              removedQuotas:
+                description: |-
+                  RemovedQuotas are the latest quotas that have disappeared while clients had
+                  used some of them. They cause the warning QuotaRemoved.
+                items:
+                  description: |-
+                    RemovedQuota is a limit with a period of more than a minute that the pool no
+                    longer has.
+                  properties:
+                    domain:
+                      description: Domain of its policy.
+                      maxLength: 317
+                      type: string
+                    formerly:
+                      description: Formerly is the value with which a limit continues
+                        its counts.
+                      properties:
+                        limit:
+                          description: Limit is the former name of the limit. The
+                            default is its current name.
+                          maxLength: 63
+                          type: string
+                          x-kubernetes-validations:
+                          - message: write the name of a limit without its policy,
+                              such as monthly
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                        policy:
+                          description: |-
+                            Policy is the former name of the policy, without a namespace. The default is
+                            its current name.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - message: 'write the name of a policy without a namespace,
+                              such as api: counts cannot move between namespaces'
+                            rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'write the former name of the policy, of the limit
+                          or of both, such as {limit: monthly}'
+                        rule: has(self.policy) || has(self.limit)
+                    limit:
+                      description: Limit is its last name.
+                      maxLength: 63
+                      type: string
+                    namespace:
+                      description: Namespace of its policy.
+                      maxLength: 63
+                      type: string
+                    policy:
+                      description: Policy is the last name of its policy.
+                      maxLength: 253
+                      type: string
+                    until:
+                      description: Until is when the warning ends.
+                      format: date-time
+                      type: string
+                  required:
+                  - domain
+                  - formerly
+                  - limit
+                  - namespace
+                  - policy
+                  - until
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               service:
                 description: Service is the name of the Service that proxies call.
                 maxLength: 253
@@ -3402,8 +3490,10 @@ spec:
             set the new storage'
           rule: '!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec)
             || !has(oldSelf.spec.storage) || has(self.spec.storage.postgres) || has(oldSelf.spec.storage.postgres)
-            || self.spec.storage == oldSelf.spec.storage || has(oldSelf.status) &&
-            has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c,
+            || self.spec.storage.size == oldSelf.spec.storage.size && (has(self.spec.storage.storageClassName)
+            ? has(oldSelf.spec.storage.storageClassName) && self.spec.storage.storageClassName
+            == oldSelf.spec.storage.storageClassName : !has(oldSelf.spec.storage.storageClassName))
+            || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c,
             c.reason == ''NoVolumes'')'
     served: true
     storage: true

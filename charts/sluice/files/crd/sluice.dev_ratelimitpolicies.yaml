@@ -49,6 +49,12 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Status
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Warning")].reason
+      name: Warning
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -227,6 +233,39 @@ spec:
                       - Full
                       - Share
                       type: string
+                    formerly:
+                      description: |-
+                        Formerly lets a limit continue its counts and bills after you rename it or
+                        its policy, within one namespace. Write the original names, also after a
+                        second rename, and keep the field for good. The SQL views go on showing the
+                        original names. Two limits cannot have the same counts.
+
+                        Example: {policy: api, limit: monthly}
+                      properties:
+                        limit:
+                          description: Limit is the former name of the limit. The
+                            default is its current name.
+                          maxLength: 63
+                          type: string
+                          x-kubernetes-validations:
+                          - message: write the name of a limit without its policy,
+                              such as monthly
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                        policy:
+                          description: |-
+                            Policy is the former name of the policy, without a namespace. The default is
+                            its current name.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - message: 'write the name of a policy without a namespace,
+                              such as api: counts cannot move between namespaces'
+                            rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'write the former name of the policy, of the limit
+                          or of both, such as {limit: monthly}'
+                        rule: has(self.policy) || has(self.limit)
                     inFlight:
                       description: InFlight is how many requests a client may have
                         at the same time.
@@ -373,7 +412,7 @@ spec:
                     name:
                       description: |-
                         Name of the limit, unique within the policy. Answers, metrics and status
-                        show it. If you rename a limit, its counters start anew.
+                        show it. If you rename a limit, its counters start anew, unless it has formerly.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -1615,8 +1654,8 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 description: |-
-                  Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing
-                  and Warning.
+                  Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing,
+                  Reconciling, Stalled and Warning.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1671,7 +1710,7 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 8
+                maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

@@ -18,7 +18,8 @@ const limitsSQL = `
 INSERT INTO sluice.limits (id, namespace, policy, name)
 SELECT * FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[]) ORDER BY 1 ON CONFLICT DO NOTHING`
 
-// queueLimits writes the names of the limits with records, if the policies have changed.
+// queueLimits writes the names of the limits with records, if the policies have changed. A renamed limit keeps its first
+// name, so that queries go on finding it, and exports do not bill a period again.
 func (s *session) queueLimits(b *pgx.Batch, snapshot *policy.Snapshot) {
 	if snapshot == s.snapshot {
 		return
@@ -26,12 +27,18 @@ func (s *session) queueLimits(b *pgx.Batch, snapshot *policy.Snapshot) {
 	s.snapshot = snapshot
 	var ids []int64
 	var namespaces, policies, names []string
-	for i := range snapshot.Meters {
-		if m := &snapshot.Meters[i]; m.Variant == 0 && s.engine.RecordRule(m.Limit, 0) != nil {
-			ids = append(ids, int64(m.Limit))
-			names = append(names, s.tender.Text(m.Quota.Limit))
-			namespaces = append(namespaces, s.tender.Text(m.Quota.Namespace))
-			policies = append(policies, s.tender.Text(m.Quota.Policy))
+	for i := range snapshot.Document.Policies {
+		p := &snapshot.Document.Policies[i]
+		for j := range p.Limits {
+			id := policy.LimitID(p, &p.Limits[j])
+			if s.engine.RecordRule(id, 0) == nil {
+				continue
+			}
+			name := policy.CountsName(p, &p.Limits[j])
+			ids = append(ids, int64(id))
+			names = append(names, s.tender.Text(name.Limit))
+			namespaces = append(namespaces, s.tender.Text(name.Namespace))
+			policies = append(policies, s.tender.Text(name.Policy))
 		}
 	}
 	b.Queue(limitsSQL, ids, namespaces, policies, names)

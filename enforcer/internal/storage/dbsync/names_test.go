@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -23,4 +24,18 @@ func TestKeysInEachEncoding(t *testing.T) {
 		start(t, url, "eu").spend(perPool, "Müller\u2028\"\\{,", 7)
 		awaitBill(t, url+"&client_encoding=UTF8", "eu pool "+want+" 7")
 	}
+}
+
+func TestARenamedLimitContinuesItsCountsAndItsBill(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	n := start(t, url, "eu")
+	n.spend(perPool, "alice", 30)
+	renamed := yearly("renamed", "")
+	renamed.Formerly = &policy.FormerName{Policy: perPool.Name, Limit: perPool.Name}
+	n.setLimits(renamed)
+	n.spend(renamed, "alice", 2)
+	n.expectUsed(renamed, "alice", 32)
+	awaitBill(t, url, "eu pool alice 32")
 }
