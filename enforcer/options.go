@@ -156,6 +156,10 @@ type Options struct {
 	// Postgres is a database in which the enforcer keeps its counts. It may be combined with Storage.
 	Postgres PostgresOptions
 
+	// KeepCounts decides which counts apply if an established pool finds those of an earlier pool in its storage: Current or
+	// Earlier. By default, it keeps its own, and reports that a choice is due.
+	KeepCounts string
+
 	// Tables are files with the rows of spec.table, each as [NAMESPACE/]NAME[:KEY_COLUMN]=FILE. Without a namespace, a file
 	// serves the table of that name in each one. The enforcer reads changes within seconds. It needs Policies.
 	Tables []string
@@ -192,6 +196,7 @@ func (o *Options) validate() error {
 	o.validateProtection(wrong)
 	o.validateCallers(wrong)
 	o.validatePostgres(wrong)
+	o.validateKeepCounts(wrong)
 	o.validateTables(wrong)
 	o.validateUnavailableStatus(wrong)
 	o.validateDenialLog(wrong)

@@ -27,10 +27,22 @@ type storage struct {
 	syncer *dbsync.Syncer // nil without a database
 }
 
+func (o *Options) validateKeepCounts(wrong func(format string, args ...any)) {
+	switch choice := counts.Choice(o.KeepCounts); {
+	case choice == "":
+	case choice != counts.KeepCurrent && choice != counts.KeepEarlier:
+		wrong("--keep-counts %q: write Current or Earlier", choice)
+	case o.Storage == "" && !o.Postgres.on():
+		wrong("--keep-counts has no effect without storage: add --storage or --postgres-url, or remove it")
+	}
+}
+
 func openStorage(ctx context.Context, o *Options) *storage {
 	switch {
 	case o.Storage != "":
-		return &storage{store: counts.Open(o.Storage, o.MaxKeys, o.Log)}
+		store := counts.Open(o.Storage, o.MaxKeys, o.Log)
+		store.Choose(counts.Choice(o.KeepCounts))
+		return &storage{store: store}
 	case o.Postgres.on():
 		return &storage{store: counts.OpenDatabase(ctx, o.Postgres.source(), o.Postgres.Pool, o.MaxKeys, o.Log)}
 	}
@@ -44,7 +56,7 @@ func (s *storage) openDatabase(ctx context.Context, o *Options, c *clock.Clock) 
 	}
 	s.syncer = dbsync.Open(ctx, dbsync.Options{
 		Source: o.Postgres.source(), Pool: o.Postgres.Pool, Node: o.Node, Retention: o.Postgres.Retention, ResetToJoin: o.Postgres.ResetToJoin,
-		MaxRecords: o.MaxKeys, Now: c.Now, Log: o.Log, Counters: s.store.LongCounts,
+		MaxRecords: o.MaxKeys, Now: c.Now, Log: o.Log, Counters: s.store.LongCounts, Keep: counts.Choice(o.KeepCounts),
 	})
 	if seed := s.syncer.Seed(); seed != (gossip.Seed{}) {
 		s.store.ProposeSeed(seed)
@@ -133,6 +145,10 @@ func (s *storage) Report() *report.Storage {
 	r := s.store.Report()
 	if s.syncer != nil {
 		s.syncer.Describe(r)
+	}
+	if r.EarlierCounts == report.Undecided && r.Problem == "" { // the alert lasts until the choice
+		r.Problem = counts.ChoiceIsDue
+		r.Lost = true
 	}
 	return r
 }

@@ -165,13 +165,14 @@ func (r earlierRelease) lacksOfPolicy(p *v1alpha1.RateLimitPolicy, measurer *pol
 
 // lacksOfPool returns the fields of a pool that the release lacks.
 func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []string) {
-	if r == release05 {
-		return nil
-	}
 	add := func(field string, isSet bool) {
 		if isSet && !slices.Contains(fields, field) {
 			fields = append(fields, field)
 		}
+	}
+	add("spec.storage.keepCounts", spec.Storage != nil && spec.Storage.KeepCounts != "")
+	if r == release05 {
+		return fields
 	}
 	add("spec.drainTime", spec.DrainTime != "")
 	add("spec.profiling", spec.Profiling)

@@ -87,6 +87,7 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.StringVar(&o.Journal, "journal", "", "`folder` for the last policies and peers, so that the enforcer can start while the API server is down; needs --pool-namespace or --policies-from-peers")
 	set.StringVar(&o.Storage, "storage", "", "`folder` for the counts, so that they survive a restart of all enforcers; each enforcer needs its own (default: counts are only in memory)")
 	postgresFlags(set, &o.Postgres)
+	set.StringVar(&o.KeepCounts, "keep-counts", "", "`Current` or Earlier: which counts apply if an established pool finds those of an earlier pool in its storage (default: it keeps its own, and reports that a choice is due)")
 	set.StringArrayVar(&o.Tables, "table", nil, "`[NAMESPACE/]NAME[:KEY_COLUMN]=FILE` with the rows of a policy's spec.table, as CSV or JSON lines; the key is in the column \"key\", or else in the first one; changes take effect within seconds; needs --policies; repeat it for several tables")
 	set.StringSliceVar(&o.TableBudgets, "table-budget", nil, "`NAMESPACE=SIZE` of the memory for a namespace's tables, such as shop=64Mi; repeat it for several namespaces (default: 256Mi with --policies, and otherwise no tables)")
 	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, and of usage records to keep; above it, the enforcer forgets clients, mostly those that used little; with sharing Exact at most 250000, or a quarter of this if that is more; docs/runbook.md says how much memory they need")

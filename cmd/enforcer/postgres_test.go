@@ -27,6 +27,8 @@ func TestWrongPostgresFlagsShowNoPassword(t *testing.T) {
 	for args, want := range map[string]string{
 		"--postgres-pool eu":                                   "no effect without a database",
 		"--postgres-retention 9d":                              "no effect without a database",
+		"--keep-counts Earlier":                                "no effect without storage",
+		"--keep-counts older":                                  "write Current or Earlier",
 		"--postgres-reset-to-join":                             "no effect without a database",
 		"--postgres-url URL --postgres-retention 71h":          "at least 3d",
 		"--postgres-url URL --postgres-retention 0d":           "such as 90d",

@@ -39,11 +39,14 @@ func (in Input) statefulSet() *appsv1.StatefulSet {
 }
 
 // storageArgs returns the flag for the folder that storageMounts mounts.
-func (in Input) storageArgs() []string {
-	if !in.Pool.HasVolumes() {
-		return nil
+func (in Input) storageArgs() (args []string) {
+	if in.Pool.HasVolumes() {
+		args = append(args, "--storage="+countsFolder)
 	}
-	return []string{"--storage=" + countsFolder}
+	if s := in.Pool.Spec.Storage; s != nil && s.KeepCounts != "" {
+		args = append(args, "--keep-counts="+string(s.KeepCounts))
+	}
+	return args
 }
 
 func (in Input) storageMounts() []corev1.VolumeMount {

@@ -112,10 +112,11 @@ type Engine struct {
 
 	// mu serializes the calls of drivers. Decide needs it only for slots, and for a limit that a caller
 	// sends for the first time.
-	mu       sync.Mutex
-	gossip   *gossip.Node   // guarded by mu
-	expireAt limit.Instant  // guarded by mu
-	carrier  gossip.Carrier // see carry; guarded by mu
+	mu        sync.Mutex
+	gossip    *gossip.Node   // guarded by mu
+	expireAt  limit.Instant  // guarded by mu
+	usedSince limit.Instant  // when this node last had no usage records
+	carrier   gossip.Carrier // see carry; guarded by mu
 
 	losses limitstats.Losses // guarded by mu
 	clears uint64            // see Keys; guarded by mu

@@ -61,6 +61,7 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	if now >= e.expireAt {
 		e.expireAt = now.Add(expireEvery)
 		e.store.Expire(now, expireBudget)
+		e.establishLocked(now)
 		e.names.SetTime(now)
 	}
 	return next

@@ -30,7 +30,7 @@ func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
 }
 
 // KeepSeed tells the node that it has stored usage under its hash seed, which another seed would make useless. It then refuses
-// a younger seed, unless a pool has stored usage under that seed for a long time. Call it before the first SetView.
+// a younger seed, unless that is confirmed or established. Call it before the first SetView.
 func (e *Engine) KeepSeed() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -43,6 +43,34 @@ func (e *Engine) EstablishSeed(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.Establish(now)
+}
+
+// ConfirmSeed tells the node that volumes with an older hash seed are left over, see gossip.Node.Confirm.
+func (e *Engine) ConfirmSeed(now limit.Instant) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.Confirm(now)
+}
+
+// ProtectsSeed reports whether the pool's hash seed is confirmed or established, so that only a user may replace it.
+func (e *Engine) ProtectsSeed() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.ProtectsSeed()
+}
+
+// EstablishTime is how long any pool must have had usage to be established, even without storage. Larger: a pool that gets
+// storage with earlier counts loses more of its own. Smaller: the revert of a removed pool needs a choice sooner.
+const EstablishTime = limit.Hour
+
+// establishLocked protects the seed once this node has had usage records for EstablishTime.
+func (e *Engine) establishLocked(now limit.Instant) {
+	if e.records.Len() == 0 || e.usedSince == 0 {
+		e.usedSince = now
+	}
+	if now.Sub(e.usedSince) >= EstablishTime {
+		e.gossip.Establish(now)
+	}
 }
 
 // FoundRunningPool reports whether this node got its seed from a pool that was running before it joined.

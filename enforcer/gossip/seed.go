@@ -11,6 +11,9 @@ import (
 // must win, or they would never agree.
 const establishRevision = 2
 
+// confirmRevision is the same for a confirmed node.
+const confirmRevision = 12
+
 // Seed is a proposal for the secret that the pool hashes its keys with. Nodes with different seeds
 // have no key in common. The zero Seed is predictable: use it in tests only.
 type Seed struct {
@@ -49,11 +52,24 @@ func (s Seed) before(o Seed) bool {
 func (s Seed) tag() uint32 { return binary.BigEndian.Uint32(s.Value[:]) ^ uint32(s.Born) }
 
 // KeepSeed says that this node has stored usage under its seed. It then takes no younger seed with other keys,
-// even from a running pool, unless that is established. Such a pool began with empty volumes, and takes this node's
+// even from a running pool, unless that is confirmed or established. Such a pool began with empty volumes, and takes this node's
 // seed once it has joined.
 func (n *Node) KeepSeed() { n.keepsSeed = true }
 
-// Establish says that the pool has stored usage under its seed for a long time. A node that brings other keys then
+// Confirm says that the volumes with usage under this seed are a pool of their own, and not one that was lost. Volumes with an
+// older seed are then left over, and their nodes take this one, unless they are established. The state spreads like that of
+// Establish.
+func (n *Node) Confirm(now limit.Instant) {
+	if !n.confirmed && !n.guest {
+		n.confirmed = true
+		n.greetAll(now)
+	}
+}
+
+// ProtectsSeed reports whether the node is confirmed or established.
+func (n *Node) ProtectsSeed() bool { return n.confirmed || n.established }
+
+// Establish says that the pool has had usage under its seed for a long time. A node that brings other keys then
 // takes this seed, even after KeepSeed, unless it is established too. The state spreads to all enforcers with these keys,
 // and lasts while one of them runs.
 func (n *Node) Establish(now limit.Instant) {
@@ -64,13 +80,20 @@ func (n *Node) Establish(now limit.Instant) {
 }
 
 // sentTag returns the tag for a frame. A hello has the whole seed, and no release reads its tag as one. So an
-// established node inverts the tag there, which earlier releases ignore.
+// established node inverts the tag there, and a confirmed one its last bit. Earlier releases ignore that.
 func (n *Node) sentTag(k kind) uint32 {
-	if k == kindHello && n.established {
+	switch {
+	case k != kindHello:
+	case n.established:
 		return ^n.seed.tag()
+	case n.confirmed:
+		return n.seed.tag() ^ 1
 	}
 	return n.seed.tag()
 }
+
+// fromConfirmed reports whether the sender of a hello is confirmed, but not established.
+func (f *frame) fromConfirmed() bool { return f.tag == f.seed.tag()^1 }
 
 // fromEstablished reports whether the sender of a hello is established.
 func (f *frame) fromEstablished() bool { return f.tag == ^f.seed.tag() }
@@ -96,15 +119,18 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	if f.fromEstablished() {
 		n.Establish(now)
 	}
+	if f.fromConfirmed() {
+		n.Confirm(now)
+	}
 	return true
 }
 
 // compareSeed reports whether this node takes the seed of a hello frame, or else whether it answers with its own. Of two
 // nodes that keep their seeds, at most one answers, or they would never stop.
 //
-// Between other keys, an established node wins. Next, a joined node wins over one that has not joined, whatever the
-// newcomer's clock says, except after KeepSeed. Otherwise the oldest seed wins. All nodes join in the end, so all get the
-// same seed.
+// Between other keys, an established node wins, and then a confirmed one with the younger seed. Next, a joined node wins
+// over one that has not joined, whatever the newcomer's clock says, except after KeepSeed. Otherwise the oldest seed wins.
+// All nodes join in the end, so all get the same seed.
 func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 	otherKeys := f.seed.Value != n.seed.Value
 	older := f.seed.before(n.seed)
@@ -115,6 +141,11 @@ func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 		return true, false
 	case otherKeys && n.established && !f.fromEstablished() && p.Revision >= establishRevision:
 		p.greetAt = 0 // in the next Interval
+		return false, false
+	case f.fromConfirmed() && f.seed.succeeds(n.seed) && !n.established:
+		return true, false
+	case n.confirmed && n.seed.succeeds(f.seed) && !f.fromEstablished() && p.Revision >= confirmRevision:
+		p.greetAt = 0
 		return false, false
 	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn():
 		return false, false
@@ -127,6 +158,7 @@ func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 // takeSeed changes the seed, and deletes all counters. It comes from a node that has joined, or not.
 func (n *Node) takeSeed(now limit.Instant, seed Seed, joined bool) {
 	n.keepsSeed = n.keepsSeed && seed.Value == n.seed.Value
+	n.confirmed = n.confirmed && seed.Value == n.seed.Value
 	n.foundRunningPool = joined && !n.mayOwn()
 	n.seed = seed
 	n.poolView = nil

@@ -89,9 +89,21 @@ type Storage struct {
 	// Lost means that Problem is about earlier counts, and the newest ones are stored.
 	Lost bool `json:"lost,omitempty"`
 
+	// EarlierCounts is empty unless the storage has counts of an earlier pool that may yet replace the current ones.
+	EarlierCounts EarlierCounts `json:"earlierCounts,omitempty"`
+
 	// Database is nil unless the enforcer stores its counts in PostgreSQL.
 	Database *Database `json:"database,omitempty"`
 }
+
+// EarlierCounts says what a pool does with stored counts under an older hash seed.
+type EarlierCounts string
+
+// The values of EarlierCounts.
+const (
+	Restoring EarlierCounts = "Restoring" // it is about to return to them
+	Undecided EarlierCounts = "Undecided" // it keeps its own until the user chooses
+)
 
 // Database describes how an enforcer syncs with PostgreSQL.
 type Database struct {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -49,6 +50,11 @@ func (d folder) setAside(name, suffix string) (string, error) { return renameAsi
 func (d folder) earlier(name string, keys [16]byte) string { return renamedEarlier(d, name, keys) }
 
 func (d folder) rename(from, to string) error { return os.Rename(d.path(from), d.path(to)) }
+
+func (d folder) placesWith(prefix string) []string {
+	names, _ := fs.Glob(os.DirFS(string(d)), prefix+"*") // only a wrong pattern is an error
+	return names
+}
 
 func (d folder) exists(name string) bool {
 	_, err := os.Lstat(d.path(name))

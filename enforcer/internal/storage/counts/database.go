@@ -160,6 +160,8 @@ func (d *database) setAside(_, _ string) (place string, err error) { return d.ow
 
 func (*database) earlier(string, [16]byte) (place string) { return "" }
 
+func (*database) placesWith(string) []string { return nil }
+
 func (*database) rename(_, _ string) error { return nil }
 
 // exists does not ask the database, so a loss is reported for lossTime.

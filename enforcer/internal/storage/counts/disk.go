@@ -57,6 +57,9 @@ type disk interface {
 	// earlier returns the place of a file that was set aside for a hash seed, or "".
 	earlier(name string, keys [16]byte) (place string)
 
+	// placesWith returns the sorted names of the files that begin with a prefix.
+	placesWith(prefix string) []string
+
 	// rename replaces the file with the new name, if there is one.
 	rename(from, to string) error
 

@@ -3,42 +3,51 @@ package counts
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// When a volume with other keys meets a running pool, one of them loses its usage. Either the pool has begun with empty
-// volumes just before the intact ones, or the volume is left over from an older pool. Only time tells these cases apart.
-// Larger times: a leftover volume resets a new pool for longer. Smaller: intact volumes that are later than this lose.
-const (
-	// establishTime applies to two or more enforcers, which a single lost volume does not explain.
-	establishTime = 10 * limit.Minute
+// When a volume with other keys meets a running pool, one of them loses its usage. Either an enforcer whose volume was lost
+// has begun before the intact ones, or the volume is left over from an older pool. One lost volume explains neither a pool of
+// several enforcers nor one that has run for long. So those confirm their seed, and keep it.
 
-	// establishTimeAlone applies to any pool.
-	establishTimeAlone = limit.Day
-)
+// establishTime is how long two or more enforcers with storage must run before their seed also wins over that of a younger pool.
+// With a database, it is how long the volumes from before a move may take to return.
+const establishTime = 10 * limit.Minute
 
 // tenure says how long the Store has followed a pool with the same seed.
 type tenure struct {
-	since, aloneAt limit.Instant // its beginning, and the last time without another enforcer
-	established    bool
+	aloneAt                limit.Instant // the last time without another enforcer, or the beginning
+	confirmed, established bool
 }
 
-// establish protects the seed of a pool that has run for long enough, and has usage.
+// establish protects the seed of a running pool that has usage.
 func (s *Store) establish(now limit.Instant) {
 	t := &s.progress.tenure
 	if t.established {
 		return
 	}
-	if t.since == 0 {
-		t.since = now
+	members := s.engine.Members()
+	if t.aloneAt == 0 || !slices.ContainsFunc(members.Peers, func(m pool.Member) bool { return m.Owns }) {
 		t.aloneAt = now
+		return
 	}
-	if !slices.ContainsFunc(s.engine.Members().Peers, func(m pool.Member) bool { return m.Owns }) {
-		t.aloneAt = now
+	if !t.confirmed && s.database == nil && !members.Minority && s.Report().Counters > 0 && s.hasUsage(now) {
+		t.confirmed = true
+		s.engine.ConfirmSeed(now)
 	}
-	if (now.Sub(t.aloneAt) >= establishTime || now.Sub(t.since) >= establishTimeAlone) && s.Report().Counters > 0 {
+	if now.Sub(t.aloneAt) >= establishTime && s.Report().Counters > 0 {
 		t.established = true
 		s.engine.EstablishSeed(now)
+	}
+}
+
+// protectSeed does the same at the start, for a volume with usage.
+func (s *Store) protectSeed(now limit.Instant) {
+	s.engine.KeepSeed()
+	s.earlier.broughtUsage = true
+	if s.enforcers > 1 || s.Latest().Sub(s.Seed().Born) >= engine.EstablishTime {
+		s.engine.ConfirmSeed(now)
 	}
 }

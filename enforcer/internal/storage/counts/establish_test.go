@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // olderVolume returns the volume of a stopped pool whose clients have used 600 tokens.
@@ -35,9 +36,10 @@ func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
 	}{
 		"an established pool":              {enforcers: 3, used: 70, age: 11 * limit.Minute, want: 70},
 		"the volume starts alone":          {enforcers: 3, used: 70, age: 11 * limit.Minute, side: 1, want: 70},
-		"one enforcer that has run a day":  {enforcers: 1, used: 70, age: 25 * limit.Hour, want: 70},
-		"one empty volume has begun early": {enforcers: 1, used: 70, age: limit.Hour, want: 600},
-		"a pool that has just begun":       {enforcers: 2, used: 70, age: limit.Minute, want: 600},
+		"one enforcer after an hour":       {enforcers: 1, used: 70, age: 70 * limit.Minute, want: 70},
+		"one empty volume has begun early": {enforcers: 1, used: 70, age: 50 * limit.Minute, want: 600},
+		"a pool that has just begun":       {enforcers: 2, used: 70, want: 70},
+		"both have just begun":             {enforcers: 2, used: 70, side: 1, want: 70},
 		"a pool without usage":             {enforcers: 3, age: limit.Hour, want: 600},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,6 +62,60 @@ func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
 				t.Errorf("the enforcer with the older volume reports %q", problem)
 			}
 		})
+	}
+}
+
+// storePool returns the volumes of a stopped pool of two enforcers.
+func storePool(p *testPool, used limit.Amount) []disk {
+	disks := []disk{p.newDisk(), p.newDisk()}
+	first := p.launch("a", disks[0], 0)
+	second := p.boot("b", disks[1])
+	first.spend(used)
+	p.crash(first, second)
+	return disks
+}
+
+func TestOldVolumesDoNotResetAPoolThatRestarts(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2, 3}, {2, 3, 0, 1}, {0, 2, 1, 3}} {
+		for _, pause := range []limit.Span{0, 5 * limit.Second} {
+			p := newPool(t, yearly)
+			disks := append(storePool(p, 600), storePool(p, 70)...)
+			for _, i := range order {
+				p.launch(fmt.Sprint(i), disks[i], 0)
+				p.run(pause)
+			}
+			p.run(5 * limit.Second)
+			for _, n := range p.nodes {
+				n.wantUsed(fmt.Sprint(order, pause), 70)
+			}
+		}
+	}
+}
+
+func TestTheUserChoosesBetweenTwoPools(t *testing.T) {
+	for choice, want := range map[Choice]limit.Amount{KeepCurrent: 70, KeepEarlier: 600} {
+		p := newPool(t, yearly)
+		older := olderVolume(p)
+		disks := append(storePool(p, 70), older)
+		for i, d := range disks {
+			p.boot(fmt.Sprint(i), d)
+		}
+		if r := p.nodes[2].Report(); r.EarlierCounts != report.Undecided {
+			t.Errorf("the enforcer with the older volume reports %+v", r)
+		}
+		p.choice = choice
+		for rollout := range 2 {
+			for i, d := range disks {
+				p.crash(p.nodes[0])
+				p.boot(fmt.Sprint(i), d)
+			}
+			for _, n := range p.nodes {
+				n.wantUsed(fmt.Sprintf("%s, rollout %d", choice, rollout), want)
+				if r := n.Report(); r.EarlierCounts != "" || r.Problem != "" {
+					t.Errorf("%s: %s reports %+v", choice, n.name, r)
+				}
+			}
+		}
 	}
 }
 

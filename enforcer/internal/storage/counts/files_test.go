@@ -91,6 +91,7 @@ func TestCountsReturnWithTheirSeed(t *testing.T) {
 		p.crash(p.boot("witness", witness)) // it has the seed, and no counts
 		witness.files[recordsFile] = nil
 
+		older.Engine.EstablishSeed(p.now)
 		older.side = 0
 		p.updateViews()
 		p.run(5 * limit.Second)

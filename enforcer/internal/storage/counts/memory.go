@@ -3,6 +3,7 @@ package counts
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -59,6 +60,12 @@ func (d *MemoryDisk) setAside(name, suffix string) (string, error) {
 }
 
 func (d *MemoryDisk) earlier(name string, keys [16]byte) string { return renamedEarlier(d, name, keys) }
+
+func (d *MemoryDisk) placesWith(prefix string) []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.files)), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+}
 
 func (d *MemoryDisk) rename(from, to string) error {
 	d.mu.Lock()

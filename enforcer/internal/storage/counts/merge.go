@@ -142,11 +142,12 @@ func (s *Store) merge(now limit.Instant) (done bool) {
 	p.seed = seed
 	p.waitingSince = 0
 	p.inMinority = lost && s.engine.Minority()
-	p.tenure.since = 0
+	p.tenure = tenure{}
 	s.drain(now)
 	s.makeHoldsDue() // the volumes that they came from may be deleted after the next write
 	s.engine.VolumeLoaded(now)
 	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", !lost)
+	s.returnIfChosen(now)
 	return true
 }
 

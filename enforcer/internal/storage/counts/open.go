@@ -15,7 +15,7 @@ import (
 
 // This file opens and reads a logFile, and sets it aside if it is damaged or has another hash seed.
 
-const damagedSuffix = ".damaged"
+const damagedSuffix, seedInfix = ".damaged", ".seed-"
 
 // lossTime is how long a store reports lost counts. It is long enough for an alert.
 const lossTime = limit.Hour
@@ -23,7 +23,7 @@ const lossTime = limit.Hour
 // seedSuffix returns the end of the name of a file that is set aside for a hash seed. It does not reveal the seed.
 func seedSuffix(keys [16]byte) string {
 	sum := sha256.Sum256(keys[:])
-	return fmt.Sprintf(".seed-%x", sum[:8])
+	return fmt.Sprintf("%s%x", seedInfix, sum[:8])
 }
 
 // loss describes counts that were set aside. It ends after lossTime, or when their file is removed or used again.
@@ -179,7 +179,7 @@ func (f *logFile) leave(keys [16]byte, requested bool) {
 		return
 	}
 	if requested {
-		f.log.Info("the pool has taken the hash seed of a backup; the earlier counts are set aside", "file", f.name, "moved_to", name)
+		f.log.Info("the pool has taken the hash seed of a backup or of stored counts; its counts so far are set aside", "file", f.name, "moved_to", name)
 	} else if f.counters > 0 {
 		f.log.Warn("the pool has another hash seed, so the stored counts no longer apply; they are set aside", "file", f.name, "moved_to", name)
 		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("the pool has another hash seed; the counts of the earlier one are in %s", name)})

@@ -32,6 +32,7 @@ type testPool struct {
 	starts   uint64
 	revision uint8 // that the nodes see of each other
 	frames   []func()
+	choice   Choice
 	db       *testDatabase // nil: its disks are not in PostgreSQL
 }
 
@@ -65,6 +66,7 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.starts++
 	p.now = p.now.Add(limit.Millisecond)
 	store := openDisk(d, 100)
+	store.Choose(p.choice)
 	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: 1000, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
 	n := &testNode{Store: store, Engine: e, pool: p, name: name, side: side}
 	store.ExpectPeers()

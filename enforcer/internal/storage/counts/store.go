@@ -40,6 +40,7 @@ type Store struct {
 	keys            [16]byte    // value of the hash seed that both files are for
 	followed        gossip.Seed // the engine's seed when keys was set
 	running, closed bool        // after Attach, and after Close
+	earlier         earlierCounts
 
 	mu            sync.Mutex
 	table         *table
@@ -144,7 +145,7 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.running = true
 	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.
 	if s.database == nil && s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
-		e.KeepSeed()
+		s.protectSeed(now)
 	}
 	s.updateReport()
 }
@@ -193,6 +194,7 @@ func (s *Store) follow(now limit.Instant) {
 	for !s.follows() {
 		seed, clears := s.engine.Keys()
 		requested := seed.AdoptedAfter(s.followed)
+		s.noteNewSeed(seed)
 		s.counts.leave(s.keys, requested)
 		s.records.leave(s.keys, requested)
 		s.keys = seed.Value
@@ -314,6 +316,9 @@ func (s *Store) updateReport() {
 	if losses := slices.Concat(s.records.losses, s.counts.losses); r.Problem == "" && len(losses) > 0 {
 		r.Problem = losses[0].text
 		r.Lost = true
+	}
+	if s.earlier.undecided {
+		r.EarlierCounts = report.Undecided
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

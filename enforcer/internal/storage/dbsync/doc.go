@@ -26,7 +26,8 @@
 // # Spaces and seeds
 //
 // A row belongs to one or more spaces: that of its pool, or for a Global limit the one that all pools with the same hash
-// seed share. Keys are valid for one seed, so only such pools count together. seed.go says when a pool takes another seed.
+// seed share. Keys are valid for one seed, so only such pools count together. seed.go and earlier.go say when a pool
+// takes another seed.
 //
 // An enforcer that could not read all records at its start, or whose seed has changed, lacks records, see record.Node.Lacking.
 // That ends when the heartbeats show that all enforcers have compared theirs, under the seed that the pool keeps.

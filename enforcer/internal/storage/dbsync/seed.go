@@ -12,17 +12,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // A new hash seed resets all counts of a pool. So a running pool takes one only in these cases:
 //
 //   - It has no counts of long limits, or Options.ResetToJoin. It takes the shared seed.
-//   - All its enforcers have started while the database was down, so it has made up a seed. It returns to the stored one.
+//   - It has made up a seed, because it began without the database. It returns to the stored one, see earlier.go.
 //
 // The shared seed is that of the first pool. Another pool replaces it if only that pool has counts.
-
-// returnTimeout is how long the return to the stored seed waits for all enforcers to write what they have counted.
-const returnTimeout = 5 * limit.Second
 
 // space is a row of sluice.spaces.
 type space struct {
@@ -131,14 +129,19 @@ func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) 
 	now := s.Now()
 	apart := ""
 	_, complete := s.heartbeatsOf(r, m)
-	own := r.find(func(sp space) bool { return sp.id == s.own })
+	own := s.ownSpace(r)
 	hasCounts := r.hasCounts(now, &own)
 	written := s.poolWrittenUntil > s.began
-	switch stored := s.seedBeforeOutage(r, &own); {
-	case stored.pool != "" && (written || now.Sub(s.began) > returnTimeout):
-		return s.adopt(stored.seed.Value, hasCounts, "all enforcers started while the database was down; the pool returns to its stored counts, "+
+	stored := s.olderCounts(r)
+	state, wait := s.judgeEarlier(r)
+	s.noteEarlier(state)
+	switch {
+	case state == report.Restoring && (written || now.Sub(s.began) > wait):
+		return s.adopt(stored.seed.Value, hasCounts, "the pool has run without the database; it returns to its stored counts, "+
 			"and what clients have used in the meantime no longer counts")
-	case stored.pool != "" || r.sharedSeed == s.seed:
+	case state == report.Undecided && !hasCounts && complete && written: // it has nothing to lose
+		return s.adopt(stored.seed.Value, false, "")
+	case state == report.Restoring || r.sharedSeed == s.seed:
 	case !hasCounts && complete && written:
 		return s.adopt(r.sharedSeed, false, "")
 	case hasCounts && !r.seedInUse(now, r.sharedSeed):
@@ -156,32 +159,6 @@ func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) 
 	}
 	s.status.Apart = apart
 	return nil
-}
-
-// seedBeforeOutage returns the space with the counts of a pool that has started without its database, or the zero one.
-// A seed that the database had before this enforcer started is not made up.
-func (s *session) seedBeforeOutage(r *roster, own *space) space {
-	if !s.startedWithout || own.existed > s.Now().Sub(s.started).Duration() {
-		return space{}
-	}
-	return s.olderCounts(r)
-}
-
-// olderCounts returns a space in which the pool has counts under an older seed, or the zero one.
-func (s *session) olderCounts(r *roster) space {
-	seed := s.engine.Seed()
-	return r.find(func(sp space) bool {
-		return sp.pool == s.Pool && sp.id != s.own && sp.seed.Born < seed.Born && sp.hasCounts(s.Now())
-	})
-}
-
-// hasFinalSeed reports whether the pool is going to keep its seed. Another enforcer may know that a new one is made up.
-func (s *session) hasFinalSeed(r *roster) bool {
-	own := r.find(func(sp space) bool { return sp.id == s.own })
-	if s.seedBeforeOutage(r, &own).pool != "" {
-		return false
-	}
-	return s.olderCounts(r).pool == "" || own.existed > 2*returnTimeout.Duration()
 }
 
 // adopt gives the pool another seed, and ends the session.

@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
@@ -122,21 +125,52 @@ func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
 	awaitBill(t, server.URL(), "eu pool alice 2, eu pool alice 30")
 }
 
-func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
+func TestARemovedPoolReturnsToItsCounts(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	n := start(t, url, "eu")
+	n.spend(perPool, "alice", 30)
+	for _, meanwhile := range []limit.Amount{2, 0} {
+		n.stop()
+		n = running(t, url, "eu")
+		n.spend(perPool, "alice", meanwhile)
+		n.run().awaitUsed(perPool, "alice", 30)
+		n.awaitEarlier("")
+	}
+	awaitBill(t, url, "eu pool alice 2, eu pool alice 30")
+}
+
+func (n *node) awaitEarlier(want report.EarlierCounts) {
+	n.t.Helper()
+	n.awaitSync()
+	wait.For(n.t, "the report", func() error { return unless(n.report().EarlierCounts == want, "the pool reports %+v", n.report()) })
+}
+
+func TestAnEstablishedPoolKeepsItsCountsUntilTheUserChooses(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := start(t, url, "eu")
 	n.spend(perPool, "alice", 30)
 	n.stop()
-	n = running(t, url, "eu")
-	n.spend(perPool, "alice", 2)
-	n.run().awaitSync()
-	if !n.report().Lost {
-		t.Errorf("the pool reports %+v", n.report())
+	if _, err := connect(t, url).Exec(t.Context(), "UPDATE sluice.spaces SET born = born - $1", int64(limit.Day)); err != nil {
+		t.Fatal(err)
 	}
-	n.stop()
-	prepare(t, url, "eu").expectUsed(perPool, "alice", 2)
+	n = prepare(t, url, "eu")
+	n.newEngine(gossip.Seed{Value: [16]byte{1}, Born: n.now().Add(-engine.EstablishTime)})
+	n.spend(perPool, "alice", 2)
+	n.run().awaitEarlier(report.Undecided)
+	for _, step := range []struct {
+		keep  counts.Choice
+		used  limit.Amount
+		state report.EarlierCounts
+	}{{"", 2, report.Undecided}, {counts.KeepCurrent, 2, ""}, {counts.KeepEarlier, 30, ""}, {counts.KeepEarlier, 30, ""}, {"", 30, ""}} {
+		n.stop()
+		n = start(t, url, "eu", func(o *Options) { o.Keep = step.keep })
+		n.awaitEarlier(step.state)
+		n.expectUsed(perPool, "alice", step.used)
+	}
 }
 
 func TestTheSharedSeedStaysWithAPoolWithoutRecords(t *testing.T) {

@@ -1,6 +1,7 @@
 package dbsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -49,6 +51,7 @@ type Options struct {
 	Pool, Node  string
 	Retention   time.Duration
 	ResetToJoin bool
+	Keep        counts.Choice
 	MaxRecords  int // that Load reads
 
 	Now func() limit.Instant
@@ -79,6 +82,7 @@ type Syncer struct {
 	status     report.Database // without SyncAge and Unwritten
 	conflict   string          // another pool has the same name
 	loss       loss
+	earlier    report.EarlierCounts
 }
 
 // loss describes counts that no longer apply, because the pool has left their hash seed.
@@ -281,6 +285,7 @@ func (s *Syncer) Describe(r *report.Storage) {
 		status.Problem += "; " + WithoutCounts
 	}
 	r.Database = &status
+	r.EarlierCounts = cmp.Or(s.earlier, r.EarlierCounts)
 	switch {
 	case r.Problem != "":
 	case s.conflict != "":
