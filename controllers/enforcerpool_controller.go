@@ -49,6 +49,7 @@ type poolMemory struct {
 	applied     appliedObjects
 	expiry      time.Time // of the last certificate with an event CertificateExpires
 	copied      keyCopies
+	removals    removals
 }
 
 // poolScope is the data of one pass. Its phases fill in the facts for the status.
@@ -73,7 +74,8 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 		err = errors.Join(err, failed)
 		toWarning := r.warnOfExpiry(s)
 		if err == nil {
-			result.RequeueAfter = cmp.Or(again, soonest(toWarning, s.toNextCopy()))
+			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()))
+			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, s.toNextCopy()))
 		}
 	}()
 	s.facts.workloadError = r.reconcileWorkload(ctx, s)
@@ -100,6 +102,7 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 		return nil, ctrl.Result{RequeueAfter: cacheDelay}, nil
 	}
 	memory := r.memoryOf(pool.Name)
+	memory.removals.load(pool)
 	if wait := memory.publishInterval() - r.now().Sub(memory.publishedAt); wait > 0 {
 		return nil, ctrl.Result{RequeueAfter: wait}, nil
 	}

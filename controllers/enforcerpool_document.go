@@ -56,11 +56,16 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	err = r.publish(ctx, s.pool, s.memory, assembled.Document)
 	if err == nil && before != s.memory.document() {
 		r.reportStopped(ctx, s.pool, before, assembled)
+		r.reportRemoved(s, before, observed)
 	}
+	s.memory.removals.expire(r.now())
+	s.memory.removals.warn(results, s.memory.document())
 
 	s.memory.records = s.memory.records.update(s.memory.published)
 	s.memory.following = followers.describe(counts, s.memory.published, s.memory.following)
-	r.policyRequests.enqueue(r.cache.setResult(s.pool.Name, newPoolResult(results, s.memory, err))...)
+	result := newPoolResult(results, s.memory, err)
+	result.lacksStorage = s.facts.lacksStorage(s.pool)
+	r.policyRequests.enqueue(r.cache.setResult(s.pool.Name, result)...)
 	r.collector.poll(ctx, s.pool.Name, s.pool.Service())
 	return err
 }

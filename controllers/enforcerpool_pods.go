@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -92,6 +93,17 @@ func containerProblem(c *corev1.ContainerStatus) string {
 		text = w.Reason + ": " + text
 	}
 	return text
+}
+
+// pullFailure matches the result of podProblem for a pod that cannot get its image.
+var pullFailure = regexp.MustCompile(`^\S+: (ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull|RegistryUnavailable): `)
+
+// pullProblem returns the problem of the first such pod, or "".
+func (f *poolFacts) pullProblem() string {
+	if i := slices.IndexFunc(f.podProblems, pullFailure.MatchString); i >= 0 {
+		return f.podProblems[i]
+	}
+	return ""
 }
 
 // lastLines returns the last two lines of the output of a program. The last one is often only a

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
@@ -133,14 +134,16 @@ func (a *applier) releaseReplicas(ctx context.Context, cached client.Object) err
 	if err != nil {
 		return err
 	}
-	// Not the cached one, which may lack a change by an autoscaler.
-	now := a.stored(kind)
-	if err := a.live.Get(ctx, client.ObjectKeyFromObject(cached), now); err != nil || !ownsReplicas(now) {
-		return client.IgnoreNotFound(err)
-	}
-	err = a.applySpec(ctx, now, now.GetResourceVersion(), replicasManager, map[string]any{"replicas": int64(stateOf(now).desired)})
+	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error { // the status of a new workload changes often
+		// Not the cached one, which may lack a change by an autoscaler.
+		now := a.stored(kind)
+		if err := a.live.Get(ctx, client.ObjectKeyFromObject(cached), now); err != nil || !ownsReplicas(now) {
+			return client.IgnoreNotFound(err)
+		}
+		return a.applySpec(ctx, now, now.GetResourceVersion(), replicasManager, map[string]any{"replicas": int64(stateOf(now).desired)})
+	})
 	if err != nil {
-		return fmt.Errorf("release the replicas of %s %s: %w", kind.Kind, now.GetName(), err)
+		return fmt.Errorf("release the replicas of %s %s: %w", kind.Kind, cached.GetName(), err)
 	}
 	return nil
 }

@@ -40,6 +40,7 @@ type poolFacts struct {
 	gateways      *attach.PoolPlan // nil before the first plan; may be of an older generation
 
 	postgresPoolName string // "" without a database, or if it is unknown
+	removed          []v1alpha1.RemovedQuota
 }
 
 // writeStatus writes the status of a pool if it changed. It returns the time until the next pass,
@@ -50,6 +51,7 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 		return 0, nil // the first observation of the enforcers starts another pass
 	}
 	f.published = s.memory.published
+	f.removed = s.memory.removals.quotas
 	if left := settleTime - r.now().Sub(s.memory.publishedAt); left > 0 && f.publishError == nil {
 		f.settling = true
 		again = left
@@ -89,6 +91,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	status.ObservedGeneration = pool.Generation
 	status.GossipKeyRotation = f.rotation
 	status.PostgresPoolName = f.postgresPoolName
+	status.RemovedQuotas = f.removed
 	status.Document = nil
 	if p := f.published; p != nil {
 		status.Document = &v1alpha1.DocumentStatus{Digest: p.digest, Policies: int32(len(p.document.Policies)), Bytes: p.bytes}
@@ -113,10 +116,11 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	} else {
 		status.Image = ""
 	}
-	all = append(append(all, f.readyCondition(all, lagging)), f.optionalConditions(pool)...)
+	ready := f.readyCondition(all, lagging)
+	all = append(append(all, ready), f.optionalConditions(pool)...)
 	all = append(all, f.protectedCondition(pool))
 	for _, kind := range []string{
-		v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionStalled,
+		v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionWarning,
 		v1alpha1.ConditionCountsStored, v1alpha1.ConditionGlobalLimitsShared,
 	} {
 		if !slices.ContainsFunc(all, func(c metav1.Condition) bool { return c.Type == kind }) {
@@ -124,12 +128,13 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 		}
 	}
 	setConditions(&status.Conditions, pool.Generation, now, all...)
+	setHealth(&status.Conditions, pool.Generation, now, f.obstacle(pool, ready))
 	f.setGateways(pool, &status, now)
 	return status
 }
 
 // optionalConditions returns the conditions that a pool has only at times: Scaling with an
-// autoscaler, CountsStored with storage, GlobalLimitsShared with a database, and Stalled during a failed rollout.
+// autoscaler, CountsStored with storage, GlobalLimitsShared with a database, and Warning after a quota has disappeared.
 func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav1.Condition) {
 	if c := scalingCondition(f.autoscaler); c != nil {
 		all = append(all, *c)
@@ -140,10 +145,8 @@ func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav
 	if c := f.sharedCondition(pool); c != nil {
 		all = append(all, *c)
 	}
-	if c := f.progressingCondition(pool); c.Reason == v1alpha1.ReasonStuck {
-		c.Type = v1alpha1.ConditionStalled
-		c.Status = metav1.ConditionTrue
-		all = append(all, c)
+	if message := describeRemoved(f.removed); message != "" {
+		all = append(all, metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonQuotaRemoved, Message: message})
 	}
 	return all
 }

@@ -3,6 +3,7 @@ package controllers
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,12 +12,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
+// withoutStorage is the problem of an enforcer that has neither a volume nor a database.
+const withoutStorage = "does not store them"
+
 // notStored returns why the newest counts of an enforcer are only in its memory, or why it has lost
 // earlier ones. It returns "" if all are stored.
 func notStored(s *report.Storage) string {
 	switch {
 	case s == nil:
-		return "does not store them"
+		return withoutStorage
 	case s.Lost:
 		return "may have lost counts: " + shorten(s.Problem, maxRejection)
 	case s.Database != nil && s.Database.Problem != "":
@@ -76,4 +80,30 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	}
 	c.Message += migration
 	return c
+}
+
+// lacksStorage reports whether a pool has its counts only in memory. With spec.serviceName, only the enforcers know it.
+func (f *poolFacts) lacksStorage(pool *v1alpha1.EnforcerPool) bool {
+	if pool.BuiltByOperator() {
+		return pool.Spec.Storage == nil
+	}
+	return slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return e.notStored == withoutStorage })
+}
+
+// earlierCounts returns an obstacle if the storage has counts of an earlier pool that may yet replace the current ones.
+func (f *poolFacts) earlierCounts(pool *v1alpha1.EnforcerPool) (o obstacle) {
+	setting := "spec.storage.keepCounts"
+	if !pool.BuiltByOperator() {
+		setting = "--keep-counts"
+	}
+	for _, e := range f.enforcers {
+		switch e.earlierCounts {
+		case report.Restoring:
+			return obstacle{v1alpha1.ReasonRestoringCounts, "the pool is about to return to its stored counts", willEnd}
+		case report.Undecided:
+			o = obstacle{v1alpha1.ReasonEarlierCountsFound, fmt.Sprintf("%s has found stored counts of an earlier pool, which cannot be added to the current ones: "+
+				"set %s to Current to keep counting as now, or to Earlier to replace the current counts", e.name, setting), needsHelp}
+		}
+	}
+	return o
 }

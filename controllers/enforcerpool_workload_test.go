@@ -137,8 +137,8 @@ func TestWorkloadStatus(t *testing.T) {
 	pool.Status = s
 	pool.Spec.ServiceName = "theirs"
 	s = poolStatus(pool, poolFacts{}, day)
-	if s.Workload != nil || len(s.Conditions) != 3 {
-		t.Errorf("workload %v, conditions %v; want Published, Ready and Protected only", s.Workload, s.Conditions)
+	if s.Workload != nil || len(s.Conditions) != 4 {
+		t.Errorf("workload %v, conditions %v; want Published, Ready, Protected and Reconciling only", s.Workload, s.Conditions)
 	}
 }
 

@@ -66,6 +66,8 @@ type enforcer struct {
 	disconnected string // which part of the pool it is disconnected from; "" for none
 	database     databaseState
 	versions     policyVersions
+
+	earlierCounts report.EarlierCounts
 }
 
 // policyVersion identifies a version of a policy and its content.
@@ -234,6 +236,9 @@ func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.notStored = notStored(s.Storage)
 	e.protection = s.Protection
 	e.database = databaseStateOf(s)
+	if s.Storage != nil {
+		e.earlierCounts = s.Storage.EarlierCounts
+	}
 }
 
 // setPeers counts the enforcers that e is connected to. States has the running enforcers of the
@@ -298,7 +303,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 	same := func(a, b enforcer) bool {
 		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
-			a.protection == b.protection && a.database == b.database
+			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
 	arrived := next.traffic.namespacesBeyond(o.traffic)

@@ -37,6 +37,7 @@ type poolResult struct {
 	records      recordsByVersion
 	following    map[types.NamespacedName]following
 	publishError string // why the newest document is not published; "" if it is
+	lacksStorage bool
 }
 
 // policyResult is the result of checking one generation of a policy.
@@ -45,7 +46,8 @@ type policyResult struct {
 	generation int64
 	outcome    assemble.Outcome
 
-	omittedRoute string // a target that does not fit into the document, or ""
+	omittedRoute  string // a target that does not fit into the document, or ""
+	removedQuotas string // the warning about quotas that this policy may continue, or ""
 
 	table types.NamespacedName // of spec.table; zero without one
 }
@@ -83,7 +85,7 @@ func (c *poolCache) setResult(pool string, next *poolResult) (changed []types.Na
 
 	for name, policy := range next.policies {
 		if previous == nil || previous.policies[name] != policy || previous.versions[name] != next.versions[name] || previous.publishError != next.publishError ||
-			!reflect.DeepEqual(previous.following[name], next.following[name]) {
+			previous.lacksStorage != next.lacksStorage || !reflect.DeepEqual(previous.following[name], next.following[name]) {
 			changed = append(changed, name)
 		}
 	}

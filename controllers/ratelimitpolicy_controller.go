@@ -53,9 +53,9 @@ func (r *policyReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	}
 	before := policy.Status
 	policy.Status = policyStatus(&policy, facts, r.now())
-	var result ctrl.Result
+	result := ctrl.Result{RequeueAfter: toHealthCheck(policy.Status.Conditions, r.now())}
 	if isOutline(&policy) {
-		result.RequeueAfter = outlineInterval
+		result.RequeueAfter = soonest(result.RequeueAfter, outlineInterval)
 		if r.decoder.hasRoomFor(req.NamespacedName) && before.ObservedGeneration == policy.Generation {
 			policy.Status.ObservedGeneration = -1 // the event of this write has the limits
 		}
@@ -93,6 +93,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 		return facts, false, err
 	}
 	facts.poolExists = true
+	facts.poolReconciles = meta.IsStatusConditionTrue(pool.Status.Conditions, v1alpha1.ConditionReconciling)
 	facts.defaults = pool.Spec.Defaults
 
 	state := r.cache.get(facts.pool.Name)
@@ -105,6 +106,8 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	}
 	facts.outcome = result.outcome
 	facts.omittedRoute = result.omittedRoute
+	facts.removedQuotas = result.removedQuotas
+	facts.lacksStorage = state.result.lacksStorage
 	facts.publishError = state.result.publishError
 	facts.usage = state.observation.usage[policy.UID]
 	facts.following = state.result.following[name]

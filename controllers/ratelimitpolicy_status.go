@@ -32,6 +32,10 @@ type policyFacts struct {
 	approvalsOff bool                    // an old enforcer keeps small limits from asking their owner
 	table        tableState              // of spec.table
 	callProblems
+
+	removedQuotas  string // as in policyResult
+	lacksStorage   bool   // the pool has its counts only in memory
+	poolReconciles bool   // for example during a rollout
 }
 
 // policyObservation is the state of a policy at one enforcer.
@@ -63,7 +67,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	}
 	programmed := f.programmedCondition(policy.Generation, accepted)
 	if programmed.Status == metav1.ConditionTrue {
-		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits)
+		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits) + f.storageAdvice(policy.Spec.Limits)
 	}
 	programmed.Message += f.scopeAdvice()
 	ready := readyCondition(accepted, programmed)
@@ -82,6 +86,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, ready)
 	all = slices.Concat(all, table, f.setValuesMissing(&status.Conditions), warning)
 	setConditions(&status.Conditions, policy.Generation, now, all...)
+	setHealth(&status.Conditions, policy.Generation, now, f.obstacle(ready))
 	f.setUsage(policy, &status)
 	return status
 }

@@ -24,6 +24,7 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 			messages = append(messages, message)
 		}
 	}
+	add(v1alpha1.ReasonQuotaRemoved, f.removedQuotas)
 	for _, p := range f.following.problems {
 		add(p.Reason, p.Message)
 	}

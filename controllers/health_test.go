@@ -1,0 +1,133 @@
+package controllers
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+func kstatusOf(t *testing.T, o any) string {
+	t.Helper()
+	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := status.Compute(&unstructured.Unstructured{Object: object})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got.Status.String()
+}
+
+// What kstatus says at first, just before the end of stallGrace, at its end, and after an hour.
+const (
+	failsAtOnce = "Failed Failed Failed Failed"
+	failsLater  = "InProgress InProgress Failed Failed"
+	neverFails  = "InProgress InProgress InProgress InProgress"
+)
+
+// healthOverTime lists what kstatus says about the object that update returns.
+func healthOverTime(t *testing.T, update func(now time.Time) any) string {
+	t.Helper()
+	var all []string
+	for _, age := range []time.Duration{0, stallGrace - time.Second, stallGrace, time.Hour} {
+		all = append(all, kstatusOf(t, update(day.Add(age))))
+	}
+	return strings.Join(all, " ")
+}
+
+func TestTheHealthOfAPolicy(t *testing.T) {
+	fine := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4)}
+	tooOld := assemble.Outcome{Reason: v1alpha1.ReasonEnforcersTooOld}
+	noTarget := []attach.Ancestor{{Accepted: attach.Problem{Reason: v1alpha1.ReasonTargetNotFound}}}
+	for name, c := range map[string]struct {
+		facts policyFacts
+		want  string
+	}{
+		"a typo":                     {policyFacts{poolExists: true, outcome: assemble.Outcome{Reason: v1alpha1.ReasonInvalid}}, failsAtOnce},
+		"no pool":                    {policyFacts{}, failsLater},
+		"no route":                   {policyFacts{poolExists: true, outcome: accepted(4), enforcers: runs(4, 4), ancestors: noTarget}, failsLater},
+		"old enforcers":              {policyFacts{poolExists: true, outcome: tooOld}, failsLater},
+		"old enforcers in a rollout": {policyFacts{poolExists: true, outcome: tooOld, poolReconciles: true}, neverFails},
+		"a pool that starts":         {policyFacts{poolExists: true, outcome: accepted(4)}, neverFails},
+	} {
+		p := policyAt(4)
+		got := healthOverTime(t, func(now time.Time) any {
+			p.Status = policyStatus(p, c.facts, now)
+			return p
+		})
+		p.Status = policyStatus(p, fine, day.Add(time.Hour))
+		if solved := kstatusOf(t, p); got != c.want || solved != "Current" {
+			t.Errorf("%s: kstatus says %s, and after the remedy %s", name, got, solved)
+		}
+	}
+}
+
+func TestANewGenerationGetsANewGrace(t *testing.T) {
+	p := policyAt(4)
+	p.Status = policyStatus(p, policyFacts{}, day)
+	now := day.Add(time.Hour)
+	p.Status = policyStatus(p, policyFacts{}, now)
+	p.Generation++
+	p.Status = policyStatus(p, policyFacts{}, now)
+	if next := toHealthCheck(p.Status.Conditions, now); kstatusOf(t, p) != "InProgress" || next != stallGrace {
+		t.Errorf("the next check is in %v, with %v", next, p.Status.Conditions)
+	}
+}
+
+func TestTheHealthOfAPool(t *testing.T) {
+	waitsFor := func(reason string) []string {
+		pod := &corev1.Pod{Status: corev1.PodStatus{
+			Conditions:        []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}},
+			ContainerStatuses: []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}},
+		}}
+		pod.Name = "new"
+		return []string{podProblem(pod)}
+	}
+	for name, c := range map[string]struct {
+		facts   poolFacts
+		earlier report.EarlierCounts
+		want    string
+	}{
+		"a missing image":    {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ImagePullBackOff")}, "", failsLater},
+		"a slow pull":        {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ContainerCreating")}, "", neverFails},
+		"counts that return": {poolFacts{workload: deployment(3, 3, 3)}, report.Restoring, neverFails},
+		"a choice is due":    {poolFacts{workload: deployment(3, 3, 3)}, report.Undecided, failsAtOnce},
+	} {
+		pool, s := poolStatusOf(c.facts)
+		c.facts.enforcers = []enforcer{{earlierCounts: c.earlier}}
+		o := c.facts.obstacle(pool, *meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady))
+		pool.Status = s
+		got := healthOverTime(t, func(now time.Time) any {
+			setHealth(&pool.Status.Conditions, pool.Generation, now, o)
+			return pool
+		})
+		if got != c.want {
+			t.Errorf("%s: kstatus says %s, with %v", name, got, pool.Status.Conditions)
+		}
+	}
+}
+
+func TestALongQuotaWithoutStorageGetsAdvice(t *testing.T) {
+	for _, per := range []string{"", "1h", "24h", "Day", "Month"} {
+		for _, lacksStorage := range []bool{false, true} {
+			f := policyFacts{lacksStorage: lacksStorage}
+			advice := f.storageAdvice([]v1alpha1.Limit{{Rate: v1alpha1.Rate{Per: per}}})
+			if want := lacksStorage && !slices.Contains([]string{"", "1h"}, per); (advice != "") != want {
+				t.Errorf("per %q, without storage %v: the advice is %q", per, lacksStorage, advice)
+			}
+		}
+	}
+}

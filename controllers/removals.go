@@ -1,0 +1,173 @@
+package controllers
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+const (
+	// maxRemovedQuotas is the length of status.removedQuotas.
+	maxRemovedQuotas = 64
+
+	// revertTime is how long after the return of a quota the limit that stood in for it may disappear without a warning.
+	revertTime = 5 * time.Minute
+)
+
+// removals follows the quotas that have disappeared from a pool with usage, because that is how a rename resets them.
+type removals struct {
+	loaded   bool
+	quotas   []v1alpha1.RemovedQuota // the latest first; replaced, never changed
+	returned []v1alpha1.RemovedQuota // each excuses one removal, until revertTime is over
+}
+
+// load continues with the list of an earlier manager.
+func (r *removals) load(pool *v1alpha1.EnforcerPool) {
+	if !r.loaded {
+		r.loaded = true
+		r.quotas = pool.Status.RemovedQuotas
+	}
+}
+
+// reportRemoved notes the quotas that the published document has lost, and writes an event about them.
+func (r *poolReconciler) reportRemoved(s *poolScope, before *policy.Document, observed *observation) {
+	var usage map[types.UID]policyUsage
+	if observed != nil {
+		usage = observed.usage
+	}
+	if gone := s.memory.removals.compare(r.now(), before, s.memory.document(), usage); len(gone) > 0 {
+		r.events.Eventf(s.pool, nil, corev1.EventTypeWarning, v1alpha1.ReasonQuotaRemoved, "Publish", "%s", shorten(describeRemoved(gone), maxEventNote))
+	}
+}
+
+// compare updates the list for a new document, and returns its new entries. While usage is nil, each quota counts as used.
+func (r *removals) compare(now time.Time, before, after *policy.Document, usage map[types.UID]policyUsage) (gone []v1alpha1.RemovedQuota) {
+	r.expire(now)
+	counted := map[policy.Name]bool{}
+	for p, l := range limitsIn(after) {
+		counted[policy.CountsName(p, l)] = true
+	}
+	var missing []v1alpha1.RemovedQuota
+	for _, q := range r.quotas {
+		if counted[countsOf(&q)] {
+			q.Until = metav1.NewTime(now.Add(revertTime))
+			r.returned = append(r.returned, q)
+		} else {
+			missing = append(missing, q)
+		}
+	}
+	for p, l := range limitsIn(before) {
+		name := policy.CountsName(p, l)
+		if counted[name] || longestPeriod(l) <= time.Minute || r.excuses(p, name) {
+			continue
+		}
+		isUsed := func(u limitUsage) bool { return u.name == l.Name && u.activeKeys > 0 }
+		if usage == nil || slices.ContainsFunc(usage[types.UID(p.UID)], isUsed) {
+			gone = append(gone, v1alpha1.RemovedQuota{
+				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Domain: p.Domain,
+				Formerly: v1alpha1.FormerName{Policy: name.Policy, Limit: name.Limit},
+				Until:    metav1.NewTime(now.Add(min(longestPeriod(l), oneDay))).Rfc3339Copy(),
+			})
+		}
+	}
+	all := slices.Concat(gone, missing)
+	r.quotas = all[:min(len(all), maxRemovedQuotas)]
+	return gone
+}
+
+// excuses reports whether a limit of a policy has only stood in for a quota that has just returned.
+func (r *removals) excuses(p *policy.Policy, counts policy.Name) bool {
+	i := slices.IndexFunc(r.returned, func(q v1alpha1.RemovedQuota) bool { return mayContinue(p, &q) && countsOf(&q) != counts })
+	if i >= 0 {
+		r.returned = slices.Delete(r.returned, i, i+1)
+	}
+	return i >= 0
+}
+
+func (r *removals) expire(now time.Time) {
+	hasEnded := func(q v1alpha1.RemovedQuota) bool { return !now.Before(q.Until.Time) }
+	r.quotas = slices.DeleteFunc(slices.Clone(r.quotas), hasEnded)
+	r.returned = slices.DeleteFunc(r.returned, hasEnded)
+}
+
+// toNextEnd returns the time until a warning ends, or 0.
+func (r *removals) toNextEnd(now time.Time) (next time.Duration) {
+	for _, q := range r.quotas {
+		next = soonest(next, max(time.Second, q.Until.Sub(now)))
+	}
+	return next
+}
+
+// warn adds the warning to the results of the policies that may have a removed quota under a new name. d may be nil.
+func (r *removals) warn(results map[types.NamespacedName]policyResult, d *policy.Document) {
+	if d == nil || len(r.quotas) == 0 {
+		return
+	}
+	for i := range d.Policies {
+		p := &d.Policies[i]
+		var related []v1alpha1.RemovedQuota
+		for _, q := range r.quotas {
+			if mayContinue(p, &q) {
+				related = append(related, q)
+			}
+		}
+		name := types.NamespacedName{Namespace: p.Namespace, Name: p.Name}
+		if result, ok := results[name]; ok {
+			result.removedQuotas = describeRemoved(related)
+			results[name] = result
+		}
+	}
+}
+
+func countsOf(q *v1alpha1.RemovedQuota) policy.Name {
+	return policy.Name{Namespace: q.Namespace, Policy: q.Formerly.Policy, Limit: q.Formerly.Limit}
+}
+
+// mayContinue reports whether a policy has a name in common with a quota of its namespace.
+func mayContinue(p *policy.Policy, q *v1alpha1.RemovedQuota) bool {
+	sameName := func(l policy.Limit) bool { return l.Name == q.Limit }
+	return p.Namespace == q.Namespace && (p.Name == q.Policy || p.Domain == q.Domain || slices.ContainsFunc(p.Limits, sameName))
+}
+
+// describeRemoved returns the warning about some quotas, or "" for none.
+func describeRemoved(quotas []v1alpha1.RemovedQuota) string {
+	var texts []string
+	for _, q := range quotas {
+		texts = append(texts, fmt.Sprintf("what clients have used of limit %s in policy %s/%s no longer counts: if you have renamed it, give it formerly: {policy: %s, limit: %s}",
+			q.Limit, q.Namespace, q.Policy, q.Formerly.Policy, q.Formerly.Limit))
+	}
+	return enumerate(texts)
+}
+
+// longestPeriod returns the longest period of a limit and its overrides.
+func longestPeriod(l *policy.Limit) time.Duration {
+	longest := periodOf(l.Rate.Per)
+	for i := range l.Overrides {
+		if rate := l.Overrides[i].Rate; rate != nil {
+			longest = max(longest, periodOf(rate.Per))
+		}
+	}
+	return longest
+}
+
+// limitsIn returns the limits of a document, which may be nil.
+func limitsIn(d *policy.Document) iter.Seq2[*policy.Policy, *policy.Limit] {
+	return func(yield func(*policy.Policy, *policy.Limit) bool) {
+		for i := 0; d != nil && i < len(d.Policies); i++ {
+			p := &d.Policies[i]
+			for j := range p.Limits {
+				if !yield(p, &p.Limits[j]) {
+					return
+				}
+			}
+		}
+	}
+}

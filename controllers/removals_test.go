@@ -1,0 +1,65 @@
+package controllers
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// quotasIn returns a document with one policy for each POLICY/LIMIT in a text. With "<NAME", the limit has a former name.
+func quotasIn(text string) *policy.Document {
+	d := &policy.Document{}
+	for _, field := range strings.Fields(text) {
+		field, former, _ := strings.Cut(field, "<")
+		name, limit, _ := strings.Cut(field, "/")
+		l := policy.Limit{Name: limit, Rate: policy.Rate{Per: "Month"}, Formerly: &policy.FormerName{Limit: former}}
+		if limit == "short" {
+			l.Rate.Per = "1m"
+		}
+		d.Policies = append(d.Policies, policy.Policy{Namespace: "shop", Name: name, Domain: name, Limits: []policy.Limit{l}})
+	}
+	return d
+}
+
+func TestARemovedQuotaCausesAWarning(t *testing.T) {
+	usage := map[types.UID]policyUsage{"": {{name: "old", activeKeys: 1}, {name: "new", activeKeys: 1}, {name: "short", activeKeys: 1}, {name: "unused"}}}
+	const advice = "{policy: api, limit: old}"
+	for history, warned := range map[string]string{
+		"api/old other/x, api/new other/x":                    "api",
+		"api/old, api/old web/old, web/old":                   "web",
+		"api/new<old, api/new":                                "api",
+		"api/new<old, api/third<new":                          "api",
+		"api/old, api/new<old":                                "",
+		"api/old, api/new, api/new<old":                       "",
+		"api/old, api/new, api/old":                           "",
+		"api/old, web/old, api/old web/old, api/old":          "",
+		"api/old, api/new, api/old, api/new":                  "api",
+		"api/old, , api/old, api/new":                         "api",
+		"api/short other/unused, api/shorter other/unchanged": "",
+	} {
+		var r removals
+		var d *policy.Document
+		for text := range strings.SplitSeq(history, ",") {
+			before := d
+			d = quotasIn(text)
+			r.compare(day, before, d, usage)
+		}
+		results := map[types.NamespacedName]policyResult{}
+		for _, p := range d.Policies {
+			results[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] = policyResult{}
+		}
+		r.warn(results, d)
+		for name, result := range results {
+			if got := result.removedQuotas; name.Name == warned && !strings.HasSuffix(got, advice) || name.Name != warned && got != "" {
+				t.Errorf("%s: policy %s has the warning %q", history, name, got)
+			}
+		}
+		r.expire(day.Add(oneDay))
+		if len(r.quotas) > 0 {
+			t.Errorf("%s: after a day, the pool still lists %v", history, r.quotas)
+		}
+	}
+}
