@@ -22,7 +22,7 @@ type Explain struct {
 	Question
 
 	// Files is a file or folder of policies to use without a cluster. With "", a cluster
-	// answers.
+	// answers. "-" is Options.In.
 	Files string
 
 	// Tables has the rows for the policies in Files, each as [NAMESPACE/]NAME[:KEY_COLUMN]=FILE.
@@ -34,6 +34,9 @@ type Explain struct {
 	// FrontEnd names the front end that sends the request, such as forward-auth, or is "". A limit that needs more than it
 	// gives gets a warning.
 	FrontEnd string
+
+	// Recursive also reads the subfolders of Files.
+	Recursive bool
 }
 
 func (e Explain) run(ctx context.Context, o *Options) error {
@@ -47,10 +50,18 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 	if front == nil {
 		noteListClaims(o, e.Request.JWT)
 	}
-	explanation, warnings, err := e.answer(ctx, o, front)
+	read, err := e.readFiles(ctx, o)
+	if err != nil {
+		return err
+	}
+	explanation, warnings, err := e.answer(ctx, o, read, front)
 	switch {
 	case e.Strict && errors.Is(err, errSeveralDomains):
-		o.note("Checked all policies. To see the limits of one, select it.")
+		checked := "all policies"
+		if len(read.subfolders) > 0 {
+			checked = "only the policies directly in " + e.Files
+		}
+		o.note("Checked " + checked + ". To see the limits of one, select it.")
 		err = nil
 	case err != nil:
 	case o.Output == outputJSON:
@@ -64,10 +75,23 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 	return err
 }
 
+// readFiles returns the policies in Files, or none if a cluster answers.
+func (e Explain) readFiles(ctx context.Context, o *Options) (*policyFiles, error) {
+	if e.Files == "" {
+		return &policyFiles{}, nil
+	}
+	read, err := readPolicies(ctx, o, []string{e.Files}, e.Recursive)
+	if err != nil {
+		return nil, fmt.Errorf("-f %s:\n%w", e.Files, err)
+	}
+	read.noteSkipped(o)
+	return read, nil
+}
+
 // answer returns the explanation, and the warnings for Strict. The front end may be nil.
-func (e Explain) answer(ctx context.Context, o *Options, front *capability.FrontEnd) (explanation *inspect.Explanation, warnings []string, err error) {
+func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, front *capability.FrontEnd) (explanation *inspect.Explanation, warnings []string, err error) {
 	if e.Files != "" {
-		request, snapshot, err := e.inFiles(ctx, o, e.Files, front)
+		request, snapshot, err := e.inFiles(o, e.Files, read, front)
 		if snapshot != nil {
 			missing, err := loadTables(ctx, o, snapshot, e.Tables)
 			if err != nil {

@@ -16,7 +16,7 @@ const DefaultPoolNamespace = "sluice-system"
 // Options say which enforcers to ask, and how to write the answers.
 type Options struct {
 	// Namespace is the namespace of the policies. The default is that of the kubeconfig's
-	// context, or all namespaces with Enforcers.
+	// context, or all namespaces with Enforcers. Policies in files get it if they have none.
 	Namespace string
 
 	// Kubeconfig, Context, As and AsGroups select the API server and the user, as in kubectl.
@@ -47,7 +47,7 @@ type Options struct {
 	Err         io.Writer
 	ErrTerminal bool
 
-	// In is the standard input, for logs. It may be nil. InTerminal reports whether it is a terminal.
+	// In is the standard input, for logs and policies. It may be nil. InTerminal reports whether it is a terminal.
 	In         io.Reader
 	InTerminal bool
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -77,12 +76,12 @@ func (q *Question) attachment(o *Options) (*attachment, error) {
 var errSeveralDomains = errors.New("select one with --domain, or write a policy or a route")
 
 // inFiles returns the question's request with its domain, and the policies in files. The front end may be nil.
-func (q *Question) inFiles(ctx context.Context, o *Options, path string, front *capability.FrontEnd) (*inspect.Request, *policy.Snapshot, error) {
+func (q *Question) inFiles(o *Options, path string, read *policyFiles, front *capability.FrontEnd) (*inspect.Request, *policy.Snapshot, error) {
 	a, err := q.attachment(o)
 	if err != nil {
 		return nil, nil, err
 	}
-	snapshot, err := files.Load(ctx, path)
+	snapshot, err := read.compile()
 	if err != nil {
 		return nil, nil, fmt.Errorf("-f %s:\n%w", path, err)
 	}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/replay"
 	"github.com/sluice-dev/sluice/plugin/internal/page"
@@ -31,7 +30,7 @@ const (
 
 // Replay prints what policies would deny of the requests in access logs. It needs no cluster.
 type Replay struct {
-	Files []string // or folders, with the policies
+	Files []string // or folders, with the policies; "-" is Options.In
 	Logs  Logs
 
 	// Tables has the rows that the policies read, as in Explain.
@@ -50,10 +49,13 @@ type Replay struct {
 
 	// MaxDenied is the highest percentage of all requests that limits may deny, also in mode Shadow. Nil allows any.
 	MaxDenied *float64
+
+	// Recursive also reads the subfolders of Files.
+	Recursive bool
 }
 
 func (c Replay) run(ctx context.Context, o *Options) error {
-	snapshot, err := loadPolicies(ctx, c.Files)
+	snapshot, err := c.loadPolicies(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -103,17 +105,14 @@ func (c Replay) loadTables(ctx context.Context, o *Options, snapshot *policy.Sna
 	return err
 }
 
-// loadPolicies compiles the policies of some files and folders together.
-func loadPolicies(ctx context.Context, paths []string) (*policy.Snapshot, error) {
-	var all []policy.Policy
-	for _, path := range paths {
-		snapshot, err := files.Load(ctx, path)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, snapshot.Document.Policies...)
+// loadPolicies compiles the policies of all Files together.
+func (c Replay) loadPolicies(ctx context.Context, o *Options) (*policy.Snapshot, error) {
+	read, err := readPolicies(ctx, o, c.Files, c.Recursive)
+	if err != nil {
+		return nil, err
 	}
-	return policy.Compile(policy.New("", all))
+	read.noteSkipped(o)
+	return read.compile()
 }
 
 // standardOutput is the path that stands for Options.Out.

@@ -19,6 +19,12 @@ type Test struct {
 	Run     *regexp.Regexp // selects tests by their names; nil selects all
 	Verbose bool           // also list the tests that pass
 	Strict  bool           // a test with a warning fails
+
+	// Files are files or folders with policies, to use instead of those that the tests name. "-" is Options.In.
+	Files []string
+
+	// Recursive also reads the subfolders of each folder with policies.
+	Recursive bool
 }
 
 // The values of testResult.Result. An error is a mistake in a file, or a test without a result.
@@ -44,9 +50,16 @@ func (c Test) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return errors.New(printableLines(err.Error()))
 	}
+	var given *policyFiles
+	if len(c.Files) > 0 {
+		if given, err = readPolicies(ctx, o, c.Files, c.Recursive); err != nil {
+			return errors.New(printableLines(err.Error()))
+		}
+		given.noteSkipped(o)
+	}
 	var results []testResult
 	for _, path := range paths {
-		ofFile := c.runFile(ctx, o, path)
+		ofFile := c.runFile(ctx, o, path, given)
 		for i := range ofFile {
 			if o.Output != outputJSON && (c.Verbose || ofFile[i].Result != testPassed || ofFile[i].Warnings != nil) {
 				fmt.Fprint(o.Out, ofFile[i].text())
@@ -72,9 +85,9 @@ func (c Test) run(ctx context.Context, o *Options) error {
 	return err
 }
 
-// runFile returns the results of the selected tests in a file.
-func (c Test) runFile(ctx context.Context, o *Options, path string) (results []testResult) {
-	s, err := loadSuite(ctx, o, path)
+// runFile returns the results of the selected tests in a file. Given is nil without Files.
+func (c Test) runFile(ctx context.Context, o *Options, path string, given *policyFiles) (results []testResult) {
+	s, err := c.loadSuite(ctx, o, path, given)
 	if err != nil {
 		return []testResult{{Result: testError, File: path, Error: err.Error()}}
 	}

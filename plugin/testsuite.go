@@ -25,8 +25,8 @@ type suite struct {
 	withoutTable []*policy.Policy
 }
 
-// loadSuite reads a test file, and makes its tests ready to run.
-func loadSuite(ctx context.Context, o *Options, path string) (*suite, error) {
+// loadSuite reads a test file, and makes its tests ready to run. If policies is nil, it reads those that the file names.
+func (c Test) loadSuite(ctx context.Context, o *Options, path string, policies *policyFiles) (*suite, error) {
 	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -35,17 +35,12 @@ func loadSuite(ctx context.Context, o *Options, path string) (*suite, error) {
 	if s.File, err = testfile.Parse(path, text); err != nil {
 		return nil, err
 	}
-	var paths []string
-	for _, p := range s.Policies {
-		paths = append(paths, pathOf(p))
-		if pathOf(p) == filepath.Dir(path) {
-			return nil, p.Errorf("this folder also has the test, which is no policy: list the files, or move the test to a subfolder")
+	if policies == nil {
+		if policies, err = s.readPolicies(ctx, o, path, c.Recursive); err != nil {
+			return nil, err
 		}
 	}
-	if s.snapshot, err = loadPolicies(ctx, paths); err != nil {
-		if unreadable, ok := errors.AsType[*fs.PathError](errors.Unwrap(err)); ok { // the place already says "policies"
-			err = unreadable
-		}
+	if s.snapshot, err = policies.compile(); err != nil {
 		return nil, s.Policies[0].Errorf("%w", err)
 	}
 	if err := s.loadTables(ctx, o); err != nil {
@@ -59,6 +54,28 @@ func loadSuite(ctx context.Context, o *Options, path string) (*suite, error) {
 		}
 	}
 	return s, nil
+}
+
+// readPolicies reads the policies that the test file at path names.
+func (s *suite) readPolicies(ctx context.Context, o *Options, path string, recursive bool) (*policyFiles, error) {
+	var paths []string
+	for _, p := range s.Policies {
+		paths = append(paths, pathOf(p))
+		if pathOf(p) == filepath.Dir(path) {
+			return nil, p.Errorf("this folder also has the test, which is no policy: list the files, or move the test to a subfolder")
+		}
+	}
+	read, err := readPolicies(ctx, o, paths, recursive)
+	if err != nil {
+		if unreadable, ok := errors.AsType[*fs.PathError](errors.Unwrap(err)); ok { // the place already says "policies"
+			err = unreadable
+		}
+		return nil, s.Policies[0].Errorf("%w", err)
+	}
+	hasThisTest := func(folder string) bool { return folder == filepath.Dir(path) }
+	read.subfolders = slices.DeleteFunc(read.subfolders, hasThisTest)
+	read.noteSkipped(o)
+	return read, nil
 }
 
 // pathOf returns a path that a test file gives relative to itself.

@@ -127,6 +127,12 @@ func (c *command) common(set *pflag.FlagSet, o *plugin.Options) {
 	set.StringSliceVar(&o.AsGroups, "as-group", nil, "`groups` to impersonate")
 }
 
+// The help of -R and -n, for commands that read policies from files.
+const (
+	recursiveUsage     = "also read the policies in subfolders"
+	fileNamespaceUsage = "`namespace` for policies that have none (default: default)"
+)
+
 // atMost returns an error if there are more than n arguments.
 func atMost(args []string, n int, names string) error {
 	if len(args) <= n {

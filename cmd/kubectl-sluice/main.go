@@ -56,7 +56,9 @@ func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer)
 
 // endsAtOnce reports whether a command has nothing to clean up. A signal then ends it even while it waits for input.
 func endsAtOnce(c plugin.Command) bool {
-	switch c.(type) {
+	switch c := c.(type) {
+	case plugin.Explain:
+		return c.Files != ""
 	case plugin.Why, plugin.Import, plugin.Replay, plugin.Suggest, plugin.Test, plugin.LoadTable: // the database rolls back
 		return true
 	}

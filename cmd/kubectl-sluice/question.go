@@ -36,20 +36,22 @@ Examples:
   kubectl sluice explain httproute/cart/checkout -n shop --gateway edge/public --cookie session=4f2a
   kubectl sluice explain gateway/public -n edge --source 203.0.113.9
   kubectl sluice explain httproute/cart -f policies/
-  kubectl sluice explain -f policies/ --strict
+  kubectl sluice explain -R -f policies/ --strict
+  kustomize build overlays/prod | kubectl sluice explain -f - --strict
   kubectl sluice explain -f api.yaml --table customers=customers.csv --claim sub=alice
   kubectl sluice explain --domain envoy --descriptor generic_key=checkout,user=alice
   kubectl sluice explain -f config/samples/overrides.yaml -H 'X-Api-Key: acme'
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		q := readQuestion(set)
-		files := set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
+		files := set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force; - is standard input")
+		recursive := set.BoolP("recursive", "R", false, recursiveUsage)
 		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
 		tables := set.StringArray("table", nil, tableUsage)
 		frontEnd := set.String("front-end", "", "warn about the limits that the front end with this `name` cannot enforce: "+strings.Join(plugin.FrontEnds(), ", "))
 		return func(args []string) (plugin.Command, error) {
 			question, err := q(args)
-			return plugin.Explain{Question: question, Files: *files, Tables: *tables, Strict: *strict, FrontEnd: *frontEnd}, err
+			return plugin.Explain{Question: question, Files: *files, Recursive: *recursive, Tables: *tables, Strict: *strict, FrontEnd: *frontEnd}, err
 		}
 	},
 }

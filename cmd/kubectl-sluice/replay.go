@@ -13,7 +13,7 @@ import (
 )
 
 var replayCommand = command{
-	name: "replay", offline: true,
+	name: "replay", offline: true, namespace: fileNamespaceUsage,
 	usage: `Runs the requests of access logs through the engine of an enforcer. It prints what each limit
 would deny, and for which clients. It needs no cluster. A LOG may be compressed with gzip;
 - is standard input.
@@ -32,7 +32,8 @@ Examples:
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var c plugin.Replay
-		set.StringArrayVarP(&c.Files, "filename", "f", nil, "`path` of a file or folder with policies; repeat it for several")
+		set.StringArrayVarP(&c.Files, "filename", "f", nil, "`path` of a file or folder with policies, or - for standard input; repeat it for several")
+		set.BoolVarP(&c.Recursive, "recursive", "R", false, recursiveUsage)
 		set.StringArrayVar(&c.Tables, "table", nil, tableUsage)
 		logFlags(set, &c.Logs)
 		set.StringVar(&c.HTML, "html", "", "`path` of a page to write, with plots over time; - is standard output")
@@ -66,8 +67,8 @@ func checkReplay(c *plugin.Replay) error {
 	switch {
 	case len(c.Files) == 0:
 		return errors.New("name the policies to replay: add -f FILE")
-	case slices.Contains(c.Files, "-"):
-		return errors.New("-f -: standard input is for logs, so write the policies to a file")
+	case slices.Contains(c.Files, "-") && (len(c.Logs.Paths) == 0 || slices.Contains(c.Logs.Paths, "-")):
+		return errors.New("-f -: the policies and the log cannot both come from standard input: name a file for one of them")
 	case c.Domain != "" && c.Gateway != "":
 		return errors.New("--domain and --gateway both select policies: remove one")
 	case c.Gateway != "" && strings.Count(c.Gateway, "/") != 1:

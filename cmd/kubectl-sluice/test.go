@@ -11,7 +11,7 @@ import (
 )
 
 var testCommand = command{
-	name: "test", offline: true,
+	name: "test", offline: true, namespace: fileNamespaceUsage,
 	usage: `Runs the requests in test files through the engine of one enforcer, in virtual time, and compares
 the answers with the expected ones. It needs no cluster. A PATH is a test file, or a folder to
 search for *_test.yaml. The exit code is 1 if a test fails, or if there is none.
@@ -33,9 +33,12 @@ Usage:
 Examples:
   kubectl sluice test --strict policies/
   kubectl sluice test policies/tests/login_test.yaml -v --run sixth
+  kustomize build overlays/prod | kubectl sluice test --strict -f - tests/
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var c plugin.Test
+		set.StringArrayVarP(&c.Files, "filename", "f", nil, "`path` of a file or folder with policies to use instead of those that the tests name, or - for standard input; repeat it for several")
+		set.BoolVarP(&c.Recursive, "recursive", "R", false, recursiveUsage)
 		set.BoolVarP(&c.Verbose, "verbose", "v", false, "also list the tests that pass")
 		set.BoolVar(&c.Strict, "strict", false, "fail a test with a warning: a step that reaches no limit or has an empty key, and does not expect that")
 		pattern := set.StringP("run", "r", "", "run only the tests whose names match this `regexp`")

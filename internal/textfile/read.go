@@ -49,9 +49,14 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	text, err := io.ReadAll(io.LimitReader(f, maxSize+1))
+	return ReadAll(path, f)
+}
+
+// ReadAll is ReadFile for a stream. Errors call the stream by its name.
+func ReadAll(name string, r io.Reader) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, maxSize+1))
 	if len(text) > maxSize {
-		return nil, fmt.Errorf("%s has more than %d bytes: split the file", path, maxSize)
+		return nil, fmt.Errorf("%s has more than %d bytes: split the file", name, maxSize)
 	}
 	return UTF8(text), err
 }

@@ -106,12 +106,12 @@ func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
 }
 
 func (f *Files) load(ctx context.Context) (*policy.Document, error) {
-	files, others, err := f.list()
+	files, others, err := list(f.path)
 	f.leftOut = others
 	if err != nil {
 		return nil, err
 	}
-	f.parser.leftOut = nil
+	f.parser = parser{schema: f.parser.schema}
 	defer func() { f.leftOut = append(f.leftOut, f.parser.leftOut...) }()
 	var policies []located
 	var errs []error
@@ -158,6 +158,25 @@ func (f *Files) Versions() follow.Versions { return *f.blank.Load() }
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {
 	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document}
+	a := assembleLocated(in, policies)
+	if a.invalid != nil {
+		return nil, errors.Join(a.invalid, a.overBudget)
+	}
+	f.document = a.document
+	f.overBudget = a.overBudget
+	f.warnings = a.warnings
+	return a.document, nil
+}
+
+// assembly is a document with the accepted policies, and the errors of the others.
+type assembly struct {
+	document            *policy.Document
+	invalid, overBudget error
+	warnings            []string
+}
+
+// assembleLocated adds policies to an input, and builds its document. Each error and warning names its file.
+func assembleLocated(in assemble.Input, policies []located) assembly {
 	for i := range policies {
 		in.Policies = append(in.Policies, policies[i].RateLimitPolicy)
 	}
@@ -179,16 +198,10 @@ func (f *Files) assemble(policies []located) (*policy.Document, error) {
 			errs = append(errs, err)
 		}
 	}
-	if len(overBudget) > 0 && !f.Standalone {
+	if len(overBudget) > 0 && !in.Standalone {
 		overBudget = append(overBudget, errClusterBudgets)
 	}
-	if len(errs) > 0 {
-		return nil, errors.Join(append(errs, overBudget...)...)
-	}
-	f.document = result.Document
-	f.overBudget = errors.Join(overBudget...)
-	f.warnings = warnings
-	return result.Document, nil
+	return assembly{document: result.Document, invalid: errors.Join(errs...), overBudget: errors.Join(overBudget...), warnings: warnings}
 }
 
 // OverBudget returns an error for each policy whose current version is not in the document of the last Load, because it is

@@ -24,17 +24,19 @@ type leftOut struct{ at, reason string }
 
 func (l leftOut) String() string { return l.at + ": " + l.reason }
 
+const subfolderReason = "subfolders are not read: move the policies to the folder itself"
+
 // list returns the files to read, ordered by name, and the skipped ones. Like `kubectl apply
 // -f` it ignores subfolders.
-func (f *Files) list() ([]file, []leftOut, error) {
-	info, err := os.Stat(f.path)
+func list(root string) ([]file, []leftOut, error) {
+	info, err := os.Stat(root)
 	if err != nil {
 		return nil, nil, fmt.Errorf("policies: %w", err)
 	}
 	if !info.IsDir() {
-		return []file{{path: f.path, regular: info.Mode().IsRegular()}}, nil, nil
+		return []file{{path: root, regular: info.Mode().IsRegular()}}, nil, nil
 	}
-	entries, err := os.ReadDir(f.path)
+	entries, err := os.ReadDir(root)
 	if err != nil {
 		return nil, nil, fmt.Errorf("policies: %w", err)
 	}
@@ -44,7 +46,7 @@ func (f *Files) list() ([]file, []leftOut, error) {
 		if strings.HasPrefix(e.Name(), ".") { // files of editors and of mounted ConfigMaps
 			continue
 		}
-		path := filepath.Join(f.path, e.Name())
+		path := filepath.Join(root, e.Name())
 		info, err := os.Stat(path) // follows links: a mounted ConfigMap consists of them
 		if errors.Is(err, fs.ErrNotExist) {
 			others = append(others, leftOut{path, "the link points to no file"})
@@ -67,7 +69,7 @@ func otherThanPolicies(info fs.FileInfo, name string) string {
 	extension := strings.ToLower(filepath.Ext(name))
 	switch {
 	case info.IsDir():
-		return "subfolders are not read: move the policies to the folder itself"
+		return subfolderReason
 	case !info.Mode().IsRegular():
 		return "this is not a regular file"
 	case !slices.Contains([]string{".yaml", ".yml", ".json"}, extension):
@@ -80,7 +82,7 @@ func otherThanPolicies(info fs.FileInfo, name string) string {
 
 // signature returns the files with hashes of their contents. Sizes and dates would miss some changes.
 func (f *Files) signature() string {
-	files, _, err := f.list()
+	files, _, err := list(f.path)
 	text := fmt.Appendln(nil, err)
 	for _, one := range files {
 		if one.regular { // a pipe can be read only once

@@ -3,6 +3,7 @@ package source
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +27,18 @@ type located struct {
 
 // parser reads RateLimitPolicies from YAML and JSON.
 type parser struct {
-	schema  *schema.Schema
+	schema    *schema.Schema
+	namespace string // for policies without one; "" means default
+
+	objects int       // how many it has seen, of any kind except lists
 	leftOut []leftOut // objects of other kinds
+	pools   []rawPool // the EnforcerPools among them
+}
+
+// rawPool is an EnforcerPool that is not decoded yet, and its origin.
+type rawPool struct {
+	object map[string]any
+	at     string
 }
 
 // parse returns the policies in one file, with defaults filled in. Its error lists everything
@@ -86,8 +97,12 @@ func (p *parser) object(ctx context.Context, at string, object map[string]any) (
 	case kind == "List" || kind == p.schema.Kind+"List":
 		return p.list(ctx, at, object)
 	case group == v1alpha1.GroupVersion.Group && kind != "EnforcerPool", p.resembles(group, kind):
+		p.objects++
 		return p.policy(ctx, at, object)
+	case group == v1alpha1.GroupVersion.Group:
+		p.pools = append(p.pools, rawPool{object, at})
 	}
+	p.objects++
 	p.leftOut = append(p.leftOut, leftOut{at, "its kind is " + kind + " of " + apiVersion})
 	return nil, nil
 }
@@ -131,7 +146,7 @@ func (p *parser) list(ctx context.Context, at string, object map[string]any) ([]
 func (p *parser) policy(ctx context.Context, at string, object map[string]any) ([]located, error) {
 	if meta, ok := object["metadata"].(map[string]any); ok {
 		if namespace, ok := meta["namespace"]; !ok || namespace == "" {
-			meta["namespace"] = "default"
+			meta["namespace"] = cmp.Or(p.namespace, "default")
 		}
 		at = fmt.Sprintf("%s (%v/%v)", at, meta["namespace"], meta["name"])
 	}
