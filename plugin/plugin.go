@@ -53,7 +53,7 @@ type Options struct {
 }
 
 // Command is a command of the plugin: Explain, Try, Why, Top, Shares, Keys, Requests, Members,
-// Stored, Console, Backup, Restore, LoadTable, Replay, Suggest, Test, Import or Compare.
+// Stored, Console, Backup, Restore, LoadTable, Replay, Suggest, Test, Diff, Import or Compare.
 type Command interface {
 	run(ctx context.Context, o *Options) error
 }

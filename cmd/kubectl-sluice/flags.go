@@ -35,6 +35,7 @@ Commands:
   suggest    print a policy whose limits fit the clients in an access log
   replay     show what policies would deny of the requests in an access log
   test       check that policies give the expected answers to requests
+  diff       list the changes in files that reset counts or remove a limit
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
   blockers   list the objects that block a rollback
@@ -61,8 +62,8 @@ type command struct {
 func commands() []command {
 	return []command{
 		explainCommand, tryCommand, whyCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, testCommand, importCommand, compareCommand,
-		blockersCommand,
+		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, testCommand, diffCommand, importCommand,
+		compareCommand, blockersCommand,
 	}
 }
 

@@ -59,16 +59,16 @@ func endsAtOnce(c plugin.Command) bool {
 	switch c := c.(type) {
 	case plugin.Explain:
 		return c.Files != ""
-	case plugin.Why, plugin.Import, plugin.Replay, plugin.Suggest, plugin.Test, plugin.LoadTable: // the database rolls back
+	case plugin.Why, plugin.Import, plugin.Replay, plugin.Suggest, plugin.Test, plugin.Diff, plugin.LoadTable: // the database rolls back
 		return true
 	}
 	return false
 }
 
-// exitCode lets a script tell the verdicts of --max-denied and of why from other errors.
+// exitCode lets a script tell the verdicts of --max-denied, diff and why from other errors.
 func exitCode(err error) int {
 	switch {
-	case errors.Is(err, plugin.ErrTooManyDenied):
+	case errors.Is(err, plugin.ErrTooManyDenied), errors.Is(err, plugin.ErrHarmfulChanges):
 		return 3
 	case errors.Is(err, plugin.ErrInconclusive), errors.Is(err, plugin.ErrIncomplete):
 		return 4

@@ -1,0 +1,81 @@
+package changes_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/plugin/internal/changes"
+)
+
+// The tests of enforcer/files/internal/policytest compare the verdicts with a real engine.
+
+const manifests = `
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: api, namespace: shop}
+spec:
+  poolRef: {name: main}
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: cart, sectionName: pay}]
+  table: {name: customers, key: source.address}
+  limits:
+  - {name: quota, key: ["row['org']"], rate: {requests: 10, per: 1h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: EnforcerPool
+metadata: {name: main, namespace: sluice-system}
+spec:
+  gateways: [{namespace: edge, name: public}]
+  storage: {postgres: {secretRef: {name: db}, poolName: europe}}
+`
+
+func read(t *testing.T, text string) *files.Manifests {
+	t.Helper()
+	m, err := files.Read(t.Context(), files.Input{Paths: []string{"-"}, Stdin: strings.NewReader(text), UsePools: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(m.Invalid, m.Empty); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func edited(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(manifests) }
+
+func TestEachChangeSaysWhatToWrite(t *testing.T) {
+	withoutPool, _, _ := strings.Cut(manifests, "---")
+	for name, c := range map[string]struct{ old, next, want string }{
+		"rename a limit":     {manifests, edited("quota", "hourly"), "formerly: {limit: quota}"},
+		"rename and raise":   {manifests, edited("quota", "hourly", "10", "20"), "formerly: {limit: quota}"},
+		"rename a policy":    {manifests, edited("name: api", "name: web"), "formerly: {policy: api}"},
+		"rename both":        {manifests, edited("name: api", "name: web", "quota", "hourly"), "hourly: formerly: {policy: api, limit: quota}"},
+		"a number as a name": {edited("name: api", "name: '2029'"), manifests, `formerly: {policy: "2029"}`},
+		"another limit":      {manifests, edited("quota", "short", "1h", "1s"), "Restore it"},
+		"another namespace":  {manifests, edited("shop", "store"), "metadata.namespace: shop"},
+		"another pool":       {manifests, edited("{name: main}", "{name: other}"), "spec.poolRef.name: main"},
+		"another key":        {manifests, edited("org", "team"), `key: ["row['org']"]`},
+		"another table":      {manifests, edited("customers", "users"), "spec.table: {name: customers"},
+		"another rule":       {manifests, edited("pay", "list"), "no longer targets httproute/cart/pay"},
+		"the whole route":    {manifests, edited(", sectionName: pay", ""), ""},
+		"remove the pool":    {manifests, withoutPool, "REMOVED EnforcerPool main"},
+		"add the pool":       {withoutPool, manifests, ""},
+		"move the pool":      {manifests, edited("sluice-system", "limits"), "metadata.namespace: sluice-system"},
+		"another Gateway":    {manifests, edited("public", "private"), "Gateway edge/public"},
+		"remove storage":     {manifests, edited("storage:", "#"), "Keep spec.storage."},
+		"add storage":        {edited("storage:", "#"), manifests, ""},
+		"switch to volumes":  {manifests, edited("storage:", "storage: {} #"), ""},
+		"another poolName":   {manifests, edited("europe", "eu"), "poolName: europe"},
+		"set resetToJoin":    {manifests, edited("europe", "europe, resetToJoin: true"), "RESET EnforcerPool main"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found, err := changes.Between(read(t, c.old), read(t, c.next))
+			wantCount := min(1, len(c.want))
+			if err != nil || len(found) != wantCount || !strings.Contains(fmt.Sprint(found), c.want) {
+				t.Errorf("got %v, %v; want %d with %q", found, err, wantCount, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,125 @@
+package changes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// ofLimit compares two versions of a limit. Next is nil if the limit is gone.
+func ofLimit(old, next *limit) []Change {
+	r := report{object: old.String()}
+	if next == nil {
+		origin := old.origin()
+		r.add(removed, "the new files do not have this limit",
+			fmt.Sprintf("Restore it. If you renamed it, add to the new limit: formerly: {policy: %s, limit: %s}", scalar(origin.Policy), scalar(origin.Limit)))
+		return r.changes
+	}
+	r.checkIdentity(old, next)
+	r.checkKey(old, next)
+	r.checkCounting(old, next)
+	r.checkRequests(old.policy, next.policy)
+	r.checkEnforcement(old, next)
+	return r.changes
+}
+
+// origin returns the names from which the limit's ID is computed.
+func (l *limit) origin() policy.Name {
+	return policy.Name{Namespace: l.policy.Namespace, Policy: l.policy.Name, Limit: l.Name}
+}
+
+// checkIdentity reports another pool or another ID.
+func (r *report) checkIdentity(old, next *limit) {
+	if old.pool != next.pool {
+		r.add(reset, "it moves to the pool "+next.pool, "Each pool has its own counts. Keep spec.poolRef.name: "+old.pool)
+	}
+	switch {
+	case old.compiled.ID == next.compiled.ID:
+	case old.policy.Namespace != next.policy.Namespace:
+		r.add(reset, "it seems to move to "+next.String(), "Counts cannot leave their namespace. Keep metadata.namespace: "+old.policy.Namespace)
+	case old.origin() != next.origin() && old.String() == next.String():
+		r.add(reset, "formerly changes", renameAdvice(old, next))
+	case old.origin() != next.origin():
+		r.add(reset, "it seems to be renamed to "+next.String(), renameAdvice(old, next))
+	case old.Algorithm != next.Algorithm:
+		r.add(reset, "algorithm changes to "+next.Algorithm, "FairShare counts differently from other algorithms. Keep algorithm: "+old.Algorithm)
+	default:
+		r.add(reset, "its FairShare rate gains or loses its queue", "To keep the counts, leave wait and mode as they were.")
+	}
+}
+
+// renameAdvice says which value of formerly gives next the ID of old.
+func renameAdvice(old, next *limit) string {
+	var fields []string
+	origin := old.origin()
+	if origin.Policy != next.policy.Name {
+		fields = append(fields, "policy: "+scalar(origin.Policy))
+	}
+	if origin.Limit != next.Name {
+		fields = append(fields, "limit: "+scalar(origin.Limit))
+	}
+	if len(fields) == 0 {
+		return "To keep the counts, remove formerly from the limit " + next.Name + "."
+	}
+	return fmt.Sprintf("To keep the counts, write in the limit %s: formerly: {%s}", next.Name, strings.Join(fields, ", "))
+}
+
+// scalar quotes a name that YAML would read as a number or a boolean.
+func scalar(name string) string {
+	text, _ := yaml.Marshal(name) // a string never fails
+	return strings.TrimSpace(string(text))
+}
+
+// checkCounting reports a change to a kind of counter that the engine cannot carry usage over to.
+func (r *report) checkCounting(old, next *limit) {
+	wasExact := old.Sharing == policy.Exact.String()
+	isExact := next.Sharing == policy.Exact.String()
+	switch {
+	case (old.InFlight == nil) != (next.InFlight == nil):
+		r.add(reset, "it changes between rate and inFlight", "Keep this limit, and add the new one under another name.")
+	case old.Algorithm == policy.FairShare, next.Algorithm == policy.FairShare: // see checkIdentity
+	case wasExact == isExact, next.hasRecords: // records take over the usage of any counter
+	case isExact, !old.hasRecords:
+		r.add(reset, "sharing changes to "+next.sharing(), "To keep the counts, write in the limit: sharing: "+old.sharing())
+	}
+}
+
+func (l *limit) sharing() string { return cmp.Or(l.Sharing, policy.Gossip.String()) }
+
+// checkRequests reports requests that no longer reach a policy.
+func (r *report) checkRequests(old, next *policy.Policy) {
+	usesDomain := len(old.Targets) == 0 || old.Domain != old.Namespace+"."+old.Name
+	if usesDomain && old.Domain != next.Domain {
+		r.add(removed, "its domain changes to "+next.Domain+", so callers that send the old one are not limited",
+			"Update the callers, or write in the policy: spec.domain: "+old.Domain)
+	}
+	for _, t := range old.Targets {
+		wholeRoute := policy.Target{Kind: t.Kind, Name: t.Name}
+		if !slices.Contains(next.Targets, t) && !slices.Contains(next.Targets, wholeRoute) {
+			r.add(removed, "it no longer targets "+t.String(), "If that target still gets requests, keep it in spec.targetRefs.")
+		}
+	}
+}
+
+// checkEnforcement reports clients that a limit stops denying.
+func (r *report) checkEnforcement(old, next *limit) {
+	if old.compiled.Shadow() {
+		return
+	}
+	if next.compiled.Shadow() {
+		r.add(removed, "mode changes to Shadow, which denies nothing", "To keep denying, write in the limit: mode: Enforce")
+	}
+	for i, o := range next.Overrides {
+		isSame := func(earlier policy.Override) bool {
+			return earlier.Unlimited && slices.Equal(earlier.Key, o.Key) && slices.EqualFunc(earlier.When, o.When, sameExpression)
+		}
+		if o.Unlimited && !slices.ContainsFunc(old.Overrides, isSame) {
+			r.add(removed, fmt.Sprintf("overrides[%d] makes its clients unlimited", i), "To keep a limit for them, give the override a higher number instead of unlimited.")
+		}
+	}
+}
