@@ -29,9 +29,7 @@ func ofLimit(old, next *limit) []Change {
 }
 
 // origin returns the names from which the limit's ID is computed.
-func (l *limit) origin() policy.Name {
-	return policy.Name{Namespace: l.policy.Namespace, Policy: l.policy.Name, Limit: l.Name}
-}
+func (l *limit) origin() policy.Name { return policy.CountsName(l.policy, l.Limit) }
 
 // checkIdentity reports another pool or another ID.
 func (r *report) checkIdentity(old, next *limit) {

@@ -84,6 +84,12 @@ func TestDiffListsTheEditsThatFreeAUsedUpClient(t *testing.T) {
 	}{
 		"rename the limit":     {nil, edits{"quota", "hourly"}, true},
 		"rename the policy":    {nil, edits{"name: api", "name: web"}, true},
+		"a former limit":       {nil, edits{"quota", "hourly, formerly: {limit: quota}"}, false},
+		"a former policy":      {nil, edits{"name: api", "name: web", "quota", "quota, formerly: {policy: api}"}, false},
+		"its default domain":   {edits{"domain: web", ""}, edits{"domain: web", "", "name: api", "name: web", "quota", "quota, formerly: {policy: api}"}, true},
+		"rename again":         {edits{"quota", "second, formerly: {limit: quota}"}, edits{"quota", "third, formerly: {limit: quota}"}, false},
+		"not the first name":   {edits{"quota", "second, formerly: {limit: quota}"}, edits{"quota", "third, formerly: {limit: second}"}, true},
+		"drop formerly":        {edits{"quota", "quota, formerly: {limit: first}"}, nil, true},
 		"another namespace":    {nil, edits{"shop", "store"}, true},
 		"another domain":       {nil, edits{"web", "www"}, true},
 		"write out the domain": {edits{"domain: web", ""}, edits{"web", "shop.api"}, false},
