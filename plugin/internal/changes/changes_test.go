@@ -71,6 +71,7 @@ func TestEachChangeSaysWhatToWrite(t *testing.T) {
 		"add storage":        {edited("storage:", "#"), manifests, ""},
 		"switch to volumes":  {manifests, edited("storage:", "storage: {} #"), ""},
 		"another poolName":   {manifests, edited("europe", "eu"), "poolName: europe"},
+		"earlier counts":     {manifests, edited("storage: {", "storage: {keepCounts: Earlier, "), "keepCounts: Current"},
 		"set resetToJoin":    {manifests, edited("europe", "europe, resetToJoin: true"), "RESET EnforcerPool main"},
 	} {
 		t.Run(name, func(t *testing.T) {

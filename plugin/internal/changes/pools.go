@@ -44,10 +44,13 @@ func (r *report) checkStorage(old, next *v1alpha1.Storage) {
 		}
 		return
 	}
+	old = cmp.Or(old, &v1alpha1.Storage{})
+	if next.KeepCounts == v1alpha1.KeepCountsEarlier && old.KeepCounts != next.KeepCounts {
+		r.add(reset, "keepCounts lets the counts of an earlier pool replace its own", "To keep its own counts, write spec.storage.keepCounts: Current")
+	}
 	if next.Postgres == nil {
 		return
 	}
-	old = cmp.Or(old, &v1alpha1.Storage{})
 	before := cmp.Or(old.Postgres, &v1alpha1.PostgresStorage{})
 	if before.PoolName != "" && before.PoolName != next.Postgres.PoolName { // only the cluster knows the default name
 		r.add(unstored, "its name in the database changes, and the stored counts stay under the old name", "Keep spec.storage.postgres.poolName: "+before.PoolName)
