@@ -23,8 +23,8 @@ Runs the tests of a suite. Start it at the top of the repository. With -v, it pr
 
 func main() {
 	var s selection
-	flag.BoolVar(&s.race, "race", false, "use the race detector; of the quick tests, run only those whose package or file starts goroutines")
-	flag.BoolVar(&s.rest, "rest", false, "with -race, run the quick tests of the other packages that do I/O instead")
+	flag.BoolVar(&s.race, "race", false, "use the race detector; of the quick tests, run only those of the product whose package or file starts goroutines")
+	flag.BoolVar(&s.rest, "rest", false, "with -race, run the quick tests of tools and of the other packages that do I/O instead")
 	flag.StringVar(&s.folder, "packages", "", "only test the packages in this `folder` and below it")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(), usage)

@@ -18,7 +18,7 @@ import (
 type selection struct {
 	suite  suite.Name
 	race   bool
-	rest   bool   // with race: the quick tests of the packages that do I/O, but start no goroutines themselves
+	rest   bool   // with race: the quick tests of tools, and of the packages that do I/O but start no goroutines themselves
 	folder string // "" for all
 }
 
@@ -39,6 +39,8 @@ func (s selection) includes(p pkg, t test) bool {
 		return false
 	case s.race && p.module != ".": // the other modules have only tools and tests
 		return false
+	case s.race && s.suite == suite.Quick && p.isTool() && !p.needsCgo:
+		return t.suite == suite.Quick && s.rest && (p.doesIO || p.hasGoroutines || slices.ContainsFunc(p.tests, func(t test) bool { return t.hasGoroutines }))
 	case s.race && s.suite == suite.Quick && s.rest:
 		return t.suite == suite.Quick && p.doesIO && !p.hasGoroutines && !p.needsCgo
 	case s.race && s.suite == suite.Quick:
@@ -49,6 +51,13 @@ func (s selection) includes(p pkg, t test) bool {
 		return true
 	}
 	return t.suite == s.suite
+}
+
+// isTool reports whether a package only helps to develop Sluice. A race in it reaches no user, so the gate does not look for one.
+func (p *pkg) isTool() bool {
+	return slices.ContainsFunc([]string{"hack/", "enforcer/internal/sim/", "internal/testkit/"}, func(folder string) bool {
+		return strings.HasPrefix(p.dir+"/", folder)
+	})
 }
 
 // explainEmpty says why the selection has no test, and what to do instead.
