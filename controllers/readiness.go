@@ -3,13 +3,43 @@ package controllers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
+
+// LeaseCheck returns a check that succeeds if this manager leads, or is allowed to take the Lease. A manager
+// without that permission would never do any work, so it must not replace another one in a rollout.
+func LeaseCheck(live client.Reader, writer client.Writer, key client.ObjectKey, elected <-chan struct{}) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-elected:
+			return nil
+		default:
+		}
+		lease := &coordinationv1.Lease{}
+		lease.Namespace = key.Namespace
+		lease.Name = key.Name
+		err := live.Get(ctx, key, lease)
+		switch {
+		case apierrors.IsNotFound(err):
+			err = writer.Create(ctx, lease, client.DryRunAll)
+		case err == nil:
+			err = writer.Update(ctx, lease, client.DryRunAll)
+		}
+		// The API server checks permissions before it notices that the leader has written the Lease meanwhile.
+		if err == nil || apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+			return nil
+		}
+		return fmt.Errorf("cannot take the Lease %s: check --namespace and the Role sluice-manager: %w", key, err)
+	}
+}
 
 // DefaultPoolCheck returns a check that succeeds once the default pool limits requests, so that
 // `helm install --wait` returns then. Later it always succeeds: a manager works without enforcers too.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -96,6 +97,13 @@ func run(ctx context.Context, flags *flags) error {
 	)
 	if err != nil {
 		return fmt.Errorf("set up the controllers: %w", err)
+	}
+	if flags.leaderElect {
+		lease := types.NamespacedName{Namespace: flags.namespace, Name: options.LeaderElectionID}
+		check := controllers.LeaseCheck(mgr.GetAPIReader(), mgr.GetClient(), lease, mgr.Elected())
+		if err := mgr.AddReadyzCheck("lease", func(r *http.Request) error { return check(r.Context()) }); err != nil {
+			return err
+		}
 	}
 	log.Info("Starting", "version", version.String(), "revision", version.Revision(), "namespace", flags.namespace)
 	return mgr.Start(ctx)
