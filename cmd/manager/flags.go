@@ -34,6 +34,8 @@ type flags struct {
 	version       bool
 }
 
+const defaultNamespace = "sluice-system"
+
 // profilingAddress is on loopback, because the ports of the manager check no caller.
 const profilingAddress = "127.0.0.1:6060"
 
@@ -62,7 +64,7 @@ func parse(args []string, out io.Writer) (*flags, error) {
 	set := pflag.NewFlagSet("manager", pflag.ContinueOnError)
 	set.SortFlags = false
 	set.Usage = func() { fmt.Fprint(out, usage+set.FlagUsagesWrapped(110)) }
-	set.StringVar(&f.namespace, "namespace", "sluice-system", "`namespace` of the operator, with the EnforcerPools, their ConfigMaps and their Services")
+	set.StringVar(&f.namespace, "namespace", defaultNamespace, "`namespace` of the operator, with the EnforcerPools, their ConfigMaps and their Services")
 	set.StringVar(&f.enforcerImage, "enforcer-image", "ghcr.io/sluice-dev/enforcer:latest", "container `image` of the enforcers, for pools without spec.image")
 	set.StringVar(&f.pullPolicy, "enforcer-pull-policy", "", "pull `policy` of --enforcer-image, for pools without spec.imagePullPolicy: Always, IfNotPresent or Never (default: Always for the tag latest, otherwise IfNotPresent)")
 	set.BoolVar(&f.defaultPool, "default-pool", false, "create the EnforcerPool \"default\" whenever it does not exist")
@@ -82,6 +84,11 @@ func parse(args []string, out io.Writer) (*flags, error) {
 	}
 	if set.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q: the manager takes flags only", strings.Join(set.Args(), " "))
+	}
+	// A patch that was written for release 0.5 may replace all variables of config/manager. The kubelet
+	// then leaves the reference as it is.
+	if f.namespace == "$(MANAGER_NAMESPACE)" {
+		f.namespace = defaultNamespace
 	}
 	if f.namespace == "" {
 		return nil, errors.New("--namespace is empty: write the namespace of the EnforcerPools")

@@ -22,6 +22,10 @@ func TestParse(t *testing.T) {
 		"defaults": {
 			want: flags{namespace: "sluice-system", enforcerImage: "ghcr.io/sluice-dev/enforcer:latest", metricsListen: ":9090", healthListen: ":8081"},
 		},
+		"a patch has removed the variable with the namespace": {
+			args: []string{"--namespace=$(MANAGER_NAMESPACE)"},
+			want: flags{namespace: "sluice-system", enforcerImage: "ghcr.io/sluice-dev/enforcer:latest", metricsListen: ":9090", healthListen: ":8081"},
+		},
 		"every flag": {
 			args: []string{
 				"--namespace", "limits", "--enforcer-image", "mine:1", "--default-pool", "--enforcers", "a:1,b:2", "--enforcers", "c:3", "--kubeconfig", "/k", "--leader-elect",

@@ -12,3 +12,4 @@ images:
 - {name: ghcr.io/sluice-dev/enforcer, newTag: latest}
 configurations:
 - images.yaml
+- subjects.yaml

@@ -17,9 +17,10 @@ spec:
         image: ghcr.io/sluice-dev/manager
         # Without it, the default Always of the tag latest would stay after a change of the tag.
         imagePullPolicy: IfNotPresent
-        args: [--namespace=sluice-system, --leader-elect, --default-pool, --enforcer-image=$(ENFORCER_IMAGE)]
+        args: [--namespace=$(MANAGER_NAMESPACE), --leader-elect, --default-pool, --enforcer-image=$(ENFORCER_IMAGE)]
         env:
         - {name: ENFORCER_IMAGE, value: ghcr.io/sluice-dev/enforcer}
+        - {name: MANAGER_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         ports:
         - {name: metrics, containerPort: 9090}
         - {name: health, containerPort: 8081}

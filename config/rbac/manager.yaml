@@ -143,3 +143,5 @@ metadata: {name: sluice-reviewer}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: sluice-reviewer}
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:serviceaccounts:sluice-system"}
+# With another `namespace`, kustomize changes this subject, but cannot change the name of the group.
+- {kind: ServiceAccount, name: default-enforcers, namespace: sluice-system}

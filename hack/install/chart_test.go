@@ -59,6 +59,10 @@ func TestTheChartMatchesConfigDefault(t *testing.T) {
 		}
 	}
 	delete(got, "Job sluice-system/sluice-wait-for-pools")
+	// Helm knows the namespace, so the chart needs no variable for it.
+	program := at(want["Deployment sluice-system/sluice-manager"], "spec.template.spec.containers.0").(object)
+	program["args"].([]any)[0] = "--namespace=sluice-system"
+	program["env"] = slices.Delete(program["env"].([]any), 1, 2)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the chart differs from config/default (-config +chart):\n%s", diff)
 	}
@@ -257,7 +261,13 @@ func renderWithDefaults(t *testing.T, defaults, namespace, values string) (map[s
 // kustomize returns the objects that kubectl kustomize creates from a folder, by kind and name.
 func kustomize(t *testing.T, folder string) map[string]object {
 	t.Helper()
-	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), filepath.Join(root, folder))
+	return build(t, filepath.Join(root, folder))
+}
+
+// build is kustomize for a folder that may be outside the repository.
+func build(t *testing.T, path string) map[string]object {
+	t.Helper()
+	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), path)
 	if err != nil {
 		t.Fatal(err)
 	}
