@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/Masterminds/semver/v3"
 	"github.com/google/go-cmp/cmp"
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
@@ -65,6 +66,21 @@ func TestTheChartMatchesConfigDefault(t *testing.T) {
 	program["env"] = slices.Delete(program["env"].([]any), 1, 2)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the chart differs from config/default (-config +chart):\n%s", diff)
+	}
+}
+
+// Flux reads a chart from Git again only if its version has changed.
+func TestTheChartHasTheVersionOfTheNextRelease(t *testing.T) {
+	text, err := os.ReadFile(root + "/docs/releasing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(text), "| release | commit |\n|---|---|\n| ")
+	last, _, _ := strings.Cut(table, " ")
+	var metadata struct{ Version string }
+	parse(t, chart+"/Chart.yaml", &metadata)
+	if !semver.MustParse(metadata.Version).GreaterThan(semver.MustParse(last)) {
+		t.Errorf("Chart.yaml has the version %s, but %s is already released: write that of the next release", metadata.Version, last)
 	}
 }
 
