@@ -1,28 +1,24 @@
 # A patch of the ConfigMap argocd-cm. It makes Argo CD read the health of policies and pools
-# from their conditions. Ready=False is Degraded if it needs your help, otherwise Progressing.
+# from their conditions, as Flux does.
 data:
   resource.customizations.health.sluice.dev_RateLimitPolicy: &health |
-    local acting = {
-      Invalid = true, DomainConflict = true, PoolNotFound = true, NotAllowedByPool = true,
-      PublishFailed = true, BuildFailed = true, InvalidCertificateRef = true, InvalidSecretRef = true, Stuck = true,
-      WrongNamespace = true, GatewayNotInPool = true, Unsupported = true, Forbidden = true,
-      HookConflict = true, PatchDisabled = true, PatchRejected = true, FilterMissing = true,
-      FilterOrder = true, AmbiguousRoute = true, TargetNotFound = true, BudgetExceeded = true,
-      TableNotAllowed = true, TableMissing = true,
-    }
-    local health = {status = "Progressing", message = "the manager has not seen this generation"}
     if obj.status == nil or obj.status.observedGeneration ~= obj.metadata.generation then
-      return health
+      return {status = "Progressing", message = "the manager has not seen this generation"}
     end
+    local status = {}
+    local message = {}
     for _, condition in ipairs(obj.status.conditions or {}) do
-      if condition.type == "Ready" then
-        health.message = condition.message
-        if condition.status == "True" then
-          health.status = "Healthy"
-        elseif acting[condition.reason] then
-          health.status = "Degraded"
-        end
-      end
+      status[condition.type] = condition.status
+      message[condition.type] = condition.message
     end
-    return health
+    if status.Stalled == "True" then
+      return {status = "Degraded", message = message.Stalled}
+    elseif status.Reconciling == "True" then
+      return {status = "Progressing", message = message.Reconciling}
+    elseif status.Ready == "True" then
+      return {status = "Healthy", message = message.Ready}
+    elseif status.Accepted == "False" then -- up to release 0.5, policies have no condition Stalled
+      return {status = "Degraded", message = message.Ready}
+    end
+    return {status = "Progressing", message = message.Ready}
   resource.customizations.health.sluice.dev_EnforcerPool: *health

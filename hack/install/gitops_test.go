@@ -1,11 +1,13 @@
 package install
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -26,14 +28,11 @@ func TestReferencesInTheGitOpsSamples(t *testing.T) {
 		if namespace, ok := at(o, "spec.targetNamespace").(string); ok && flux["Namespace /"+namespace] == nil {
 			t.Errorf("%s: nothing creates the namespace %s", name, namespace)
 		}
-		if first, ok := at(o, "spec.dependsOn.0.name").(string); ok && flux["Kustomization flux-system/"+first] == nil {
-			t.Errorf("%s: there is no Kustomization %s", name, first)
-		}
 	}
 	for _, o := range argo {
 		paths[at(o, "spec.source.path").(string)] = true
 	}
-	if len(flux) != 4 || len(argo) != 2 || len(paths) != 4 {
+	if len(flux) != 5 || len(argo) != 2 || len(paths) != 4 {
 		t.Errorf("%d objects for Flux, %d for Argo CD, paths %v", len(flux), len(argo), paths)
 	}
 	for path := range paths {
@@ -52,64 +51,91 @@ func gitops(t *testing.T, file string) map[string]object {
 	return objects(t, string(text))
 }
 
-func TestArgoHealth(t *testing.T) {
-	var patch struct{ Data map[string]string }
-	parse(t, root+"/config/gitops/argocd-health.yaml", &patch)
-	ready := func(observed float64, status, reason string) object {
-		return object{"observedGeneration": observed, "conditions": []any{
-			object{"type": "Accepted", "status": status, "reason": reason, "message": "not this one"},
-			object{"type": "Ready", "status": status, "reason": reason, "message": "because"},
-		}}
-	}
-	for _, kind := range []string{"RateLimitPolicy", "EnforcerPool"} {
-		script := patch.Data["resource.customizations.health.sluice.dev_"+kind]
-		for name, tc := range map[string]struct {
-			status any
-			want   string
-		}{
-			"no status":                      {nil, "Progressing: the manager has not seen this generation"},
-			"without a generation":           {object{"observedGeneration": -1.0}, "Progressing: the manager has not seen this generation"},
-			"an older generation":            {ready(3, "True", "Ready"), "Progressing: the manager has not seen this generation"},
-			"ready":                          {ready(4, "True", "Ready"), "Healthy: because"},
-			"an enforcer lags":               {ready(4, "False", "Pending"), "Progressing: because"},
-			"a route lacks its filter":       {ready(4, "False", "FilterMissing"), "Degraded: because"},
-			"an invalid policy":              {ready(4, "False", "Invalid"), "Degraded: because"},
-			"a policy that the pool rejects": {ready(4, "False", "NotAllowedByPool"), "Degraded: because"},
-			"a target that does not exist":   {ready(4, "False", "TargetNotFound"), "Degraded: because"},
-			"a table that is not loaded":     {ready(4, "False", "TableMissing"), "Degraded: because"},
-			"a rollout that failed":          {ready(4, "False", "Stuck"), "Degraded: because"},
-			"a pool that cannot be built":    {ready(4, "False", "BuildFailed"), "Degraded: because"},
-			"a rollout":                      {ready(4, "False", "RollingOut"), "Progressing: because"},
-		} {
-			o := object{"metadata": object{"generation": 4.0}}
-			if tc.status != nil {
-				o["status"] = tc.status
-			}
-			if got := runLua(t, script, o); got != tc.want {
-				t.Errorf("%s, %s: %q, want %q", kind, name, got, tc.want)
-			}
+func TestFluxReachesARevertWithinAMinute(t *testing.T) {
+	for name, o := range gitops(t, "flux.yaml") {
+		if o["kind"] != "Kustomization" {
+			continue
+		}
+		if delay := duration(t, o, "spec.timeout") + duration(t, o, "spec.retryInterval"); delay >= time.Minute {
+			t.Errorf("%s: a bad commit can delay the next sync by %s", name, delay)
+		}
+		if at(o, "spec.dependsOn") != nil {
+			t.Errorf("%s: a mistake in another Kustomization would block it", name)
 		}
 	}
 }
 
-// TestReasonsInTheArgoHealthScript checks that the API still has every reason in the script.
-func TestReasonsInTheArgoHealthScript(t *testing.T) {
+func TestArgoPrunesLastAndFollowsARevert(t *testing.T) {
+	for name, o := range gitops(t, "argocd.yaml") {
+		if !slices.Contains(at(o, "spec.syncPolicy.syncOptions").([]any), "PruneLast=true") {
+			t.Errorf("%s prunes an object before its replacement works", name)
+		}
+		if at(o, "spec.syncPolicy.retry.refresh") != true || duration(t, o, "spec.syncPolicy.retry.backoff.maxDuration") > 15*time.Second {
+			t.Errorf("%s: retries of a bad commit hold up its revert", name)
+		}
+	}
+}
+
+func duration(t *testing.T, o object, path string) time.Duration {
+	t.Helper()
+	text, _ := at(o, path).(string)
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("%s of %s: %v", path, at(o, "metadata.name"), err)
+	}
+	return d
+}
+
+func TestTheChartAcceptsTheValuesOfTheHelmRelease(t *testing.T) {
+	release := gitops(t, "flux-helm.yaml")["HelmRelease flux-system/sluice"]
+	values, err := json.Marshal(at(release, "spec.values"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := at(render(t, "edge", string(values))[manager], container+"args.4"); got != `--default-pool-spec={"protection":"Baseline"}` {
+		t.Errorf("the manager gets %v, want a pool with Baseline", got)
+	}
+	if at(release, "spec.chart.spec.reconcileStrategy") != "Revision" {
+		t.Error("Flux would keep the old chart between two releases")
+	}
+}
+
+func TestArgoHealth(t *testing.T) {
 	var patch struct{ Data map[string]string }
 	parse(t, root+"/config/gitops/argocd-health.yaml", &patch)
-	var text []byte
-	for _, file := range []string{"conditions.go", "gateways.go"} {
-		part, err := os.ReadFile(root + "/api/v1alpha1/" + file)
-		if err != nil {
-			t.Fatal(err)
+	const unseen = "Progressing: the manager has not seen this generation"
+	for name, tc := range map[string]struct {
+		observed   float64 // 0: no status
+		conditions string
+		want       string // the message of a condition is its type
+	}{
+		"no status":                  {0, "", unseen},
+		"a new object":               {-1, "", unseen},
+		"an older generation":        {3, "Ready=True", unseen},
+		"a mistake that was fixed":   {3, "Stalled=True Ready=False", unseen},
+		"ready":                      {4, "Accepted=True Ready=True", "Healthy: Ready"},
+		"a rollout":                  {4, "Ready=False Reconciling=True", "Progressing: Reconciling"},
+		"a pool that may still come": {4, "Accepted=False Reconciling=True Ready=False", "Progressing: Reconciling"},
+		"a mistake":                  {4, "Stalled=True Ready=False", "Degraded: Stalled"},
+		"0.5: a rejected policy":     {4, "Accepted=False Ready=False", "Degraded: Ready"},
+		"0.5: an enforcer lags":      {4, "Accepted=True Ready=False", "Progressing: Ready"},
+		"0.5: a rollout":             {4, "Stalled=False Ready=False", "Progressing: Ready"},
+	} {
+		status := object{"observedGeneration": tc.observed}
+		var conditions []any
+		for condition := range strings.FieldsSeq(tc.conditions) {
+			kind, value, _ := strings.Cut(condition, "=")
+			conditions = append(conditions, object{"type": kind, "status": value, "message": kind})
+			status["conditions"] = conditions
 		}
-		text = append(text, part...)
-	}
-	_, list, _ := strings.Cut(patch.Data["resource.customizations.health.sluice.dev_EnforcerPool"], "{")
-	list, _, _ = strings.Cut(list, "}")
-	for _, entry := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
-		reason := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(entry), "= true"))
-		if reason != "" && !slices.Contains(strings.Split(string(text), "\n"), "\tReason"+reason+" = \""+reason+"\"") {
-			t.Errorf("the API has no reason %s", reason)
+		o := object{"metadata": object{"generation": 4.0}}
+		if tc.observed != 0 {
+			o["status"] = status
+		}
+		for _, kind := range []string{"RateLimitPolicy", "EnforcerPool"} {
+			if got := runLua(t, patch.Data["resource.customizations.health.sluice.dev_"+kind], o); got != tc.want {
+				t.Errorf("%s, %s: %q, want %q", kind, name, got, tc.want)
+			}
 		}
 	}
 }

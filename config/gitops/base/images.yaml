@@ -1,0 +1,3 @@
+# Makes kustomize replace the image of a pool too.
+images:
+- {kind: EnforcerPool, path: spec/image}
