@@ -43,7 +43,7 @@ type defaultPoolKeeper struct {
 	log       logr.Logger
 	spec      map[string]any // see Options.DefaultPoolSpec
 
-	applied metav1.ObjectMeta // the UID and the generation of the pool after the last apply
+	applied metav1.ObjectMeta // the UID and the generation of a pool that needs no further apply
 }
 
 // Start implements manager.Runnable. It runs on the leader until ctx ends.
@@ -114,12 +114,15 @@ func (k *defaultPoolKeeper) update(ctx context.Context, pool *v1alpha1.EnforcerP
 			k.applied, err = applyDefaultSpec(ctx, k.client, pool, k.spec)
 		}
 	}
+	// Apply again after a change. A map that has lost its last entry is null until then, and the chart's
+	// hook waits until an apply changes nothing.
+	k.applied.Generation = pool.Generation
 	return err
 }
 
 // emptyingPatch works around a fault of server-side apply: a map or list that loses its last entry
-// becomes null, which the CRD rejects. If that is the only problem in err, it returns a patch that
-// empties those fields, after which the apply works. Otherwise it returns nil.
+// becomes null, which the CRD rejects in most fields. If that is the only problem in err, it returns a
+// patch that empties those fields, after which the apply works. Otherwise it returns nil.
 func emptyingPatch(err error) client.Patch {
 	var status *apierrors.StatusError
 	if !errors.As(err, &status) || status.ErrStatus.Details == nil {

@@ -167,6 +167,7 @@ type EnforcerPoolSpec struct {
 	//
 	// +optional
 	// +kubebuilder:validation:MaxProperties=32
+	// +nullable
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 
 	// Tolerations let the pods run on nodes with these taints.
@@ -206,12 +207,14 @@ type EnforcerPoolSpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=64
 	// +kubebuilder:validation:XValidation:rule="!['app.kubernetes.io/name', 'app.kubernetes.io/component', 'sluice.dev/pool', 'pod-template-hash', 'controller-revision-hash'].exists(name, name in self)",message="the labels app.kubernetes.io/name, app.kubernetes.io/component, sluice.dev/pool, pod-template-hash and controller-revision-hash select the pods: use other names"
+	// +nullable
 	PodLabels map[string]string `json:"podLabels,omitempty"`
 
 	// PodAnnotations are annotations of the pods.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxProperties=64
+	// +nullable
 	PodAnnotations map[string]string `json:"podAnnotations,omitempty"`
 
 	// ServiceMesh is the mesh that adds sidecars to the enforcers: Istio or Linkerd.

@@ -44,6 +44,7 @@ type EnforcerPool struct {
 	// Spec describes the wanted pool.
 	//
 	// +optional
+	// +kubebuilder:default={}
 	Spec EnforcerPoolSpec `json:"spec,omitempty"`
 
 	// Status is the current state of the pool.

@@ -96,6 +96,7 @@ spec:
           metadata:
             type: object
           spec:
+            default: {}
             description: Spec describes the wanted pool.
             properties:
               affinity:
@@ -1995,12 +1996,14 @@ spec:
                   type: string
                 description: NodeSelector restricts the pods to nodes with these labels.
                 maxProperties: 32
+                nullable: true
                 type: object
               podAnnotations:
                 additionalProperties:
                   type: string
                 description: PodAnnotations are annotations of the pods.
                 maxProperties: 64
+                nullable: true
                 type: object
               podLabels:
                 additionalProperties:
@@ -2009,6 +2012,7 @@ spec:
                   PodLabels are additional labels of the pods. The labels that select the pods
                   cannot be set.
                 maxProperties: 64
+                nullable: true
                 type: object
                 x-kubernetes-validations:
                 - message: 'the labels app.kubernetes.io/name, app.kubernetes.io/component,
