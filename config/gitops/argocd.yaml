@@ -32,10 +32,7 @@ spec:
   destination: {server: https://kubernetes.default.svc, namespace: sluice-system}
   syncPolicy:
     automated: {prune: true, selfHeal: true}
-    syncOptions:
-    - ServerSideApply=true
-    - PruneLast=true
-    - ClientSideApplyMigration=false  # keeps the fields that kubectl has applied to the pool, such as its storage
+    syncOptions: [ServerSideApply=true, PruneLast=true]
     # Few retries, because they ignore a change of this Application, such as a corrected image.
     retry: {limit: 3, refresh: true, backoff: {duration: 5s, factor: 2, maxDuration: 10s}}
 ---

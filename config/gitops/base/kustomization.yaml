@@ -14,4 +14,4 @@ patches:
     - {op: test, path: /spec/template/spec/containers/0/args/2, value: --default-pool}
     - {op: remove, path: /spec/template/spec/containers/0/args/2}
     # By default, a manager that cannot start is reported only after ten minutes.
-    - {op: add, path: /spec/progressDeadlineSeconds, value: 45}
+    - {op: add, path: /spec/progressDeadlineSeconds, value: 30}
