@@ -179,7 +179,7 @@ func TestTheSchemaRefusesMistakes(t *testing.T) {
 		"imagePullSecrets: [registry]":   "got string, want object",
 		"defaultPool: 'no'":              "got string, want boolean",
 
-		"defaultPoolSpec: {storage: {class: fast}}":            "defaultPoolSpec.storage has no field class: write one of postgres, size, storageClassName",
+		"defaultPoolSpec: {storage: {class: fast}}":            "defaultPoolSpec.storage has no field class: write one of keepCounts, postgres, size, storageClassName",
 		"defaultPoolSpec: {env: [{name: A, value: 1}]}":        "defaultPoolSpec.env[0].value is 1: write a value of type string",
 		"{defaultPool: false, defaultPoolSpec: {replicas: 5}}": "remove one of them",
 		"manager: {podLabels: {app.kubernetes.io/name: x}}":    "the label app.kubernetes.io/name selects pods",
