@@ -25,7 +25,7 @@ spec:
   interval: 10m
   # The chart's hook waits for the rollout of the enforcers, and a revert waits for the hook.
   # A longer rollout goes on, and passes a retry.
-  timeout: 45s
+  timeout: 30s
   # Retry, because an automatic rollback to an earlier release can lose usage.
   install:
     createNamespace: true
@@ -34,6 +34,7 @@ spec:
     strategy: {name: RetryOnFailure, retryInterval: 15s}
   driftDetection: {mode: enabled}
   values:
+    waitForPools: {printLog: false}  # helm-controller 1.6 crashes when it prints the log of a failed hook
     manager:
       image: {repository: registry.example.com/sluice/manager, tag: v1.2.3}
     enforcer:

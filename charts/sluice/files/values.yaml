@@ -27,6 +27,8 @@ waitForPools:
   enabled: true
   # The hook fails after this time, or after helm's --timeout (5 minutes) if that is shorter.
   timeoutSeconds: 600
+  # Helm prints the log of a failed hook. Write false with Flux, whose helm-controller 1.6 crashes on that.
+  printLog: true
 
 manager:
   image:

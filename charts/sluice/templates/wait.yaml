@@ -16,7 +16,9 @@ metadata:
   annotations:
     helm.sh/hook: {{ if not $needsSecret }}post-install,{{ end }}post-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- if $values.waitForPools.printLog }}
     helm.sh/hook-output-log-policy: hook-failed
+    {{- end }}
 spec:
   # Exit code 1 is the answer. Only a pod that was evicted or killed is replaced.
   backoffLimit: 2
