@@ -96,19 +96,29 @@ func (c *counters) baseline(previous *counters) *counters {
 	return previous
 }
 
-// countsFor returns the counters of some limits, in their order. Limits that c does not have get
-// zeros.
-func (c *counters) countsFor(limits []limitID) []limitCounters {
-	if slices.Equal(c.limits, limits) {
+// countsBefore returns the counters of the limits in a later report, in their order. A limit that c lacks gets zeros. But if
+// another limit has gone, it may continue that one's counters under a new name, so it gets no usage for this sample.
+func (c *counters) countsBefore(later *counters) []limitCounters {
+	if slices.Equal(c.limits, later.limits) {
 		return c.counts
 	}
-	all := make(map[limitID]limitCounters, len(c.limits))
+	gone := make(map[limitID]limitCounters, len(c.limits))
 	for i, l := range c.limits {
-		all[l] = c.counts[i]
+		gone[l] = c.counts[i]
 	}
-	counts := make([]limitCounters, len(limits))
-	for i, l := range limits {
-		counts[i] = all[l]
+	counts := make([]limitCounters, len(later.limits))
+	var added []int
+	for i, l := range later.limits {
+		var known bool
+		if counts[i], known = gone[l]; !known {
+			added = append(added, i)
+		}
+		delete(gone, l)
+	}
+	if len(gone) > 0 {
+		for _, i := range added {
+			counts[i] = later.counts[i]
+		}
 	}
 	return counts
 }

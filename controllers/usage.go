@@ -132,7 +132,7 @@ func rates(before, after map[string]*counters) map[types.UID]policyUsage {
 		if elapsed <= 0 {
 			continue
 		}
-		previous := base.countsFor(c.limits)
+		previous := base.countsBefore(c)
 		for i, l := range c.limits {
 			// At least a second, so that a new enforcer does not show a high rate.
 			totals[l.uid] = addTotal(totals[l.uid], l.name, c.counts[i], previous[i], max(elapsed, time.Second))

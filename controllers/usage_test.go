@@ -251,3 +251,11 @@ func TestUsageOfManyPoliciesChangesInTurns(t *testing.T) {
 		}
 	}
 }
+
+func TestARenamedLimitShowsNoSpike(t *testing.T) {
+	before := &counters{now: day, limits: []limitID{{name: "old"}}, counts: []limitCounters{{admitted: 1000}}}
+	after := &counters{now: day.Add(time.Second), limits: []limitID{{name: "new"}}, counts: []limitCounters{{admitted: 1002}}}
+	if got := rates(map[string]*counters{"a": before}, map[string]*counters{"a": after})[""][0].admitted; got > 2 {
+		t.Errorf("the limit admits %d tokens a second, want at most 2", got)
+	}
+}
