@@ -84,7 +84,7 @@ func statusProblem(code int, withToken bool) string {
 	case withToken && code == http.StatusForbidden:
 		return "does not let the manager read /v1/state: apply the ClusterRoleBinding sluice-admin-port-reader of config/rbac"
 	case withToken && code == http.StatusServiceUnavailable:
-		return "cannot check the manager's token: it needs the API server, and the ClusterRoleBinding sluice-reviewer of config/rbac"
+		return "cannot check the manager's token: it needs the API server, and a binding of the ClusterRole sluice-reviewer of config/rbac"
 	}
 	return fmt.Sprintf("answers /v1/state with status %d", code)
 }

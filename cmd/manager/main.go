@@ -98,6 +98,9 @@ func run(ctx context.Context, flags *flags) error {
 	if err != nil {
 		return fmt.Errorf("set up the controllers: %w", err)
 	}
+	if err := mgr.Add(reviewers{mgr.GetAPIReader(), mgr.GetClient(), flags.namespace, log}); err != nil {
+		return err
+	}
 	if flags.leaderElect {
 		lease := types.NamespacedName{Namespace: flags.namespace, Name: options.LeaderElectionID}
 		check := controllers.LeaseCheck(mgr.GetAPIReader(), mgr.GetClient(), lease, mgr.Elected())

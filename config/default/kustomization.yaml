@@ -7,6 +7,13 @@ resources:
 - ../crd
 - ../rbac
 - ../manager
+- reviewers.yaml
+patches:
+- patch: |
+    $patch: delete
+    apiVersion: rbac.authorization.k8s.io/v1
+    kind: ClusterRoleBinding
+    metadata: {name: sluice-reviewer}
 images:
 - {name: ghcr.io/sluice-dev/manager, newTag: latest}
 - {name: ghcr.io/sluice-dev/enforcer, newTag: latest}

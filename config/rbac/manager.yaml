@@ -37,6 +37,10 @@ rules:
 - apiGroups: [traefik.io]
   resources: [middlewares]
   verbs: [list, watch]
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [clusterrolebindings]
+  resourceNames: [sluice-reviewer-pools]  # see config/default/reviewers.yaml
+  verbs: [get, update]
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create]
@@ -143,5 +147,3 @@ metadata: {name: sluice-reviewer}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: sluice-reviewer}
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:serviceaccounts:sluice-system"}
-# With another `namespace`, kustomize changes this subject, but cannot change the name of the group.
-- {kind: ServiceAccount, name: default-enforcers, namespace: sluice-system}

@@ -60,7 +60,10 @@ func TestTheChartMatchesConfigDefault(t *testing.T) {
 		}
 	}
 	delete(got, "Job sluice-system/sluice-wait-for-pools")
-	// Helm knows the namespace, so the chart needs no variable for it.
+	// Helm knows the namespace, so the chart needs no variable for it, and names its group itself.
+	delete(got, "ClusterRoleBinding /sluice-reviewer")
+	delete(want, "ClusterRoleBinding /sluice-reviewer-pools")
+	delete(want, "ClusterRoleBinding /sluice-reviewer-default")
 	program := at(want["Deployment sluice-system/sluice-manager"], "spec.template.spec.containers.0").(object)
 	program["args"].([]any)[0] = "--namespace=sluice-system"
 	program["env"] = slices.Delete(program["env"].([]any), 1, 2)

@@ -14,6 +14,11 @@ func TestTheOverlayFollowsImagesAndNamespace(t *testing.T) {
 	all := customize(t, "config/gitops/base", `
 namespace: edge
 images: [{name: ghcr.io/sluice-dev/enforcer, newName: example.com/e, newTag: v2}]`)
+	for name, o := range all {
+		if o["kind"] != "CustomResourceDefinition" && strings.Contains(fmt.Sprint(o), "sluice-system") {
+			t.Errorf("%s still names sluice-system", name)
+		}
+	}
 	for _, want := range []struct {
 		object, path string
 		value        any
@@ -25,7 +30,7 @@ images: [{name: ghcr.io/sluice-dev/enforcer, newName: example.com/e, newTag: v2}
 		{manager, container + "env.1.valueFrom.fieldRef.fieldPath", "metadata.namespace"},
 		{"ClusterRoleBinding /sluice-manager", "subjects.0.namespace", "edge"},
 		{"ClusterRoleBinding /sluice-admin-port-reader", "subjects.0.namespace", "edge"},
-		{"ClusterRoleBinding /sluice-reviewer", "subjects.1", object{"kind": "ServiceAccount", "name": "default-enforcers", "namespace": "edge"}},
+		{"ClusterRoleBinding /sluice-reviewer-default", "subjects.1", object{"kind": "ServiceAccount", "name": "default-enforcers", "namespace": "edge"}},
 	} {
 		if diff := cmp.Diff(want.value, at(all[want.object], want.path)); diff != "" {
 			t.Errorf("%s of %s (-want +got):\n%s", want.path, want.object, diff)
@@ -64,7 +69,6 @@ func TestThePatchesOfTheManual(t *testing.T) {
 	for _, tc := range []struct{ page, heading, folder, object, path, want string }{
 		{"gitops.md", "Configure the pool", "config/gitops/base", "EnforcerPool sluice-system/default", "spec.storage.postgres.poolName", "eu-west"},
 		{"gitops.md", "Patch one limit", "config/samples", "RateLimitPolicy shop/geocoding", "spec.limits.0.rate", "map[per:Day requests:5000]"},
-		{"install.md", "Another namespace", "config/rbac", "ClusterRoleBinding /sluice-reviewer", "subjects.0", "map[apiGroup:rbac.authorization.k8s.io kind:Group name:system:serviceaccounts:NAMESPACE]"},
 	} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", tc.page))
 		if err != nil {
