@@ -31,7 +31,7 @@ func kstatusOf(t *testing.T, o any) string {
 	return got.Status.String()
 }
 
-// What kstatus says at first, just before the end of stallGrace, at its end, and after an hour.
+// The verdicts of kstatus at first, just before the end of stallGrace, at its end, and after an hour.
 const (
 	failsAtOnce = "Failed Failed Failed Failed"
 	failsLater  = "InProgress InProgress Failed Failed"

@@ -141,7 +141,7 @@ func mayContinue(p *policy.Policy, q *v1alpha1.RemovedQuota) bool {
 func describeRemoved(quotas []v1alpha1.RemovedQuota) string {
 	var texts []string
 	for _, q := range quotas {
-		texts = append(texts, fmt.Sprintf("what clients have used of limit %s in policy %s/%s no longer counts: if you have renamed it, give it formerly: {policy: %s, limit: %s}",
+		texts = append(texts, fmt.Sprintf("the usage of limit %s in policy %s/%s no longer counts: if you have renamed it, give it formerly: {policy: %s, limit: %s}",
 			q.Limit, q.Namespace, q.Policy, q.Formerly.Policy, q.Formerly.Limit))
 	}
 	return enumerate(texts)

@@ -25,7 +25,7 @@ func (f *policyFacts) storageAdvice(limits []v1alpha1.Limit) string {
 	return ""
 }
 
-// periodOf returns the usual length of a rate.per, or 0 if there is none.
+// periodOf returns the usual length of a rate.per, or 0 for an empty one.
 func periodOf(per string) time.Duration {
 	length, calendar, err := policy.ParsePer(per)
 	switch {

@@ -53,7 +53,7 @@ func mayShareCounts(candidates []*candidate) []*candidate {
 	return slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return !namespaces[c.name.Namespace] })
 }
 
-// refuseClaims goes back to the last version of each candidate that claims the counts of a different limit. What is in force
+// refuseClaims goes back to the last version of each candidate that claims the counts of a different limit. The limit in force
 // comes first, and then the oldest policy.
 func refuseClaims(oldestFirst []*candidate) {
 	holders := map[policy.Name]claim{}

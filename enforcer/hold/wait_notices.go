@@ -2,7 +2,7 @@ package hold
 
 import "slices"
 
-// A notice is a Cost or a Loss. Nobody answers it, so it needs a number of its own to count only once.
+// A notice is a Cost or a Loss. It gets no answer, so it needs a number of its own to count only once.
 
 // noticeWindow is how many notices of a node may overtake an earlier one before that is dropped.
 const noticeWindow = 64

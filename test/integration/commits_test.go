@@ -56,7 +56,7 @@ func TestARenameWarnsUntilItContinuesTheCounts(t *testing.T) {
 	w.stop() // the next manager knows no usage yet, so it warns in any case
 	w.change(p, func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].Name = "daily" })
 	w.startManager()
-	advice := "what clients have used of limit per-client in policy " + w.shop + "/storefront no longer counts: " +
+	advice := "the usage of limit per-client in policy " + w.shop + "/storefront no longer counts: " +
 		"if you have renamed it, give it formerly: {policy: storefront, limit: per-client}"
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 	w.awaitPool(pool, v1alpha1.ConditionWarning, isTrue, "QuotaRemoved: "+advice)
