@@ -109,8 +109,8 @@ func (c *counters) countsBefore(later *counters) []limitCounters {
 	counts := make([]limitCounters, len(later.limits))
 	var added []int
 	for i, l := range later.limits {
-		var known bool
-		if counts[i], known = gone[l]; !known {
+		counts[i] = gone[l]
+		if _, known := gone[l]; !known {
 			added = append(added, i)
 		}
 		delete(gone, l)
