@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"math"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -73,7 +75,7 @@ func (l *ledger) chargeDebt(now limit.Instant, cost limit.Amount) {
 func (l *ledger) keepEarlyRefund(now limit.Instant, refund limit.Amount) {
 	if l.keepsDebt && refund > 0 {
 		overflow := max(0, refund.Sub(l.params.Used(l.state, now)))
-		l.earlyRefund = min(l.earlyRefund.Add(overflow), l.leased)
+		l.earlyRefund = uint32(min(limit.Amount(l.earlyRefund).Add(overflow), l.leased, math.MaxUint32))
 	}
 }
 

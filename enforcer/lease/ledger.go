@@ -29,15 +29,14 @@ type ledger struct {
 	lapsed   decide.State
 	lapsedAt limit.Instant
 
-	recall recallState
+	recall      recallState
+	earlyRefund uint32 // tokens, see keepEarlyRefund; with this type and place, it takes no additional memory
 
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
 
 	promised limit.Amount // tokens that waiting requests want, see wait.go
 	spent    limit.Amount // all tokens that charge has counted
-
-	earlyRefund limit.Amount // see keepEarlyRefund
 
 	lastCost    limit.Amount // of a request, here or at a node that has asked
 	localDemand demandMeter  // of requests at the owner itself
@@ -153,7 +152,7 @@ func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 // expireLeases charges the tokens of leases that have ended: their nodes may have used
 // them, at the latest just before the end.
 func (l *ledger) expireLeases(now limit.Instant) {
-	l.earlyRefund = min(l.earlyRefund, l.leased)
+	l.earlyRefund = uint32(min(limit.Amount(l.earlyRefund), l.leased))
 	if l.leased == 0 {
 		return
 	}
@@ -246,8 +245,8 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 		return nil, 0, 0
 	}
 	used = l.settle(b, excess(a.Settled, b.settled))
-	offset := min(used, l.earlyRefund)
-	l.earlyRefund -= offset
+	offset := min(used, limit.Amount(l.earlyRefund))
+	l.earlyRefund -= uint32(offset)
 	l.charge(now, used-offset)
 	l.release(node, excess(a.Returned, b.returned))
 	refunded, b.refunded = limit.Amount(excess(a.Refunded, b.refunded)), max(b.refunded, a.Refunded)
