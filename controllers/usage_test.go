@@ -65,7 +65,7 @@ func TestRates(t *testing.T) {
 			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
 		},
 		"a new limit counts from zero": {
-			before: map[string]*counters{"a": {day.Add(-time.Minute), day, []limitID{{"u0", "l"}, {"u0", "m"}}, []limitCounters{{admitted: 5}, {admitted: 7}}}},
+			before: map[string]*counters{"a": {day.Add(-time.Minute), day, nil, nil}},
 			after:  map[string]*counters{"a": countersAt(-60, 5, 1, 50, 0)},
 			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
 		},

@@ -1,4 +1,4 @@
-# want: counts cannot move between namespaces
+# want: write the name of a policy without a namespace
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}
