@@ -11,7 +11,8 @@ import (
 // This file decides which of two policies gets the counts that both claim, because a limit has the field formerly.
 //
 // While a policy is renamed, the old and the new object exist together, and Argo CD deletes the old one only when the new one
-// is ready. So the newer policy takes over a limit that counts the same requests. Any other claim is refused.
+// is ready. So the newer policy takes over the limit. But if both name a third policy, one may be a careless copy of the other.
+// It is then refused, unless it counts the same requests.
 
 // claim is a limit in the version of a candidate.
 type claim struct {
@@ -33,8 +34,11 @@ func (c *candidate) claimsOf(version *measured) (all []claim) {
 	return all
 }
 
-// countsLike reports whether two limits count the same requests for the same clients.
-func (c claim) countsLike(other claim) bool {
+// mayReplace reports whether two limits with the same counts are the old and the new version of one limit.
+func (c claim) mayReplace(other claim) bool {
+	if first := c.counts().Policy; first == c.policy.Name || first == other.policy.Name {
+		return true
+	}
 	sameCallers := slices.Equal(c.policy.Targets, other.policy.Targets) && (len(c.policy.Targets) > 0 || c.policy.Domain == other.policy.Domain)
 	return sameCallers && slices.Equal(c.limit.When, other.limit.When) && slices.Equal(c.limit.Key, other.limit.Key)
 }
@@ -67,10 +71,10 @@ func refuseClaims(oldestFirst []*candidate) {
 	}
 	for _, c := range oldestFirst {
 		for i, next := range c.claimsOf(c.version) {
-			if holder, taken := holders[next.counts()]; taken && !next.countsLike(holder) {
+			if holder, taken := holders[next.counts()]; taken && !next.mayReplace(holder) {
 				c.version = c.last
-				c.loseCounts(fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: correct formerly, or remove that limit first; "+
-					"to take its place at once, keep its when, key, targetRefs and the domain %q", i, holder.limit.Name, holder.policy.Name, holder.policy.Domain))
+				c.loseCounts(fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: if this is a copy, remove formerly; "+
+					"if it is a rename, keep its when, key, targetRefs and the domain %q, and change them in a later commit", i, holder.limit.Name, holder.policy.Name, holder.policy.Domain))
 				break
 			}
 		}
