@@ -40,7 +40,9 @@ type databaseState struct {
 	pools  string // that share the Global limits, separated by line breaks
 	others string // report.Database.OtherVersions, separated in the same way
 
-	migration string // as in report.Database
+	// As in report.Database.
+	migration   string
+	neverSynced bool
 }
 
 func databaseStateOf(s *report.State) databaseState {
@@ -53,7 +55,7 @@ func databaseStateOf(s *report.State) databaseState {
 	state := databaseState{
 		used: true, proven: fresh && (s.Storage.Problem == "" || s.Storage.Lost),
 		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"), others: strings.Join(d.OtherVersions, "\n"),
-		migration: shorten(d.Migration, maxMigration),
+		migration: shorten(d.Migration, maxMigration), neverSynced: d.NeverSynced,
 	}
 	switch {
 	case d.Stale():
@@ -90,6 +92,15 @@ func outages(enforcers []enforcer) (all []string) {
 		}
 	}
 	return all
+}
+
+// unusableDatabase returns an obstacle if no enforcer has ever synced, as after a wrong Secret. An outage is none for a pool that
+// has its counts.
+func (f *poolFacts) unusableDatabase() obstacle {
+	if len(f.enforcers) == 0 || slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return !e.database.neverSynced }) {
+		return obstacle{}
+	}
+	return obstacle{reason: v1alpha1.ReasonNotSynced, message: "no enforcer has reached the database since its start: " + enumerate(outages(f.enforcers))}
 }
 
 // whyApart returns why a pool counts its Global limits apart although it has a database, or "".

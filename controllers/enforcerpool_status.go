@@ -120,7 +120,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	all = append(append(all, ready), f.optionalConditions(pool)...)
 	all = append(all, f.protectedCondition(pool))
 	for _, kind := range []string{
-		v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionWarning,
+		v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling,
 		v1alpha1.ConditionCountsStored, v1alpha1.ConditionGlobalLimitsShared,
 	} {
 		if !slices.ContainsFunc(all, func(c metav1.Condition) bool { return c.Type == kind }) {
@@ -130,11 +130,12 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	setConditions(&status.Conditions, pool.Generation, now, all...)
 	setHealth(&status.Conditions, pool.Generation, now, f.obstacle(pool, ready))
 	f.setGateways(pool, &status, now)
+	setPoolWarning(&status, now)
 	return status
 }
 
 // optionalConditions returns the conditions that a pool has only at times: Scaling with an
-// autoscaler, CountsStored with storage, GlobalLimitsShared with a database, and Warning after a quota has disappeared.
+// autoscaler, CountsStored with storage, and GlobalLimitsShared with a database.
 func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav1.Condition) {
 	if c := scalingCondition(f.autoscaler); c != nil {
 		all = append(all, *c)
@@ -144,9 +145,6 @@ func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav
 	}
 	if c := f.sharedCondition(pool); c != nil {
 		all = append(all, *c)
-	}
-	if message := describeRemoved(f.removed); message != "" {
-		all = append(all, metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonQuotaRemoved, Message: message})
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -89,7 +90,9 @@ func (f *poolFacts) obstacle(pool *v1alpha1.EnforcerPool, ready metav1.Condition
 	o := obstacleIn(ready)
 	switch {
 	case o.reason == "":
-		return f.earlierCounts(pool)
+		return cmp.Or(f.unusableDatabase(), f.earlierCounts(pool))
+	case o.outlook == willEnd && f.noVolumes != "":
+		return obstacle{reason: v1alpha1.ReasonNoVolumes, message: f.noVolumes}
 	case o.outlook == willEnd && f.pullProblem() != "":
 		return obstacle{reason: v1alpha1.ReasonImageNotPulled, message: "correct the image of the enforcers, or its pull secret: " + f.pullProblem()}
 	}

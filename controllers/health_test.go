@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
@@ -97,17 +98,20 @@ func TestTheHealthOfAPool(t *testing.T) {
 		return []string{podProblem(pod)}
 	}
 	for name, c := range map[string]struct {
-		facts   poolFacts
-		earlier report.EarlierCounts
-		want    string
+		facts    poolFacts
+		enforcer enforcer
+		want     string
 	}{
-		"a missing image":    {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ImagePullBackOff")}, "", failsLater},
-		"a slow pull":        {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ContainerCreating")}, "", neverFails},
-		"counts that return": {poolFacts{workload: deployment(3, 3, 3)}, report.Restoring, neverFails},
-		"a choice is due":    {poolFacts{workload: deployment(3, 3, 3)}, report.Undecided, failsAtOnce},
+		"a missing image":    {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ImagePullBackOff")}, enforcer{}, failsLater},
+		"no volumes":         {poolFacts{workload: deployment(3, 3, 0), noVolumes: "no class"}, enforcer{}, failsLater},
+		"a wrong password":   {poolFacts{workload: deployment(3, 3, 3)}, enforcer{database: databaseState{neverSynced: true}}, failsLater},
+		"an outage":          {poolFacts{workload: deployment(3, 3, 3)}, enforcer{database: databaseState{outage: "down"}}, "Current Current Current Current"},
+		"a slow pull":        {poolFacts{workload: deployment(4, 1, 3), podProblems: waitsFor("ContainerCreating")}, enforcer{}, neverFails},
+		"counts that return": {poolFacts{workload: deployment(3, 3, 3)}, enforcer{earlierCounts: report.Restoring}, neverFails},
+		"a choice is due":    {poolFacts{workload: deployment(3, 3, 3)}, enforcer{earlierCounts: report.Undecided}, failsAtOnce},
 	} {
 		pool, s := poolStatusOf(c.facts)
-		c.facts.enforcers = []enforcer{{earlierCounts: c.earlier}}
+		c.facts.enforcers = []enforcer{c.enforcer}
 		o := c.facts.obstacle(pool, *meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady))
 		pool.Status = s
 		got := healthOverTime(t, func(now time.Time) any {
@@ -128,6 +132,17 @@ func TestALongQuotaWithoutStorageGetsAdvice(t *testing.T) {
 			if want := lacksStorage && !slices.Contains([]string{"", "1h"}, per); (advice != "") != want {
 				t.Errorf("per %q, without storage %v: the advice is %q", per, lacksStorage, advice)
 			}
+		}
+	}
+}
+
+func TestAPoolWarnsOfAMissingGateway(t *testing.T) {
+	var s v1alpha1.EnforcerPoolStatus
+	for _, reason := range []string{v1alpha1.ReasonTargetNotFound, v1alpha1.ReasonReconciling} {
+		setConditions(&s.Conditions, 1, day, metav1.Condition{Type: v1alpha1.ConditionGatewaysProgrammed, Status: metav1.ConditionFalse, Reason: reason})
+		setPoolWarning(&s, day)
+		if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionWarning) != (reason == v1alpha1.ReasonTargetNotFound) {
+			t.Errorf("%s: the pool has %v", reason, s.Conditions)
 		}
 	}
 }

@@ -40,7 +40,7 @@ const (
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
-	// only with the reason QuotaRemoved.
+	// with the reason QuotaRemoved, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
@@ -72,8 +72,8 @@ const (
 	// get there by itself. It is absent otherwise, and while Stalled is True. Flux,
 	// Argo CD and other tools that follow kstatus keep waiting.
 	//
-	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled and
-	// RestoringCounts.
+	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled,
+	// NoVolumes, NotSynced and RestoringCounts.
 	ConditionReconciling = "Reconciling"
 
 	// ConditionStalled says that a policy or pool needs help, so those tools report
@@ -81,8 +81,8 @@ const (
 	// commit may solve, such as a missing route or pool, is Reconciling for its
 	// first 30 seconds. The condition ends by itself once its cause is gone.
 	//
-	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled and
-	// EarlierCountsFound.
+	// Reasons for True: the reason of Ready. A pool also has ImageNotPulled,
+	// NoVolumes, NotSynced and EarlierCountsFound.
 	ConditionStalled = "Stalled"
 
 	// ConditionScaling says whether the pool's autoscaler can read its metrics

@@ -114,6 +114,9 @@ type Database struct {
 	// Problem is the reason why the last sync failed, or "". It never contains the password.
 	Problem string `json:"problem,omitempty"`
 
+	// NeverSynced means that all attempts have failed since the start. Releases up to 0.5 do not report it.
+	NeverSynced bool `json:"neverSynced,omitempty"`
+
 	// Migration is the reason why the last migration of the schema failed, with the remedy, or "". The enforcer works with the
 	// older schema meanwhile. Releases up to 0.5 do not report it.
 	Migration string `json:"migration,omitempty"`

@@ -115,6 +115,9 @@ func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
 	if !n.Ready() {
 		t.Error("the enforcer waits for a database that is down")
 	}
+	if d := n.report().Database; !d.NeverSynced {
+		t.Errorf("the enforcer reports %+v", d)
+	}
 	n.spend(perPool, "alice", 2)
 	server.Restart()
 	n.awaitUsed(perPool, "alice", 30)

@@ -277,6 +277,7 @@ func (s *Syncer) Describe(r *report.Storage) {
 	status := s.status
 	status.SyncAge = time.Duration(now.Sub(s.syncedAt)).Seconds()
 	status.Unwritten = unwritten
+	status.NeverSynced = s.syncedAt == s.started && status.Problem != ""
 	if s.syncedAt == s.started && status.Problem == "" {
 		status.Problem = "the first sync has not finished"
 	}

@@ -1,0 +1,34 @@
+package controllers
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+// setPoolWarning collects the problems that Ready leaves out, so that kubectl get shows them. The first one gives the reason.
+func setPoolWarning(status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+	warning := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
+	var messages []string
+	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
+		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {
+			warning.Reason = cmp.Or(warning.Reason, c.Reason)
+			messages = append(messages, "see the condition "+kind)
+		}
+	}
+	if len(status.RemovedQuotas) > 0 {
+		warning.Reason = cmp.Or(warning.Reason, v1alpha1.ReasonQuotaRemoved)
+		messages = append(messages, describeRemoved(status.RemovedQuotas))
+	}
+	if len(messages) == 0 {
+		meta.RemoveStatusCondition(&status.Conditions, warning.Type)
+		return
+	}
+	warning.Message = strings.Join(messages, "; ")
+	setConditions(&status.Conditions, status.ObservedGeneration, now, warning)
+}
