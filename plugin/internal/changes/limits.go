@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/yaml"
 
@@ -23,6 +24,7 @@ func ofLimit(old, next *limit) []Change {
 	r.checkIdentity(old, next)
 	r.checkKey(old, next)
 	r.checkCounting(old, next)
+	r.checkPeriod(old, next)
 	r.checkRequests(old.policy, next.policy)
 	r.checkEnforcement(old, next)
 	return r.changes
@@ -40,6 +42,8 @@ func (r *report) checkIdentity(old, next *limit) {
 	case old.compiled.ID == next.compiled.ID:
 	case old.policy.Namespace != next.policy.Namespace:
 		r.add(reset, "it seems to move to "+next.String(), "Counts cannot leave their namespace. Keep metadata.namespace: "+old.policy.Namespace)
+	case old.origin() != next.origin() && old.String() == next.String() && old.Formerly == nil:
+		r.add(reset, "it changes to the counts of a former name", "That is right if you forgot the field in a rename. Otherwise remove formerly.")
 	case old.origin() != next.origin() && old.String() == next.String():
 		r.add(reset, "formerly changes", renameAdvice(old, next))
 	case old.origin() != next.origin():
@@ -84,6 +88,14 @@ func (r *report) checkCounting(old, next *limit) {
 	case wasExact == isExact, next.hasRecords: // records take over the usage of any counter
 	case isExact, !old.hasRecords:
 		r.add(reset, "sharing changes to "+next.sharing(), "To keep the counts, write in the limit: sharing: "+old.sharing())
+	}
+}
+
+// checkPeriod reports a quota of a day or more whose period shrinks to less than half, as when 1m is meant as a month.
+func (r *report) checkPeriod(old, next *limit) {
+	before := old.compiled.Quota.Per.Duration()
+	if next.InFlight == nil && before >= 24*time.Hour && next.compiled.Quota.Per.Duration() < before/2 {
+		r.add(reset, "rate.per changes to "+next.Rate.Per+", so its usage expires much sooner", "A revert may not restore that usage. Keep rate.per: "+old.Rate.Per)
 	}
 }
 
