@@ -45,6 +45,36 @@ func TestUsageSurvivesALimitThatIsLoweredForAMoment(t *testing.T) {
 	}
 }
 
+// The period 1m is a likely typo for a month.
+func TestAQuotaSurvivesAPeriodThatIsShortForAMoment(t *testing.T) {
+	for _, sharing := range []string{"", "Gossip", "Exact"} {
+		l := perClient("client", 10, "Month", 0)
+		l.Algorithm = policy.FixedWindow
+		l.Sharing = sharing
+		monthly := compile(t, l)
+		l.Rate.Per = "1m"
+		p := newPool(t, 1, 3, lan, monthly)
+		p.useCurrentRevision()
+		p.Run(5 * limit.Second)
+		send := func(group string, requests float64) (admitted int) {
+			for i := range 8 {
+				admitted += p.offerPatiently(client(fmt.Sprint(group, i)), requests, limit.Second)
+			}
+			return admitted
+		}
+		send("used up", 20)
+		p.change(compile(t, l))
+		p.Run(2*limit.Minute - limit.Span(p.Now())%limit.Minute)
+		send("used up", 1)
+		send("modest", 1)
+		p.change(monthly)
+		p.Run(limit.Minute)
+		if again, modest := send("used up", 5), send("modest", 5); again > 0 || modest < 40 {
+			t.Errorf("sharing %q: after the revert, used-up clients get %d requests, and modest ones %d of 40", sharing, again, modest)
+		}
+	}
+}
+
 // change sets a snapshot on every node, including those that start later.
 func (p *pool) change(s *policy.Snapshot) {
 	p.snapshot = s
