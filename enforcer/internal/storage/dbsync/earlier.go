@@ -19,10 +19,15 @@ const (
 	rolloutTimeout = 2 * limit.Minute
 )
 
-// olderCounts returns the space that the pool has used before this one, if that has counts under an older seed. Otherwise it
-// returns the zero one. An adopted seed is older than the one that it replaces, so a pool never undoes a return or a restore.
+// previousSpace returns the last space with counts that the pool has used before this one, or the zero one.
+func (s *session) previousSpace(r *roster) space {
+	return r.find(func(sp space) bool { return sp.pool == s.Pool && sp.id != s.own && sp.hasCounts(s.Now()) })
+}
+
+// olderCounts returns previousSpace if that is older and has an older seed, and otherwise the zero one.
+// An adopted seed is older than the one that it replaces, so a pool never undoes a return or a restore.
 func (s *session) olderCounts(r *roster) space {
-	last := r.find(func(sp space) bool { return sp.pool == s.Pool && sp.id != s.own && sp.hasCounts(s.Now()) })
+	last := s.previousSpace(r)
 	if last.seed.Born >= s.engine.Seed().Born || last.existed < s.ownSpace(r).existed {
 		return space{}
 	}

@@ -104,6 +104,7 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 		return err
 	}
 	members := s.engine.Members()
+	s.left = s.previousSpace(r)
 	s.advance(r, &members)
 	s.noteStrangers(r, &members)
 	if s.engine.Records().Lacking() && s.hasFinalSeed(r) && s.poolHasCompared(r, &members) {

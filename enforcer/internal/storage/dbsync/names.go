@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -49,6 +50,12 @@ INSERT INTO sluice.clients AS old (counter, key)
 SELECT counter, key::text[] FROM unnest($1::uuid[], $2::text[]) AS new (counter, key)
 ORDER BY counter ON CONFLICT (counter) DO UPDATE SET written_at = now() WHERE old.written_at < now() - interval '30 minutes'`
 
+const leftClientsSQL = `
+INSERT INTO sluice.clients (counter, key)
+SELECT counter, key::text[] FROM unnest($1::uuid[], $2::text[]) AS new (counter, key)
+WHERE EXISTS (SELECT FROM sluice.records r WHERE r.counter = new.counter) OR EXISTS (SELECT FROM sluice.totals t WHERE t.counter = new.counter)
+ORDER BY counter ON CONFLICT DO NOTHING`
+
 // arrayEscapes quotes an element of an array in SQL.
 var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
@@ -58,6 +65,29 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 	batch := s.engine.Names().Take(nil, batchBytes)
 	if len(batch) == 0 {
 		return false, nil
+	}
+	if err := s.insertNames(ctx, leftClientsSQL, s.underLeftSeed(batch)); err != nil {
+		return false, err
+	}
+	return len(batch) > batchRows/4, s.insertNames(ctx, clientsSQL, batch)
+}
+
+// underLeftSeed returns the names with their keys under the seed that the pool has left. Enforcers without the database could not
+// write those, so the usage of that time would be billed to no client.
+func (s *session) underLeftSeed(batch []engine.Name) (names []engine.Name) {
+	if s.left.pool == "" {
+		return nil
+	}
+	for _, name := range batch {
+		name.Key = match.Hash(s.left.seed.Value, name.Limit, name.Parts)
+		names = append(names, name)
+	}
+	return names
+}
+
+func (s *session) insertNames(ctx context.Context, query string, batch []engine.Name) error {
+	if len(batch) == 0 {
+		return nil
 	}
 	slices.SortFunc(batch, func(a, b engine.Name) int { return record.CompareKeys(a.Key, b.Key) })
 	batch = slices.CompactFunc(batch, func(a, b engine.Name) bool { return a.Key == b.Key })
@@ -71,5 +101,5 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 		counters[i] = uuidOf(name.Key)
 		keys[i] = "{" + strings.Join(parts, ",") + "}"
 	}
-	return len(batch) > batchRows/4, s.tender.Exec(ctx, clientsSQL, counters, keys)
+	return s.tender.Exec(ctx, query, counters, keys)
 }

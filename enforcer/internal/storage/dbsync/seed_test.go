@@ -141,7 +141,12 @@ func TestARemovedPoolReturnsToItsCounts(t *testing.T) {
 		n.run().awaitUsed(perPool, "alice", 30)
 		n.awaitEarlier("")
 	}
-	awaitBill(t, url, "eu pool alice 2, eu pool alice 30")
+	n.stop()
+	if _, err := connect(t, url).Exec(t.Context(), "DELETE FROM sluice.clients"); err != nil { // real enforcers without storage write no names
+		t.Fatal(err)
+	}
+	start(t, url, "eu").spend(perPool, "alice", 1)
+	awaitBill(t, url, "eu pool alice 2, eu pool alice 31")
 }
 
 func (n *node) awaitEarlier(want report.EarlierCounts) {

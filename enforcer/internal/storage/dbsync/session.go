@@ -49,6 +49,7 @@ type session struct {
 
 	writtenUntil, poolWrittenUntil limit.Instant
 	others                         progress
+	left                           space // see previousSpace
 	strangersSince                 limit.Instant
 	heartbeatAt                    limit.Instant // when the next one is due
 }
