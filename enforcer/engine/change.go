@@ -47,7 +47,9 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
-		if next := e.meters.recordRule(id.Limit, id.Variant); next != nil && convertsFirst(p, &next.Params) {
+		// A checkpoint of a sliding window omits its times, which a strict window needs.
+		next := e.meters.recordRule(id.Limit, id.Variant)
+		if p.Algorithm() == decide.Sliding && next != nil && next.Params.Algorithm() == decide.Strict {
 			s = decide.Rescale(s, now, p, &next.Params)
 			p = &next.Params
 		}
@@ -60,14 +62,6 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 	e.gossip.Withdraw(now, begins, raise)
 	e.store.Withdraw(now, begins, raise)
 	e.lease.UpdateRules(now)
-}
-
-// convertsFirst reports whether a counter must get its new rate before it becomes a checkpoint. That of a sliding window omits
-// the times which a strict window needs. And one with a short period would end the usage that a quota's record still has from
-// before a mistaken edit.
-func convertsFirst(from, to *decide.Params) bool {
-	needsTimes := from.Algorithm() == decide.Sliding && to.Algorithm() == decide.Strict
-	return needsTimes || from.Period() <= limit.Minute && to.Period() >= limit.Day
 }
 
 // endRecording carries usage from records over to plain counters when limits stop having records. The function ends selects

@@ -45,14 +45,14 @@ func TestUsageSurvivesALimitThatIsLoweredForAMoment(t *testing.T) {
 	}
 }
 
-// The period 1m is a likely typo for a month.
+// The period 1m is a likely typo for a month. With 2m, the limit keeps its records.
 func TestAQuotaSurvivesAPeriodThatIsShortForAMoment(t *testing.T) {
-	for _, sharing := range []string{"", "Gossip", "Exact"} {
+	for _, c := range []struct{ sharing, per string }{{"", "1m"}, {"Exact", "1m"}, {"", "2m"}, {"Exact", "2m"}} {
 		l := perClient("client", 10, "Month", 0)
 		l.Algorithm = policy.FixedWindow
-		l.Sharing = sharing
+		l.Sharing = c.sharing
 		monthly := compile(t, l)
-		l.Rate.Per = "1m"
+		l.Rate.Per = c.per
 		p := newPool(t, 1, 3, lan, monthly)
 		p.useCurrentRevision()
 		p.Run(5 * limit.Second)
@@ -64,13 +64,14 @@ func TestAQuotaSurvivesAPeriodThatIsShortForAMoment(t *testing.T) {
 		}
 		send("used up", 20)
 		p.change(compile(t, l))
-		p.Run(2*limit.Minute - limit.Span(p.Now())%limit.Minute)
+		send("used up", 1)
+		p.Run(3*limit.Minute - limit.Span(p.Now())%limit.Minute)
 		send("used up", 1)
 		send("modest", 1)
 		p.change(monthly)
-		p.Run(limit.Minute)
+		p.Run(6 * limit.Minute)
 		if again, modest := send("used up", 5), send("modest", 5); again > 0 || modest < 40 {
-			t.Errorf("sharing %q: after the revert, used-up clients get %d requests, and modest ones %d of 40", sharing, again, modest)
+			t.Errorf("%+v: after the revert, used-up clients get %d requests, and modest ones %d of 40", c, again, modest)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (r *report) checkCounting(old, next *limit) {
 func (r *report) checkPeriod(old, next *limit) {
 	before := old.compiled.Quota.Per.Duration()
 	if next.InFlight == nil && before >= 24*time.Hour && next.compiled.Quota.Per.Duration() < before/2 {
-		r.add(reset, "rate.per changes to "+next.Rate.Per+", so its usage expires much sooner", "A revert may not restore that usage. Keep rate.per: "+old.Rate.Per)
+		r.add(reset, "rate.per changes to "+next.Rate.Per+", so its usage expires much sooner", "Clients get a fresh quota in each period. Keep rate.per: "+old.Rate.Per)
 	}
 }
 

@@ -12,7 +12,7 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 	r := rs.read(now, limit.Never, own)
 	end := limit.Instant(0)
 	if r.rule != nil {
-		end = r.rule.Params.IdleAt(r.state)
+		end = max(r.rule.Params.IdleAt(r.state), r.suspendedUntil())
 	}
 	for i := range rs {
 		if entry := &rs[i]; entry.rule.OnlyBills() {

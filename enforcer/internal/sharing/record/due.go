@@ -112,7 +112,7 @@ func (rs entries) leastLeft() limit.Amount {
 // concernsAll reports whether a Gossip counter has used so much of its burst that every node needs its record, in case the
 // client's next request arrives there.
 func (n *Node) concernsAll(now limit.Instant, r *record) bool {
-	return len(r.entries) > 0 && !r.entries.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
+	return len(r.entries) > 0 && !r.entries.latestRule().Exact && max(n.usedPart(now, r), n.suspendedPart(now, r)) > 1.0/untoldPart
 }
 
 // mustTellAll reports whether a record must be broadcast, because other nodes would decide by an outdated copy. That is so

@@ -128,8 +128,8 @@ func (r *entry) replaces(old *entry) bool {
 	case r.kind == reset:
 		return r.since > old.since
 	case r.kind == checkpoint:
-		l := level{old.rule, old.state, old.at}
-		return l.raise(level{r.rule, r.state, r.at})
+		l := level{rule: old.rule, state: old.state, at: old.at}
+		return l.raise(level{rule: r.rule, state: r.state, at: r.at})
 	case r.version != old.version:
 		return r.version > old.version
 	case r.kind == cell:

@@ -13,16 +13,23 @@ type level struct {
 	rule  *Rule
 	state decide.State
 	at    limit.Instant // of the last entry
+
+	suspended *level // see period.go; immutable
 }
 
 // convert switches a level to another rule as of the given time, for example after a quota has changed. Used tokens stay used,
 // see decide.Rescale.
 func (l *level) convert(to *Rule, at limit.Instant) {
 	if l.rule != nil && l.rule != to {
-		l.state = decide.Rescale(l.state, l.changeTime(to, at), &l.rule.Params, &to.Params)
+		changedAt := l.changeTime(to, at)
+		l.suspend(to, changedAt)
+		l.state = decide.Rescale(l.state, changedAt, &l.rule.Params, &to.Params)
 	}
 	l.at = max(l.at, at)
 	l.rule = to
+	if l.suspended != nil {
+		l.resume()
+	}
 }
 
 // raise merges another level for the same usage into l, keeping the state with fewer tokens left. It returns true if the other

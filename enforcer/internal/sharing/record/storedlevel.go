@@ -73,8 +73,8 @@ func (l *Level) Lower(o *Level) {
 	if l.Rule == nil || o.At > l.At {
 		l.advance(o.Rule, o.At, 0)
 	}
-	mine := level{l.Rule, l.State, l.At}
-	mine.raise(level{o.Rule, o.State, o.At})
+	mine := level{rule: l.Rule, state: l.State, at: l.At}
+	mine.raise(level{rule: o.Rule, state: o.State, at: o.At})
 	mine.convert(l.Rule, l.At)
 	l.State = mine.state
 }

@@ -157,7 +157,7 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 	early := complete && stableFor >= stableTime && (until == now || len(r.entries) > crowdedStoredEntries)
 	before := r.entries.horizon(until, early)
-	if before == 0 {
+	if before == 0 || r.entries.awaitsRevert(now, before, n.own.Load()) {
 		return
 	}
 	if billed {

@@ -91,7 +91,7 @@ type versions struct {
 // addCheckpoint merges checkpoint c into l, the state of the replay so far: the one with fewer tokens left wins. If one has this
 // pool's rule, and that takes precedence, the other is first converted to it. With a nil v, that step is skipped.
 func (v *versions) addCheckpoint(l *level, c *entry) {
-	theirs := level{c.rule, c.state, c.at}
+	theirs := level{rule: c.rule, state: c.state, at: c.at}
 	switch {
 	case v == nil || l.rule == nil:
 	case v.keeps(l.rule, c.rule):
