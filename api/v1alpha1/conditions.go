@@ -9,7 +9,7 @@ const (
 	//
 	// Reasons for True: Accepted.
 	// Reasons for False: Invalid, DomainConflict, BudgetExceeded, EnforcersTooOld,
-	// PoolNotFound, NotAllowedByPool, TableNotAllowed, CountsConflict.
+	// PoolNotFound, NotAllowedByPool, TableNotAllowed, CountsConflict, Superseded.
 	ConditionAccepted = "Accepted"
 
 	// ConditionProgrammed says whether every ready enforcer of the pool runs this
@@ -171,6 +171,10 @@ const (
 	// ReasonCountsConflict: because of the field formerly, a limit would have the
 	// same counts as a limit of another policy. The message names that limit.
 	ReasonCountsConflict = "CountsConflict"
+
+	// ReasonSuperseded: a newer policy has taken over a limit and its counts, as
+	// while a policy is renamed. The other limits stay in force.
+	ReasonSuperseded = "Superseded"
 
 	// ReasonQuotaRemoved: a quota has disappeared while clients had used some of
 	// it. The message says how a renamed limit continues its counts. The warning

@@ -8,6 +8,10 @@ data:
     local status = {}
     local message = {}
     for _, condition in ipairs(obj.status.conditions or {}) do
+      -- Argo CD prunes the other policy only once this one is healthy, so it could not revert a failed rename.
+      if condition.type == "Ready" and condition.reason == "Superseded" then
+        return {status = "Healthy", message = condition.message}
+      end
       status[condition.type] = condition.status
       message[condition.type] = condition.message
     end

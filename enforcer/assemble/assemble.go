@@ -93,7 +93,7 @@ type Result struct {
 
 // Outcome says whether a policy was accepted, and which version is in force.
 type Outcome struct {
-	// Reason is one of v1alpha1.ReasonAccepted, ReasonInvalid, ReasonDomainConflict, ReasonCountsConflict,
+	// Reason is one of v1alpha1.ReasonAccepted, ReasonInvalid, ReasonDomainConflict, ReasonCountsConflict, ReasonSuperseded,
 	// ReasonBudgetExceeded, ReasonEnforcersTooOld, ReasonNotAllowedByPool and ReasonTableNotAllowed.
 	Reason string
 

@@ -73,7 +73,7 @@ func refuseClaims(oldestFirst []*candidate) {
 		for i, next := range c.claimsOf(c.version) {
 			if holder, taken := holders[next.counts()]; taken && !next.mayReplace(holder) {
 				c.version = c.last
-				c.loseCounts(fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: if this is a copy, remove formerly; "+
+				c.loseCounts(v1alpha1.ReasonCountsConflict, fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: if this is a copy, remove formerly; "+
 					"if it is a rename, keep its when, key, targetRefs and the domain %q, and change them in a later commit", i, holder.limit.Name, holder.policy.Name, holder.policy.Domain))
 				break
 			}
@@ -93,7 +93,7 @@ func handOverCounts(oldestFirst []*candidate) {
 		var kept []policy.Limit
 		for _, own := range c.claimsOf(c.version) {
 			if holder, taken := holders[own.counts()]; taken {
-				c.loseCounts(fmt.Sprintf("limit %s does not apply, because limit %s in policy %s has its counts: remove one of them, or correct formerly",
+				c.loseCounts(v1alpha1.ReasonSuperseded, fmt.Sprintf("limit %s does not apply, because limit %s in policy %s has its counts: remove one of them, or correct formerly",
 					own.limit.Name, holder.limit.Name, holder.policy.Name))
 				continue
 			}
@@ -112,9 +112,9 @@ func handOverCounts(oldestFirst []*candidate) {
 }
 
 // loseCounts gives the candidate its outcome, unless it is rejected already.
-func (c *candidate) loseCounts(why string) {
+func (c *candidate) loseCounts(reason, why string) {
 	if c.outcome.Accepted() {
-		c.outcome.Reason = v1alpha1.ReasonCountsConflict
+		c.outcome.Reason = reason
 		c.outcome.Message = why
 	}
 }

@@ -33,14 +33,14 @@ func TestOnlyOneLimitHasTheCountsOfAName(t *testing.T) {
 		inForce, added   v1alpha1.RateLimitPolicy
 		limits, rejected string // the limit with the counts of shop/old has a star
 	}{
-		"a rename":              {old, renamed("shop/new", 1, "api", good), "new/per-client*", "old CountsConflict"},
-		"a second rename":       {renamed("shop/mid", 9, "api", good), renamed("shop/new", 1, "api", good), "new/per-client*", "mid CountsConflict"},
-		"a revert":              {renamed("shop/new", 99, "api", good), old, "old/per-client*", "new CountsConflict"},
-		"other limits stay":     {withLimit(old, "burst"), renamed("shop/new", 1, "api", good), "new/per-client* old/burst", "old CountsConflict"},
-		"a rename with an edit": {old, renamed("shop/new", 1, "web", good), "new/per-client*", "old CountsConflict"},
-		"the revert of that":    {renamed("shop/new", 99, "web", good), old, "old/per-client*", "new CountsConflict"},
+		"a rename":              {old, renamed("shop/new", 1, "api", good), "new/per-client*", "old Superseded"},
+		"a second rename":       {renamed("shop/mid", 9, "api", good), renamed("shop/new", 1, "api", good), "new/per-client*", "mid Superseded"},
+		"a revert":              {renamed("shop/new", 99, "api", good), old, "old/per-client*", "new Superseded"},
+		"other limits stay":     {withLimit(old, "burst"), renamed("shop/new", 1, "api", good), "new/per-client* old/burst", "old Superseded"},
+		"a rename with an edit": {old, renamed("shop/new", 1, "web", good), "new/per-client*", "old Superseded"},
+		"the revert of that":    {renamed("shop/new", 99, "web", good), old, "old/per-client*", "new Superseded"},
 		"a copy":                {renamed("shop/mid", 9, "api", good), renamed("shop/new", 1, "web", good), "mid/per-client*", "new CountsConflict"},
-		"an older claimant":     {old, renamed("shop/new", 99, "api", "request.host"), "old/per-client*", "new CountsConflict"},
+		"an older claimant":     {old, renamed("shop/new", 99, "api", "request.host"), "old/per-client*", "new Superseded"},
 		"a rename with a typo":  {old, renamed("shop/new", 1, "api", wrong), "old/per-client*", "new Invalid"},
 		"within one policy":     {old, twice, "old/per-client*", "new Invalid"},
 		"another namespace":     {old, renamed("bank/new", 1, "web", good), "new/per-client old/per-client*", ""},

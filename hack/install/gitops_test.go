@@ -121,6 +121,7 @@ func TestArgoHealth(t *testing.T) {
 		"a rollout":                  {4, "Ready=False Reconciling=True", "Progressing: Reconciling"},
 		"a pool that may still come": {4, "Accepted=False Reconciling=True Ready=False", "Progressing: Reconciling"},
 		"a mistake":                  {4, "Stalled=True Ready=False", "Degraded: Stalled"},
+		"the revert of a rename":     {4, "Stalled=True Ready=False:Superseded", "Healthy: Ready"},
 		"0.5: a rejected policy":     {4, "Accepted=False Ready=False", "Degraded: Ready"},
 		"0.5: an enforcer lags":      {4, "Accepted=True Ready=False", "Progressing: Ready"},
 		"0.5: a rollout":             {4, "Stalled=False Ready=False", "Progressing: Ready"},
@@ -129,7 +130,8 @@ func TestArgoHealth(t *testing.T) {
 		var conditions []any
 		for condition := range strings.FieldsSeq(tc.conditions) {
 			kind, value, _ := strings.Cut(condition, "=")
-			conditions = append(conditions, object{"type": kind, "status": value, "message": kind})
+			value, reason, _ := strings.Cut(value, ":")
+			conditions = append(conditions, object{"type": kind, "status": value, "reason": reason, "message": kind})
 			status["conditions"] = conditions
 		}
 		o := object{"metadata": object{"generation": 4.0}}
