@@ -47,7 +47,7 @@ func (r *report) checkIdentity(old, next *limit) {
 	case old.origin() != next.origin() && old.String() == next.String():
 		r.add(reset, "formerly changes", renameAdvice(old, next))
 	case old.origin() != next.origin():
-		r.add(reset, "it seems to be renamed to "+next.String(), renameAdvice(old, next))
+		r.add(reset, "it seems to be renamed to "+next.String(), "If this reverts a rename, merge it as it is. "+renameAdvice(old, next))
 	case old.Algorithm != next.Algorithm:
 		r.add(reset, "algorithm changes to "+next.Algorithm, "FairShare counts differently from other algorithms. Keep algorithm: "+old.Algorithm)
 	default:
@@ -95,7 +95,7 @@ func (r *report) checkCounting(old, next *limit) {
 func (r *report) checkPeriod(old, next *limit) {
 	before := old.compiled.Quota.Per.Duration()
 	if next.InFlight == nil && before >= 24*time.Hour && next.compiled.Quota.Per.Duration() < before/2 {
-		r.add(reset, "rate.per changes to "+next.Rate.Per+", so its usage expires much sooner", "Clients get a fresh quota in each period. Keep rate.per: "+old.Rate.Per)
+		r.add(reset, "rate.per changes to "+next.Rate.Per+", so its usage expires much sooner", "Clients get a fresh quota in each period, and periods of up to a minute are not billed. Keep rate.per: "+old.Rate.Per)
 	}
 }
 
