@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path"
@@ -88,10 +89,18 @@ func byModule(packages []pkg) (groups [][]pkg) {
 	}
 	for _, module := range slices.Sorted(maps.Keys(modules)) {
 		group := modules[module]
-		slices.SortStableFunc(group, func(a, b pkg) int { return cmp.Compare(b.testBytes, a.testBytes) })
+		slices.SortStableFunc(group, func(a, b pkg) int { return cmp.Compare(b.weight(), a.weight()) })
 		groups = append(groups, group)
 	}
 	return groups
+}
+
+// weight estimates how long a package's tests take, for their order.
+func (p *pkg) weight() int {
+	if p.dir == "test/packages" { // most of its test code is in Python and TypeScript
+		return math.MaxInt
+	}
+	return p.testBytes
 }
 
 // goTest runs the selected tests of one module.
