@@ -94,8 +94,8 @@ func outages(enforcers []enforcer) (all []string) {
 	return all
 }
 
-// unusableDatabase returns an obstacle if no enforcer has ever synced, as after a wrong Secret. An outage is none for a pool that
-// has its counts.
+// unusableDatabase returns an obstacle if no enforcer has ever synced, as after a wrong Secret. A later outage does not
+// stall the pool.
 func (f *poolFacts) unusableDatabase() obstacle {
 	if len(f.enforcers) == 0 || slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return !e.database.neverSynced }) {
 		return obstacle{}
