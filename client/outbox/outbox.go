@@ -161,7 +161,7 @@ func (b *Outbox) Close() error {
 	if b.options.Dir == "" {
 		return nil
 	}
-	b.close()
+	defer b.close() // last, so that Put fails as soon as Run has returned
 	b.dead.close()
 	return b.queue.close()
 }
