@@ -6,13 +6,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
-	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // maxDomains is the number of domains whose descriptions a client keeps.
@@ -206,17 +207,19 @@ func selects(names *limitsv1.Names, name string) bool {
 	return names.GetAll() || slices.Contains(names.GetNames(), name)
 }
 
-// selectParameters returns a raw query without the parameters that are not in names.
+// selectParameters returns a text that is the same for two raw queries only if limits find the same values of some names.
 func selectParameters(names *limitsv1.Names, query string) string {
-	var selected strings.Builder
-	for parameter := range strings.SplitSeq(query, "&") {
-		raw, _, _ := strings.Cut(parameter, "=")
-		if name, err := url.QueryUnescape(raw); err == nil && selects(names, name) {
-			selected.WriteString(parameter)
-			selected.WriteByte('&')
-		}
+	if names.GetAll() {
+		return query
 	}
-	return selected.String()
+	var selected []byte
+	for _, name := range names.GetNames() {
+		for _, value := range canonical.Query(query).AppendValues(nil, name, canonical.Literal) {
+			selected = strconv.AppendQuote(selected, value)
+		}
+		selected = append(selected, '&')
+	}
+	return string(selected)
 }
 
 func withoutPort(source string) string {

@@ -61,7 +61,7 @@ func callProblemsOf(states map[string]*report.State) map[types.NamespacedName]ca
 			p := all[name]
 			texts := &p.unsupplied
 			switch {
-			case u.IsAboutKey() || u.Value == report.FailedRate || u.Value == report.FailedCost:
+			case u.IsAboutKey(), u.Value == report.FailedRate, u.Value == report.FailedCost, u.Value == report.UnreadableContent:
 				texts = &p.mismatched
 			case u.Value == report.MaxWait:
 				texts = &p.impatient

@@ -40,12 +40,9 @@ type Explain struct {
 }
 
 func (e Explain) run(ctx context.Context, o *Options) error {
-	var front *capability.FrontEnd
-	if e.FrontEnd != "" {
-		var err error
-		if front, err = capability.Find(e.FrontEnd); err != nil {
-			return fmt.Errorf("--front-end %w", err)
-		}
+	front, err := frontEndOf(e.FrontEnd)
+	if err != nil {
+		return err
 	}
 	if front == nil {
 		noteListClaims(o, e.Request.JWT)
@@ -103,7 +100,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 			warnings = append(snapshot.Warnings(), unsupportedIn(snapshot, front)...)
 		}
 		if err == nil {
-			explanation, err = inspect.Explain(snapshot, request)
+			explanation, err = inspect.Explain(snapshot, e.asSent(request))
 		}
 		if err == nil {
 			err = warnAboutFrontEnd(explanation, front)
@@ -117,7 +114,12 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 	if err != nil {
 		return nil, nil, err
 	}
-	if explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request); err != nil {
+	explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", e.asSent(request))
+	if err != nil && strings.Contains(err.Error(), `unknown field "`) {
+		o.note("Note: the enforcers are older than this plugin, and do not say whether they would refuse the request.")
+		explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request)
+	}
+	if err != nil {
 		return nil, nil, err
 	}
 	if err := warnAboutFrontEnd(explanation, front); err != nil {
@@ -133,13 +135,24 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 	return explanation, slices.Compact(warnings), nil
 }
 
+// asSent returns a copy of a request with the fields that releases up to 0.5 reject.
+func (e Explain) asSent(r *inspect.Request) *inspect.Request {
+	sent := *r
+	sent.FrontEnd = e.FrontEnd
+	sent.ConflictingHeaders = r.Conflicts
+	return &sent
+}
+
 // explanationText returns a paragraph for each limit, and a summary.
 func explanationText(e *inspect.Explanation, hasFrontEnd bool) string {
 	var out strings.Builder
 	applying := 0
+	limits := len(e.Limits)
 	for i := range e.Limits {
 		f := &e.Limits[i]
-		if f.Applies {
+		if f.FurtherKey {
+			limits--
+		} else if f.Applies {
 			applying++
 		}
 		fmt.Fprintf(&out, "%s %s\n", f.Name, verdictText(f))
@@ -156,7 +169,7 @@ func explanationText(e *inspect.Explanation, hasFrontEnd bool) string {
 		}
 		fmt.Fprintln(&out)
 	}
-	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))
+	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, limits, domainText(e.Domain))
 	if !hasFrontEnd {
 		out.WriteString(skippedText(e))
 	}
@@ -193,6 +206,10 @@ func morePolicies(e *inspect.Explanation) string {
 func verdictText(f *inspect.Finding) string {
 	text := "applies"
 	switch missing := f.Row != nil && f.Row.TableMissing; {
+	case f.Refusal != nil && f.Shadow:
+		return fmt.Sprintf("is in mode Shadow, and would refuse this request with %d: %s", f.Refusal.Status, f.Refusal.Detail)
+	case f.Refusal != nil:
+		return fmt.Sprintf("refuses this request with %d: %s", f.Refusal.Status, f.Refusal.Detail)
 	case missing && f.Applies && f.OnUnreachable == policy.Deny.String():
 		text = "cannot be checked without its table, and denies with 503"
 	case missing:
@@ -208,6 +225,9 @@ func verdictText(f *inspect.Finding) string {
 	}
 	if f.Shadow && f.Applies {
 		text += ", in mode Shadow: it counts, but denies nothing"
+	}
+	if f.FurtherKey {
+		text += " (another reading of the request)"
 	}
 	if f.Descriptor != nil {
 		text += fmt.Sprintf(" (descriptor %d)", *f.Descriptor)
@@ -232,7 +252,7 @@ func rows(f *inspect.Finding) (all [][]string) {
 	for _, p := range f.Key {
 		all = append(all, []string{"key", p.Expression, failed(fmt.Sprintf("%q", p.Value), p.Error)})
 	}
-	if !f.Applies {
+	if !f.Applies || f.Refusal != nil {
 		return all
 	}
 	if s := f.Slot; s != nil {
@@ -250,6 +270,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 		all = append(all, []string{"cost", f.CostFrom, fmt.Sprint(f.Cost)})
 	default:
 		all = append(all, []string{"cost", fmt.Sprint(f.Cost)})
+	}
+	if f.InvalidCost != "" {
+		all = append(all, []string{"invalid", f.InvalidCost, "gets 400 with onInvalidCost: Deny, with ext_proc, or with the module"})
 	}
 	if f.Rate != nil {
 		all = append(append(all, []string{"rate", f.Rate.String()}), optionRows(f)...)
@@ -339,6 +362,7 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("onUnreachable", f.OnUnreachable)
 	add("firstBurst", f.FirstBurst)
 	add("charge", f.Charge)
+	add("onInvalidCost", f.OnInvalidCost)
 	add("refunds", f.Refunds)
 	return all
 }

@@ -16,6 +16,17 @@ import (
 // FrontEnds returns the values of Explain.FrontEnd.
 func FrontEnds() []string { return capability.Names() }
 
+// frontEndOf returns the front end that --front-end names, or nil for "".
+func frontEndOf(name string) (front *capability.FrontEnd, err error) {
+	if name != "" {
+		front, err = capability.Find(name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--front-end %w", err)
+	}
+	return front, nil
+}
+
 // In the following functions, a nil front end means that the user has named none.
 
 // deliveredClaims returns the claims of a token as the limits get them. Attached means that the request comes through a Gateway.

@@ -52,12 +52,22 @@ type Replay struct {
 
 	// Recursive also reads the subfolders of Files.
 	Recursive bool
+
+	// FrontEnd names the front end that would send the requests, as in Explain. The default treats them like forward auth.
+	FrontEnd string
 }
 
 func (c Replay) run(ctx context.Context, o *Options) error {
+	front, err := frontEndOf(c.FrontEnd)
+	if err != nil {
+		return err
+	}
 	snapshot, err := c.loadPolicies(ctx, o)
 	if err != nil {
 		return err
+	}
+	for _, why := range unsupportedIn(snapshot, front) {
+		o.note("Warning: " + why)
 	}
 	if err := c.checkHTML(o); err != nil {
 		return fmt.Errorf("--html: %w", err)
@@ -70,7 +80,7 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	result, err := replay.Run(ctx, snapshot, log, replay.Options{
-		Domain: c.Domain, Gateway: c.Gateway, Skip: c.Skip, Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys,
+		Domain: c.Domain, Gateway: c.Gateway, Skip: c.Skip, Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys, FrontEnd: front,
 	})
 	done()
 	if err != nil {

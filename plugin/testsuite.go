@@ -131,6 +131,7 @@ func (s *suite) prepare(step *testfile.Step) error {
 	if s.FrontEnd != nil && s.FrontEnd.Name == "forward-auth" { // the proxy asks without the body
 		delete(r.ProxyHeaders, "content-length")
 	}
+	r.FrontEnd = s.FrontEnd
 	r.Fields.JWT = deliveredClaims(r.Fields.JWT, s.FrontEnd, isAttached(s.snapshot, r.Domain))
 	if e.Limit.Text != "" {
 		if l, err := completeName(&e.Limit, limits); err != nil {

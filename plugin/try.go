@@ -90,6 +90,11 @@ func answersText(answers []*inspect.Answer) string {
 		fmt.Fprintln(&out)
 		out.WriteString(verdictTable(strictest.Limits))
 	}
+	for _, v := range strictest.Limits {
+		if v.Refusal != nil {
+			fmt.Fprintf(&out, "\n%s cannot read the request: %s\n", v.Name, v.Refusal.Detail)
+		}
+	}
 	if strictest.Hidden > 0 {
 		out.WriteString("\n" + hiddenText(strictest.Hidden))
 	}

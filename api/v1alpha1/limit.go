@@ -32,6 +32,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && has(self.inFlight) || self.overrides.all(o, !has(o.reserved) || !o.reserved)",message="reserved keeps slots free in a queue: give the limit inFlight and wait, or remove reserved"
 // +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || !has(o.rate.from)))",message="rate.from needs algorithm FixedWindow: use it, or select a rate with overrides[].when"
 // +kubebuilder:validation:XValidation:rule="!has(self.notifyAt) || self.algorithm == 'FixedWindow'",message="notifyAt needs the periods of algorithm FixedWindow: use it, or remove notifyAt",fieldPath=".notifyAt"
+// +kubebuilder:validation:XValidation:rule="!has(self.onInvalidCost) || has(self.cost)",message="onInvalidCost is about the expression in cost: add one, or remove onInvalidCost",fieldPath=".onInvalidCost"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew, unless it has formerly.
@@ -146,10 +147,9 @@ type Limit struct {
 	// Cost is an integer expression: the number of tokens that a request takes.
 	// Without it, the caller sets the cost, with hits_addend in the Envoy rate
 	// limit protocol or cost in the HTTP check. The default is 1. A negative
-	// result counts as 0, which charges nothing. With ext_proc and the Envoy
-	// module, a client cannot cause that: its negative number gets 400, and its 0
-	// costs 1. A cost of 0 is denied once no token is left: use when for requests
-	// that are always free.
+	// result counts as 0, which charges nothing. A client cannot cause that: its
+	// own 0 costs 1, and for its negative number see onInvalidCost. A cost of 0 is
+	// denied once no token is left: use when for requests that are always free.
 	//
 	// A cost can read the response, as in "response.status == 401 ? 1 : 0" or
 	// "usage.output". The limit then reserves an estimate before the request,
@@ -157,6 +157,14 @@ type Limit struct {
 	//
 	// +optional
 	Cost *Expression `json:"cost,omitempty"`
+
+	// OnInvalidCost with the value Deny refuses a request with 400 if a client's
+	// value makes the cost negative, or is no number. Without it, only ext_proc
+	// and the Envoy module refuse such a request. Other front ends charge 1, and
+	// the policy gets a warning.
+	//
+	// +optional
+	OnInvalidCost OnInvalidCost `json:"onInvalidCost,omitempty"`
 
 	// Ban is how long a client is denied after it has used up its quota, whatever
 	// has refilled since. It is a duration from 1s to 8784h, such as 10m.
@@ -352,3 +360,11 @@ const (
 	ModeEnforce Mode = "Enforce"
 	ModeShadow  Mode = "Shadow"
 )
+
+// OnInvalidCost says what happens to a request whose cost a client's value makes invalid.
+//
+// +kubebuilder:validation:Enum=Deny
+type OnInvalidCost string
+
+// InvalidCostDeny refuses such a request at every front end.
+const InvalidCostDeny OnInvalidCost = "Deny"

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -48,7 +49,7 @@ Examples:
 		recursive := set.BoolP("recursive", "R", false, recursiveUsage)
 		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
 		tables := set.StringArray("table", nil, tableUsage)
-		frontEnd := set.String("front-end", "", "warn about the limits that the front end with this `name` cannot enforce: "+strings.Join(plugin.FrontEnds(), ", "))
+		frontEnd := set.String("front-end", "", "read the request like the front end with this `name`, and warn about the limits that it cannot enforce: "+strings.Join(plugin.FrontEnds(), ", "))
 		return func(args []string) (plugin.Command, error) {
 			question, err := q(args)
 			return plugin.Explain{Question: question, Files: *files, Recursive: *recursive, Tables: *tables, Strict: *strict, FrontEnd: *frontEnd}, err
@@ -160,7 +161,7 @@ func addCookie(r *requestjson.Request, cookie string) {
 // not an HTTP request.
 func describe(r *requestjson.Request, headers, query, descriptors []string) (err error) {
 	path, search, _ := strings.Cut(r.Path, "?")
-	if r.Query, err = parameters(search, query); err != nil {
+	if search, err = withParameters(search, query); err != nil {
 		return err
 	}
 	for _, h := range headers {
@@ -172,7 +173,7 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		if strings.EqualFold(name, "Cookie") {
 			addCookie(r, value)
 		} else {
-			put(&r.Headers, name, value)
+			addHeader(r, name, value)
 		}
 	}
 	for _, d := range descriptors {
@@ -186,12 +187,15 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		}
 		r.Descriptors = append(r.Descriptors, requestjson.Descriptor{Entries: entries})
 	}
-	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && r.Query == nil && r.Headers == nil && r.JWT == nil && r.JSON == nil {
+	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && search == "" && r.Headers == nil && r.JWT == nil && r.JSON == nil {
 		return nil
 	}
 	r.Path = path
 	if path == "" {
 		r.Path = "/"
+	}
+	if search != "" {
+		r.Path += "?" + search
 	}
 	r.Method = strings.ToUpper(r.Method)
 	if r.Method == "" {
@@ -200,24 +204,24 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 	return nil
 }
 
-// parameters merges the query in a path with the values of --query. The first value of a
-// repeated parameter counts.
-func parameters(search string, query []string) (all map[string]string, err error) {
-	values, err := url.ParseQuery(search)
-	if err != nil {
-		return nil, fmt.Errorf("--path has an invalid query: %w", err)
-	}
-	for name := range values {
-		put(&all, name, values.Get(name))
-	}
+// withParameters appends the values of --query to a raw query.
+func withParameters(search string, query []string) (string, error) {
 	for _, q := range query {
 		name, value, ok := strings.Cut(q, "=")
 		if !ok {
-			return nil, fmt.Errorf("--query %q: write name=value", q)
+			return "", fmt.Errorf("--query %q: write name=value", q)
 		}
-		put(&all, name, value)
+		search += "&" + url.QueryEscape(name) + "=" + url.QueryEscape(value)
 	}
-	return all, nil
+	return strings.TrimPrefix(search, "&"), nil
+}
+
+// addHeader adds the first value of a header, and notes if a later one differs.
+func addHeader(r *requestjson.Request, name, value string) {
+	put(&r.Headers, name, value)
+	if headers.Conflicting(name, []string{r.Headers[name], value}) {
+		r.Conflicts = append(r.Conflicts, strings.ToLower(name))
+	}
 }
 
 // put adds a value to a map, unless the name exists.

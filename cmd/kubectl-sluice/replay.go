@@ -41,6 +41,7 @@ Examples:
 		set.BoolVar(&c.HideKeys, "hide-keys", false, hideKeysUsage)
 		set.IntVar(&c.Top, "top", plugin.DefaultReplayTop, "`number` of clients to list for each limit")
 		set.StringVar(&c.Domain, "domain", "", "apply the policies of this `domain` to all requests, if the files have several")
+		set.StringVar(&c.FrontEnd, "front-end", "", "refuse the requests that the front end with this `name` would: "+strings.Join(plugin.FrontEnds(), ", "))
 		set.StringVar(&c.Gateway, "gateway", "", "apply the policies with targetRefs, as the Gateway `namespace/name` would")
 		set.StringSliceVar(&c.Skip, "skip", nil, "`limit` to leave out, as LIMIT or POLICY/LIMIT; repeat it for several")
 		set.IntVar(&c.MaxClients, "max-clients", plugin.DefaultReplayClients, "`number` of clients to keep in memory, for all limits together")

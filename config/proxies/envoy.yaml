@@ -25,9 +25,9 @@ static_resources:
                 - remote_address: {}   # descriptor['remote_address'] in the policy
                 - request_headers: {header_name: ":method", descriptor_key: method}
                 - request_headers: {header_name: ":authority", descriptor_key: host}
-                - request_headers: {header_name: ":path", descriptor_key: path}  # with the query
+                - request_headers: {header_name: ":path", descriptor_key: path}  # with the query: descriptor.query('path', 'user')
                 - request_headers: {header_name: x-api-key, descriptor_key: api_key, skip_if_absent: true}
-                - query_parameters: {query_parameter_name: user, descriptor_key: user, skip_if_absent: true}
+                - query_parameters: {query_parameter_name: user, descriptor_key: user, skip_if_absent: true}  # only the first value; prefer query()
               routes:
               - match: {prefix: /}
                 route: {cluster: app}

@@ -75,6 +75,7 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 		Name: l.Name, When: texts(l.When), Key: texts(l.Key),
 		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate), Strict: l.Strict, Ban: l.Ban, NotifyAt: slices.Clone(l.NotifyAt),
 		Mode: string(defaults.ModeOf(l)), OnUnreachable: string(defaults.OnUnreachableOf(l)), FirstBurst: string(defaults.FirstBurstOf(l)),
+		DeniesInvalidCost: l.OnInvalidCost == v1alpha1.InvalidCostDeny,
 	}
 	if f := l.InFlight; f != nil { // the pool's defaults for sharing do not apply
 		out.FirstBurst = ""

@@ -16,7 +16,7 @@ func (s *decision) answer(admitted bool, ans *request.Answer) {
 	applied := s.applied(ans)
 	for i := range applied {
 		r := &s.results[s.results[i].first]
-		setVerdict(&applied[i], s.matched[i].Quota, &r.reading, r.admits)
+		setVerdict(&applied[i], &s.matched[i], &r.reading, r.admits)
 		applied[i].Unavailable = r.unavailable
 	}
 	s.summarize(admitted, ans)
@@ -87,12 +87,14 @@ func copyVerdict(to, v *request.Verdict) {
 	to.ResetAfter = v.ResetAfter
 	to.NextAfter = v.NextAfter
 	to.RetryAfter = v.RetryAfter
+	to.Doubt = v.Doubt
 }
 
 // setVerdict fills in v, one limit's part of an answer, from the reading of its counter. admits says whether that limit admits
 // the request.
-func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
-	v.Quota = q
+func setVerdict(v *request.Verdict, m *match.Charge, r *decide.Reading, admits bool) {
+	v.Quota = m.Quota
+	v.Doubt = m.Doubt
 	v.Denied = !admits
 	v.Unavailable = false
 	v.Remaining = r.Remaining

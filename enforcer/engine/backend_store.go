@@ -123,11 +123,11 @@ func (b *backendSet) decideOne(now limit.Instant, s *scratch, ans *request.Answe
 		ans.Outcome = request.Denied
 		s.rules.Uncounted.Count(m, false, false)
 	}
-	setVerdict(&s.applied(ans)[0], m.Quota, &c.Reading, c.Admitted)
-	setVerdict(&ans.Verdict, m.Quota, &c.Reading, c.Admitted)
+	setVerdict(&s.applied(ans)[0], m, &c.Reading, c.Admitted)
+	setVerdict(&ans.Verdict, m, &c.Reading, c.Admitted)
 	for d := range ans.Descriptors {
 		if m.Descriptor == d || m.Descriptor == match.AllDescriptors {
-			setVerdict(&ans.Descriptors[d], m.Quota, &c.Reading, c.Admitted)
+			setVerdict(&ans.Descriptors[d], m, &c.Reading, c.Admitted)
 		}
 	}
 	return true
@@ -165,7 +165,7 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 		if !allowed && c.Admitted && !c.Shadow {
 			c.Reading = b.readStore(now, c)
 		}
-		setVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
+		setVerdict(&applied[i], m, &c.Reading, c.Admitted)
 		if !allowed || !c.Admitted {
 			rules.Uncounted.Count(m, c.Admitted, allowed)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -93,25 +92,30 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		return false
 	}
 	ans.KnownDomain = true
-	if headers := headersToCompare(domain, req); headers != nil && refuseConflict(domain, headers, ans) {
+	conflicts := conflictsOf(domain, req)
+	if len(conflicts) > 0 && refuseConflict(domain, conflicts, ans) {
 		return false
 	}
 	s.matcher.NoteName = e.noteName
 	s.matcher.Now = now
 	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
-	if s.failed > 0 {
-		if s.matcher.WithoutTable > 0 {
-			e.withoutTable.Add(uint64(s.matcher.WithoutTable))
-			s.matcher.WithoutTable = 0
-			e.decideWithoutTable(now, s, e.lease.TakeShare)
-			s.questions = nil // another attempt would take from that share again
-		}
-		if refuseUnreadable(s.matcher.Unreadable(), ans) {
-			return false
-		}
+	if s.matcher.WithoutTable > 0 {
+		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
+		s.matcher.WithoutTable = 0
+		e.decideWithoutTable(now, s, e.lease.TakeShare)
+		s.questions = nil // another attempt would take from that share again
+	}
+	if len(conflicts) > 0 || s.stage != nil {
+		s.addShadowRefusals(conflicts)
 	}
 	if req.Counted != nil {
 		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
+	}
+	if len(s.matched) > fewMatches && ans.Reserves {
+		s.fitHolds()
+	}
+	if s.failed > 0 && s.refuseUnreadable(ans) {
+		return false
 	}
 	if req.UnknownCost {
 		e.expect(s.rules, req, s.matched)
@@ -186,12 +190,14 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	ans.KnownDomain = true
-	if headers := headersToCompare(domain, req); headers != nil && refuseConflict(domain, headers, ans) {
+	conflicts := conflictsOf(domain, req)
+	if len(conflicts) > 0 && refuseConflict(domain, conflicts, ans) {
 		return nil
 	}
 	s.matcher.Now = now
 	s.matched, _ = s.matcher.Match(domain, s.rules.Seed, req, s.matched)
-	if refuseUnreadable(s.matcher.Unreadable(), ans) {
+	s.addShadowRefusals(conflicts)
+	if s.refuseUnreadable(ans) {
 		return nil
 	}
 	e.decideWithoutTable(now, s, e.lease.HasShare)
@@ -338,44 +344,4 @@ func (s *scratch) applyRefusal(i int) {
 // EndTurn takes a request out of all queues when its caller gives up on it before a decision. end says why the wait ended.
 func (e *Engine) EndTurn(now limit.Instant, t *queueing.Turn, end queueing.End) {
 	e.queues.leave(now, t, end)
-}
-
-// headersToCompare returns the headers of a request if they can be repeated, and an enforced limit reads any. Otherwise it
-// returns nil.
-func headersToCompare(domain *policy.Domain, req *request.Request) request.Repeater {
-	if !domain.EnforcesHeaders() || req.HTTP == nil {
-		return nil
-	}
-	headers, _ := req.HTTP.Headers.(request.Repeater)
-	return headers
-}
-
-// refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.
-// It reports whether it did. Conditions are ignored, because they may depend on that header.
-func refuseConflict(domain *policy.Domain, headers request.Repeater, ans *request.Answer) bool {
-	for _, name := range headers.Conflicts() {
-		if l := domain.HeaderReader(name); l != nil && name != "" {
-			ans.Outcome = request.Denied
-			ans.Conflict = name
-			ans.Verdict = request.Verdict{Quota: l.Quota, Denied: true, RetryAfter: limit.Forever}
-			return true
-		}
-	}
-	return false
-}
-
-// refuseUnreadable denies a request with a value that a limit cannot read. It reports whether it did.
-func refuseUnreadable(u match.Unreadable, ans *request.Answer) bool {
-	if u.Quota == nil {
-		return false
-	}
-	const badRequest = 400
-	problem := " has a value that the cost does not allow. Send a number as a plain integer, such as 50."
-	if u.Repeated {
-		problem = " has several values, or a stray percent sign or semicolon. Send it once, and encode it."
-	}
-	ans.Outcome = request.Denied
-	ans.Refusal = &request.Refusal{Status: badRequest, Detail: u.Value.Variable() + problem, OfValue: true}
-	ans.Verdict = request.Verdict{Quota: u.Quota, Denied: true, RetryAfter: limit.Forever}
-	return true
 }

@@ -147,7 +147,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		}
 		return true, nil
 	}
-	if r.Stage != nil && r.Stage.second {
+	if r.Stage != nil && r.Stage.isSecond() {
 		e.endSecond(r.Stage, s, ans)
 	}
 	if ans.Outcome == request.Denied {

@@ -14,6 +14,9 @@ import (
 // A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
 // is the only one that waits in a queue. The second one has only those limits. If it is denied, the caller undoes the first.
 // A limit with a queue that reads the usage is decided at the headers, and revises its estimate at the body, see wait_estimates.go.
+//
+// A body that streams by can bring further values after that. The caller then repeats the second reservation, which charges
+// only what the request has not paid yet.
 
 // Stage splits the decision of a request into two reservations, for a caller that sees bodies. The first is made at the
 // headers, and the second has the limits that need the body. The zero value decides all limits at once.
@@ -35,7 +38,11 @@ type Stage struct {
 	Later   []*policy.CompiledLimit
 	Skipped []ResponseHold
 
-	second  bool
+	// Refusals says why shadow limits would refuse the body, by their IDs. The caller sets it for a second reservation.
+	Refusals map[uint64]*request.Refusal
+
+	first   *Stage            // nil unless this is a second reservation
+	paid    []match.Charge    // of the second reservations so far; only the first Stage has them
 	earlier []request.Verdict // of the first reservation
 	counted []int32           // the groups for which it has counted the call
 	queued  []uint64          // the limits of Later that the first reservation has decided, because only that one can wait
@@ -54,18 +61,19 @@ func (e *Engine) ReadsBodies(domain string) bool {
 	return d != nil && d.ReadsBodies()
 }
 
-// Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer given at the
-// headers, whose verdicts carry over. expected is the model usage predicted for the request, if known.
+// Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer so far,
+// whose verdicts carry over. expected is the model usage predicted for the request, if known. The caller may remove limits from
+// the result's Later, to decide them another time.
 func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
-	later := st.Later
-	if len(st.queued) > 0 {
-		later = slices.DeleteFunc(slices.Clone(later), func(l *policy.CompiledLimit) bool { return st.revises(l.ID) })
-	}
+	later := slices.DeleteFunc(slices.Clone(st.Later), func(l *policy.CompiledLimit) bool { return st.revises(l.ID) })
 	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
-		return slices.ContainsFunc(later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
+		isPaid := slices.ContainsFunc(st.paid, func(m match.Charge) bool { return sameLimit(m.Quota, v.Quota) })
+		return !isPaid && slices.ContainsFunc(later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
 	})
-	return &Stage{Expected: expected, Unbounded: st.Unbounded, Later: later, second: true, earlier: earlier, counted: st.counted}
+	return &Stage{Expected: expected, Unbounded: st.Unbounded, Later: later, first: st, earlier: earlier, counted: st.counted}
 }
+
+func (st *Stage) isSecond() bool { return st.first != nil }
 
 func sameLimit(a, b *request.Quota) bool {
 	return a.Limit == b.Limit && a.Policy == b.Policy && a.Namespace == b.Namespace
@@ -73,12 +81,12 @@ func sameLimit(a, b *request.Quota) bool {
 
 // defers reports whether this is the decision at the headers, and it has postponed some limits until the body arrives. st may be
 // nil.
-func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later) > 0 }
+func (st *Stage) defers() bool { return st != nil && !st.isSecond() && len(st.Later) > 0 }
 
 // selectMatches keeps the matches that are decided at this stage, either at the headers or with the body, and reports whether
 // there are any.
 func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
-	if !st.second { // forget the results of an earlier attempt
+	if !st.isSecond() { // forget the results of an earlier attempt
 		st.Later = nil
 		st.Skipped = nil
 		st.counted = nil
@@ -86,7 +94,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
-		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
+		if m := &s.matched[i]; (st.isSecond() && st.inSecond(s, m)) || (!st.isSecond() && e.inFirst(now, s, st, m)) {
 			kept = append(kept, *m)
 		}
 	}
@@ -107,7 +115,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
 	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	switch {
-	case l == nil:
+	case l == nil, m.Doubt.Refuses():
 	case st.Stored && l.Needs.Usage != "" && !l.Reads.Response && s.awaitsResponse(m):
 		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, charge: s.chargeOf(m)})
 		if !m.Unlimited && s.rules.BillRule(m) != nil {
@@ -130,9 +138,21 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	return true
 }
 
-func (st *Stage) inSecond(m *match.Charge) bool {
+// inSecond reports whether a match is decided with the body. It lowers its cost by what the request has paid that counter.
+func (st *Stage) inSecond(s *scratch, m *match.Charge) bool {
 	if slices.Contains(st.counted, m.Group) {
 		m.Group = 0
+	}
+	for i := range st.first.paid {
+		paid := &st.first.paid[i]
+		sameCounter := paid.Limit == m.Limit && paid.Key == m.Key && paid.Quota.Requests == m.Quota.Requests
+		if !sameCounter || (m.Awaited && !paid.Awaited) {
+			continue
+		}
+		m.Cost -= paid.Cost
+		if m.Cost <= 0 || paid.Awaited || !s.rules.Snapshot.Meters[m.Meter].OwnCost {
+			return false
+		}
 	}
 	return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 }
@@ -165,7 +185,11 @@ func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 			open = slices.DeleteFunc(open, func(group int32) bool { return group == l.Group })
 			e.store.TallyCall(s.rules.Refs[l.Meter], false, 0, true)
 		}
+		if l != nil {
+			st.first.counted = append(st.first.counted, l.Group)
+		}
 	}
+	st.first.paid = append(st.first.paid, s.matched...)
 	ans.KnownDomain = true
 	ans.Applied = slices.Insert(ans.Applied, 0, st.earlier...)
 	for i := 0; ans.Outcome != request.Denied && i < len(st.earlier); i++ {

@@ -3,13 +3,10 @@ package expression
 import (
 	"errors"
 	"math"
-	"strconv"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/overloads"
-
-	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // ErrOverflow is the error of an expression with a number that does not fit into 64 bits. It has the text of CEL's error.
@@ -63,10 +60,7 @@ func nativeParse(arg ast.Expr) func(*Input) int64 {
 	if text == nil {
 		return nil
 	}
-	parse := parseInt
-	if readsOnlyRow(arg) {
-		parse = table.ParseWhole
-	}
+	parse := parserFor(arg)
 	return func(in *Input) int64 {
 		s := text(in)
 		if !in.spendOn(len(s)) {
@@ -78,11 +72,6 @@ func nativeParse(arg ast.Expr) func(*Input) int64 {
 		}
 		return n
 	}
-}
-
-func parseInt(text string) (n int64, ok bool) {
-	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil
 }
 
 func add(a, b int64) (int64, error) {

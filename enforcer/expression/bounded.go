@@ -19,7 +19,7 @@ import (
 const named = "contains endsWith matches startsWith size " +
 	"charAt indexOf lastIndexOf lowerAscii reverse split substring trim upperAscii " +
 	"bool double int string uint " +
-	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction + " " + sha256Function
+	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction + " " + sha256Function + " " + queryFunction
 
 // checkBounded rejects expressions that the interpreter would stop too late.
 func checkBounded(tree *ast.AST) error {
@@ -69,6 +69,8 @@ func checkCall(tree *ast.AST, e ast.Expr) error {
 		return checkInNetwork(tree, e)
 	case function == keysFunction, function == anyCaseFunction:
 		return checkSearch(tree, e)
+	case function == queryFunction:
+		return checkQuery(tree, e)
 	case isOperator(function):
 		return nil
 	case !strings.Contains(" "+named+" ", " "+function+" "):

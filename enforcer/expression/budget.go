@@ -24,21 +24,32 @@ var ErrBudget = errors.New("the call has reached its cost limit")
 
 // Budget counts the steps of one call that depend on its texts: those of patterns, of the interpreter, and of
 // functions on long texts. The zero value has spent nothing.
-type Budget struct{ spent int64 }
+type Budget struct {
+	spent    int64
+	exceeded bool
+}
 
-// spend reports whether the budget allows some steps, and counts them. Otherwise it makes the current
-// expression fail. Nothing may take more than half of what is left, so cheaper expressions still get theirs.
-func (in *Input) spend(steps int64) bool {
-	b := in.Budget
-	if b == nil {
-		return true
-	}
+// Spend counts some steps, if the budget allows them. Nothing may take more than half of what is left, so cheaper
+// expressions still get theirs.
+func (b *Budget) Spend(steps int64) (allowed bool) {
 	if 2*steps > MaxCallCost/2-b.spent {
-		in.fail(ErrBudget)
+		b.exceeded = true
 		return false
 	}
 	b.spent += steps
 	return true
+}
+
+// Exceeded reports whether Spend has ever returned false.
+func (b *Budget) Exceeded() bool { return b.exceeded }
+
+// spend reports whether the budget allows some steps, and counts them. Otherwise it makes the current expression fail.
+func (in *Input) spend(steps int64) bool {
+	if in.Budget == nil || in.Budget.Spend(steps) {
+		return true
+	}
+	in.fail(ErrBudget)
+	return false
 }
 
 // spendOn is spend for reading a number of bytes.
@@ -83,7 +94,7 @@ func (c *Cost) Steps(in *Input) int64 {
 	if c.Entries > 0 && in.Descriptor != nil {
 		steps += int64(c.Entries) * int64(len(in.Descriptor.Entries)/entriesPerStep)
 	}
-	if c.Queries > 0 && in.HTTP != nil {
+	if c.Queries > 0 && in.HTTP != nil && !in.repeats() {
 		if query, ok := in.HTTP.Query.(request.Scanner); ok {
 			steps += int64(c.Queries) * int64(query.Len())
 		}

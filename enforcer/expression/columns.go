@@ -3,13 +3,9 @@ package expression
 import (
 	"slices"
 
-	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/overloads"
-	"github.com/google/cel-go/common/types"
-	"github.com/google/cel-go/common/types/ref"
-	"github.com/google/cel-go/interpreter"
 
 	"github.com/sluice-dev/sluice/internal/table"
 )
@@ -51,41 +47,4 @@ func appendColumn(names []string, e ast.Expr) []string {
 
 func isPeriodStart(e ast.Expr) bool {
 	return e.Kind() == ast.IdentKind && placeOf(e.AsIdent()) == PeriodStart
-}
-
-// readsOnlyRow reports whether the row is the only variable of e. Then int(e) also accepts 2000.00, as databases write it. The
-// values of a client stay strict, because the application may read such a text differently.
-func readsOnlyRow(e ast.Expr) bool {
-	var row, other bool
-	ast.PreOrderVisit(e, ast.NewExprVisitor(func(part ast.Expr) {
-		if part.Kind() == ast.IdentKind {
-			isRow := placeOf(part.AsIdent()) == Row
-			row = row || isRow
-			other = other || !isRow
-		}
-	}))
-	return row && !other
-}
-
-// parseRowNumbers makes the interpreter convert the values of a row with table.ParseWhole.
-func parseRowNumbers(tree *cel.Ast) cel.ProgramOption {
-	var calls []int64
-	for _, e := range nodesOf(tree) {
-		if e.Kind() == ast.CallKind && e.AsCall().FunctionName() == overloads.TypeConvertInt && readsOnlyRow(e.AsCall().Args()[0]) {
-			calls = append(calls, e.ID())
-		}
-	}
-	return cel.CustomDecoratorV2(func(step interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
-		call, ok := step.(interpreter.InterpretableCall)
-		if !ok || call.OverloadID() != overloads.StringToInt || !slices.Contains(calls, call.ID()) {
-			return step, nil
-		}
-		return interpreter.NewCall(call.ID(), call.Function(), call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
-			text, _ := args[0].(types.String)
-			if n, ok := table.ParseWhole(string(text)); ok {
-				return types.Int(n)
-			}
-			return types.WrapErr(errNoNumber)
-		}), nil
-	})
 }

@@ -16,7 +16,7 @@ func newEnvironment() (*cel.Env, error) {
 	keys, anyCase := declareSearches()
 	return cel.NewEnv(append(declareVariables(),
 		ext.Strings(ext.StringsVersion(5)), // the first version whose functions have a cost
-		declareNetwork(), declareInNetwork(), declareValues(), keys, anyCase, declareNesting(), declareSHA256(),
+		declareNetwork(), declareInNetwork(), declareValues(), keys, anyCase, declareNesting(), declareSHA256(), declareQuery(),
 		cel.ParserRecursionLimit(64),
 	)...)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -24,11 +25,16 @@ type Input struct {
 	// interpreter has a bound.
 	Budget *Budget
 
+	// Readings chooses among several values of a parameter or a field. With nil, expressions read the first one.
+	Readings *Readings
+
 	// Response is nil until the request has ended. Only a cost can read it.
 	Response *request.Response
 
 	// PeriodStart is the value of period.start, or "" if it is unknown.
 	PeriodStart string
+
+	query canonical.Query // the last one from a descriptor
 
 	table    *Table // of the last expression that read a row
 	found    foundRow
@@ -130,7 +136,7 @@ type String struct{ compiled[string] }
 // use. Compile one with a Compiler.
 type Int struct {
 	compiled[int64]
-	numbers Lookups // the texts that it converts
+	numbers []number
 }
 
 // Tokens returns the value as a cost. A negative value is 0. If the arithmetic overflows, the cost is the highest

@@ -30,7 +30,7 @@ func interpret[T any](env *cel.Env, tree *cel.Ast) (func(*Input) (T, error), err
 	costs := &callCosts{}
 	program, err := env.Program(
 		tree, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(MaxCost), cel.CostTracking(costs), valuesCost(),
-		costs.boundMatches(overloads.Matches), costs.boundMatches(overloads.MatchesString), boundSearches(env), parseRowNumbers(tree),
+		costs.boundMatches(overloads.Matches), costs.boundMatches(overloads.MatchesString), boundSearches(env), parseNumbers(tree),
 	)
 	if err != nil {
 		return nil, &Error{Line: 1, Column: 1, Message: err.Error()}

@@ -56,17 +56,14 @@ func (l Lookup) Get(in *Input) string {
 		return in.HTTP.Source
 	case Header:
 		return request.Find(in.HTTP.Headers, l.Name)
-	case Query:
-		return request.Find(in.HTTP.Query, l.Name)
+	case Query, JSON:
+		return in.parameter(l, true)
 	case Cookie:
 		return in.cookie(l.Name)
 	case Claim:
 		if in.HTTP.JWT != nil {
 			return in.HTTP.JWT.Claim(l.Issuer, l.Name)
 		}
-	case JSON:
-		in.noBody = in.noBody || in.HTTP.JSON == nil
-		return request.Find(in.HTTP.JSON, l.Name)
 	case RouteName, RouteNamespace, RouteRule:
 		return l.ofRoute(in.HTTP.Route)
 	}
@@ -94,6 +91,9 @@ func (l Lookup) in(in *Input) Lookup {
 // Present reports whether an input has the value. An entry of a descriptor may be present and "".
 // Any other value is missing if it is "".
 func (l Lookup) Present(in *Input) bool {
+	if l.From.hasReadings() && in.HTTP != nil {
+		return in.parameter(l, false) != ""
+	}
 	if l.From != DescriptorEntry {
 		return l.Get(in) != ""
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // These functions read all names of a map variable.
@@ -80,6 +81,14 @@ func nativeKeysEqual(left, right ast.Expr) func(*Input) bool {
 	}
 }
 
+// anyCaseOf returns the name in request.query.anyCase('name').
+func anyCaseOf(e ast.Expr) (name string, ok bool) {
+	if e.Kind() != ast.CallKind || e.AsCall().FunctionName() != anyCaseFunction {
+		return "", false
+	}
+	return literalString(e.AsCall().Args()[0])
+}
+
 // nativeAnyCase compiles request.query.anyCase('name').
 func nativeAnyCase(call ast.CallExpr) func(*Input) string {
 	name, ok := literalString(call.Args()[0])
@@ -95,11 +104,13 @@ func anyCaseValue(in *Input, name string) string {
 		return ""
 	}
 	query, ok := in.HTTP.Query.(request.CaseFolder)
-	switch {
+	switch _, hasSeveral := query.(ambiguous); {
 	case !ok:
 		return request.Find(in.HTTP.Query, name)
-	case !in.spend(stepsPerName * int64(query.MaxNames())):
+	case !in.repeats() && !in.spend(stepsPerName*int64(query.MaxNames())):
 		return ""
+	case hasSeveral && in.Readings != nil:
+		return in.choose(query, source{name: name, spelling: canonical.AnyCase}, true)
 	}
 	return query.GetAnyCase(name)
 }

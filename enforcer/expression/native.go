@@ -41,6 +41,9 @@ func nativeString(e ast.Expr) func(*Input) string {
 		return nativeNetwork(call)
 	case anyCaseFunction:
 		return nativeAnyCase(call)
+	case queryFunction:
+		p, _ := entryParameterOf(e) // checkQuery has rejected other forms
+		return p.get
 	case operators.Index:
 		return nativeValue(call)
 	}
@@ -178,6 +181,9 @@ func nativeEquals(args []ast.Expr) func(*Input) bool {
 	}
 	if a := nativeString(left); a != nil {
 		if value, ok := literalString(right); ok {
+			if l, ok := lookupOf(left); ok && value == "" && l.From.hasReadings() { // one reading then stands for a whole list
+				return func(in *Input) bool { return !l.Present(in) }
+			}
 			return func(in *Input) bool { return a(in) == value }
 		}
 		return nativeTexts(a, right, func(a, b string) bool { return a == b })

@@ -98,7 +98,7 @@ type use uint8
 const (
 	listed   use = iota // any other way, which is not allowed
 	indexed             // variable['name'], variable.name
-	gathered            // variable.values('name')
+	gathered            // variable.values('name'), variable.query('name', 'parameter')
 	asked               // 'name' in variable
 	tested              // has(variable.name)
 	searched            // variable.keys(), variable.anyCase('name')
@@ -121,7 +121,7 @@ func useOf(variable ast.NavigableExpr) (key string, how use) {
 		call := parent.AsCall()
 		args := call.Args()
 		switch {
-		case call.FunctionName() == valuesFunction && call.Target().ID() == variable.ID():
+		case (call.FunctionName() == valuesFunction || call.FunctionName() == queryFunction) && call.Target().ID() == variable.ID():
 			key, _ = literalString(args[0])
 			return key, gathered
 		case (call.FunctionName() == keysFunction || call.FunctionName() == anyCaseFunction) && call.Target().ID() == variable.ID():

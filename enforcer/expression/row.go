@@ -59,7 +59,11 @@ func (in *Input) rowOf(t *Table) *foundRow {
 		earlier := in.failure // of the expression that reads the row
 		in.failure = nil
 		var key string
+		choices := in.Readings.Choices()
 		key, f.err = t.Key.Eval(in)
+		if in.Readings.Choices() != choices { // each reading has its own row
+			f.table = nil
+		}
 		if len(key) <= table.MaxKeyBytes {
 			f.row, _ = rows.Find(key)
 		}

@@ -69,11 +69,11 @@ func TestNativeIntIsThatOfCEL(t *testing.T) {
 	}
 }
 
-func TestOnlyTheNumbersOfARowMayHaveDecimals(t *testing.T) {
+func TestOnlyTheNumbersOfARowMayHaveADecimalComma(t *testing.T) {
 	c := expression.Compiler{Table: &expression.Table{Rows: new(table.Current)}}
 	c.Table.Key, _ = c.String("request.path")
 	rows := table.New()
-	if err := rows.Put("2000.00", []table.Field{{Column: "quota", Value: "2000.00"}, {Column: "price", Value: "9.50"}}); err != nil {
+	if err := rows.Put("2000,00", []table.Field{{Column: "quota", Value: "2000,00"}, {Column: "price", Value: "9.50"}}); err != nil {
 		t.Fatal(err)
 	}
 	c.Table.Rows.Store(rows.Table())
@@ -85,7 +85,7 @@ func TestOnlyTheNumbersOfARowMayHaveDecimals(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := e.Eval(&expression.Input{HTTP: &request.HTTP{Path: "2000.00"}}); (err != nil) != (want == 0) || err == nil && got != want {
+		if got, err := e.Eval(&expression.Input{HTTP: &request.HTTP{Path: "2000,00"}}); (err != nil) != (want == 0) || err == nil && got != want {
 			t.Errorf("%s is %d (%v), want %d", source, got, err, want)
 		}
 	}

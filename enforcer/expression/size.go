@@ -31,6 +31,9 @@ type Size struct {
 	// InNetwork means that the expression calls inNetwork(), which came with version 9.
 	InNetwork bool
 
+	// EntryQuery means that the expression calls descriptor.query(), which came with version 15.
+	EntryQuery bool
+
 	// JSON means that the expression reads request.json, which came with version 11.
 	JSON bool
 
@@ -95,6 +98,9 @@ func (s *Size) addCall(call ast.CallExpr) {
 	case networkFunction, valuesFunction:
 		s.Extended = true
 		s.Cost.Fixed += textSteps
+	case queryFunction:
+		s.EntryQuery = true
+		s.Cost.Fixed += CostOf(Query).Fixed
 	case inNetworkFunction:
 		s.InNetwork = true
 		s.Cost.Fixed += textSteps

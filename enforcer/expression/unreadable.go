@@ -3,6 +3,7 @@ package expression
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/overloads"
@@ -11,24 +12,58 @@ import (
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
+// number is a text that a cost converts.
+type number struct {
+	Lookup
+	parameter string // within the entry of a descriptor, see queryFunction; usually ""
+	anyCase   bool   // see anyCaseFunction
+	unsigned  bool   // uint() converts it
+}
+
+func (n number) get(in *Input) (text string) {
+	switch {
+	case n.parameter != "":
+		text = entryParameter{n.Name, n.parameter}.get(in)
+	case n.anyCase:
+		text = anyCaseValue(in, n.Name)
+	default:
+		text = n.in(in).Get(in)
+	}
+	in.failure = nil // of this read; an evaluation reports it again
+	return text
+}
+
+// isFromClient reports whether a client chooses the text freely.
+func (n number) isFromClient() bool {
+	return n.From == Header || n.From == Cookie || n.From.hasReadings() || n.parameter != ""
+}
+
 // numbersOf returns the texts that an expression converts to numbers.
-func numbersOf(root ast.Expr) (numbers Lookups) {
+func numbersOf(root ast.Expr) (numbers []number) {
 	collect := ast.NewExprVisitor(func(e ast.Expr) {
 		if l, ok := lookupOf(e); ok && !l.From.inResponse() {
-			numbers = append(numbers, l)
+			numbers = append(numbers, number{Lookup: l})
+		} else if p, ok := entryParameterOf(e); ok {
+			numbers = append(numbers, number{Lookup: Lookup{From: DescriptorEntry, Name: p.entry}, parameter: p.name})
+		} else if name, ok := anyCaseOf(e); ok {
+			numbers = append(numbers, number{Lookup: Lookup{From: Query, Name: name}, anyCase: true})
 		}
 	})
 	conversions := []string{overloads.TypeConvertInt, overloads.TypeConvertUint, overloads.TypeConvertDouble}
 	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
 		if e.Kind() == ast.CallKind && slices.Contains(conversions, e.AsCall().FunctionName()) {
+			first := len(numbers)
 			ast.PreOrderVisit(e, collect)
+			for i := first; i < len(numbers); i++ {
+				numbers[i].unsigned = e.AsCall().FunctionName() == overloads.TypeConvertUint
+			}
 		}
 	}))
-	return NewLookups(numbers)
+	return slices.Compact(numbers)
 }
 
 // Unreadable returns the client's value because of which a cost fails, or will fail when the response has come. An
-// application may well understand such a value, as some read "50.0" as an integer. A missing value is not unreadable.
+// application may well understand such a value, as some read "5e1" as an integer. A missing value is not unreadable.
 func (i *Int) Unreadable(in *Input) (_ Lookup, found bool) {
 	suspect, found := i.suspect(in)
 	if !found {
@@ -46,17 +81,16 @@ func (i *Int) Unreadable(in *Input) (_ Lookup, found bool) {
 func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
 	explained := false
 	for _, l := range i.numbers {
-		text := l.in(in).Get(in)
-		in.failure = nil // of this read; the evaluation reports it again
+		text := l.get(in)
 		parse := parseInt
 		if l.From == Row {
 			parse = table.ParseWhole
 		}
-		if _, ok := parse(text); ok {
+		if n, ok := parse(text); ok && (n >= 0 || !l.unsigned) {
 			continue
 		}
-		if text != "" && l.From.fromClient() {
-			return l, true
+		if text != "" && l.isFromClient() {
+			return l.Lookup, true
 		}
 		explained = true
 	}
@@ -72,18 +106,23 @@ func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
 // NotPositive returns a number of the client that is 0 or less. Negative means that it makes the whole cost negative.
 func (i *Int) NotPositive(in *Input) (value Lookup, negative, found bool) {
 	for _, l := range i.numbers {
-		if !l.From.fromClient() {
+		if !l.isFromClient() {
 			continue
 		}
-		n, err := strconv.ParseInt(l.Get(in), 10, 64)
-		in.failure = nil
-		if err == nil && n <= 0 {
+		switch n, err := strconv.ParseFloat(strings.TrimSpace(l.get(in)), 64); {
+		case err != nil:
+		case n < 0:
 			cost, _ := i.Eval(in)
-			return l, n < 0 && cost < 0, true
+			return l.Lookup, cost < 0, true
+		case n == 0:
+			value = l.Lookup
+			found = true
 		}
 	}
-	return Lookup{}, false, false
+	return value, false, found
 }
 
-// fromClient reports whether a client chooses the values of a place freely.
-func (p Place) fromClient() bool { return p == Header || p == Query || p == Cookie || p == JSON }
+// CanBeInvalid reports whether Unreadable or NotPositive can ever find a value.
+func (i *Int) CanBeInvalid() bool {
+	return i.reads.JSON || slices.ContainsFunc(i.numbers, number.isFromClient)
+}

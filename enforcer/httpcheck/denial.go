@@ -36,11 +36,11 @@ func authStatus(ans *request.Answer) int {
 // a failure of the enforcer, and it drops the body. X-RateLimit-Status has only the two values that all configurations know.
 func describeForNginx(header http.Header, s *scratch, status int) {
 	known := "429"
-	if s.ans.Conflict != "" {
+	if s.ans.Conflict != "" || s.ans.Refusal != nil {
 		known = "400"
 	}
 	header.Set("X-RateLimit-Status", known)
-	if s.ans.OnDeny() != nil {
+	if s.ans.OnDeny() != nil || s.ans.Refusal != nil {
 		s.body = append(strconv.AppendInt(s.body[:0], int64(status), 10), ' ')
 		header.Set("X-RateLimit-Denial", string(quotafields.AppendDenial(s.body, &s.ans, status)))
 	}

@@ -25,6 +25,15 @@ type Finding struct {
 	Name
 	Applies bool `json:"applies"`
 
+	// FurtherKey means that the limit has an earlier Finding, because servers can read the request in several ways.
+	FurtherKey bool `json:"furtherKey,omitempty"`
+
+	// Refusal is nil unless the limit refuses the request for its content, or would in mode Enforce. InvalidCost names a value
+	// for which only some front ends do that. OnInvalidCost is the field of the limit.
+	Refusal       *Refusal `json:"refusal,omitempty"`
+	InvalidCost   string   `json:"invalidCost,omitempty"`
+	OnInvalidCost string   `json:"onInvalidCost,omitempty"`
+
 	// Warnings say why the limit cannot do what it says, or how recent traffic contradicts it. They do not depend on the request.
 	Warnings []string `json:"warnings,omitempty"`
 
@@ -164,7 +173,11 @@ type Override struct {
 // Explain returns which limits of a snapshot apply to a request. It returns the same errors as
 // Try.
 func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
-	req, err := r.request()
+	front, err := r.frontEnd()
+	if err != nil {
+		return nil, err
+	}
+	req, err := r.requestOf(front)
 	if err != nil {
 		return nil, err
 	}
@@ -174,8 +187,10 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 	}
 	out := &Explanation{Domain: r.Domain, Limits: []Finding{}}
 	records := s.Records()
-	for _, f := range match.ExplainAt(limit.InstantOf(time.Now()), domain, req) {
+	findings := r.findings(limit.InstantOf(time.Now()), domain, req)
+	for i, f := range findings {
 		finding := findingOf(s, &f)
+		finding.FurtherKey = i > 0 && sameMatch(findings[i-1], f)
 		r := records[s.Meters[f.Limit.Meter].Limit]
 		if finding.Applies {
 			finding.Records = r.Kept
@@ -211,6 +226,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 			out.StartDay = int32(c.Rule.Params.StartDay())
 		}
 		out.Applies = true
+		out.setDoubt(f.Limit, c.Doubt)
 		out.Rate = RateOf(c.Quota)
 		out.Cost = int64(c.Cost)
 		out.BeyondForwardAuth = c.Quota.BeyondForwardAuth

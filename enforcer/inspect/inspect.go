@@ -29,6 +29,10 @@ func (u Unavailable) Error() string { return string(u) }
 type Request struct {
 	Domain string `json:"domain"`
 	requestjson.Request
+
+	// FrontEnd names the front end that sends the request, and ConflictingHeaders is Request.Conflicts. Only Explain reads them.
+	FrontEnd           string   `json:"frontEnd,omitempty"`
+	ConflictingHeaders []string `json:"conflictingHeaders,omitempty"`
 }
 
 // request converts r for the engine. Its cost is 1 unless r has another.
@@ -135,6 +139,9 @@ type Verdict struct {
 	// Unavailable goes with Denied: the limit could not be checked.
 	Unavailable bool `json:"unavailable,omitempty"`
 
+	// Refusal goes with Denied: the limit cannot read the request.
+	Refusal *Refusal `json:"refusal,omitempty"`
+
 	KeptBy string `json:"keptBy,omitempty"` // owner of the count, as in Counter
 
 	// Remaining is how many tokens would be left after the request. ResetAfter is the time until
@@ -163,6 +170,9 @@ func Try(try func(*request.Request, *request.Answer) []limit.NodeID, r *Request)
 		decided := nameOf(q)
 		out.Decided = &decided
 	}
+	if ans.Refusal != nil {
+		out.Limits = append(out.Limits, Verdict{Name: *out.Decided, Denied: true, Remaining: new(int64), Refusal: refusalOf(ans.Refusal)})
+	}
 	for i := range ans.Applied {
 		v := verdictOf(&ans.Applied[i])
 		v.KeptBy = string(owners[i])
@@ -182,6 +192,9 @@ func resetAfter(q *request.Quota, remaining limit.Amount, after limit.Span) stri
 
 func verdictOf(v *request.Verdict) Verdict {
 	out := Verdict{Name: nameOf(v.Quota), Denied: v.Denied, Unavailable: v.Unavailable, Shadow: v.Quota.Shadow}
+	if v.Doubt.Refuses() {
+		out.Refusal = refusalOf(v.Doubt.Refusal)
+	}
 	if v.Quota.Requests == limit.MaxAmount {
 		out.Unlimited = true
 		return out

@@ -36,9 +36,7 @@ func (m *Matcher) affordsQuickly(c *expression.Cost) bool {
 // affords reports whether the budget allows a cost, and counts it. Nothing may take more than half of what is left, so
 // cheaper limits still get theirs.
 func (m *Matcher) affords(c *expression.Cost, out []Charge) bool {
-	for _, part := range m.parts { // of the last key
-		m.spent += int64(len(part) / keyBytesPerStep)
-	}
+	m.spent += m.keySteps()
 	m.parts = m.parts[:0]
 	steps := c.Steps(&m.in)
 	if 2*steps >= expression.MaxCallCost/2-m.spent-chargeSteps*int64(len(out)-m.first) {
@@ -48,6 +46,14 @@ func (m *Matcher) affords(c *expression.Cost, out []Charge) bool {
 	}
 	m.spent += steps
 	return true
+}
+
+// keySteps returns the work of hashing the last key.
+func (m *Matcher) keySteps() (steps int64) {
+	for _, part := range m.parts {
+		steps += int64(len(part) / keyBytesPerStep)
+	}
+	return steps
 }
 
 // failLimit is apply for a limit that the call cannot afford.

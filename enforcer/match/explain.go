@@ -70,6 +70,7 @@ const (
 // Explain returns for every limit of a domain whether it applies to a request. The Findings
 // with a Charge correspond to the result of Match, in the same order.
 //
+// A limit has a Finding for each key that it charges.
 // Limits that read a descriptor have a Finding for each descriptor. If the request has none,
 // they have one Finding in which the descriptor is missing. Explain skips descriptors with
 // their own limit, and those after maxFindings. It has the budget of a call, but it also evaluates limits that
@@ -78,13 +79,13 @@ func Explain(domain *policy.Domain, req *request.Request) []Finding { return Exp
 
 // ExplainAt is Explain for a time, which expressions that read period.start need.
 func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) []Finding {
-	m := Matcher{Now: now}
+	m := Matcher{Now: now, refuses: refusesInvalidCost(req)}
 	m.init()
 	var out []Finding
 	each := func(perDescriptor bool, cost limit.Amount, descriptor int) {
 		for _, l := range domain.Limits {
 			if l.Reads.Descriptor == perDescriptor {
-				out = append(out, m.explain(l, cost, descriptor))
+				out = append(out, m.explain(l, cost, descriptor)...)
 			}
 		}
 	}
@@ -104,17 +105,58 @@ func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) [
 	return out
 }
 
-// explain returns the Finding of one limit.
-func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor int) Finding {
-	in := &m.in
-	f := Finding{Limit: l, Descriptor: descriptor, Override: -1, Missing: missing(in, &l.Reads)}
+// explain returns the Findings of one limit.
+func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor int) (all []Finding) {
+	f := Finding{Limit: l, Descriptor: descriptor, Override: -1, Missing: missing(&m.in, &l.Reads)}
 	if len(f.Missing) > 0 {
-		return f
+		return []Finding{f}
 	}
 	if !m.affords(&l.Work, nil) {
-		return m.explainFailed(f, cost)
+		return []Finding{m.explainFailed(f, cost)}
 	}
 	before := m.budget
+	spent := m.spent
+	m.spent = 0 // apply counts the same work again
+	charges := m.apply(l, cost, descriptor, nil)
+	after := m.budget
+	for i := range max(1, len(charges)) {
+		if i < len(charges) {
+			f.Charge = &charges[i]
+			m.findReading(l, cost, f.Charge, before)
+		}
+		m.budget = before
+		m.spent = spent
+		all = append(all, m.describe(f))
+		m.readings.Reset()
+	}
+	m.budget = after
+	return all
+}
+
+// findReading moves to the first reading that has the key and the rate of a charge. Each reading gets the same budget.
+func (m *Matcher) findReading(l *policy.CompiledLimit, cost limit.Amount, c *Charge, budget expression.Budget) {
+	for range maxReadings {
+		m.budget = budget
+		m.override = -1
+		m.failures = nil
+		one := m.applyReading(l, cost, c.Descriptor, nil)
+		m.invalid = expression.Lookup{}
+		if len(one) > 0 {
+			isSame := one[0].Key == c.Key && !c.isStricter(&one[0])
+			if isSame || c.Doubt.Refuses() {
+				return
+			}
+		}
+		if !m.readings.Next() {
+			return
+		}
+	}
+}
+
+// describe adds the values of the current reading to a Finding.
+func (m *Matcher) describe(f Finding) Finding {
+	in := &m.in
+	l := f.Limit
 	if t := l.Table; t != nil {
 		key, err := t.Key.Eval(in)
 		f.RowKey = &Value[string]{t.Key.Source(), strings.Clone(key), err}
@@ -125,17 +167,9 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 		holds, err := when.Eval(in)
 		f.When = append(f.When, Value[bool]{when.Source(), holds || err != nil, err})
 	}
-	spent := m.spent
-	m.budget = before
-	m.spent = 0 // apply counts the same work again
-	m.override = -1
-	m.failures = nil
-	charges := m.apply(l, cost, descriptor, nil)
-	m.spent = spent
-	if len(charges) == 0 {
+	if f.Charge == nil {
 		return f
 	}
-	f.Charge = &charges[0]
 	f.Key = m.keyOf(l)
 	f.Charge.Key = limit.Key{}
 	if l.Slot != nil {
@@ -188,6 +222,7 @@ func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (
 	m := Matcher{Now: now}
 	charges, _ := m.Match(domain, Seed{}, req, nil)
 	m.in.HTTP = req.HTTP
+	m.in.Readings = nil
 	m.budget = expression.Budget{}
 	m.spent = 0
 	for i := range charges[:min(len(charges), maxApplied)] {
@@ -203,15 +238,18 @@ func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (
 			continue
 		}
 		f := Finding{Limit: l, Descriptor: c.Descriptor, Key: m.keyOf(l), Charge: c, Override: -1}
-		for _, part := range f.Key {
-			m.parts = append(m.parts, part.Value) // affords counts them
+		for j := range f.Key {
+			if c.Doubt.HasKey() {
+				f.Key[j].Value = c.Doubt.Key[j]
+			}
+			m.parts = append(m.parts, f.Key[j].Value) // affords counts them
 		}
 		if l.DependsOnRequest() && (l.Table == nil || !m.in.Lacks(l.Table.Table)) {
 			m.failures = nil
 			m.selectRate(l, new(Charge))
 			f.Failures = m.failures
 		}
-		if l.Cost != nil && l.Cost.Reads().JSON {
+		if l.Cost != nil && l.Cost.Reads().JSON && c.Doubt == nil {
 			_, err := l.Cost.Tokens(&m.in)
 			f.LacksCost = err != nil
 		}

@@ -60,6 +60,9 @@ type Charge struct {
 	// Group is that of the limit, see policy.CompiledLimit. It is 0 for a limit that the caller sent.
 	Group int32
 	Limit uint64
+
+	// Doubt is nil unless the content of the request is unclear. With a refusal, Deny is set.
+	Doubt *request.Doubt
 }
 
 // OwnMeter is the Meter of a Charge for a limit that the caller sent.
@@ -88,8 +91,14 @@ type Matcher struct {
 	keys      hasher
 	failed    int
 
-	refuses    bool       // the front end of the request can refuse an Unreadable
-	unreadable Unreadable // of the last request
+	refuses    bool              // the front end refuses an invalid cost even if the limit does not ask for that
+	invalid    expression.Lookup // the value that makes the cost of the current limit invalid, or zero
+	unreadable Unreadable        // of the last request
+
+	// See readings.go.
+	readings                 expression.Readings
+	enforcedWork, shadowWork expression.Budget
+	keyVaries                bool // the last key has read something with several values
 
 	// Results of the last call of selectRate.
 	override int
@@ -120,6 +129,8 @@ type Matcher struct {
 // If an expression fails, the limit still applies: a condition counts as true, a part of a key
 // as "", and a cost as 1, but see Unreadable. Expressions also fail if the call has no budget for them, see expression.MaxCallCost.
 //
+// A limit can have several charges if servers may read the request in several ways, see readings.go.
+//
 // In a request that returns a slot, negative costs apply only to slots, even if that slot is not held.
 func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) ([]Charge, int) {
 	if domain.Parts != nil {
@@ -135,7 +146,10 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	m.budget = expression.Budget{}
 	m.spent = 0
 	m.short = false
-	m.refuses = req.Body != request.BodyUnseen && req.HTTP != nil
+	m.refuses = refusesInvalidCost(req)
+	m.readings.Reset()
+	m.enforcedWork = expression.Budget{}
+	m.shadowWork = expression.Budget{}
 	m.unreadable.Quota = nil
 	m.keys.begin(seed)
 	in := &m.in
@@ -179,6 +193,7 @@ func (m *Matcher) init() {
 	m.parts = m.room.parts[:0]
 	m.keys.text = m.room.text[:0]
 	m.in.Budget = &m.budget
+	m.in.Readings = &m.readings
 }
 
 // costOf returns the cost that the caller sent for a descriptor.
@@ -201,7 +216,7 @@ func withoutRefunds(req *request.Request, charges []Charge) []Charge {
 	})
 }
 
-// apply appends the charge of a limit to out, if the limit applies.
+// apply appends the charges of a limit to out, if the limit applies.
 func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge) []Charge {
 	in := &m.in
 	if !m.affordsQuickly(&l.Work) && !m.affords(&l.Work, out) {
@@ -210,6 +225,20 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	if l.Reads.HTTP && in.HTTP == nil || !hasEntries(in.Descriptor, l.Reads.Entries) {
 		return out
 	}
+	first := len(out)
+	out = m.applyReading(l, cost, descriptor, out)
+	if m.readings.Differ() {
+		out = m.applyOtherReadings(l, cost, descriptor, out, first)
+	}
+	if m.invalid.From != 0 {
+		out = m.endInvalid(l, out, first)
+	}
+	return out
+}
+
+// applyReading appends the charge of a limit for the current reading, if that meets its conditions.
+func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge) []Charge {
+	in := &m.in
 	in.Reuse() // the values of the last limit are no longer needed
 	for _, when := range l.When {
 		holds, err := when.Eval(in)
@@ -220,6 +249,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		}
 	}
 	m.parts = m.parts[:0]
+	choices := m.readings.Choices()
 	for _, key := range l.Key {
 		part, err := key.Eval(in)
 		if err != nil {
@@ -227,13 +257,19 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		}
 		m.parts = append(m.parts, part)
 	}
+	m.keyVaries = m.readings.Choices() != choices
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
 	responseCost := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost)
 	awaited := false
 	failed := false
+	var formula *expression.Int // nil if the caller's cost counts
 	if responseCost {
+		if cost > 0 || m.Reserves {
+			formula = l.ResponseCost
+		}
 		cost, awaited = m.responseCostOf(l.ResponseCost, cost)
 	} else if m.hasOwnCost(l, cost) {
+		formula = l.Cost
 		cost, failed = m.costOf(l.Cost)
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
@@ -255,6 +291,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	c.WithoutTable = false
 	c.Unidentified = false
 	c.BillDay = 0
+	c.Doubt = nil
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
@@ -262,8 +299,8 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	if !l.HasOneRate() && !m.complete(l, c) {
 		return out[:len(out)-1]
 	}
-	if m.refuses && (l.Parameters != nil || failed || c.Cost == 0) {
-		m.checkValues(l, c, failed)
+	if formula != nil && (failed || c.Cost == 0) {
+		m.checkCost(formula, c, failed)
 	}
 	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
@@ -322,7 +359,10 @@ func (m *Matcher) slotValue(slot *expression.String) (string, error) {
 	if reads.HTTP && m.in.HTTP == nil || !hasEntries(m.in.Descriptor, reads.Entries) {
 		return "", nil
 	}
-	return slot.Eval(&m.in)
+	m.in.Readings = nil // the call that returns the slot must find the same value
+	value, err := slot.Eval(&m.in)
+	m.in.Readings = &m.readings
+	return value, err
 }
 
 // hasOwnCost reports whether the expression of a limit replaces the cost that the caller sent.

@@ -63,8 +63,12 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 		f.addErr(field+".cost", err)
 		return
 	}
+	out.DeniesInvalidCost = l.DeniesInvalidCost
 	reads := e.Reads()
 	out.Reads = out.Reads.Union(reads)
+	if l.DeniesInvalidCost && !e.CanBeInvalid() {
+		f.add(field+".onInvalidCost", "the cost converts no header, cookie or parameter to a number, and reads no field of the body: remove onInvalidCost")
+	}
 	if reads.Period {
 		f.add(field+".cost", "only rate.from.requests can read period.start: move the comparison there")
 	}

@@ -112,6 +112,9 @@ type Limit struct {
 	// Charge is Always, or empty for WhenAdmitted.
 	Charge string `json:"charge,omitempty"`
 
+	// DeniesInvalidCost is onInvalidCost: Deny.
+	DeniesInvalidCost bool `json:"deniesInvalidCost,omitempty"`
+
 	// Refunds is Deny, or empty for Allow.
 	Refunds string `json:"refunds,omitempty"`
 

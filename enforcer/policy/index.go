@@ -169,7 +169,12 @@ func (x *index) candidates(in *expression.Input, room *[]int) []int {
 	out := append((*room)[:0], x.always...)
 	sources := min(len(x.always), 1)
 	for i := range x.byLookup {
-		out, sources = x.byLookup[i].find(x.byLookup[i].lookup.Get(in), out, sources)
+		l := &x.byLookup[i]
+		first := len(out)
+		out, sources = l.find(l.lookup.Get(in), out, sources)
+		if in.Readings != nil && in.Readings.Differ() {
+			out, sources = l.findOthers(in, first, out, sources)
+		}
 	}
 	if in.Descriptor != nil && len(x.byEntry) > 0 {
 		entries := in.Descriptor.Entries
@@ -242,6 +247,19 @@ func (l *lookupIndex) find(text string, out []int, sources int) ([]int, int) {
 		if found := l.prefix[text[:n]]; len(found) > 0 {
 			out = append(out, found...)
 			sources++
+		}
+	}
+	return out, sources
+}
+
+// findOthers is find for the remaining readings. The positions for the first one begin at first. It lists each limit once.
+func (l *lookupIndex) findOthers(in *expression.Input, first int, out []int, sources int) ([]int, int) {
+	for in.Readings.Next() {
+		before := len(out)
+		out, sources = l.find(l.lookup.Get(in), out, sources)
+		if len(out) > before {
+			slices.Sort(out[first:])
+			out = out[:first+len(slices.Compact(out[first:]))]
 		}
 	}
 	return out, sources

@@ -13,6 +13,9 @@ func (d *Domain) Lookups() expression.Lookups { return d.lookups }
 // EnforcedLookups is like Lookups, without the limits in mode Shadow.
 func (d *Domain) EnforcedLookups() expression.Lookups { return d.enforcedLookups }
 
+// ReadsHeaders reports whether any limit can read a header.
+func (d *Domain) ReadsHeaders() bool { return d.readsHeaders }
+
 // EnforcesHeaders reports whether any limit in mode Enforce can read a header.
 func (d *Domain) EnforcesHeaders() bool { return d.headerReaders != nil }
 
@@ -30,6 +33,7 @@ func (d *Domain) collectLookups() {
 	for _, l := range d.Limits {
 		lookups := l.Lookups()
 		all = append(all, lookups...)
+		d.readsHeaders = d.readsHeaders || lookups.Uses(expression.Header)
 		if l.Shadow() {
 			continue
 		}

@@ -33,6 +33,7 @@ func join(targets []*Domain) (d *Domain, bytes int) {
 		d.hasSlots = d.hasSlots || part.hasSlots
 		d.refusesRefunds = d.refusesRefunds || part.refusesRefunds
 		d.readsBodies = d.readsBodies || part.readsBodies
+		d.readsHeaders = d.readsHeaders || part.readsHeaders
 		all = append(all, part.lookups...)
 		enforced = append(enforced, part.enforcedLookups...)
 		d.headerReaders = joinReaders(d.headerReaders, part.headerReaders)

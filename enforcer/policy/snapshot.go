@@ -164,7 +164,7 @@ type Domain struct {
 
 	perRequest, perDescriptor index
 	hasSlots, refusesRefunds  bool
-	readsBodies               bool
+	readsBodies, readsHeaders bool
 
 	lookups, enforcedLookups expression.Lookups
 	headerReaders            map[string]*CompiledLimit // see HeaderReader; "" is for computed names
@@ -223,6 +223,9 @@ type CompiledLimit struct {
 
 	// PlainKey means that the values of Key are no secret (keyVisibility: Plain).
 	PlainKey bool
+
+	// DeniesInvalidCost is that of the Limit.
+	DeniesInvalidCost bool
 
 	oneRate, dependsOnRequest, hasWait bool
 	features                           capability.Feature

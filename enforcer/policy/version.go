@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{sharesVersion, "onInvalidCost", func(l *Limit) bool { return l.DeniesInvalidCost }},
 		{sharesVersion, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
 		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
@@ -106,6 +107,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.EntryQuery && f.version < sharesVersion {
+		return sharesVersion, "descriptor.query()"
+	}
 	if size.WaitsForResponseCost && f.version < sharesVersion {
 		return sharesVersion, "wait with a cost from the response"
 	}

@@ -42,6 +42,9 @@ const FailedRate = "rate"
 // FailedCost is the Unsupplied.Value for a cost whose field is missing in the body.
 const FailedCost = "cost"
 
+// UnreadableContent is the Unsupplied.Value for requests that a shadow limit would refuse, or whose invalid cost has passed.
+const UnreadableContent = "content"
+
 // MaxWait is the Unsupplied.Value for requests that were denied at once, because their callers declared no time to wait.
 const MaxWait = "maxWait"
 

@@ -114,14 +114,6 @@ func (a *Answer) Reset(n int) {
 // Quota of the Verdict is nil if no single limit is at fault.
 func (a *Answer) Unavailable() bool { return a.Outcome == Denied && a.Verdict.Unavailable }
 
-// Refusal is the answer to a request whose body or values a limit cannot read.
-type Refusal struct {
-	Status int    // 400, 413 or 415
-	Detail string // the cause, and what to send instead
-
-	OfValue bool // the cause is one value that the limit reads, which need not be in the body
-}
-
 // Verdict is the decision of one limit about a request.
 type Verdict struct {
 	// Quota describes the limit. It is immutable and shared between answers.
@@ -149,6 +141,9 @@ type Verdict struct {
 	// comes first. It is limit.Forever if the request can never be admitted, because its cost is
 	// above the burst or the client is banned.
 	RetryAfter limit.Span
+
+	// Doubt is nil unless the content of the request was unclear to the limit.
+	Doubt *Doubt
 }
 
 // Quota names and describes a limit for clients and operators.

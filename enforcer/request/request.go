@@ -59,6 +59,9 @@ type Request struct {
 	// Body says whether the front end can read the body. If it can, limits that need the body wait for it.
 	Body Body
 
+	// ToleratesInvalidCost treats an invalid cost as if Body were BodyUnseen: only a limit with onInvalidCost refuses it.
+	ToleratesInvalidCost bool
+
 	// ForwardAuth means that a proxy asks about the start of a request, and reports nothing else of it. SourceIsProxy means
 	// that it has not named the client, so HTTP.Source is its own address. Neither affects the decision.
 	ForwardAuth, SourceIsProxy bool
@@ -128,7 +131,7 @@ type HTTP struct {
 	RawPath string // path as the client sent it, without the query
 
 	Headers Lookup // names are lower case; "cookie" has all Cookie headers, joined with "; "
-	Query   Lookup // decoded; the first value of a repeated parameter
+	Query   Lookup // decoded; Get returns the first value of a repeated parameter, but see expression.Readings
 
 	// Route is the route of the Gateway API that the proxy has matched. It is nil if the front end does not know routes.
 	Route *Route

@@ -234,6 +234,19 @@ func (p parameters) Get(name string) string {
 	return p.path.Get(name)
 }
 
+// AppendValues appends the values that servers may find. A value in Request.Query is the one that the caller uses.
+func (p parameters) AppendValues(to []string, name string, spelling canonical.Spelling) []string {
+	value, stated := p.query[name]
+	if spelling == canonical.AnyCase {
+		value = request.Values(p.query).GetAnyCase(name)
+		stated = value != ""
+	}
+	if stated {
+		return append(to, value)
+	}
+	return p.path.AppendValues(to, name, spelling)
+}
+
 // Len implements request.Scanner.
 func (p parameters) Len() int { return p.path.Len() }
 

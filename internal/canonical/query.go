@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Query is a raw query. Unlike url.ParseQuery it has no limit on the number of parameters,
@@ -19,6 +21,17 @@ func QueryOf(parameters map[string]string) Query {
 		all.Set(name, value)
 	}
 	return Query(all.Encode())
+}
+
+// RawQuery returns the query of a request as text.
+func RawQuery(query request.Lookup) string {
+	switch query := query.(type) {
+	case interface{ Raw() string }:
+		return query.Raw()
+	case request.Values:
+		return QueryOf(query).Raw()
+	}
+	return ""
 }
 
 // Raw returns the query as it is written.
@@ -42,23 +55,6 @@ func (q Query) Get(name string) string {
 		}
 	}
 	return ""
-}
-
-// Contradicts reports whether some server would find another value of a parameter than Get does. Some take the last
-// value, split at semicolons, or ignore spaces and [] around a name.
-func (q Query) Contradicts(name string) bool {
-	first := q.Get(name)
-	for parameter := range strings.FieldsFuncSeq(string(q), func(r rune) bool { return r == '&' || r == ';' }) {
-		key, value, _ := strings.Cut(parameter, "=")
-		key, _ = url.QueryUnescape(key)
-		if key != name && strings.TrimSuffix(strings.TrimSpace(key), "[]") != name {
-			continue
-		}
-		if value, err := url.QueryUnescape(value); err != nil || value != first {
-			return true
-		}
-	}
-	return false
 }
 
 // Len implements request.Scanner.

@@ -42,6 +42,10 @@ func Find(name string) (*FrontEnd, error) {
 	return nil, fmt.Errorf("%.40q is no front end: write one of %s; nginx, HAProxy and Caddy use %s", name, strings.Join(Names(), ", "), ForwardAuth.Name)
 }
 
+// SeesBodies reports whether the front end reads the bodies of requests itself. Such a front end also refuses every invalid
+// cost. e may be nil.
+func (e *FrontEnd) SeesBodies() bool { return e != nil && e.Gives.Has(Body) }
+
 // Lacks returns those of some features that no setup of the front end gives.
 func (e *FrontEnd) Lacks(needs Feature) (lacks Feature) {
 	for f := range (needs &^ e.Gives).All() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // clients counts the requests of each client of one limit. It keeps the text of a key only for a denied client.
@@ -42,8 +43,9 @@ type deniedClient struct {
 type clientRoom struct{ admitted, denied int }
 
 // add counts a request.
-func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
-	hash := c.evaluate(in)
+func (c *clients) add(in *expression.Input, now limit.Instant, v *request.Verdict) {
+	denied := v.Denied
+	hash := c.evaluate(in, v.Doubt)
 	one, known := c.byHash[hash]
 	switch {
 	case denied && one.denials == nil && c.room.denied > 0:
@@ -67,12 +69,15 @@ func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
 }
 
 // evaluate sets parts to the key of a request, and returns its hash.
-func (c *clients) evaluate(in *expression.Input) uint64 {
+func (c *clients) evaluate(in *expression.Input, doubt *request.Doubt) uint64 {
 	in.Reuse()
 	c.parts = c.parts[:0]
 	c.text = c.text[:0]
-	for _, e := range c.key {
+	for i, e := range c.key {
 		part, _ := e.Eval(in) // after an error, the value is "", as in the engine
+		if doubt.HasKey() {
+			part = doubt.Key[i]
+		}
 		c.parts = append(c.parts, part)
 		c.text = append(binary.AppendUvarint(c.text, uint64(len(part))), part...)
 	}

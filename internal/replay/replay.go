@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 const (
@@ -30,6 +32,9 @@ type Options struct {
 	// Domain applies the policies of one domain to all requests. Gateway, as NAMESPACE/NAME, applies the policies with
 	// targets as that Gateway would. Set at most one of them.
 	Domain, Gateway string
+
+	// FrontEnd would send the requests. With nil, it is one that sees no bodies.
+	FrontEnd *capability.FrontEnd
 
 	// Skip names limits to leave out, as LIMIT, POLICY/LIMIT or NAMESPACE/POLICY/LIMIT.
 	Skip []string
@@ -124,6 +129,9 @@ func newRun(p *plan, n *node, o *Options) *run {
 func (r *run) decide(e *accesslog.Entry) {
 	r.node.advance(e.Time)
 	req := r.router.Request(e)
+	if r.options.FrontEnd.SeesBodies() {
+		req.Body = request.BodyAbsent
+	}
 	r.input.HTTP = req.HTTP
 	if hadRoom := r.node.decide(req, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
@@ -134,12 +142,23 @@ func (r *run) decide(e *accesslog.Entry) {
 		r.enforced++
 	}
 	point := r.timeline.point(int64(now) / int64(limit.Second))
-	for i := range r.answer.Applied {
-		v := &r.answer.Applied[i]
-		l := r.countsOf(v.Quota)
-		l.series.add(point, v.Denied)
-		l.clients.add(&r.input, now, v.Denied)
-		denied = denied || v.Denied
+	verdicts := r.answer.Applied
+	if r.answer.Refusal != nil {
+		verdicts = append(verdicts, r.answer.Verdict)
+	}
+	for len(verdicts) > 0 {
+		l := r.countsOf(verdicts[0].Quota)
+		keys := 1
+		for keys < len(verdicts) && verdicts[keys].Doubt.HasKey() && r.countsOf(verdicts[keys].Quota) == l {
+			keys++
+		}
+		for i := range keys {
+			l.clients.add(&r.input, now, &verdicts[i])
+		}
+		denies := slices.ContainsFunc(verdicts[:keys], func(v request.Verdict) bool { return v.Denied })
+		l.series.add(point, denies)
+		denied = denied || denies
+		verdicts = verdicts[keys:]
 	}
 	r.total.add(point, denied)
 	if e.Status == http.StatusTooManyRequests {

@@ -80,6 +80,9 @@ type Request struct {
 
 	// ProxyHeaders are those that a client or a proxy adds by itself. Fields.Headers replace them.
 	ProxyHeaders map[string]string
+
+	// FrontEnd is that of the file. Before a test runs, it must be set. With nil, the request goes through the Envoy module.
+	FrontEnd *capability.FrontEnd
 }
 
 // Response is what the application answers to an admitted request.

@@ -199,10 +199,9 @@ spec:
                         Cost is an integer expression: the number of tokens that a request takes.
                         Without it, the caller sets the cost, with hits_addend in the Envoy rate
                         limit protocol or cost in the HTTP check. The default is 1. A negative
-                        result counts as 0, which charges nothing. With ext_proc and the Envoy
-                        module, a client cannot cause that: its negative number gets 400, and its 0
-                        costs 1. A cost of 0 is denied once no token is left: use when for requests
-                        that are always free.
+                        result counts as 0, which charges nothing. A client cannot cause that: its
+                        own 0 costs 1, and for its negative number see onInvalidCost. A cost of 0 is
+                        denied once no token is left: use when for requests that are always free.
 
                         A cost can read the response, as in "response.status == 401 ? 1 : 0" or
                         "usage.output". The limit then reserves an estimate before the request,
@@ -482,6 +481,15 @@ spec:
                           minimum: 400
                           type: integer
                       type: object
+                    onInvalidCost:
+                      description: |-
+                        OnInvalidCost with the value Deny refuses a request with 400 if a client's
+                        value makes the cost negative, or is no number. Without it, only ext_proc
+                        and the Envoy module refuse such a request. Other front ends charge 1, and
+                        the policy gets a warning.
+                      enum:
+                      - Deny
+                      type: string
                     onUnreachable:
                       description: |-
                         OnUnreachable is what an enforcer does while it cannot reach the owner of a
@@ -1184,6 +1192,10 @@ spec:
                     message: 'notifyAt needs the periods of algorithm FixedWindow:
                       use it, or remove notifyAt'
                     rule: '!has(self.notifyAt) || self.algorithm == ''FixedWindow'''
+                  - fieldPath: .onInvalidCost
+                    message: 'onInvalidCost is about the expression in cost: add one,
+                      or remove onInvalidCost'
+                    rule: '!has(self.onInvalidCost) || has(self.cost)'
                 maxItems: 64
                 minItems: 1
                 type: array

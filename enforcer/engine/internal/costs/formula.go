@@ -104,7 +104,7 @@ func (f Formula) evaluate(req *request.Request, resp *request.Response) (limit.A
 			in.Descriptor = &req.Descriptors[f.Descriptor]
 		}
 	}
-	cost, err := f.Limit.ResponseCost.Tokens(&in)
+	cost, err := match.ResponseCost(f.Limit, &in)
 	if err != nil {
 		return 0, err
 	}

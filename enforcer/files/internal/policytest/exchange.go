@@ -40,6 +40,7 @@ func newExchange(r *testfile.Request, response *testfile.Response) (*exchange, e
 	if route, ok := request.ParseRoute(r.Domain); ok {
 		x.http.Route = &route
 	}
+	x.req.ToleratesInvalidCost = r.FrontEnd != nil && !r.FrontEnd.SeesBodies()
 	if len(r.Body) > 0 {
 		x.req.Body = request.BodyFollows
 	} else if x.req.HTTP != nil {
@@ -61,7 +62,7 @@ func (n *node) send(r *testfile.Request, response *testfile.Response) (*exchange
 		return nil, err
 	}
 	open := x.inline.Exchange()
-	if bodies := open.Bodies(); bodies.Awaited() {
+	if bodies := open.Bodies(); bodies != nil && bodies.ReadsRequest() && !bodies.IsSocket() {
 		open.KeepAlive(&n.noTimers) // the second decision inherits it
 		if _, _, next := bodies.Request(r.Body, true); next == call.Decide {
 			err = n.decide(x)
@@ -108,8 +109,8 @@ func (x *exchange) answer() testfile.Answer {
 	a := testfile.Answer{Outcome: ans.Outcome, Status: x.response.Status, Waited: ans.Waited.Duration().Round(time.Millisecond)}
 	a.Limited = len(ans.Applied) > 0 || ans.Outcome != request.NotLimited
 	for _, v := range ans.Applied {
-		if v.Denied && v.Quota.Shadow {
-			a.WouldDeny = append(a.WouldDeny, quotafields.FullName(v.Quota))
+		if name := quotafields.FullName(v.Quota); v.Denied && v.Quota.Shadow && !slices.Contains(a.WouldDeny, name) {
+			a.WouldDeny = append(a.WouldDeny, name)
 		}
 	}
 	if ans.Outcome != request.Denied {
@@ -143,7 +144,7 @@ func (n *node) emptyKey(x *exchange) string {
 	charges, _ := matcher.Match(domain, match.Seed{}, &x.req, nil)
 	for _, c := range charges {
 		at := slices.IndexFunc(domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == c.Limit })
-		if at < 0 {
+		if at < 0 || c.Doubt.Refuses() || (c.Doubt.HasKey() && !slices.Contains(c.Doubt.Key, "")) {
 			continue
 		}
 		in := expression.Input{HTTP: x.req.HTTP}

@@ -49,13 +49,22 @@ type Bodies struct {
 	toDiscard int64            // bytes of a denied request that are still read, see Discards
 	added     int64            // bytes by which Model has changed its length
 
+	names     map[uint64][]string // the fields that each limit reads, by its ID
+	changes   int                 // those of fields that the last decision has seen
+	oddSocket bool                // a request with a body has opened a WebSocket
+
 	later     *request.Quota // an enforced limit of the second decision, or nil
 	held      bool           // the proxy keeps the request until that decision
-	atHeaders bool           // that decision needs no body
-	awaited   bool           // the second decision is still to come
-	deciding  bool           // it has begun
+	atHeaders bool           // the next decision comes before the application gets the headers
+	awaited   bool           // some limits have not decided yet
+	deciding  bool           // a decision has begun
+	leavesOut bool           // some limits take no part in it
+	dueAgain  bool           // more has arrived since it began
+	passed    bool           // one has admitted the request, so the application may have acted on it
+	uploaded  bool           // the body has ended
+	recorded  bool           // in metrics and logs
 	responded bool
-	timing    Timing // of both decisions
+	timing    Timing // of all decisions
 }
 
 // stageOf prepares a request's first decision. It returns the Stage, which tells the engine whether a body follows, and what
@@ -76,23 +85,12 @@ func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind
 	req.HTTP.JSON = nil
 	switch {
 	case st.BodyFollows:
-	case queryOf(req) != "":
+	case canonical.RawQuery(req.HTTP.Query) != "":
 		st.BodyFollows = true // the query stands in for it
 	case kind != modelusage.Socket:
 		req.HTTP.JSON = request.Values{}
 	}
 	return st, kind
-}
-
-// queryOf returns the raw query of a request.
-func queryOf(req *request.Request) string {
-	switch query := req.HTTP.Query.(type) {
-	case interface{ Raw() string }:
-		return query.Raw()
-	case request.Values:
-		return canonical.QueryOf(query).Raw()
-	}
-	return ""
 }
 
 // lengthOf returns the Content-Length of a request, or -1.
@@ -110,6 +108,7 @@ func newBodies(x *Exchange, op *Reserve) *Bodies {
 		return nil
 	}
 	b := &Bodies{first: x, final: op.Reservation, req: op.Request, ans: op.Answer, kind: op.kind, left: lengthOf(op.Request), awaited: len(st.Later) > 0}
+	b.recorded = !b.awaited
 	limits := slices.Clone(st.Later)
 	for _, h := range slices.Concat(x.holds.responses, st.Skipped) {
 		limits = append(limits, h.Limit)
@@ -168,13 +167,17 @@ func (b *Bodies) prepareFields(limits []*policy.CompiledLimit) {
 			b.reader = cmp.Or(b.reader, l.Quota)
 		}
 		names, _ := l.Lookups().Names(expression.JSON)
+		if b.names == nil {
+			b.names = map[uint64][]string{}
+		}
+		b.names[l.ID] = names
 		for _, name := range names {
 			add(name, !l.Shadow())
 		}
 	}
 	if fields != nil {
 		b.fields = jsonbody.New(fields, b.req.HTTP.Headers)
-		b.fields.ReadQuery(queryOf(b.req))
+		b.fields.ReadQuery(canonical.RawQuery(b.req.HTTP.Query))
 	}
 }
 
@@ -202,7 +205,7 @@ func (b *Bodies) MayRespond() bool {
 // body is still unchecked, and a WebSocket, whose further responses would go uncharged. Shadow limits deny nothing. b may be
 // nil.
 func (b *Bodies) Stop() Action {
-	if !b.Enforces() || !b.ReadsRequest() {
+	if !b.Enforces() || (!b.unchecked() && !b.IsSocket()) {
 		return Forward
 	}
 	b.DenyAsUnavailable()
@@ -233,7 +236,7 @@ func (b *Bodies) refuse(q *request.Quota, why *request.Refusal) {
 // deny denies the request with verdict v, without asking the engine. The reason, why, may be nil.
 func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	waited := b.ans.Waited
-	wasAdmitted := !b.awaited && !b.isDenied()
+	wasAdmitted := b.recorded && !b.isDenied()
 	b.ans.Reset(0)
 	b.ans.Outcome = request.Denied
 	b.ans.KnownDomain = true
@@ -242,8 +245,8 @@ func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	v.Denied = true
 	b.noteCallID()
 	b.ans.Verdict = v
-	if b.awaited && !b.deciding {
-		b.decided()
+	if !b.recorded && !b.deciding {
+		b.endDenied()
 	} else if f := b.first.frontend; wasAdmitted && f.Explain != nil {
 		f.Explain(b.req, b.ans, Timing{})
 	}
@@ -256,6 +259,8 @@ func (b *Bodies) noteCallID() {
 	}
 }
 
+var socketWithBody = &request.Refusal{Status: http.StatusBadRequest, Detail: "The request opens a WebSocket. Send it as a GET without a body."}
+
 // BeginResponse reads the response headers, and returns what to do next. If changesBody is true, the front end must remove
 // Content-Length.
 //
@@ -263,13 +268,17 @@ func (b *Bodies) noteCallID() {
 // next is Decide: the limits then use the part of the body that has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
 	b.responded = true
+	opensSocket := status == http.StatusSwitchingProtocols && strings.EqualFold(request.Find(headers, "upgrade"), "websocket")
+	b.oddSocket = opensSocket && b.Model != nil && b.kind != modelusage.Socket
 	switch {
 	case b.Discards():
 		return false, b.discard(0, true)
-	case status == http.StatusSwitchingProtocols && b.budget != nil && b.kind != modelusage.Socket && strings.EqualFold(request.Find(headers, "upgrade"), "websocket"):
-		b.refuse(b.budget, &request.Refusal{Status: http.StatusBadRequest, Detail: "The request opens a WebSocket. Send it as a GET without a body."})
+	case b.oddSocket && b.budget != nil:
+		b.refuse(b.budget, socketWithBody)
 		return false, Deny
-	case b.awaited && status < http.StatusInternalServerError:
+	case b.isDenied():
+	case b.oddSocket, b.needsDecision() && status < http.StatusInternalServerError:
+		b.dueAgain = b.deciding
 		next = Decide
 	}
 	return b.Model != nil && b.Model.BeginResponse(status, headers), next
@@ -286,79 +295,4 @@ func (b *Bodies) Response(chunk []byte, end bool) (out []byte, changed bool, nex
 	}
 	out, changed = b.Model.Response(chunk, end)
 	return out, changed, Forward
-}
-
-// Decide makes the second decision, and reports whether the request may go on. It blocks like Frontend.Decide.
-func (b *Bodies) Decide() bool {
-	op := b.secondDecision()
-	_ = b.first.frontend.Runner.Run(b.req.Caller, &op) // the answer says what an error means for the request
-	b.endSecond(&op)
-	return !b.isDenied()
-}
-
-func (b *Bodies) isDenied() bool {
-	return b.ans.Outcome == request.Denied || b.ans.Outcome == request.Abandoned
-}
-
-// secondDecision returns the operation for the limits that need the body.
-func (b *Bodies) secondDecision() Reserve {
-	if b.fields != nil {
-		b.fields.Freeze()
-		// The messages of a socket may have the fields, so they stay unknown unless its query has some.
-		if name, _ := b.fields.InQuery(); b.fields.Refusal() == nil && (b.kind != modelusage.Socket || name != "") {
-			b.req.HTTP.JSON = b.fields
-		}
-	}
-	b.deciding = true
-	var expected request.Usage
-	if b.Model != nil {
-		expected = b.Model.Expected()
-		b.final.Stage.Unbounded = b.kind == modelusage.Work && !b.Model.BoundsOutput()
-	}
-	f := b.first.frontend
-	b.first.holds.revise(f.Runner.now(), f.Engine, b.final.Stage, b.req, &expected)
-	if b.req.Patience > 0 {
-		b.req.Patience -= b.req.MaxWait
-	}
-	b.req.MaxWait = 0
-	op := Reserve{Check: Check{Engine: f.Engine, Request: b.req, Answer: b.ans}, Reservation: newReservation(0)}
-	r := &op.Reservation
-	first := &b.final
-	r.SlotsOnly = first.SlotsOnly
-	r.AwaitsResponse = true
-	r.Timeout = first.Timeout
-	r.MaxSlotTimeout = first.MaxSlotTimeout
-	r.Stage = first.Stage.Second(b.ans, &expected)
-	op.waited = b.ans.Waited
-	return op
-}
-
-// endSecond applies the result of the second decision: it adds the new holds to the Exchange, and records the request. The
-// request may still be denied here, if an unreadable part of the body has arrived meanwhile.
-func (b *Bodies) endSecond(op *Reserve) {
-	b.ans.Waited = op.waited
-	b.deciding = false
-	b.timing.Peers += op.timing().Peers
-	if b.ans.Outcome == request.Denied {
-		b.noteCallID()
-		b.beginDiscarding()
-	}
-	if x := b.first.frontend.holdsOf(op); x != nil {
-		b.first.attach(x)
-	}
-	if b.isDenied() || !b.refuses() { // more of the body may have arrived meanwhile
-		b.decided()
-	}
-}
-
-// decided records the final outcome of a request that was waiting for its second decision. After a denial, it gives back the
-// tokens and slots taken at the headers, unless the application has already responded.
-func (b *Bodies) decided() {
-	f := b.first.frontend
-	b.awaited = false
-	f.record(b.req, b.ans, b.timing)
-	if b.ans.Outcome == request.Denied && !b.responded {
-		f.Engine.RefundFinal(f.Runner.now(), &b.final)
-		b.first.EndWithCost(0, b.req, &request.Response{NeverSent: true})
-	}
 }

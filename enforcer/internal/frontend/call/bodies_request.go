@@ -1,7 +1,6 @@
 package call
 
 import (
-	"net/http"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage"
@@ -29,7 +28,9 @@ func (b *Bodies) HoldsRequest() bool { return b.awaited && b.held }
 
 // ReadsRequest reports whether the front end must keep passing the request body to Bodies.Request, because it is not fully
 // checked yet or belongs to a WebSocket.
-func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.IsSocket() }
+func (b *Bodies) ReadsRequest() bool {
+	return b.unchecked() || b.IsSocket() || (b.names != nil && !b.uploaded)
+}
 
 // IsSocket reports whether the request opens a WebSocket whose messages a limit reads for a model's usage. b may be nil.
 func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket && b.Model != nil }
@@ -56,7 +57,7 @@ func (b *Bodies) NewLength() (length int64, changed bool) {
 	return lengthOf(b.req) + b.added, b.HoldsRequest() && b.added != 0
 }
 
-// checkHeaders looks at a request before its body arrives. It returns Decide if the second decision needs no body, Deny if
+// checkHeaders looks at a request before its body arrives. It returns Decide if a limit must decide now, Deny if
 // the headers or the query already rule the request out, and otherwise Forward.
 //
 // The application gets the query with the headers, and may act on it although the body never comes. So a field in the
@@ -68,19 +69,14 @@ func (b *Bodies) checkHeaders() Action {
 	if b.req.Body == request.BodyAbsent || b.kind == modelusage.Socket {
 		b.fields.End()
 	}
-	switch name, all := b.fields.InQuery(); {
+	b.uploaded = b.fields.Complete()
+	switch {
 	case b.refuses():
 		return Deny
-	case b.fields.Complete():
+	case b.uploaded, !b.held && slices.ContainsFunc(b.final.Stage.Later, b.decidesAtHeaders):
 		return Decide
-	case name == "" || b.held:
-		return Forward
-	case all && b.budget == nil:
-		return Decide
-	default:
-		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The field '" + name + "' is in the query. Send it only in the body."})
-		return Deny
 	}
+	return Forward
 }
 
 // Request reads a chunk of the request body; set end for the last one. It returns the bytes to forward, which are valid until
@@ -92,6 +88,7 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 		b.left = max(0, b.left-int64(len(chunk)))
 	}
 	end = end || b.left == 0
+	b.uploaded = b.uploaded || end
 	if b.Discards() {
 		return nil, true, b.discard(len(chunk), end)
 	}
@@ -113,12 +110,14 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 	case b.Model != nil && b.Model.Closed():
 		return nil, true, b.closeSocket()
 	case b.deciding:
+		b.dueAgain = b.dueAgain || due
 		return out, changed, Decide
 	case b.refuses():
 		return nil, true, Deny
-	case b.awaited && due:
+	case b.needsDecision() && due:
 		return out, changed, Decide
 	}
+	b.recordIfFinal()
 	return out, changed, Forward
 }
 
@@ -145,9 +144,8 @@ func (b *Bodies) discard(n int, end bool) Action {
 // Trailers tells b that the request body has ended with trailers, and returns what to do next. It denies a form whose last
 // bytes are still held back, because the proxy can no longer forward them.
 func (b *Bodies) Trailers() Action {
-	if len(b.withheld) > 0 && !b.deciding { // the proxy can no longer add to the body
-		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The form has trailers. Send it without them."})
-		return Deny
+	if b.fields != nil && !b.Discards() {
+		b.fields.EndWithTrailers(len(b.withheld) > 0 || b.fields.Withheld() > 0)
 	}
 	_, _, next := b.Request(nil, true)
 	return next
@@ -161,10 +159,11 @@ func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
 		b.fields.End()
 	}
 	// A held request loses nothing by waiting for its end, and a budget needs the whole prompt.
-	early := !b.held && b.Model == nil && b.fields.HasAll()
-	due = end || early || b.fields.Complete() || b.fields.Withheld() > jsonbody.MaxWithheld
+	early := b.awaited && !b.held && b.Model == nil && b.fields.HasAll()
+	full := b.fields.Withheld() > jsonbody.MaxWithheld && (b.reader != nil || b.later == nil) // Shadow hurries no enforced limit
+	due = end || early || full || b.fields.Complete()
 	if due {
-		b.fields.Freeze()
+		b.fields.Release()
 	}
 	return due
 }
@@ -172,7 +171,7 @@ func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
 // withhold keeps back the end of a form that the application must not get yet. It returns the bytes that may pass now.
 func (b *Bodies) withhold(chunk []byte) (out []byte, changed bool) {
 	n := b.fields.Withheld()
-	if n == 0 && len(b.withheld) == 0 {
+	if b.reader == nil || (n == 0 && len(b.withheld) == 0) {
 		return chunk, false
 	}
 	b.withheld = append(b.withheld, chunk...)

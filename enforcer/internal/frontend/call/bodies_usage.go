@@ -36,20 +36,22 @@ func (b *Bodies) Describe(resp *request.Response) {
 	}
 }
 
-// usageHolds returns the holds of both decisions whose limits read the usage.
-func (b *Bodies) usageHolds() []engine.ResponseHold {
-	all := slices.Clone(b.first.holds.responses)
-	if second := b.first.second; second != nil {
-		all = append(all, second.holds.responses...)
+// responseHolds returns those of all decisions.
+func (b *Bodies) responseHolds() (all []engine.ResponseHold) {
+	for x := b.first; x != nil; x = x.second {
+		all = append(all, x.holds.responses...)
 	}
-	return slices.DeleteFunc(all, func(h engine.ResponseHold) bool { return h.Limit.Needs.Usage == "" })
+	return all
+}
+
+// usageHolds returns the holds whose limits read the usage.
+func (b *Bodies) usageHolds() []engine.ResponseHold {
+	return slices.DeleteFunc(b.responseHolds(), func(h engine.ResponseHold) bool { return h.Limit.Needs.Usage == "" })
 }
 
 // ReadsResponseHeaders reports whether a cost reads more of the response than its usage.
 func (b *Bodies) ReadsResponseHeaders() bool {
-	reads := func(h engine.ResponseHold) bool { return h.Limit.Reads.Response }
-	second := b.first.second
-	return slices.ContainsFunc(b.first.holds.responses, reads) || second != nil && slices.ContainsFunc(second.holds.responses, reads)
+	return slices.ContainsFunc(b.responseHolds(), func(h engine.ResponseHold) bool { return h.Limit.Reads.Response })
 }
 
 func (b *Bodies) noteUnread() {

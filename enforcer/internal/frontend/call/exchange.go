@@ -38,7 +38,7 @@ type Exchange struct {
 	holds    Holds
 
 	bodies *Bodies   // nil unless a limit reads a body
-	second *Exchange // the holds of the second decision of bodies, or nil
+	second *Exchange // the holds of the latest decision of bodies, which lead to those of earlier ones; or nil
 	stop   *atomic.Bool
 
 	slotTimeout  limit.Span // the shortest one
@@ -71,7 +71,7 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 		_ = f.Runner.Wait(&p.call)
 	}
 	x := f.exchangeOf(&p.op)
-	if b := x.Bodies(); b.Awaited() && b.atHeaders {
+	if b := x.Bodies(); b.mustDecideNow() {
 		b.Decide()
 		x = x.unlessDenied()
 	}
@@ -146,8 +146,19 @@ func (f *Frontend) holdsOf(op *Reserve) *Exchange {
 
 // attach makes x responsible for the holds taken when the request's body was decided, so that they are renewed until x ends.
 func (x *Exchange) attach(second *Exchange) {
+	if x.hasEnded() { // the application has answered before the end of the body
+		second.End(nil)
+		return
+	}
+	second.second = x.second
 	x.second = second
 	second.KeepAlive(x.stop)
+}
+
+func (x *Exchange) hasEnded() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.ended
 }
 
 // Bodies returns the reader through which the front end must pass the bodies. It returns nil if no limit reads one, or if x
@@ -164,8 +175,8 @@ func (x *Exchange) HasEnforcedSlot() bool {
 	return x != nil && (x.enforcedSlot || x.second.HasEnforcedSlot())
 }
 
-// Needs returns the parts of the response that the front end must collect for End. While the decision on the request body is
-// outstanding, the result also covers the limits that may apply then.
+// Needs returns the parts of the response that the front end must collect for End. While a decision on the request body may
+// follow, the result also covers the limits that may apply then.
 func (x *Exchange) Needs() request.Needs {
 	all := x.holds.Needs()
 	if x.second != nil {
@@ -177,7 +188,7 @@ func (x *Exchange) Needs() request.Needs {
 	if x.bodies.Model != nil {
 		all = union(all, request.Needs{Headers: true, Usage: policy.Auto})
 	}
-	for i := 0; x.bodies.awaited && i < len(x.bodies.final.Stage.Later); i++ {
+	for i := 0; !x.bodies.recorded && i < len(x.bodies.final.Stage.Later); i++ {
 		l := x.bodies.final.Stage.Later[i]
 		all = union(all, request.Needs{Headers: true, Trailers: l.Needs.Trailers, End: l.Quota.InFlight})
 	}
@@ -253,9 +264,7 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 		return
 	}
 	f := x.frontend
-	if x.bodies.Awaited() { // the client has left before the end of its body
-		f.record(x.bodies.req, x.bodies.ans, x.bodies.timing)
-	}
+	x.bodies.record() // in case its body has not ended
 	if x.second != nil {
 		x.second.EndWithCost(cost, req, resp)
 	}

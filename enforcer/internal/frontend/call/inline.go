@@ -55,23 +55,24 @@ func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, re
 		return true, unlessCallerLeft(err)
 	}
 	f.endStep(c)
-	if b := c.exchange.Bodies(); b.Awaited() && b.atHeaders {
+	if c.exchange.Bodies().mustDecideNow() {
 		return f.Step(c, req, ans, reserveFor, w)
 	}
 	return false, unlessCallerLeft(err)
 }
 
 func (f *Frontend) endStep(c *Inline) {
-	if c.exchange == nil {
+	switch b := c.exchange.Bodies(); {
+	case b == nil:
 		c.exchange = f.exchangeOf(&c.op)
-		if c.exchange.Bodies().Awaited() {
-			c.Operation = nil
-		}
-		return
-	}
-	c.exchange.bodies.endSecond(&c.op)
-	if c.exchange.bodies.atHeaders {
+	case b.atHeaders:
+		b.endSecond(&c.op)
 		c.exchange = c.exchange.unlessDenied()
+	default:
+		b.endSecond(&c.op)
+	}
+	if c.exchange.Bodies() != nil { // it may ask for another decision
+		c.Operation = nil
 	}
 }
 

@@ -83,9 +83,9 @@ func TestTheApplicationGetsNoFieldBeforeItIsCharged(t *testing.T) {
 		"an unfinished value":     {[]string{byName}, []string{"x=1&name=a", "nn"}, "x=1&name=", 200, 200},
 		"a finished value":        {[]string{byName}, []string{"x=1&name=a", "nn&y="}, "x=1&name=ann&y=", 200, 429},
 		"an unfinished repeat":    {[]string{byName}, []string{"name=ann&", "name=bob"}, "name=ann&name=", 200, 429},
-		"a finished repeat":       {[]string{byName}, []string{"name=ann&", "name=bo", "b&"}, "name=ann&name=", 400, 429},
+		"a finished repeat":       {[]string{byName}, []string{"name=ann&", "name=bo", "b&"}, "name=ann&name=", 200, 429},
 		"one of two fields":       {[]string{byName, "request.json['z']"}, []string{"name=ann&", "y=1"}, "name=", 200, 200},
-		"a file before the other": {[]string{byName, "request.json['z']"}, []string{"name=ann&y=", file, "&z=1&"}, "name=ann&y=" + file, 400, 429},
+		"a file before the other": {[]string{byName, "request.json['z']"}, []string{"name=ann&y=", file, "&z=1&"}, "name=ann&y=" + file + "&z=", 200, 429},
 	} {
 		run(t, name, []policy.Limit{daily(1, "", c.key...)}, func(s *stage) {
 			if got, status := s.pass(c.chunks...); got != c.want || status != c.status {
@@ -114,15 +114,15 @@ func TestTheQueryCannotHideAField(t *testing.T) {
 		messages messages
 		want     int
 	}{
-		"a decoy in the form":     {messages{post("/?name=ann", formType, short), upload("Name=bob", true)}, 400},
+		"a decoy in the form":     {messages{post("/?name=ann", formType, short), upload("Name=bob", true)}, 429},
 		"the same value":          {messages{post("/?name=ann", formType, short), upload("name=ann", true)}, 429},
 		"no body":                 {messages{get("/?name=ann", true)}, 429},
 		"no body, another name":   {messages{get("/?name=bob", true)}, 200},
 		"a socket":                {messages{get("/?name=ann", false, "upgrade: websocket")}, 429},
 		"a path that is stored":   {messages{get("/v1/files?name=ann", true)}, 429},
-		"no body, two names":      {messages{get("/?name=bob&name=ann", true)}, 400},
+		"no body, two names":      {messages{get("/?name=bob&name=ann", true)}, 429},
 		"a body that never comes": {messages{post("/?name=ann", formType)}, 429},
-		"a decoy in the query":    {messages{post("/?name=bob", formType), upload("name=ann&", false)}, 400},
+		"a decoy in the query":    {messages{post("/?name=bob", formType, short), upload("name=ann", true)}, 429},
 	} {
 		run(t, name, []policy.Limit{daily(100, ""), daily(1, "", byName)}, func(s *stage) {
 			s.expectStatus("the first request", s.play(post("/", formType), upload("name=ann", true)), 200)
@@ -132,9 +132,6 @@ func TestTheQueryCannotHideAField(t *testing.T) {
 			}
 		})
 	}
-	run(t, "with a budget", []policy.Limit{daily(1e6, "usage.total", byName)}, func(s *stage) {
-		s.expectStatus("a long request", s.play(post("/?name=ann")), 400)
-	})
 }
 
 func TestTheFieldsOfASocketAreUnknownUnlessItsQueryHasThem(t *testing.T) {
@@ -165,7 +162,7 @@ func TestAStreamThatCannotBeAskedForItsUsagePaysItsMaximum(t *testing.T) {
 func TestACostThatCannotBeReadIsRefused(t *testing.T) {
 	pages := daily(100, "int(request.json['pages'])")
 	run(t, "enforced", []policy.Limit{pages}, func(s *stage) {
-		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "50.0"}`, true)), 400)
+		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "5e1"}`, true)), 400)
 		s.expectStatus("a number", s.play(post("/"), upload(`{"pages": 50.0}`, true)), 200)
 		s.expectStatus("no number", s.play(post("/"), upload(`{}`, true)), 200)
 		s.expectStatus("a negative number", s.play(post("/"), upload(`{"pages": -1}`, true)), 400)
@@ -174,20 +171,7 @@ func TestACostThatCannotBeReadIsRefused(t *testing.T) {
 	})
 	pages.Mode = policy.Shadow
 	run(t, "shadow", []policy.Limit{pages}, func(s *stage) {
-		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "50.0"}`, true)), 200)
-	})
-}
-
-func TestAParameterMustHaveOneValue(t *testing.T) {
-	logins := daily(100, "", "request.query['name']")
-	logins.When = []string{"request.path == '/login'"}
-	run(t, "", []policy.Limit{logins}, func(s *stage) {
-		for target, want := range map[string]int{
-			"/login?name=a&x=1&x=2": 200, "/login?name=a&name=%61": 200, "/search?name=a&name=b": 200,
-			"/login?name=a&name=b": 400, "/login?name=&name=b": 400, "/login?+name=b": 400, "/login?x=1;name=b": 400, "/login?name[]=b": 400,
-		} {
-			s.expectStatus(target, s.play(get(target, true)), want)
-		}
+		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "5e1"}`, true)), 200)
 	})
 }
 

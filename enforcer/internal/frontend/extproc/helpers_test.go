@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -44,6 +45,7 @@ type stage struct {
 	// The test reads these after a stream has ended.
 	decided     request.HTTP
 	domain      string
+	verdicts    [][]request.Verdict // of each request
 	corrections []string
 	lost        []string // why streams were refused or not decided
 	explained   []string // the outcomes, and whether they have a span
@@ -88,7 +90,8 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
 	s := &stage{T: t, now: now}
-	record := func(req *request.Request, _ *request.Answer) {
+	record := func(req *request.Request, ans *request.Answer) {
+		s.verdicts = append(s.verdicts, slices.Clone(ans.Applied))
 		s.decided = *req.HTTP
 		s.domain = req.Domain
 	}

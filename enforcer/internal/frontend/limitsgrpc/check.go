@@ -23,7 +23,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
-	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
@@ -235,8 +234,8 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 		return c.withDescription(&limitsv1.Decision{Request: uint32(position), SendAgain: true})
 	}
 	s.observeDecision(c)
-	if c.ans.Conflict != "" {
-		return c.withDescription(&limitsv1.Decision{Request: uint32(position), Error: headers.ConflictMessage(c.ans.Conflict)})
+	if c.ans.Conflict != "" || c.ans.Refusal != nil {
+		return c.withDescription(&limitsv1.Decision{Request: uint32(position), Error: quotafields.Explanation(&c.ans)})
 	}
 	if c.ans.RefundRefused {
 		return &limitsv1.Decision{Request: uint32(position), Error: quotafields.RefusedRefund(&c.ans), PermissionDenied: true}

@@ -15,7 +15,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Reserve implements limitsv1.LimitsServer.
@@ -57,8 +56,8 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	if c.ans.RefundRefused {
 		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&c.ans))
 	}
-	if c.ans.Conflict != "" {
-		return nil, status.Error(codes.InvalidArgument, headers.ConflictMessage(c.ans.Conflict))
+	if c.ans.Conflict != "" || c.ans.Refusal != nil {
+		return nil, status.Error(codes.InvalidArgument, quotafields.Explanation(&c.ans))
 	}
 	out := &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}
 	if hold != "" {

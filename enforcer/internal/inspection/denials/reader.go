@@ -112,6 +112,10 @@ func (r *reader) clientOf(q *request.Quota, at int) client {
 	if c.limit == nil {
 		return r.ofDescriptor(q, at)
 	}
+	if at >= 0 && r.ans.Applied[at].Doubt.HasKey() {
+		c.key = r.ans.Applied[at].Doubt.Key
+		return c
+	}
 	r.in.Descriptor = nil
 	if c.limit.Reads.Descriptor {
 		r.in.Descriptor = r.descriptorOf(c, at)

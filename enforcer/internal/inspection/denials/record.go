@@ -68,6 +68,8 @@ func (r *reader) reasonOf(v *request.Verdict, c client) denial.Reason {
 	switch q := v.Quota; {
 	case c.unknown:
 		return denial.Omitted
+	case v.Doubt.Refuses():
+		return denial.InvalidRequest
 	case v.Unavailable:
 		return denial.Unavailable
 	case q.Requests == 0:

@@ -47,6 +47,7 @@ type Observer struct {
 	impatient impatience
 	slots     slotUses
 	unread    unreadUsage
+	doubts    doubts
 
 	unavailable atomic.Int64
 }
@@ -66,7 +67,7 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 	refused, refusedErr := admin.NewRefused(registry)
 	undecided, undecidedErr := admin.NewUndecided(registry, extproc.Unanswered, extproc.Incomplete, extproc.Unreadable)
 	o := &Observer{Latency: latency, Refused: refused, Undecided: undecided, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
-	return o, errors.Join(callsErr, latencyErr, refusedErr, undecidedErr)
+	return o, errors.Join(callsErr, latencyErr, refusedErr, undecidedErr, registry.Register(admin.UnreadableCollector(o.unreadable)))
 }
 
 // Recorder returns the function that records the requests of a front end.
@@ -81,6 +82,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 			unavailable.Inc()
 			o.unavailable.Add(1)
 		}
+		o.noteDoubts(ans)
 		kept := o.requests.Add(frontend, req, ans)
 		o.clients.Add(req, ans, o.now, snapshot)
 		if req.Attached() && request.IsRouteDomain(req.Domain) {

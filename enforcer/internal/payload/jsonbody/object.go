@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // object finds the fields in a JSON object.
@@ -32,7 +34,7 @@ type level struct {
 const invalidJSON = "The body is not a valid JSON object. Send standard JSON, without comments."
 
 func (o *object) write(p []byte) {
-	for len(p) > 0 && !o.closed && !o.values.failed {
+	for len(p) > 0 && !o.closed && !o.values.failed() {
 		t, n := o.grammar.next(p)
 		switch {
 		case t == tooDeep:
@@ -77,7 +79,7 @@ func (o *object) readKey(raw []byte) bool {
 		}
 		name = o.key
 	}
-	o.path = appendFolded(o.path[:o.levels[len(o.levels)-1].prefix], name)
+	o.path = canonical.AppendFolded(o.path[:o.levels[len(o.levels)-1].prefix], name)
 	o.grammar.top().watchesNext = o.leadsToField()
 	return true
 }
@@ -199,8 +201,7 @@ func (o *object) deliver(text string, first byte) {
 			f.list = f.list[:0]
 			f.listDepth = depth + 1
 		default:
-			f.first = first
-			o.values.set(f, text)
+			o.values.setJSON(f, text, first)
 		}
 	}
 }
@@ -212,8 +213,7 @@ func (o *object) leave() {
 	for i := range o.values.fields {
 		if f := &o.values.fields[i]; f.listDepth > len(o.levels) {
 			f.listDepth = 0
-			f.first = '['
-			o.values.set(f, string(f.list))
+			o.values.setJSON(f, string(f.list), '[')
 		}
 	}
 }

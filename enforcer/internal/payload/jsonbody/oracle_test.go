@@ -7,6 +7,7 @@ import (
 	"mime/multipart"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -131,8 +132,8 @@ func fuzz(f *testing.F, contentType, valid string, check func(t *testing.T, body
 			t.Fatalf("the whole body gets %v, and its chunks get %v", whole.Refusal(), split.Refusal())
 		}
 		for _, name := range names {
-			if status(whole) == 0 && whole.Get(name) != split.Get(name) {
-				t.Fatalf("%s is %q in the whole body, and %q in its chunks", name, whole.Get(name), split.Get(name))
+			if status(whole) == 0 && !slices.Equal(valuesOf(whole, name), valuesOf(split, name)) {
+				t.Fatalf("%s is %q in the whole body, and %q in its chunks", name, valuesOf(whole, name), valuesOf(split, name))
 			}
 		}
 		check(t, body, whole)
@@ -166,7 +167,7 @@ func FuzzForm(f *testing.F) {
 		form, _ := url.ParseQuery(body)
 		for _, name := range names {
 			for _, want := range form[name] {
-				if r.Refusal() == nil && r.Get(name) != want {
+				if r.Refusal() == nil && !slices.Contains(valuesOf(r, name), want) {
 					t.Fatalf("%s is %q, and %q for a Go server", name, r.Get(name), want)
 				}
 			}
@@ -178,7 +179,7 @@ func FuzzMultipart(f *testing.F) {
 	fuzz(f, multipartType, part("x", `; filename="x"`, "\r\n-")+part("a", "", "1")+lastBoundary, func(t *testing.T, body string, r *Reader) {
 		parts := multipart.NewReader(strings.NewReader(body), "XyZ")
 		for p, err := parts.NextPart(); err == nil && r.Refusal() == nil; p, err = parts.NextPart() {
-			if want, err := io.ReadAll(p); err == nil && p.FormName() == "a" && r.Get("a") != string(want) {
+			if want, err := io.ReadAll(p); err == nil && p.FormName() == "a" && !slices.Contains(valuesOf(r, "a"), string(want)) {
 				t.Fatalf("a is %q, and %q for a Go server", r.Get("a"), want)
 			}
 		}

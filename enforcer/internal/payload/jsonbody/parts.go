@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // parts parses multipart/form-data as browsers and SDKs write it, and refuses the variants that servers read
@@ -16,7 +18,7 @@ type parts struct {
 	state     partState
 	window    []byte // not yet consumed, because a delimiter may begin in it
 	text      []byte // the current headers, or a value that is read
-	name      formName
+	name      canonical.Name
 	wanted    bool
 	onlyASCII bool  // the current part has another charset than UTF-8
 	consumed  int64 // bytes of the body before the current step
@@ -63,12 +65,12 @@ func (m *parts) unread() int {
 }
 
 func (m *parts) write(p []byte) {
-	for len(p) > 0 && !m.values.failed {
+	for len(p) > 0 && !m.values.failed() {
 		n := min(len(p), windowSize)
 		m.window = append(m.window, p[:n]...)
 		p = p[n:]
 		rest := m.window
-		for !m.values.failed {
+		for !m.values.failed() {
 			consumed := m.step(rest)
 			if consumed == 0 {
 				break
@@ -103,9 +105,9 @@ func (m *parts) step(p []byte) int {
 	case !ownLine, m.state == inHeaders:
 		m.values.fail(http.StatusBadRequest, strayBoundary)
 	case m.wanted && m.onlyASCII && !isASCII(m.text):
-		m.values.endValue(&m.name, m.rejectAsEncoded)
+		m.values.endValue(m.name, m.rejectAsEncoded)
 	case m.wanted:
-		m.values.endValue(&m.name, func(f *field) { m.values.set(f, string(m.text)) })
+		m.values.endValue(m.name, func(f *field) { m.values.addFromBody(f, string(m.text)) })
 	}
 	m.state = afterDelimiter
 	return at + len(m.delimiter)
@@ -157,7 +159,7 @@ func (m *parts) read(p []byte) {
 		m.text = keep(m.text, p, MaxValue)
 	}
 	if m.wanted && len(m.text) > MaxValue {
-		m.values.each(&m.name, m.values.rejectAsTooLong)
+		m.values.each(m.name, m.values.rejectAsTooLong)
 	}
 }
 
@@ -168,12 +170,12 @@ func (m *parts) endHeaders(headers string, at int64) {
 		m.values.fail(http.StatusBadRequest, `A part of the form has unclear headers. Send one Content-Disposition: form-data; name="…".`)
 		return
 	}
-	m.name.set([]byte(name))
+	m.name = m.name.Respell([]byte(name), true)
 	if encoding == isForeign {
-		m.values.each(&m.name, m.rejectAsEncoded)
+		m.values.each(m.name, m.rejectAsEncoded)
 		return
 	}
-	m.wanted = m.values.beginValue(&m.name, at)
+	m.wanted = m.values.beginValue(m.name, at)
 	m.onlyASCII = encoding == extendsASCII
 }
 

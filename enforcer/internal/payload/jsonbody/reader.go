@@ -1,11 +1,12 @@
 // Package jsonbody reads the fields that limits name as request.json['…'] from a body that streams by, with bounded
 // memory. It reads JSON objects, and the top-level fields of forms.
 //
-// A limit must never see another value than the application might. So the package refuses a body that parsers
-// disagree about, such as one with a repeated field, instead of guessing which parser the application has.
+// A limit must see every value that the application might. So a field has all the values that servers find for it in a form
+// and in the query. The package refuses a body whose structure parsers disagree about.
 package jsonbody
 
 import (
+	"cmp"
 	"encoding/json"
 	"mime"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // The largest sizes, in bytes.
@@ -22,7 +24,7 @@ const (
 	MaxValue = 1 << 10 // of a field that is read
 
 	// MaxWithheld is how much of a form may wait for its further fields, see Reader.Withheld. Larger: slow clients take
-	// more memory. Smaller: more forms are refused because a field comes too late.
+	// more memory. Smaller: more forms need several decisions.
 	MaxWithheld = 64 << 10
 )
 
@@ -78,40 +80,22 @@ func New(fields []Field, headers request.Lookup) *Reader {
 	return r
 }
 
-// ReadQuery reads the raw query of the request. Call it before Write.
-//
-// Many servers merge the query with a form, and some prefer the query. So a field in the query must have the same value
-// in the body. Without a body, the value in the query counts.
+// ReadQuery adds the values in the raw query of the request, which many servers merge with a form. Call it before Write.
 func (r *Reader) ReadQuery(query string) {
-	if query == "" {
-		return
-	}
-	inQuery := values{fields: slices.Clone(r.values.fields)}
-	parser := urlencoded{values: &inQuery}
-	parser.write([]byte(query))
-	parser.end()
-	if why := inQuery.refusal; why != nil {
-		r.values.fail(why.Status, why.Detail)
-	}
-	for i := range r.values.fields {
+	for i := 0; query != "" && i < len(r.values.fields); i++ {
 		f := &r.values.fields[i]
-		f.query = inQuery.fields[i].value
-		f.value = f.query
+		found := canonical.Query(query).AppendValues(nil, f.Name, canonical.AnySpelling)
+		hasValue := slices.ContainsFunc(found, func(value string) bool { return value != "" })
+		for j := 0; hasValue && j < len(found); j++ {
+			r.values.add(f, found[j])
+		}
 	}
 }
 
-// InQuery returns the name of an enforced field that the query has, or "". All means that it has each of them.
-func (r *Reader) InQuery() (name string, all bool) {
-	all = true
-	for i := range r.values.fields {
-		if f := &r.values.fields[i]; f.Enforced {
-			all = all && f.query != ""
-			if f.query != "" {
-				name = f.Name
-			}
-		}
-	}
-	return name, all
+// Has reports whether a field has a value.
+func (r *Reader) Has(name string) bool {
+	f := r.values.named(name)
+	return f != nil && len(f.all) > 0
 }
 
 const (
@@ -150,7 +134,7 @@ func (r *Reader) Write(chunk []byte) {
 	offset := r.size
 	r.size += int64(len(chunk))
 	switch {
-	case len(chunk) == 0, r.values.failed:
+	case len(chunk) == 0, r.values.failed():
 		return
 	case r.size > MaxBody:
 		r.values.fail(http.StatusRequestEntityTooLarge, tooLarge)
@@ -205,20 +189,19 @@ func (r *Reader) begin(p []byte, offset int64) []byte {
 	return p
 }
 
-// compare refuses a complete body that lacks a field of the query, and a JSON object that has further fields if it is read
-// as a form.
+// compare notes that a field is missing for some servers, because only the query has it, or only the reading of a JSON object
+// as a form. It refuses such an object if it is too long to be withheld.
 func (r *Reader) compare() {
-	const twoReadings = "differs between the body as JSON and as a form. Send the Content-Type application/json."
 	complete := r.begun && r.Complete()
 	for i := range r.values.fields {
-		switch f := &r.values.fields[i]; {
-		case f.value == "":
-		case complete && !f.seen:
-			r.values.reject(f, notQuery)
-		case r.object != nil && f.seen && f.first == 0 && complete:
-			r.values.reject(f, twoReadings)
-		case r.object != nil && f.seen && !complete && r.Withheld() > MaxWithheld: // the rest may change what the request costs
-			r.values.reject(f, twoReadings)
+		f := &r.values.fields[i]
+		missing := !f.inBody || (r.object != nil && f.first == 0)
+		switch {
+		case len(f.all) == 0:
+		case complete && missing:
+			r.values.add(f, "")
+		case r.object != nil && f.inBody && !complete && r.Withheld() > MaxWithheld: // the rest may change what the request costs
+			r.values.reject(f, "differs between the body as JSON and as a form. Send the Content-Type application/json.")
 		}
 	}
 }
@@ -229,7 +212,7 @@ func (r *Reader) End() {
 		return
 	}
 	r.ended = true
-	if r.values.failed || !r.begun {
+	if r.values.failed() || !r.begun {
 		return
 	}
 	if r.form != nil {
@@ -253,58 +236,88 @@ func (r *Reader) Complete() bool {
 	return r.ended || r.form != nil && r.form.closed()
 }
 
-// HasAll reports whether each field has its value. The rest of the body can only repeat them, or be refused.
-func (r *Reader) HasAll() bool {
-	return !slices.ContainsFunc(r.values.fields, func(f field) bool { return !f.seen && f.query == "" })
+// EndWithTrailers is End for a request with trailers. A proxy can no longer add to such a body, so it is refused if bytes are
+// still withheld.
+func (r *Reader) EndWithTrailers(withholds bool) {
+	if withholds {
+		r.values.fail(http.StatusBadRequest, "The form has trailers. Send it without them.")
+	}
+	r.End()
 }
 
+// HasAll reports whether each field has a value.
+func (r *Reader) HasAll() bool {
+	return !slices.ContainsFunc(r.values.fields, func(f field) bool { return len(f.all) == 0 })
+}
+
+// Changes returns a number that grows with each new value and each problem.
+func (r *Reader) Changes() int { return r.values.changes }
+
 // Withheld returns how many of the last bytes the application must not get yet, because many servers act on a form that
-// is cut short. Before Freeze, they begin with the first value of an enforced field. Later, they are a value that has not ended.
+// is cut short. They begin with the first value of an enforced field that is new since Release, or has not ended. Without
+// enforced fields, they are the bytes that mode Enforce would withhold.
 func (r *Reader) Withheld() int {
-	from := r.values.firstAt
-	if r.values.frozen {
-		from = r.values.openAt
-	}
-	switch {
-	case r.form == nil, r.ended, r.values.failed:
+	switch from := cmp.Or(r.values.newAt, r.values.openAt); {
+	case r.form == nil, r.ended, r.values.failed():
 		return 0
 	case from > 0:
 		return int(r.size - from)
-	case r.values.enforces():
-		return min(r.form.unread(), int(r.size))
 	}
-	return 0
+	return min(r.form.unread(), int(r.size))
 }
 
-// Freeze tells the reader that the limits have decided. A field that appears or changes from now on is refused.
-func (r *Reader) Freeze() { r.values.frozen = true }
+// Release tells the reader that the limits decide about the values so far before the application gets more.
+func (r *Reader) Release() {
+	r.values.newAt = 0
+	for i := range r.values.fields {
+		f := &r.values.fields[i]
+		f.released = len(f.all)
+	}
+}
 
 // Refusal returns why the request must be refused, or nil. The headers alone can be the reason. It never quotes the client.
-func (r *Reader) Refusal() *request.Refusal { return r.values.refusal }
+func (r *Reader) Refusal() *request.Refusal {
+	if !r.values.enforces {
+		return nil
+	}
+	return r.values.problem
+}
 
-// Get implements request.Lookup. A field that is missing, or that New was not given, is "".
-func (r *Reader) Get(name string) string {
-	for i := range r.values.fields {
-		if f := &r.values.fields[i]; f.Name == name {
-			return f.value
+// RefusalOf returns the Refusal that the reader would have if some fields were enforced.
+func (r *Reader) RefusalOf(names []string) *request.Refusal {
+	for _, name := range names {
+		if f := r.values.named(name); f != nil && f.problem != nil {
+			return f.problem
 		}
+	}
+	return r.values.problem
+}
+
+// Get implements request.Lookup, with the first value of a field. A field that is missing, or that New was not given, is "".
+func (r *Reader) Get(name string) string {
+	if f := r.values.named(name); f != nil && len(f.all) > 0 {
+		return f.all[0]
 	}
 	return ""
 }
 
+// AppendValues appends all values of a field, as canonical.Query.AppendValues does.
+func (r *Reader) AppendValues(to []string, name string, _ canonical.Spelling) []string {
+	if f := r.values.named(name); f != nil && len(f.all) > 0 {
+		return append(to, f.all...)
+	}
+	return append(to, "")
+}
+
 // ID returns the field IDField as JSON, if it is a string or a number in a JSON object. Otherwise it returns "".
 func (r *Reader) ID() string {
-	for i := range r.values.fields {
-		switch f := &r.values.fields[i]; {
-		case f.Name != IDField, !f.seen:
-		case f.first == '"':
-			quoted, _ := json.Marshal(f.value) // never fails for a string
-			return string(quoted)
-		case f.first == '-', f.first >= '0' && f.first <= '9':
-			if json.Valid([]byte(f.value)) { // an earlier value of another type may have stayed
-				return f.value
-			}
-		}
+	switch f := r.values.named(IDField); {
+	case f == nil, f.problem != nil:
+	case f.first == '"':
+		quoted, _ := json.Marshal(f.inJSON) // never fails for a string
+		return string(quoted)
+	case f.first == '-', f.first >= '0' && f.first <= '9':
+		return f.inJSON
 	}
 	return ""
 }

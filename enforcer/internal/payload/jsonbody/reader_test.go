@@ -78,7 +78,6 @@ func TestValues(t *testing.T) {
 		{"names as PHP reads them", formType, "a.b=1&c+d=2&e%00x=3", fields{"a_b": "1", "c_d": "2", "e": "3"}},
 		{"names that only look alike", formType, "_token=1&token=2&a_2=3&b[0]=4&b[1]=5", fields{"token": "2", "a": "", "b[0]": "4"}},
 		{"a preamble", multipartType, "This is a multi-part message.\r\n" + part("a", "", "1") + lastBoundary, fields{"a": "1"}},
-		{"a name after a semicolon", formType, "x=1;a=2", fields{"a": "2"}},
 		{"an upload", multipartType, part("file", `; filename="ä.mp3"; filename*=utf-8''a`, "\r\n--Xy\x00") + part("Model", "", "x\r\ny") + part("b", "", "") + lastBoundary, fields{"model": "x\r\ny", "b": ""}},
 		{"an upload from Java", multipartType, part("a", "\r\nContent-Type: text/plain; charset=UTF-8\r\nContent-Transfer-Encoding: 8bit", "x") + lastBoundary, fields{"a": "x"}},
 		{"ASCII in a form of Latin-1", formType + "; charset=ISO-8859-1", "a=x&password=%E4", fields{"a": "x"}},
@@ -145,16 +144,9 @@ var refused = []struct {
 	{jsonType, "{\x00}\x00", 415, "UTF-8"},
 	{formType, "\x00{\x00}", 415, "UTF-8"},
 	{formType, "\xff\xfe{\x00}\x00", 415, "UTF-8"},
-	{formType, "a=secret&%41=2", 400, "'a' occurs twice"},
-	{formType, "a=secret%", 400, "percent"},
-	{formType, "a=secret;x=1", 400, "semicolon"},
 	{formType, "a=" + strings.Repeat("%41", MaxValue+1), 400, "1 KiB"},
-	{formType, `{"a":1,"x":"&a=secret"}`, 400, "'a' occurs twice"},
-	{formType, `{"x":"&a=secret&"}`, 400, "'a' differs"},
 	{multipartType, "{\"x\":\"\r\n--XyZ\r\nContent-Disposition: form-data; name=a\r\n\r\n1\r\n--XyZ--\"}", 400, "before its first boundary"},
-	{multipartType, part("a", "", "secret") + part("a", "", "2") + lastBoundary, 400, "'a' occurs twice"},
 	{multipartType, part("a", "", strings.Repeat("x", MaxValue+1)) + lastBoundary, 400, "1 KiB"},
-	{multipartType, part("a", "", "secret") + part(" a\u00a0", "", "2") + lastBoundary, 400, "'a' occurs twice"},
 	{multipartType, "Content-Disposition: form-data; name=a\r\n\r\nsecret\r\n" + lastBoundary, 400, "before its first boundary"},
 	{multipartType, part("a", "", "1"), 400, "last boundary"},
 	{multipartType, lastBoundary + part("a", "", "1"), 400, "data after"},
@@ -190,6 +182,10 @@ func TestRefusals(t *testing.T) {
 
 func TestShadowLimitsRefuseNothing(t *testing.T) {
 	for _, c := range refused {
+		want := read(enforced("a", "p.q"), c.contentType, c.body, 3).Refusal()
+		if got := read([]Field{{Name: "a"}, {Name: "p.q"}}, c.contentType, c.body, 3).RefusalOf([]string{"a", "p.q"}); got == nil || *got != *want {
+			t.Errorf("%.80q would get %v, want %v", c.body, got, want)
+		}
 		if r := read([]Field{{Name: "a"}, {Name: "p.q"}}, c.contentType, c.body, 3); r.Refusal() != nil || !r.Complete() {
 			t.Errorf("%.80q: refusal %v, complete %t", c.body, r.Refusal(), r.Complete())
 		}
@@ -251,25 +247,27 @@ func TestCompleteWithTheLastByteThatMatters(t *testing.T) {
 	}
 }
 
-func TestAfterFreeze(t *testing.T) {
+func TestOnlyNewValuesAndProblemsAreChanges(t *testing.T) {
 	for _, c := range []struct {
 		contentType, before, after string
-		status                     int
+		changes                    bool
 	}{
-		{jsonType, `{"a":1}`, "\n", 0},
-		{jsonType, `{"a":1}`, `{"a":2}`, 400},
-		{jsonType, `{"a":1,`, `"a":1}`, 0},
-		{jsonType, `{"x":1,`, `"a":1}`, 400},
-		{formType, `{"x":"&a=1"}`, "", 400},
+		{jsonType, `{"a":1}`, "\n", false},
+		{jsonType, `{"a":1}`, `{"a":2}`, true},
+		{jsonType, `{"a":1,`, `"a":1}`, false},
+		{jsonType, `{"x":1,`, `"a":1}`, true},
+		{formType, `{"x":"&a=1"}`, "", true},
+		{formType, "a=1&a=2&", "a=2&a=1&x=3", false},
+		{formType, "a=1&a=2&", "a=3", true},
 	} {
 		r := New(enforced("a"), request.Values{"content-type": c.contentType})
 		r.Write([]byte(c.before))
-		decided := r.Get("a")
-		r.Freeze()
+		decided := r.Changes()
+		r.Release()
 		r.Write([]byte(c.after))
 		r.End()
-		if status(r) != c.status || r.Get("a") != decided {
-			t.Errorf("%q, then %q: status %d, want %d; a went from %q to %q", c.before, c.after, status(r), c.status, decided, r.Get("a"))
+		if got := r.Changes() != decided; got != c.changes {
+			t.Errorf("%q, then %q: changed is %t", c.before, c.after, got)
 		}
 	}
 }

@@ -1,83 +1,129 @@
 package jsonbody
 
 import (
-	"net/url"
+	"bytes"
+	"cmp"
 	"slices"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
-// urlencoded parses application/x-www-form-urlencoded. Some servers also split it at semicolons. So a name may follow
-// a semicolon, and a value that is read must not contain one.
+// urlencoded finds the parameters in application/x-www-form-urlencoded that have the name of a field, and reads them like
+// a query. Some servers also split a form at semicolons, so a name may follow one.
 type urlencoded struct {
-	values          *values
-	text            []byte // of the current name, or of a value that is read
-	name            formName
-	inValue, wanted bool
-	ended           bool
-	read            int64 // bytes
+	values  *values
+	state   parameterState
+	text    []byte // the current name, and the rest of its parameter while that is kept
+	name    canonical.Name
+	valueAt int // in text
+
+	afterSemicolon bool // the current name follows one
+	ended          bool
+	read           int64 // bytes
+
+	// These are reused.
+	decoded []byte
+	found   []string
 }
+
+type parameterState uint8
+
+const (
+	inName parameterState = iota
+	skipping
+	keeping
+)
 
 // maxEscaped is the length of the longest text whose value can fit MaxValue.
 const maxEscaped = 3 * MaxValue
 
 func (u *urlencoded) write(p []byte) {
-	for len(p) > 0 && !u.values.failed {
+	for len(p) > 0 && !u.values.failed() {
 		n := 0
-		for n < len(p) && p[n] != '&' && p[n] != ';' && (p[n] != '=' || u.inValue) {
+		for n < len(p) && p[n] != '&' && p[n] != ';' && (p[n] != '=' || u.state != inName) {
 			n++
 		}
-		if !u.inValue || u.wanted {
-			u.text = keep(u.text, p[:n], maxEscaped)
+		if u.state == keeping && len(u.text)-u.valueAt+n > maxEscaped {
+			u.dropValue()
+			continue
 		}
-		if u.wanted && len(u.text) > maxEscaped {
-			u.values.each(&u.name, u.values.rejectAsTooLong)
-			u.wanted = false
+		switch u.state {
+		case inName:
+			u.text = keep(u.text, p[:n], maxEscaped)
+		case keeping:
+			u.text = append(u.text, p[:n]...)
 		}
 		u.read += int64(min(n+1, len(p)))
 		if n == len(p) {
 			return
 		}
-		if p[n] == '=' {
-			u.endName()
-		} else {
-			u.endPair(p[n] == ';')
-		}
+		u.separate(p[n])
 		p = p[n+1:]
 	}
 }
 
-func (u *urlencoded) endName() {
-	name := u.text
-	if slices.ContainsFunc(name, func(c byte) bool { return c == '%' || c == '+' }) {
-		plain, _ := url.QueryUnescape(string(name)) // servers drop a malformed name, or leave its percent sign in place
-		name = []byte(plain)
-	}
-	u.name.set(name)
-	u.text = u.text[:0]
-	u.inValue = true
-	u.wanted = u.values.beginValue(&u.name, u.read)
-}
-
-func (u *urlencoded) endPair(semicolon bool) {
-	if !u.inValue {
+// separate reads an equals sign, a semicolon or an ampersand.
+func (u *urlencoded) separate(c byte) {
+	if u.state == inName {
 		u.endName()
 	}
-	if u.wanted {
-		value, err := url.QueryUnescape(string(u.text))
-		u.values.endValue(&u.name, func(f *field) {
-			if err != nil || semicolon {
-				u.values.reject(f, "has a stray percent sign or semicolon. Send them as %25 and %3B.")
-			} else {
-				u.values.set(f, value)
-			}
-		})
+	switch {
+	case u.state == keeping && c == ';': // the value of any field may follow
+		u.values.openAt = cmp.Or(u.values.openAt, u.read)
+		u.text = append(u.text, c)
+	case c == '=':
+		u.text = append(u.text, c)
+	default:
+		if u.state == keeping {
+			u.endParameter()
+		}
+		u.state = inName
+		u.text = u.text[:0]
+		u.afterSemicolon = c == ';'
 	}
-	u.text = u.text[:0]
-	u.inValue = false
-	u.wanted = false
+}
+
+func (u *urlencoded) endName() {
+	u.decoded = canonical.AppendDecoded(u.decoded[:0], u.text)
+	u.name = u.name.Respell(u.decoded, true)
+	u.valueAt = len(u.text) + len("=")
+	u.state = skipping
+	if u.values.beginValue(u.name, u.read) {
+		u.state = keeping
+	}
+}
+
+func (u *urlencoded) endParameter() {
+	parameter := canonical.Query(u.text)
+	if u.afterSemicolon {
+		parameter = ";" + parameter
+	}
+	for i := range u.values.fields {
+		f := &u.values.fields[i]
+		u.found = parameter.AppendValues(u.found[:0], f.Name, canonical.AnySpelling)
+		if len(u.found) == 1 && !u.name.Means(f.inForm) { // it is only missing from this parameter
+			continue
+		}
+		for _, value := range u.found {
+			u.values.addFromBody(f, value)
+		}
+	}
+	u.values.openAt = 0
+}
+
+// dropValue rejects a value that is too long. If only shadow limits read it, other fields may still follow its semicolons.
+func (u *urlencoded) dropValue() {
+	u.values.endValue(u.name, u.values.rejectAsTooLong)
+	u.state = skipping
+	if at := bytes.IndexByte(u.text, ';'); at >= 0 {
+		rest := slices.Clone(u.text[at:])
+		u.read -= int64(len(rest))
+		u.write(rest)
+	}
 }
 
 func (u *urlencoded) end() {
-	u.endPair(false)
+	u.separate('&')
 	u.ended = true
 }
 

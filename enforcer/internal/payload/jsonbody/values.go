@@ -4,48 +4,72 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
-	"unicode"
-	"unicode/utf8"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
-// values collects what the parsers find, and their first problem that refuses the request.
+// values collects what the parsers find, and their problems.
 type values struct {
 	fields    []field
-	onlyASCII bool // the body has another charset than UTF-8
-	frozen    bool
-	failed    bool // nothing more is read; there is no refusal if only shadow limits read the body
-	refusal   *request.Refusal
+	enforces  bool             // some field is enforced
+	onlyASCII bool             // the body has another charset than UTF-8
+	problem   *request.Refusal // with the whole body, or with an enforced field; nothing more is read then
+	changes   int              // see Reader.Changes
 
-	// These are offsets in a form, at which values of enforced fields begin: the first one, and one that has not ended.
-	// They are 0 without such a value.
-	firstAt, openAt int64
+	// These are offsets in a form, at which values of guarded fields begin: the first one that has not been released, and one
+	// that has not ended. They are 0 without such a value.
+	newAt, openAt int64
 }
 
 type field struct {
 	Field
 	folded string // the name
-	inForm string // the name as a formName
-	value  string
-	query  string // the value in the query
-	seen   bool   // in the body
+	inForm canonical.Name
+
+	// guarded means that the application must not get a value before the limits have it. Without enforced fields, all count
+	// as guarded, so that shadow limits are decided at the same points of the body.
+	guarded bool
+
+	all       []string       // the distinct values, in their order
+	positions map[string]int // in all; nil while it has one value
+	size      int            // of all, see maxList
+	released  int            // how many of all the application may get
+	problem   *request.Refusal
+
+	inBody bool
 
 	// The rest is for JSON.
-	first     byte   // of the value as it is written; 0 until it is seen
+	inJSON    string
+	first     byte   // of that value as it is written; 0 until it is seen
 	parents   []int  // those seen so far, each as the length of its path
 	list      []byte // the elements so far, while the value is an open list
 	listDepth int    // how deep the elements are nested; 0 outside a list
 }
 
+// maxList bounds the memory for the values of one field, in bytes. Each value counts valueOverhead more than its length.
+const maxList, valueOverhead = 128 << 10, 32
+
 func newValues(fields []Field) values {
-	v := values{fields: make([]field, len(fields))}
-	var name formName
+	v := values{fields: make([]field, len(fields)), enforces: slices.ContainsFunc(fields, func(f Field) bool { return f.Enforced })}
 	for i, f := range fields {
-		name.set([]byte(f.Name))
-		v.fields[i] = field{Field: f, folded: string(appendFolded(nil, []byte(f.Name))), inForm: string(name.text)}
+		name := []byte(f.Name)
+		v.fields[i] = field{
+			Field: f, folded: string(canonical.AppendFolded(nil, name)), inForm: canonical.Name{}.Respell(name, true), guarded: f.Enforced || !v.enforces,
+		}
 	}
 	return v
+}
+
+// named returns a field, or nil if the reader was not given its name.
+func (v *values) named(name string) *field {
+	for i := range v.fields {
+		if f := &v.fields[i]; f.Name == name {
+			return f
+		}
+	}
+	return nil
 }
 
 // isAtOrBelow reports whether a folded path is the name of the field, or that of one of its parents.
@@ -54,52 +78,27 @@ func (f *field) isAtOrBelow(path []byte) bool {
 	return len(f.folded) >= n && (len(f.folded) == n || f.folded[n] == '.') && f.folded[:n] == string(path)
 }
 
-// appendFolded appends a form of a key that is the same for all its spellings in upper and lower case. Go's servers
-// match keys that way, so that even the Kelvin sign is a k.
-func appendFolded(to, key []byte) []byte {
-	for len(key) > 0 {
-		n := 1
-		switch c := key[0]; {
-		case c >= utf8.RuneSelf:
-			var r rune
-			r, n = utf8.DecodeRune(key)
-			to = utf8.AppendRune(to, unicode.ToLower(unicode.ToUpper(r)))
-		case c >= 'A' && c <= 'Z':
-			to = append(to, c-'A'+'a')
-		default:
-			to = append(to, c)
-		}
-		key = key[n:]
-	}
-	return to
-}
-
 // beginValue notes that the value of a name begins at an offset of a form. It reports whether that is a field.
-func (v *values) beginValue(name *formName, at int64) (wanted bool) {
-	for i := range v.fields {
-		f := &v.fields[i]
-		if !name.is(f) {
-			continue
-		}
+func (v *values) beginValue(name canonical.Name, at int64) (wanted bool) {
+	v.each(name, func(f *field) {
 		wanted = true
-		if f.Enforced {
-			v.firstAt = cmp.Or(v.firstAt, at)
+		if f.guarded {
 			v.openAt = at
 		}
-	}
+	})
 	return wanted
 }
 
 // endValue visits the fields with the name of a form's value, which has ended.
-func (v *values) endValue(name *formName, visit func(*field)) {
-	v.openAt = 0
+func (v *values) endValue(name canonical.Name, visit func(*field)) {
 	v.each(name, visit)
+	v.openAt = 0
 }
 
-// each visits the fields with a name.
-func (v *values) each(name *formName, visit func(*field)) {
+// each visits the fields with a name that have had no problem.
+func (v *values) each(name canonical.Name, visit func(*field)) {
 	for i := range v.fields {
-		if f := &v.fields[i]; name.is(f) {
+		if f := &v.fields[i]; f.problem == nil && name.Means(f.inForm) {
 			visit(f)
 		}
 	}
@@ -108,47 +107,83 @@ func (v *values) each(name *formName, visit func(*field)) {
 const (
 	tooLong  = "is longer than 1 KiB. Send a shorter value."
 	notPlain = "has a Content-Transfer-Encoding or another charset. Send it as plain UTF-8."
-	notQuery = "has another value in the query than in the body. Send it only in the body."
 )
 
 func (v *values) rejectAsTooLong(f *field) { v.reject(f, tooLong) }
 
-func (v *values) set(f *field, value string) {
+// setJSON adds the value in a JSON object, which begins with a byte. No honest client repeats a key there.
+func (v *values) setJSON(f *field, value string, first byte) {
+	if f.first != 0 && value != f.inJSON {
+		v.reject(f, "occurs twice with different values. Send it once.")
+		return
+	}
+	f.first = first
+	f.inJSON = value
+	v.addFromBody(f, value)
+}
+
+func (v *values) addFromBody(f *field, value string) {
+	f.inBody = true
+	if v.onlyASCII && !isASCII(value) {
+		v.reject(f, notPlain)
+	}
+	v.add(f, value)
+}
+
+// add notes a value that some server finds for a field.
+func (v *values) add(f *field, value string) {
+	at, known := f.positions[value]
+	known = known || (len(f.all) > 0 && f.all[0] == value)
 	switch {
+	case f.problem != nil, v.failed(), known && at < f.released:
+		return
+	case known:
 	case len(value) > MaxValue:
 		v.reject(f, tooLong)
-	case v.onlyASCII && !isASCII(value):
-		v.reject(f, notPlain)
-	case f.query != "" && value != f.query:
-		v.reject(f, notQuery)
-	case f.seen && value != f.value:
-		v.reject(f, "occurs twice with different values. Send it once.")
-	case v.frozen && value != f.value:
-		v.reject(f, "comes after the request was admitted. Send it earlier in the body, before any file.")
+	case f.size > maxList:
+		v.reject(f, "has too many different values. Send a shorter list.")
+		f.problem.Reason = request.TooManyValues
 	default:
-		f.value = value
-		f.seen = true
+		f.append(strings.Clone(value))
+		v.changes++
 	}
+	if f.guarded {
+		v.newAt = cmp.Or(v.newAt, v.openAt)
+	}
+}
+
+func (f *field) append(value string) {
+	if len(f.all) == 1 {
+		f.positions = map[string]int{}
+	}
+	if f.positions != nil {
+		f.positions[value] = len(f.all)
+	}
+	f.all = append(f.all, value)
+	f.size += len(value) + valueOverhead
 }
 
 // reject reports a problem with one field.
 func (v *values) reject(f *field, problem string) {
+	if f.problem != nil || v.failed() {
+		return
+	}
+	f.problem = &request.Refusal{Status: http.StatusBadRequest, Detail: "The field '" + f.Name + "' " + problem}
+	v.changes++
 	if f.Enforced {
-		v.fail(http.StatusBadRequest, "The field '"+f.Name+"' "+problem)
+		v.problem = f.problem
 	}
 }
 
 // fail reports a problem with the whole body.
 func (v *values) fail(status int, detail string) {
-	if !v.failed && v.enforces() {
-		v.refusal = &request.Refusal{Status: status, Detail: detail}
+	if v.problem == nil {
+		v.problem = &request.Refusal{Status: status, Detail: detail}
+		v.changes++
 	}
-	v.failed = true
 }
 
-func (v *values) enforces() bool {
-	return slices.ContainsFunc(v.fields, func(f field) bool { return f.Enforced })
-}
+func (v *values) failed() bool { return v.problem != nil }
 
 // keep appends p to a text until that is one byte longer than limit, which marks it as too long.
 func keep(text, p []byte, limit int) []byte {

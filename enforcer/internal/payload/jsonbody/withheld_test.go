@@ -14,34 +14,22 @@ func TestNoPartOfAValuePassesUnchecked(t *testing.T) {
 		formType:      "x=" + file + "&a=@@&y=" + file + "&a=@@&z=" + file + "&",
 		multipartType: part("x", "", file) + part("a", "", "@@") + part("y", "", file) + part("a", "", "@@") + part("z", "", file) + lastBoundary,
 	} {
-		for _, freezes := range []bool{false, true} {
+		for _, releases := range []bool{false, true} {
 			r := New(enforced("a"), request.Values{"content-type": contentType})
 			passed := ""
 			for i := range len(body) - 1 {
 				r.Write([]byte{body[i]})
-				decided := freezes && r.HasAll()
+				decided := releases && r.HasAll()
 				if decided {
-					r.Freeze()
+					r.Release()
 				}
 				passed = body[:i+1-r.Withheld()]
 				if n := strings.Count(passed, "@"); n%2 == 1 || n > 0 && !decided {
-					t.Fatalf("%q has passed; frozen: %t", passed, freezes)
+					t.Fatalf("%q has passed; released: %t", passed, releases)
 				}
 			}
-			if want := map[bool]int{false: 1, true: 3}[freezes]; strings.Count(passed, file) != want {
-				t.Errorf("%q has passed, want %d files; frozen: %t", passed, want, freezes)
-			}
-		}
-	}
-}
-
-func TestNothingIsWithheldForShadowLimits(t *testing.T) {
-	for contentType, body := range map[string]string{formType: "a=1", multipartType: part("a", "", "1")} {
-		r := New([]Field{{Name: "a"}}, request.Values{"content-type": contentType})
-		for i := range len(body) {
-			r.Write([]byte{body[i]})
-			if r.Withheld() > 0 {
-				t.Fatalf("%d bytes of %q are withheld", r.Withheld(), body[:i+1])
+			if want := map[bool]int{false: 1, true: 3}[releases]; strings.Count(passed, file) != want {
+				t.Errorf("%q has passed, want %d files; released: %t", passed, want, releases)
 			}
 		}
 	}
@@ -58,33 +46,6 @@ func TestWhatIsWithheldHasABound(t *testing.T) {
 		r.Write([]byte(c[1]))
 		if status(r) != 400 {
 			t.Errorf("%.60q: status %d, want 400", c[1], status(r))
-		}
-	}
-}
-
-func TestQuery(t *testing.T) {
-	for _, c := range []struct {
-		query, contentType, body string
-		want                     string // the value, or a part of the refusal
-	}{
-		{"x=1&x=2", formType, "a=1", "1"},
-		{"a=1", formType, "a=1", "1"},
-		{"a=", formType, "a=1", "1"},
-		{"%41=x+y", formType, "", "x y"},
-		{"a=2", formType, "a=1", "'a' has another value in the query"},
-		{"a=2", formType, "x=1;A=1", "'a' has another value in the query"},
-		{"a=2", formType, "x=1", "'a' has another value in the query"},
-		{"a=2", jsonType, `{"a":1}`, "'a' has another value in the query"},
-		{"a=2", jsonType, `{}`, "'a' has another value in the query"},
-		{"a=2", multipartType, part("a", "", "1") + lastBoundary, "'a' has another value in the query"},
-		{"a=1&A=2", "", "", "'a' occurs twice"},
-	} {
-		r := New(enforced("a"), request.Values{"content-type": c.contentType})
-		r.ReadQuery(c.query)
-		r.Write([]byte(c.body))
-		r.End()
-		if why := r.Refusal(); why == nil && r.Get("a") != c.want || why != nil && (c.want[0] != '\'' || !strings.Contains(why.Detail, c.want)) {
-			t.Errorf("%q with the body %q: got %q and %v, want %q", c.query, c.body, r.Get("a"), why, c.want)
 		}
 	}
 }

@@ -1,0 +1,134 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// This file has the requests that a limit refuses for their content. An enforced limit ends the decision before anything is
+// charged. A shadow limit gets a match that denies, so the refusal counts like its other denials.
+
+// conflictsOf returns the headers of a request that have different values, if a limit reads any header.
+func conflictsOf(domain *policy.Domain, req *request.Request) []string {
+	if !domain.ReadsHeaders() || req.HTTP == nil {
+		return nil
+	}
+	if headers, ok := req.HTTP.Headers.(request.Repeater); ok {
+		return headers.Conflicts()
+	}
+	return nil
+}
+
+// refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.
+// It reports whether it did. Conditions are ignored, because they may depend on that header.
+func refuseConflict(domain *policy.Domain, conflicts []string, ans *request.Answer) bool {
+	for _, name := range conflicts {
+		if l := domain.HeaderReader(name); l != nil && name != "" {
+			ans.Outcome = request.Denied
+			ans.Conflict = name
+			ans.Verdict = request.Verdict{Quota: l.Quota, Denied: true, RetryAfter: limit.Forever}
+			return true
+		}
+	}
+	return false
+}
+
+// refuseUnreadable denies a request that the match of an enforced limit refuses. It reports whether it did.
+func (s *scratch) refuseUnreadable(ans *request.Answer) bool {
+	for i := range s.matched {
+		m := &s.matched[i]
+		if !m.Doubt.Refuses() || m.Quota.Shadow {
+			continue
+		}
+		ans.Outcome = request.Denied
+		ans.Refusal = m.Doubt.Refusal
+		ans.Verdict = request.Verdict{Quota: m.Quota, Denied: true, RetryAfter: limit.Forever}
+		if m.Descriptor != match.AllDescriptors {
+			ans.Descriptors[m.Descriptor] = ans.Verdict
+		}
+		return true
+	}
+	return false
+}
+
+// addShadowRefusals notes the shadow limits that would refuse a request for its conflicting headers, or for its body.
+func (s *scratch) addShadowRefusals(conflicts []string) {
+	conflicts = slices.DeleteFunc(slices.Clone(conflicts), func(name string) bool {
+		return !s.domain.Lookups().Has(expression.Lookup{From: expression.Header, Name: name})
+	})
+	for i := 0; len(conflicts) > 0 && i < len(s.domain.Limits); i++ {
+		if l := s.domain.Limits[i]; l.Shadow() {
+			s.setRefusal(l, match.ConflictOf(l, conflicts))
+		}
+	}
+	if s.stage == nil || s.stage.Refusals == nil {
+		return
+	}
+	for _, later := range s.stage.Later {
+		if l := s.rules.Snapshot.BodyReaders[later.ID]; l != nil && l.Shadow() {
+			s.setRefusal(l, s.stage.Refusals[l.ID])
+		}
+	}
+}
+
+// setRefusal replaces the matches of a limit by a refusal. It does nothing if why is nil.
+func (s *scratch) setRefusal(l *policy.CompiledLimit, why *request.Refusal) {
+	if why != nil {
+		s.matched = slices.DeleteFunc(s.matched, func(m match.Charge) bool { return m.Limit == l.ID })
+		s.matched = append(s.matched, match.Refused(l, why))
+	}
+}
+
+// fewMatches is the number of matches whose holds always fit into a handle. Each may have one for its counter, and one for its bill.
+const fewMatches = min(hold.MaxSlots, (hold.MaxParts-1)/2)
+
+var tooManyHolds = &request.Refusal{
+	Status: 400, Detail: "Its parameters give too many different keys. Send fewer values in each request.", OfValue: true, Reason: request.TooManyValues,
+}
+
+// fitHolds makes limits with several keys refuse a reservation until its holds fit, beginning with those in mode Shadow.
+// Otherwise a client could cause the error of checkRoom, after which a front end may admit it.
+func (s *scratch) fitHolds() {
+	for _, shadow := range []bool{true, false} {
+		for i := 1; i < len(s.matched); i++ {
+			m := &s.matched[i]
+			isFurtherKey := m.Limit == s.matched[i-1].Limit && m.Descriptor == s.matched[i-1].Descriptor
+			if !isFurtherKey || m.Quota.Shadow != shadow || !s.mayHold(m) {
+				continue
+			}
+			if s.holdsFit() {
+				return
+			}
+			at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
+			s.setRefusal(s.domain.Limits[at], tooManyHolds)
+			s.failed++
+			i = 0 // the matches have moved
+		}
+	}
+}
+
+func (s *scratch) mayHold(m *match.Charge) bool {
+	return !m.Deny && (m.Quota.InFlight || m.Awaited || s.reserves())
+}
+
+func (s *scratch) holdsFit() bool {
+	var slots, tokens int
+	for i := range s.matched {
+		switch m := &s.matched[i]; {
+		case !s.mayHold(m):
+		case m.Quota.InFlight:
+			slots++
+		case s.rules.BillRule(m) != nil:
+			tokens += 2
+		default:
+			tokens++
+		}
+	}
+	return slots <= hold.MaxSlots && tokens < hold.MaxParts
+}

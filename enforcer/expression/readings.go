@@ -1,0 +1,149 @@
+package expression
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
+)
+
+// Readings goes through the ways in which servers may read a request. A parameter or a field can have several values,
+// as in n=1&n=50, and a reading chooses one value for each.
+//
+// Evaluate some expressions, and repeat that while Next returns true. Only what they read has a choice, so a list that a
+// condition skips adds no readings. The zero value is ready.
+type Readings struct {
+	known []parameter
+	texts []string // the values of known
+	path  []int    // the positions in known for which this reading has made a choice, in that order
+
+	choices int  // see Choices
+	repeats bool // this is not the first reading
+}
+
+// source identifies a parameter or a field.
+type source struct {
+	name     string
+	spelling canonical.Spelling
+	query    canonical.Query // from a descriptor; "" for the query and the body of the request
+}
+
+type parameter struct {
+	source
+	first, end int // of its values in Readings.texts, which are sorted and distinct
+	chosen     int // the same kind of position
+
+	onPath    bool
+	inspected bool // an expression has read more of the chosen value than whether it is empty
+}
+
+// ambiguous is a request.Lookup in which a name can have several values, see canonical.Query.AppendValues.
+type ambiguous interface {
+	AppendValues(to []string, name string, spelling canonical.Spelling) []string
+}
+
+// maxKnown is how many parameters are kept for later expressions. With more, a search among them would take too long.
+const maxKnown = 16
+
+// Reset forgets the request, and returns to the first reading.
+func (r *Readings) Reset() {
+	r.known = r.known[:0]
+	r.texts = r.texts[:0]
+	r.path = r.path[:0]
+	r.repeats = false
+}
+
+// Differ reports whether the expressions have read something with several values.
+func (r *Readings) Differ() bool { return len(r.path) > 0 }
+
+// Choices returns a number that grows whenever an expression reads something with several values. r may be nil.
+func (r *Readings) Choices() int {
+	if r == nil {
+		return 0
+	}
+	return r.choices
+}
+
+// Next moves to the next reading. After the last one, it returns false, and is back at the first.
+func (r *Readings) Next() bool {
+	for ; len(r.path) > 0; r.path = r.path[:len(r.path)-1] {
+		p := &r.known[r.path[len(r.path)-1]]
+		restMayDiffer := p.inspected || r.texts[p.chosen] == ""
+		p.inspected = false
+		p.chosen++
+		if restMayDiffer && p.chosen < p.end {
+			r.repeats = true
+			return true
+		}
+		p.chosen = p.first
+		p.onPath = false
+	}
+	r.repeats = false
+	return false
+}
+
+// choose returns the value of a source in the current reading. Pass inspects=false if only its presence matters.
+func (in *Input) choose(from request.Lookup, s source, inspects bool) string {
+	r := in.Readings
+	several, ok := from.(ambiguous)
+	if r == nil || !ok {
+		return request.Find(from, s.name)
+	}
+	at := r.find(s)
+	if at < 0 {
+		if text, scans := from.(request.Scanner); r.repeats && scans && !in.spend(int64(text.Len())) {
+			return ""
+		}
+		at = r.add(several, s)
+	}
+	p := &r.known[at]
+	if p.end-p.first > 1 {
+		if !p.onPath {
+			r.path = append(r.path, at)
+		}
+		p.onPath = true
+		p.inspected = p.inspected || inspects
+		r.choices++
+	}
+	return r.texts[p.chosen]
+}
+
+// find returns the position of a source in known, or -1.
+func (r *Readings) find(s source) int {
+	for i := range r.known {
+		if r.known[i].source == s {
+			return i
+		}
+	}
+	return -1
+}
+
+// add looks up the values of a source, and returns its position in known.
+func (r *Readings) add(from ambiguous, s source) int {
+	if len(r.known) >= maxKnown && !r.Differ() {
+		r.Reset()
+	}
+	first := len(r.texts)
+	r.texts = from.AppendValues(r.texts, s.name, s.spelling)
+	if found := r.texts[first:]; len(found) > 1 {
+		slices.Sort(found)
+		r.texts = r.texts[:first+len(slices.Compact(found))]
+	}
+	r.known = append(r.known, parameter{source: s, first: first, end: len(r.texts), chosen: first})
+	return len(r.known) - 1
+}
+
+// repeats reports whether an earlier reading has paid for searching the query.
+func (in *Input) repeats() bool { return in.Readings != nil && in.Readings.repeats }
+
+// parameter returns a value of the query or the body. The argument inspects is that of choose.
+func (in *Input) parameter(l Lookup, inspects bool) string {
+	if l.From == Query {
+		return in.choose(in.HTTP.Query, source{name: l.Name}, inspects)
+	}
+	in.noBody = in.noBody || in.HTTP.JSON == nil
+	return in.choose(in.HTTP.JSON, source{name: l.Name, spelling: canonical.AnySpelling}, inspects)
+}
+
+// hasReadings reports whether a name can have several values at a place.
+func (p Place) hasReadings() bool { return p == Query || p == JSON }

@@ -1,0 +1,66 @@
+package jsonbody
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
+)
+
+func valuesOf(r *Reader, name string) []string {
+	return slices.Sorted(slices.Values(r.AppendValues(nil, name, canonical.AnySpelling)))
+}
+
+func TestAFieldHasEveryValueThatAServerFinds(t *testing.T) {
+	for _, c := range []struct{ query, contentType, body, want string }{
+		{"x=1&x=2", formType, "a=1", "1"},
+		{"a=1", formType, "a=1", "1"},
+		{"a=", formType, "a=1", "1"},
+		{"%41=x+y", formType, "", "x y"},
+		{"a=2", formType, "a=1", "1|2"},
+		{"a=2", formType, "x=1;A=1", "|1|2"},
+		{"a=2", formType, "x=1", "|2"},
+		{"a=2", jsonType, `{"a":1}`, "1|2"},
+		{"a=2", jsonType, `{}`, "|2"},
+		{"a=2", multipartType, part("a", "", "1") + part(" a\u00a0", "", "3") + lastBoundary, "1|2|3"},
+		{"a=1&A=2", "", "", "1|2"},
+		{"", formType, "a[]=1&a[]=2&b=3", "1|2"},
+		{"", formType, "a=1%", "|1%"},
+		{"", formType, "a=1;x=2", "|1|1;x=2"},
+		{"", formType, "b=1;a=2", "|2"},
+		{"", formType, "b=1;a=2;" + strings.Repeat("x", 2*maxEscaped), "a refusal"},
+		{"", formType, "b=" + strings.Repeat("x", 2*maxEscaped) + ";a=2", "|2"},
+		{"", formType, `{"a":1,"x":"&a=2&"}`, "1|2"},
+		{"", formType, `{"x":"&a=2&"}`, "|2"},
+	} {
+		for _, size := range []int{1, 1 << 20} {
+			r := New(append(enforced("a"), Field{Name: "b"}), request.Values{"content-type": c.contentType})
+			r.ReadQuery(c.query)
+			for chunk := range slices.Chunk([]byte(c.body), size) {
+				r.Write(chunk)
+			}
+			r.End()
+			got := strings.Join(valuesOf(r, "a"), "|")
+			if r.Refusal() != nil {
+				got = "a refusal"
+			}
+			if got != c.want {
+				t.Errorf("%q with the body %.60q in chunks of %d: got %q, want %q", c.query, c.body, size, got, c.want)
+			}
+		}
+	}
+}
+
+func TestAListHasABound(t *testing.T) {
+	r := New(enforced("a"), request.Values{"content-type": formType})
+	n := 0
+	for ; r.Refusal() == nil && n < 10_000; n++ {
+		r.Write(fmt.Appendf(nil, "a=%036d&", n))
+	}
+	if why := r.Refusal(); n < 1900 || why == nil || why.Reason != request.TooManyValues {
+		t.Errorf("after %d values, the refusal is %v", n, why)
+	}
+}

@@ -1,0 +1,186 @@
+package match
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A request that servers read in several ways pays for its most expensive reading. A limit applies if any reading meets its
+// conditions. It charges the highest cost of those readings to each of their keys, at the strictest rate that the key has.
+//
+// The readings after the first have budgets of their own, one for each mode. So a long list neither makes the expressions of
+// other limits fail, nor lets a shadow limit cause a refusal.
+
+const (
+	// maxKeys is how many keys of one limit a request may have. Larger: one request takes more memory and messages.
+	maxKeys = 8
+
+	// minReadingSteps is the least that a further reading costs, which allows maxReadings of them.
+	minReadingSteps = 50
+	maxReadings     = expression.MaxCallCost / 2 / minReadingSteps
+)
+
+var (
+	tooManyKeys = tooManyValues("Its parameters give more than " + strconv.Itoa(maxKeys) + " different keys. Send fewer values in each request.")
+	tooMuchWork = tooManyValues("Its parameters have too many combinations of values. Send shorter lists.")
+)
+
+func tooManyValues(detail string) *request.Refusal {
+	return &request.Refusal{Status: badRequest, Detail: detail, OfValue: true, Reason: request.TooManyValues}
+}
+
+// applyOtherReadings follows the first call of applyReading for a limit, whose charges begin at first.
+func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge, first int) []Charge {
+	if len(out) > first {
+		m.noteKey(&out[first])
+	}
+	work := &m.enforcedWork
+	if l.Shadow() {
+		work = &m.shadowWork
+	}
+	failed := m.failed
+	withoutTable := m.WithoutTable
+	m.in.Budget = work
+	var why *request.Refusal
+	for why == nil && m.readings.Next() {
+		before := len(out)
+		steps := max(minReadingSteps, l.Work.Steps(&m.in))
+		out = m.applyReading(l, cost, descriptor, out)
+		if len(out) > before {
+			steps += m.keySteps()
+			out = m.mergeLast(out, first)
+		}
+		work.Spend(steps)
+		if work.Exceeded() {
+			why = tooMuchWork
+		} else if len(out)-first > maxKeys {
+			why = tooManyKeys
+		}
+	}
+	m.in.Budget = &m.budget
+	m.failed = min(m.failed, failed+1) // metrics count requests, not readings
+	m.WithoutTable = min(m.WithoutTable, withoutTable+1)
+	if why != nil {
+		m.readings.Reset()
+		m.invalid = expression.Lookup{}
+		return append(out[:first], m.refuse(l, descriptor, why))
+	}
+	chargeHighest(out[first:])
+	return out
+}
+
+// mergeLast merges the last charge into an earlier one with the same key, if there is one from first on.
+func (m *Matcher) mergeLast(out []Charge, first int) []Charge {
+	last := len(out) - 1
+	c := &out[last]
+	for i := first; i < last; i++ {
+		same := &out[i]
+		if same.Key != c.Key {
+			continue
+		}
+		cost := max(same.Cost, c.Cost)
+		awaited := same.Awaited || c.Awaited
+		if c.isStricter(same) {
+			c.Doubt = same.Doubt
+			*same = *c
+		}
+		same.Cost = cost
+		same.Awaited = awaited
+		return out[:last]
+	}
+	m.noteKey(c)
+	return out
+}
+
+// noteKey copies the last key to its charge, if an evaluation without readings may find another one.
+func (m *Matcher) noteKey(c *Charge) {
+	if !m.keyVaries {
+		return
+	}
+	c.Doubt = &request.Doubt{Key: slices.Clone(m.parts)}
+	for i, part := range m.parts {
+		c.Doubt.Key[i] = strings.Clone(part)
+	}
+}
+
+// isStricter compares the rates of two charges of one limit. Of equal ones, the limit's own rate wins over an override.
+func (c *Charge) isStricter(other *Charge) bool {
+	return cmp.Or(cmp.Compare(c.rate(), other.rate()), cmp.Compare(c.Quota.Burst, other.Quota.Burst), cmp.Compare(c.Meter, other.Meter)) < 0
+}
+
+// rate returns the tokens in a nanosecond, or the slots. Deny has the lowest rate, and Unlimited the highest.
+func (c *Charge) rate() float64 {
+	if q := c.Quota; q.Per > 0 && !q.InFlight {
+		return float64(q.Requests) / float64(q.Per)
+	}
+	return float64(c.Quota.Requests)
+}
+
+// chargeHighest gives the charges of one limit the highest of their costs. If one awaits the response, all do.
+func chargeHighest(charges []Charge) {
+	if len(charges) == 0 {
+		return
+	}
+	cost := charges[0].Cost
+	awaited := false
+	for i := range charges {
+		cost = max(cost, charges[i].Cost)
+		awaited = awaited || charges[i].Awaited
+	}
+	if awaited {
+		cost = 0
+	}
+	for i := range charges {
+		charges[i].Cost = cost
+		charges[i].Awaited = awaited
+	}
+}
+
+// ResponseCost returns the response cost of a limit for the most expensive reading. It fails only if that of each reading does.
+func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) {
+	first, err := tokensAfterResponse(l, in)
+	if !l.Reads.JSON && !l.Reads.Descriptor && !l.ResponseCost.Lookups().Uses(expression.Query) {
+		return first, err
+	}
+	in.Readings = new(expression.Readings)
+	highest := int64(-1)
+	for range maxReadings + 1 { // Match has refused a request with more
+		if meetsConditions(l, in) {
+			if n, err := tokensAfterResponse(l, in); err == nil {
+				highest = max(highest, n)
+			}
+		}
+		if !in.Readings.Next() {
+			break
+		}
+	}
+	if highest < 0 {
+		return first, err
+	}
+	return highest, nil
+}
+
+func tokensAfterResponse(l *policy.CompiledLimit, in *expression.Input) (int64, error) {
+	n, err := l.ResponseCost.Tokens(in)
+	if n > 0 || err != nil {
+		return n, err
+	}
+	if _, _, fromClient := l.ResponseCost.NotPositive(in); fromClient {
+		return 1, nil
+	}
+	return 0, nil
+}
+
+func meetsConditions(l *policy.CompiledLimit, in *expression.Input) bool {
+	return !slices.ContainsFunc(l.When, func(when *expression.Bool) bool {
+		holds, err := when.Eval(in)
+		return !holds && err == nil
+	})
+}

@@ -1,0 +1,116 @@
+package canonical
+
+import (
+	"encoding/hex"
+	"net/url"
+	"strings"
+)
+
+// Servers disagree about queries and forms. This file lists every value that some server finds for a name:
+//
+//	a=1&a=2   Go and Flask take the first value, Django and PHP the last, and Express both.
+//	a=1;b=2   Most read one value. Some split it at the semicolon, and Go drops the parameter.
+//	a=100%    Most keep the percent sign. Express decodes nothing of such a value, and Go drops the parameter.
+//	a[]=1     Some read this as a, and others as another name, see Name.
+
+// Spelling says which names an application is sure to take for the one that a limit reads.
+type Spelling uint8
+
+// The spellings. Only the first one tells upper from lower case.
+const (
+	Literal     Spelling = iota // request.query['name']
+	AnyCase                     // request.query.anyCase('name')
+	AnySpelling                 // request.json['name']
+)
+
+// AppendValues appends the values that servers find for a name, and "" if some server finds none. A value may repeat.
+// It allocates memory only to decode a value.
+func (q Query) AppendValues(to []string, name string, spelling Spelling) []string {
+	allFindOne := false
+	hasSemicolons := strings.Contains(string(q), ";")
+	for rest := string(q); rest != ""; {
+		var parameter string
+		parameter, rest, _ = strings.Cut(rest, "&")
+		var isClear bool
+		to, isClear = appendParameter(to, parameter, name, spelling)
+		if hasSemicolons && strings.Contains(parameter, ";") {
+			isClear = false
+			for part := range strings.SplitSeq(parameter, ";") {
+				to, _ = appendParameter(to, part, name, spelling)
+			}
+		}
+		allFindOne = allFindOne || isClear
+	}
+	if !allFindOne {
+		to = append(to, "")
+	}
+	return to
+}
+
+// appendParameter appends the decoded values of key=value, if the key may mean the name. IsClear means that all servers find
+// this value.
+func appendParameter(to []string, parameter, name string, spelling Spelling) (_ []string, isClear bool) {
+	if parameter == "" || beginsOtherwise(parameter, name) {
+		return to, false
+	}
+	key, raw, _ := strings.Cut(parameter, "=")
+	maybe, surely := compareNames(key, name, spelling)
+	if !maybe {
+		return to, false
+	}
+	value, err := url.QueryUnescape(raw)
+	if err != nil {
+		return append(to, string(AppendDecoded(nil, raw)), strings.ReplaceAll(raw, "+", " ")), false
+	}
+	return append(to, value), surely
+}
+
+// beginsOtherwise reports whether two texts begin with different letters. That quickly rules out most parameters.
+func beginsOtherwise(parameter, name string) bool {
+	if name == "" {
+		return false
+	}
+	const lowerCase = 'a' - 'A'
+	isLetter := func(c byte) bool { return c >= 'a' && c <= 'z' }
+	a := parameter[0] | lowerCase
+	b := name[0] | lowerCase
+	return a != b && isLetter(a) && isLetter(b)
+}
+
+// compareNames reports whether some servers take an encoded key for a name, and whether all do.
+func compareNames(key, name string, spelling Spelling) (maybe, surely bool) {
+	const usualLength = 64
+	var room [3][usualLength]byte
+	decoded := AppendDecoded(room[0][:0], key)
+	if string(decoded) == name {
+		return true, true
+	}
+	sent := Name{text: room[1][:]}.Respell(decoded, spelling != Literal)
+	read := Name{text: room[2][:]}.Respell([]byte(name), spelling != Literal)
+	switch {
+	case !sent.Means(read):
+		return false, false
+	case spelling == AnyCase:
+		return true, strings.EqualFold(string(decoded), name)
+	}
+	return true, spelling == AnySpelling
+}
+
+// AppendDecoded appends a name or a value of a query without its escapes. A stray percent sign stays.
+func AppendDecoded[Text string | []byte](to []byte, raw Text) []byte {
+	for i := 0; i < len(raw); i++ {
+		c := raw[i]
+		switch {
+		case c == '+':
+			c = ' '
+		case c == '%' && i+2 < len(raw):
+			var escaped [1]byte
+			if _, err := hex.Decode(escaped[:], []byte{raw[i+1], raw[i+2]}); err == nil {
+				c = escaped[0]
+				i += 2
+			}
+		}
+		to = append(to, c)
+	}
+	return to
+}
