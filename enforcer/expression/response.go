@@ -51,6 +51,6 @@ func (p Place) number(in *Input) int64 {
 		for _, n := range [...]int64{u.Input, u.CachedInput, u.CacheWrite, u.Output} {
 			total += min(max(0, n), math.MaxInt64-total)
 		}
-		return total
+		return total - u.Overlap
 	}
 }

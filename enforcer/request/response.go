@@ -27,6 +27,9 @@ type Usage struct {
 	Output      int64
 	Model       string
 
+	// Overlap is the tokens that count as both input and output, because the response has reported only their total.
+	Overlap int64
+
 	// Seen means that the response has reported some usage. Final means that it has reported all of it. A call without
 	// model work has only Final.
 	Seen, Final bool
@@ -36,7 +39,7 @@ type Usage struct {
 }
 
 // Total returns the number of all tokens.
-func (u *Usage) Total() int64 { return u.Input + u.CachedInput + u.CacheWrite + u.Output }
+func (u *Usage) Total() int64 { return u.Input + u.CachedInput + u.CacheWrite + u.Output - u.Overlap }
 
 // Needs says which parts of a response the limits of a request read. The zero value needs none.
 type Needs struct {

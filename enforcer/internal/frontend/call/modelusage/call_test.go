@@ -112,7 +112,7 @@ var calls = []struct {
 
 	{name: "only a total of embeddings", request: "POST /v1/embeddings", body: plainBody, status: 200, response: onlyTotal, want: final(70, 0, 0, 0, "m")},
 	{name: "only a total of a new cache", request: "POST /v1beta/cachedContents", body: plainBody, status: 200, response: onlyTotal, want: final(70, 0, 0, 0, "m")},
-	{name: "only a total", body: plainBody, status: 200, response: onlyTotal, want: request.Usage{Input: 10, Output: 70, Model: "m", Seen: true, Estimated: true}},
+	{name: "only a total", body: plainBody, status: 200, response: onlyTotal, want: request.Usage{Input: 10, Output: 70, Overlap: 10, Model: "m", Seen: true, Estimated: true}},
 
 	{name: "counting", request: "POST /v1/messages/count_tokens", body: plainBody, status: 200, response: `{"input_tokens":7}`, want: free},
 	{name: "a new conversation", request: "POST /v1/conversations", body: `{"items":[{"content":"a"}],"metadata":{}}`, status: 200, response: `{"id":"c"}`, want: free},

@@ -127,6 +127,9 @@ func (s fromServer) endMessage() {
 		s.charge(u)
 	case u.Seen:
 		u.Input, u.Output = max(0, u.Input-s.advance.Input), max(0, u.Output-s.advance.Output)
+		if s.document.counts.onlyTotal() { // that total also includes the input that was paid in advance
+			u.Overlap = u.Input + min(s.advance.Input, u.Output)
+		}
 		s.finish()
 		s.charge(u)
 	case e.phase == closing:

@@ -225,3 +225,14 @@ func FuzzSocket(f *testing.F) {
 		}
 	})
 }
+
+func TestASocketPaysALoneTotalAsReported(t *testing.T) {
+	for _, words := range []int{1, 50_000} { // a long response pays a part in advance
+		s := dial(1e6, 101)
+		s.talk(">"+createMessage, createdEvent, `{"type":"response.output_text.delta","delta":"`+strings.Repeat("word ", words)+`"}`,
+			`{"type":"response.done","response":{"usage":{"total_tokens":70000}}}`)
+		if paid := 1e6 - s.left; paid != 70_000 {
+			t.Errorf("%d words cost %d: %+v", words, paid, s.charges)
+		}
+	}
+}

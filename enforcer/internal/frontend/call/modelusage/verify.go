@@ -25,9 +25,10 @@ func (c *Call) verified(b *body, u request.Usage) request.Usage {
 }
 
 // withUnknownParts is for a usage that has only a total, as its output. The estimated input is not deducted, or a client
-// could pad its request to turn output into cheaper input.
+// could pad its request to turn output into cheaper input. The total stays as reported.
 func withUnknownParts(u request.Usage, estimatedInput int64) request.Usage {
 	u.Input = min(estimatedInput, u.Output)
+	u.Overlap = u.Input
 	u.Final = false
 	u.Estimated = true
 	return u
