@@ -35,6 +35,9 @@ static_resources:
               - source.address
               - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.38 and 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
+              # To let requests wait for 5 s, make the three changes marked "to wait".
+              message_timeout: &timeout 10s  # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
+              # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
               grpc_service:            # without a timeout, which would end the streams of long responses
                 envoy_grpc: {cluster_name: sluice}
                 retry_policy:          # another enforcer answers while one restarts
@@ -44,14 +47,12 @@ static_resources:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
-                  # To let requests wait for 5 s, make the three changes marked "to wait".
                   num_retries: 3       # to wait: 12
                 initial_metadata:
                 - {key: sluice-domain, value: shop}
+                - {key: sluice-message-timeout, value: *timeout}  # lets large bodies wait for a busy enforcer
                 - {key: sluice-quota-headers, value: always}  # RateLimit on each 200, for a second message
                 #- {key: sluice-max-wait, value: 5s}          # to wait: remove the first "#"
-              message_timeout: 10s     # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
-              # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   clusters:

@@ -55,7 +55,8 @@ func Filter(gateway string, o Options) map[string]any { return namedFilter(Envoy
 // namedFilter returns Filter with a name, which is also that of its cluster. Any change of it makes Envoy drain its connections,
 // so it always accepts the metadata that the log of denials needs.
 func namedFilter(name, gateway string, o Options) fields {
-	metadata := list{fields{"key": GatewayMetadata, "value": gateway}}
+	timeout := seconds(messageTimeout(o))
+	metadata := list{fields{"key": GatewayMetadata, "value": gateway}, fields{"key": "sluice-message-timeout", "value": timeout}}
 	if o.TrustedHops > 0 {
 		metadata = append(metadata, fields{"key": "sluice-trusted-hops", "value": strconv.Itoa(o.TrustedHops)})
 	}
@@ -76,7 +77,7 @@ func namedFilter(name, gateway string, o Options) fields {
 				"retry_policy":     retryPolicy(o),
 			},
 			"failure_mode_allow":  o.OnFailure != Deny,
-			"message_timeout":     seconds(messageTimeout(o)),
+			"message_timeout":     timeout,
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
 			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address", versionAttribute},

@@ -87,8 +87,18 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 func TestEnvoyOutlastsTheWaitAtSeveralEnforcers(t *testing.T) {
 	for maxWait, want := range map[time.Duration]string{0: "1s []", 1500 * time.Millisecond: "7s [map[key:sluice-max-wait value:1.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
 		config := Filter("edge/public", Options{MaxWait: maxWait, OnFailure: Deny})["typed_config"].(fields)
-		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[1:]); got != want {
+		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[2:]); got != want {
 			t.Errorf("%v: the timeout and the metadata are %s, want %s", maxWait, got, want)
+		}
+	}
+}
+
+func TestAHookDeclaresItsTimeout(t *testing.T) {
+	for _, o := range []Options{{}, {OnFailure: Deny}, {MaxWait: 5 * time.Second}} {
+		config := Filter("edge/public", o)["typed_config"].(fields)
+		want := fmt.Sprint(fields{"key": "sluice-message-timeout", "value": config["message_timeout"]})
+		if got := fmt.Sprint(config["grpc_service"].(fields)["initial_metadata"]); !strings.Contains(got, want) {
+			t.Errorf("%+v: the metadata %s lacks %s", o, got, want)
 		}
 	}
 }

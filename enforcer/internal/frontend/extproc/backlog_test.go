@@ -47,7 +47,7 @@ func TestABodyThatCannotBeReadInTimeIsRefused(t *testing.T) {
 			began := time.Now()
 			s.expectStatus("a request without a body", s.play(get("/", true)), 200)
 			s.expectStatus("an upload", s.play(post("/"), upload(padded(c.size), true)), 503)
-			if took := time.Since(began); took != bodyTimeout {
+			if took := time.Since(began); took != defaultBodyTimeout {
 				s.Errorf("the answers took %v", took)
 			}
 			s.expectLost("overload")
@@ -80,7 +80,7 @@ func TestAResponseThatCannotBeReadInTimeIsEnded(t *testing.T) {
 // Each answer restarts Envoy's timeout.
 func TestASlowDecisionDoesNotMakeTheNextChunkLate(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1, "", byName)}, func(s *stage) {
-		s.options.Observe = func(string, time.Duration) { <-time.After(2 * bodyTimeout) } // virtual time
+		s.options.Observe = func(string, time.Duration) { <-time.After(2 * defaultBodyTimeout) } // virtual time
 		one := s.open()
 		defer one.leave()
 		one.send(post("/"))
@@ -94,7 +94,7 @@ func TestASlowDecisionDoesNotMakeTheNextChunkLate(t *testing.T) {
 	})
 }
 
-// Each message is read within bodyTimeout, but a message of the server would wait for all of them.
+// Each message is read within defaultBodyTimeout, but a message of the server would wait for all of them.
 func TestASocketMustKeepUpWithItsClient(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {
 		one := s.open()
@@ -105,7 +105,7 @@ func TestASocketMustKeepUpWithItsClient(t *testing.T) {
 		}
 		synctest.Wait()
 		for range 10 {
-			<-time.After(bodyTimeout / 3) // virtual time
+			<-time.After(defaultBodyTimeout / 3) // virtual time
 			s.reading.leave()
 			s.reading.enter(s.Context(), 0, time.Now().Add(time.Hour)) // after one message
 			if r, _ := one.Recv(); r.GetImmediateResponse() != nil {

@@ -49,22 +49,6 @@ func (x *exchange) readBody(a *arrival) (*extprocv3.ProcessingResponse, error) {
 	return x.deny(), nil
 }
 
-// deadlineOf returns the time by which a chunk must be read.
-//
-// Envoy has a timeout for each direction, which ends with each answer in that direction. If the application can answer
-// while the client is still sending, that answer waits behind all that the client has sent. So then the stream must keep
-// up with its client.
-func (x *exchange) deadlineOf(a *arrival) time.Time {
-	from := a.began
-	switch {
-	case a.kind == requestBody && x.bodies.MayRespond():
-		from = a.behind
-	case a.kind == x.answeredKind && x.answeredAt.After(from):
-		from = x.answeredAt
-	}
-	return from.Add(bodyTimeout)
-}
-
 // changesOf returns what replaces a chunk, or nil if it has not changed.
 func (x *exchange) changesOf(body []byte, changed bool) *extprocv3.CommonResponse {
 	if !changed {

@@ -33,13 +33,16 @@ type exchange struct {
 	ended        bool // the response has reached its end, or is a denial
 	hasSlot      bool // of an enforced limit; the stream is counted in Server.slotStreams
 
+	deadlines deadlines
+
 	// These describe the last answer.
 	answeredKind kind
 	answeredAt   time.Time
 }
 
-func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quotaHeaders bool) *exchange {
-	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: quotaHeaders}
+func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, h hook) *exchange {
+	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: h.quotaHeaders}
+	x.deadlines.bodyTimeout = h.bodyTimeout
 	x.sight = x.sightOf(w.first.envoyMinor)
 	x.uploading = x.bodies != nil && x.bodies.ReadsRequest() && x.sight == seesAll
 	x.undecided = x.bodies.Awaited()
@@ -63,7 +66,8 @@ func (x *exchange) follow() error {
 	if err := x.stream.SendMsg(x.admit()); err != nil {
 		return err
 	}
-	arrivals := receiveAll(x.stream.Context(), &x.server.large)
+	x.noteAnswer(requestHeaders)
+	arrivals := receiveAll(x.stream.Context(), &x.server.large, &x.deadlines)
 	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
 		select {
 		case <-x.stopSignal():
@@ -155,8 +159,7 @@ func (x *exchange) answer(a *arrival) error {
 		return err
 	}
 	x.undecided = x.bodies.Awaited()
-	x.answeredKind = a.kind
-	x.answeredAt = time.Now()
+	x.noteAnswer(a.kind)
 	return nil
 }
 

@@ -18,11 +18,12 @@ import (
 
 // These are the keys of the gRPC metadata that a hook sets in grpc_service.initial_metadata.
 const (
-	gatewayKey      = "sluice-gateway"       // NAMESPACE/NAME
-	domainKey       = "sluice-domain"        // for an Envoy without the Gateway API; it overrides the Gateway
-	quotaHeadersKey = "sluice-quota-headers" // always
-	trustedHopsKey  = "sluice-trusted-hops"  // a number
-	maxWaitKey      = "sluice-max-wait"      // a duration
+	gatewayKey      = "sluice-gateway"         // NAMESPACE/NAME
+	domainKey       = "sluice-domain"          // for an Envoy without the Gateway API; it overrides the Gateway
+	quotaHeadersKey = "sluice-quota-headers"   // always
+	trustedHopsKey  = "sluice-trusted-hops"    // a number
+	maxWaitKey      = "sluice-max-wait"        // a duration
+	timeoutKey      = "sluice-message-timeout" // the filter's message_timeout, which Envoy does not send itself
 )
 
 // hook is the configuration of an ext_proc filter, as far as it reaches the enforcer.
@@ -37,6 +38,9 @@ type hook struct {
 
 	// maxWait is how long a request may wait its turn. The filter's message_timeout must cover it for each attempt.
 	maxWait time.Duration
+
+	// bodyTimeout is how long a chunk of a body may take until it is read.
+	bodyTimeout time.Duration
 }
 
 // hookOf returns the hook that has opened a stream. Its errors have a gRPC status.
@@ -50,7 +54,7 @@ func hookOf(ctx context.Context) (hook, error) {
 	invalid := func(format string, args ...any) (hook, error) {
 		return hook{}, status.Errorf(codes.InvalidArgument, "grpc_service.initial_metadata of the ext_proc filter: "+format, args...)
 	}
-	h := hook{domain: get(domainKey)}
+	h := hook{domain: get(domainKey), bodyTimeout: defaultBodyTimeout}
 	switch value := get(quotaHeadersKey); value {
 	case "always":
 		h.quotaHeaders = true
@@ -61,6 +65,13 @@ func hookOf(ctx context.Context) (hook, error) {
 	var err error
 	if h.maxWait, err = maxwait.Parse(maxWaitKey, get(maxWaitKey)); err != nil {
 		return invalid("%v", err)
+	}
+	if value := get(timeoutKey); value != "" {
+		timeout, err := time.ParseDuration(value)
+		if err != nil || timeout <= 0 {
+			return invalid("%s is %.100q: write the filter's message_timeout, such as 10s", timeoutKey, value)
+		}
+		h.bodyTimeout = bodyTimeoutFor(timeout)
 	}
 	if value := get(trustedHopsKey); value != "" {
 		if h.trustedHops, err = strconv.Atoi(value); err != nil || h.trustedHops < 0 {

@@ -13,10 +13,6 @@ import (
 )
 
 const (
-	// bodyTimeout is how long a message may take until its body is read. With decisionTimeout, it must stay below Envoy's
-	// message_timeout, which may be just 1 s. After that, Envoy lets the request pass unchecked.
-	bodyTimeout = 400 * time.Millisecond
-
 	// maxMessage is the size in bytes above which a message is refused unread. After a wait, Envoy sends its whole
 	// buffer as one message. By default, that has up to envoyBuffer.
 	maxMessage  = 64 << 20
@@ -35,6 +31,10 @@ const (
 
 	// pause is how long a read takes at least if its stream had nothing waiting.
 	pause = 250 * time.Microsecond
+
+	// catchUp is how much of a stream's delay is forgotten after a pause, or after envoyBuffer bytes. Flow control can look like
+	// a pause. Larger: a few of those hide a backlog until Envoy times out. Smaller: a socket recovers more slowly from a delay.
+	catchUp = 400 * time.Millisecond
 )
 
 // transport is gRPC's own side of a stream. Unlike RecvMsg, it shows that a message has begun to arrive, and its size.
@@ -70,20 +70,21 @@ func (a *arrival) release() {
 
 // receiver reads the messages of one stream.
 type receiver struct {
-	from  transport
-	large *queue
+	from      transport
+	large     *queue
+	deadlines *deadlines
 
 	// These describe the messages that have followed each other without a pause.
 	burst  int // bytes, with messageBytes for each
 	behind time.Time
-	since  int // bytes since behind
+	since  int // bytes since behind has last moved
 }
 
 // receiveAll delivers the messages of a stream, up to one with an error. Only the return of the handler can interrupt a
 // read, so it needs a goroutine of its own.
-func receiveAll(ctx context.Context, large *queue) <-chan *arrival {
+func receiveAll(ctx context.Context, large *queue, d *deadlines) <-chan *arrival {
 	arrivals := make(chan *arrival)
-	r := receiver{from: grpc.ServerTransportStreamFromContext(ctx).(transport), large: large}
+	r := receiver{from: grpc.ServerTransportStreamFromContext(ctx).(transport), large: large, deadlines: d}
 	go func() {
 		defer panics.Recover()
 		defer close(arrivals)
@@ -128,8 +129,11 @@ func (r *receiver) note(a *arrival, asked time.Time, size int) {
 	if paused {
 		r.burst = 0
 	}
-	if paused || r.behind.IsZero() || r.since > envoyBuffer {
+	if r.behind.IsZero() {
 		r.behind = a.began
+	} else if paused || r.since > envoyBuffer {
+		delay := max(0, asked.Sub(r.behind)-catchUp)
+		r.behind = a.began.Add(-delay)
 		r.since = 0
 	}
 	r.burst += size + messageBytes
@@ -140,7 +144,7 @@ func (r *receiver) note(a *arrival, asked time.Time, size int) {
 
 // receiveLarge reads a message when there is room for it, and gives up before Envoy does.
 func (r *receiver) receiveLarge(ctx context.Context, a *arrival, size int) error {
-	deadline := a.began.Add(bodyTimeout)
+	deadline := r.deadlines.of(a, a.began)
 	if !r.large.enter(ctx, a.bytes, deadline) {
 		return errBacklog
 	}

@@ -28,8 +28,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
-// decisionTimeout is how long a decision may wait for other enforcers. Envoy does not send its message_timeout,
-// which in the hook is at least 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
+// decisionTimeout is how long a decision may wait for other enforcers. The hook's message_timeout
+// is at least 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
 // first, and admit the request unchecked. Smaller: more requests are denied while the pool hands over counters.
 const decisionTimeout = 400 * limit.Millisecond
 
@@ -144,7 +144,7 @@ func (s *Server) process(stream grpc.ServerStream) error {
 		s.options.Undecided(Unanswered)
 	}
 	if open != nil || (h.quotaHeaders || quotafields.Replaces(&w.ans)) && w.ans.Outcome == request.Admitted {
-		return s.newExchange(stream, w, open, h.quotaHeaders).follow()
+		return s.newExchange(stream, w, open, h).follow()
 	}
 	defer s.scratch.Put(w)
 	switch w.ans.Outcome {
