@@ -8,7 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -74,15 +76,63 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 
 // underLeftSeed returns the names with their keys under the seed that the pool has left. Enforcers without the database could not
 // write those, so the usage of that time would be billed to no client.
-func (s *session) underLeftSeed(batch []engine.Name) (names []engine.Name) {
+func (s *session) underLeftSeed(batch []engine.Name) []engine.Name {
 	if s.left.pool == "" {
 		return nil
 	}
+	return underSeed(s.left.seed.Value, batch)
+}
+
+// underSeed returns the names whose keys differ under a seed, with those keys.
+func underSeed(seed match.Seed, batch []engine.Name) (names []engine.Name) {
 	for _, name := range batch {
-		name.Key = match.Hash(s.left.seed.Value, name.Limit, name.Parts)
-		names = append(names, name)
+		if key := match.Hash(seed, name.Limit, name.Parts); key != name.Key {
+			name.Key = key
+			names = append(names, name)
+		}
 	}
 	return names
+}
+
+// storedNamesSQL returns a page of names. The limit is 0 for a client without usage.
+const storedNamesSQL = `
+SELECT counter, key, coalesce(
+    (SELECT limit_id FROM sluice.records r WHERE r.counter = c.counter ORDER BY slice_end LIMIT 1),
+    (SELECT limit_id FROM sluice.totals t WHERE t.counter = c.counter ORDER BY period_end LIMIT 1), 0)
+FROM sluice.clients c WHERE counter > $1 ORDER BY counter LIMIT $2`
+
+// copyNames gives a page of the stored names to the same clients under the pool's other seed, because an idle client may never
+// bring its name again. The owner of the first partition makes one pass, after all enforcers have written their rows.
+func (s *session) copyNames(ctx context.Context) error {
+	if owner, _ := s.table.At(0); owner != pool.Self || s.left.pool == "" || s.poolWrittenUntil <= s.began || s.lastCopiedName == lastKey {
+		return nil
+	}
+	stored, err := s.readNames(ctx, s.lastCopiedName)
+	if err != nil {
+		return err
+	}
+	s.lastCopiedName = lastKey
+	if len(stored) == batchRows {
+		s.lastCopiedName = stored[batchRows-1].Key
+	}
+	return s.insertNames(ctx, leftClientsSQL, append(s.underLeftSeed(stored), underSeed(s.seed, stored)...))
+}
+
+func (s *session) readNames(ctx context.Context, after limit.Key) (names []engine.Name, _ error) {
+	b := &pgx.Batch{}
+	b.Queue(storedNamesSQL, uuidOf(after), batchRows).Query(func(rows pgx.Rows) error {
+		var counter [16]byte
+		var parts []string // pgx allocates a new slice for each row
+		var id int64
+		_, err := pgx.ForEachRow(rows, []any{&counter, &parts, &id}, func() error {
+			s.tender.Extend()
+			names = append(names, engine.Name{Key: keyOf(counter), Limit: uint64(id), Parts: parts})
+			return nil
+		})
+		return err
+	})
+	err := s.tender.Send(ctx, b)
+	return names, err
 }
 
 func (s *session) insertNames(ctx context.Context, query string, batch []engine.Name) error {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -38,4 +39,31 @@ func TestARenamedLimitContinuesItsCountsAndItsBill(t *testing.T) {
 	n.spend(renamed, "alice", 2)
 	n.expectUsed(renamed, "alice", 32)
 	awaitBill(t, url, "eu pool alice 32")
+}
+
+func TestIdleClientsGetTheirStoredKeysAfterATimeWithoutStorage(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	for _, keep := range []counts.Choice{counts.KeepEarlier, counts.KeepCurrent} {
+		t.Run(string(keep), func(t *testing.T) {
+			t.Parallel()
+			url := pgtest.Database(t)
+			n := start(t, url, "eu")
+			n.spend(perPool, "alice", 30)
+			n.spend(perPool, "bob", 20)
+			n.stop()
+			const firstPage = "INSERT INTO sluice.clients SELECT lpad(to_hex(i), 32, '0')::uuid, '{denied}' FROM generate_series(1, $1) i"
+			if _, err := connect(t, url).Exec(t.Context(), firstPage, batchRows); err != nil {
+				t.Fatal(err)
+			}
+
+			n = running(t, url, "eu", func(o *Options) { o.Keep = keep })
+			n.engine.EstablishSeed(n.now())
+			n.spend(perPool, "alice", 2)
+			n.spend(perPool, "stranger", 5)
+			n.engine.Names().Clear() // enforcers without the database keep no names
+			n.run()
+			awaitBill(t, url, "eu pool alice 2, eu pool alice 30, eu pool bob 20, eu pool 5")
+		})
+	}
 }

@@ -49,7 +49,8 @@ type session struct {
 
 	writtenUntil, poolWrittenUntil limit.Instant
 	others                         progress
-	left                           space // see previousSpace
+	left                           space     // see previousSpace
+	lastCopiedName                 limit.Key // see copyNames
 	strangersSince                 limit.Instant
 	heartbeatAt                    limit.Instant // when the next one is due
 }
@@ -228,6 +229,9 @@ func (s *session) tend(ctx context.Context) (more bool, err error) {
 	}
 	if s.comparison != nil {
 		return true, s.compare(ctx)
+	}
+	if err := s.copyNames(ctx); err != nil {
+		return false, err
 	}
 	return s.writeNames(ctx)
 }

@@ -127,6 +127,8 @@ func TestUsagePage(t *testing.T) {
 			t.Errorf("example %d returns %q, want %q", i+1, got, e.want)
 		}
 	}
+	db.exec("RESET ROLE; DELETE FROM sluice.clients WHERE key = '{bob}'; SET ROLE " + role)
+	db.wantLines("SELECT sum(tokens) FROM ("+strings.TrimSuffix(blocks[1][1], ";\n")+") invoices WHERE customer IS NULL", "[5]")
 	readable := db.texts(`SELECT relname::text FROM pg_class WHERE relnamespace = 'sluice'::regnamespace AND has_any_column_privilege(oid, 'SELECT')`)
 	if !slices.Equal(readable, []string{"usage"}) {
 		t.Errorf("the role can read %q, want only the view", readable)
