@@ -22,7 +22,8 @@ const (
 	revertTime = 5 * time.Minute
 )
 
-// removals follows the quotas that have disappeared from a pool with usage, because that is how a rename resets them.
+// removals follows the quotas that have disappeared from a pool with usage, because that is how a rename resets them. A quota
+// also disappears if its period becomes much shorter, as when 1m is meant as a month.
 type removals struct {
 	loaded   bool
 	quotas   []v1alpha1.RemovedQuota // the latest first; replaced, never changed
@@ -51,36 +52,50 @@ func (r *poolReconciler) reportRemoved(s *poolScope, before *policy.Document, ob
 // compare updates the list for a new document, and returns its new entries. While usage is nil, each quota counts as used.
 func (r *removals) compare(now time.Time, before, after *policy.Document, usage map[types.UID]policyUsage) (gone []v1alpha1.RemovedQuota) {
 	r.expire(now)
-	counted := map[policy.Name]bool{}
+	counted := map[policy.Name]*policy.Limit{}
 	for p, l := range limitsIn(after) {
-		counted[policy.CountsName(p, l)] = true
+		counted[policy.CountsName(p, l)] = l
 	}
 	var missing []v1alpha1.RemovedQuota
 	for _, q := range r.quotas {
-		if counted[countsOf(&q)] {
+		switch l := counted[countsOf(&q)]; {
+		case q.Per == "" && l == nil, shortens(q.Per, l):
+			missing = append(missing, q)
+		case q.Per == "":
 			q.Until = metav1.NewTime(now.Add(revertTime))
 			r.returned = append(r.returned, q)
-		} else {
-			missing = append(missing, q)
 		}
 	}
 	for p, l := range limitsIn(before) {
 		name := policy.CountsName(p, l)
-		if counted[name] || longestPeriod(l) <= time.Minute || r.excuses(p, name) {
+		q := v1alpha1.RemovedQuota{
+			Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Domain: p.Domain,
+			Formerly: v1alpha1.FormerName{Policy: name.Policy, Limit: name.Limit},
+		}
+		lasts := min(longestPeriod(l), oneDay)
+		switch next := counted[name]; {
+		case shortens(l.Rate.Per, next):
+			q.Per = l.Rate.Per
+			if periodOf(next.Rate.Per) < time.Hour { // this is rarely intended, and spoils the bills
+				lasts = periodOf(q.Per)
+			}
+		case next != nil, longestPeriod(l) <= time.Minute, r.excuses(p, name):
 			continue
 		}
+		q.Until = metav1.NewTime(now.Add(lasts)).Rfc3339Copy()
 		isUsed := func(u limitUsage) bool { return u.name == l.Name && u.activeKeys > 0 }
 		if usage == nil || slices.ContainsFunc(usage[types.UID(p.UID)], isUsed) {
-			gone = append(gone, v1alpha1.RemovedQuota{
-				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Domain: p.Domain,
-				Formerly: v1alpha1.FormerName{Policy: name.Policy, Limit: name.Limit},
-				Until:    metav1.NewTime(now.Add(min(longestPeriod(l), oneDay))).Rfc3339Copy(),
-			})
+			gone = append(gone, q)
 		}
 	}
 	all := slices.Concat(gone, missing)
 	r.quotas = all[:min(len(all), maxRemovedQuotas)]
 	return gone
+}
+
+// shortens reports whether a limit, which may be nil, has less than half of a former period of a day or more.
+func shortens(per string, l *policy.Limit) bool {
+	return l != nil && l.InFlight == nil && periodOf(per) >= oneDay && periodOf(l.Rate.Per) < periodOf(per)/2
 }
 
 // excuses reports whether a limit of a policy has only stood in for a quota that has just returned.
@@ -131,8 +146,12 @@ func countsOf(q *v1alpha1.RemovedQuota) policy.Name {
 	return policy.Name{Namespace: q.Namespace, Policy: q.Formerly.Policy, Limit: q.Formerly.Limit}
 }
 
-// mayContinue reports whether a policy has a name in common with a quota of its namespace.
+// mayContinue reports whether a policy has a name in common with a quota of its namespace. A shortened quota belongs only
+// to the policy with its counts.
 func mayContinue(p *policy.Policy, q *v1alpha1.RemovedQuota) bool {
+	if q.Per != "" {
+		return slices.ContainsFunc(p.Limits, func(l policy.Limit) bool { return policy.CountsName(p, &l) == countsOf(q) })
+	}
 	sameName := func(l policy.Limit) bool { return l.Name == q.Limit }
 	return p.Namespace == q.Namespace && (p.Name == q.Policy || p.Domain == q.Domain || slices.ContainsFunc(p.Limits, sameName))
 }
@@ -141,6 +160,11 @@ func mayContinue(p *policy.Policy, q *v1alpha1.RemovedQuota) bool {
 func describeRemoved(quotas []v1alpha1.RemovedQuota) string {
 	var texts []string
 	for _, q := range quotas {
+		if q.Per != "" {
+			texts = append(texts, fmt.Sprintf("limit %s in policy %s/%s now has a much shorter period, so clients get a fresh quota sooner, "+
+				"and periods of up to a minute are not billed: if that is a mistake, restore rate.per: %s", q.Limit, q.Namespace, q.Policy, q.Per))
+			continue
+		}
 		texts = append(texts, fmt.Sprintf("the usage of limit %s in policy %s/%s no longer counts: if you have renamed it, give it formerly: {policy: %s, limit: %s}",
 			q.Limit, q.Namespace, q.Policy, q.Formerly.Policy, q.Formerly.Limit))
 	}

@@ -3,6 +3,7 @@ package controllers
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -60,6 +61,43 @@ func TestARemovedQuotaCausesAWarning(t *testing.T) {
 		r.expire(day.Add(oneDay))
 		if len(r.quotas) > 0 {
 			t.Errorf("%s: after a day, the pool still lists %v", history, r.quotas)
+		}
+	}
+}
+
+func TestAMuchShorterPeriodCausesAWarning(t *testing.T) {
+	for _, c := range []struct {
+		periods string
+		clients int64
+		later   time.Duration
+		warns   bool
+	}{
+		{"Month 1m", 1, 27 * oneDay, true},
+		{"Month 1m", 1, 32 * oneDay, false},
+		{"Month 1m", 0, 0, false},
+		{"Month 1m 2m", 1, 0, true},
+		{"Month 1m Month", 1, 0, false},
+		{"Month Day", 1, 0, true},
+		{"Month Day", 1, oneDay, false},
+		{"Month 720h", 1, 0, false},
+		{"1h 1m", 1, 0, false},
+	} {
+		var r removals
+		var d *policy.Document
+		for per := range strings.FieldsSeq(c.periods) {
+			before := d
+			d = quotasIn("api/quota other/quota")
+			d.Policies[0].Limits[0].Rate.Per = per
+			r.compare(day, before, d, map[types.UID]policyUsage{"": {{name: "quota", activeKeys: c.clients}}})
+		}
+		r.expire(day.Add(c.later))
+		results := map[types.NamespacedName]policyResult{{Namespace: "shop", Name: "api"}: {}, {Namespace: "shop", Name: "other"}: {}}
+		r.warn(results, d)
+		for name, result := range results {
+			want := c.warns && name.Name == "api"
+			if got := result.removedQuotas; want && !strings.HasSuffix(got, "rate.per: Month") || !want && got != "" {
+				t.Errorf("%+v: policy %s has the warning %q", c, name, got)
+			}
 		}
 	}
 }

@@ -179,6 +179,8 @@ const (
 	// ReasonQuotaRemoved: a quota has disappeared while clients had used some of
 	// it. The message says how a renamed limit continues its counts. The warning
 	// ends when they apply again, or after one period, and at most after a day.
+	// A quota whose period shrinks to less than half gets this warning too. If the
+	// new period is below an hour, the warning lasts for the whole former period.
 	ReasonQuotaRemoved = "QuotaRemoved"
 
 	// ReasonBudgetExceeded: the policy needs more memory than an expression, its

@@ -23,7 +23,7 @@ type FormerName struct {
 }
 
 // RemovedQuota is a limit with a period of more than a minute that the pool no
-// longer has.
+// longer has, or whose period has become much shorter.
 type RemovedQuota struct {
 	// Namespace of its policy.
 	//
@@ -47,6 +47,12 @@ type RemovedQuota struct {
 
 	// Formerly is the value with which a limit continues its counts.
 	Formerly FormerName `json:"formerly"`
+
+	// Per is its former period, if the limit still exists with a much shorter one.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	Per string `json:"per,omitempty"`
 
 	// Until is when the warning ends.
 	Until metav1.Time `json:"until"`

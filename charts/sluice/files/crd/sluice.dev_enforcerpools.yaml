@@ -3371,7 +3371,7 @@ spec:
                 items:
                   description: |-
                     RemovedQuota is a limit with a period of more than a minute that the pool no
-                    longer has.
+                    longer has, or whose period has become much shorter.
                   properties:
                     domain:
                       description: Domain of its policy.
@@ -3412,6 +3412,11 @@ spec:
                     namespace:
                       description: Namespace of its policy.
                       maxLength: 63
+                      type: string
+                    per:
+                      description: Per is its former period, if the limit still exists
+                        with a much shorter one.
+                      maxLength: 64
                       type: string
                     policy:
                       description: Policy is the last name of its policy.
