@@ -220,3 +220,58 @@ func TestGuestsOfAnEstablishedPoolFollowTheNextOne(t *testing.T) {
 		t.Errorf("the new pool has the seed %x of its guests", got.Value)
 	}
 }
+
+func TestAConfirmedNodeMeetsAnOlderSeed(t *testing.T) {
+	older := gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born - 1}
+	for name, c := range map[string]struct {
+		revision uint8
+		tag      uint32
+		adopts   bool
+	}{
+		"of this release":     {gossip.NewestRevision(), older.Tag(), false},
+		"that is confirmed":   {gossip.NewestRevision(), older.Tag() ^ 1, false},
+		"that is established": {gossip.NewestRevision(), ^older.Tag(), true},
+		"of release 0.5":      {10, older.Tag(), true}, // that node would never give way
+	} {
+		n := newJoining(t)
+		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive, Revision: c.revision}}})
+		n.Confirm(start)
+		h := n.header(7)
+		h.Joined = true
+		h.Tag = c.tag
+		if err := n.receive(start, "b", gossip.NewHello(h, older, "b")); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Seed() == older; got != c.adopts {
+			t.Errorf("%s: adopted: %v, want %v", name, got, c.adopts)
+		}
+	}
+}
+
+func TestAConfirmedSeedSurvivesAnUpgradeBesideAGuest(t *testing.T) {
+	const guest = 3
+	p := newRevisedPool(t, 1, 4, map[int]bool{guest: true})
+	for i := range p.nodes {
+		p.revisions[i] = 10 // release 0.5
+	}
+	p.updateViews()
+	want := p.nodes[0].Seed()
+	resets := p.nodes[guest].counters.resets
+	for i := range guest {
+		p.crash(i)
+		p.updateViews()
+		p.Run(limit.Second)
+		p.revisions[i] = gossip.NewestRevision()
+		p.boot(i, p.Now())
+		p.updateViews()
+		p.join()
+		p.nodes[i].Confirm(p.Now())
+		p.Run(limit.Second)
+		if !p.sameSeed() || p.nodes[i].Seed() != want || p.nodes[guest].counters.resets != resets {
+			t.Errorf("the upgrade of node %d has changed a seed", i)
+		}
+	}
+	if p.nodes[guest].ProtectsSeed() {
+		t.Error("the guest is confirmed, so it could force its seed on the next pool")
+	}
+}

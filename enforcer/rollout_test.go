@@ -1,0 +1,90 @@
+package enforcer_test
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+)
+
+// Forward auth waits only 100 ms for an owner. The volumes make the pool confirm its seed.
+func TestARolloutDeniesNoNewClientOfAnExactQuota(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		policies := enforcertest.PolicyFile(t, `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web},
+  spec: {domain: web, limits: [{name: monthly, key: ["request.headers['x-customer']"], sharing: Exact, onUnreachable: Deny,
+    algorithm: FixedWindow, rate: {requests: 10, per: Month}}]}}`)
+		pool := enforcertest.StartPool(t, 3, enforcer.Options{Policies: policies, Storage: t.TempDir()})
+		clients := &newClients{t: t}
+		var stop []func()
+		for _, e := range pool {
+			stop = append(stop, clients.sendTo(e))
+		}
+		for i, e := range pool {
+			clients.await(300)
+			stop[i]()
+			e.Stop()
+			clients.await(100)
+			defer clients.sendTo(enforcertest.Start(t, e.Options))()
+		}
+		clients.await(300)
+	})
+}
+
+// newClients each send one request through forward auth, which must be admitted.
+type newClients struct {
+	t     *testing.T
+	count atomic.Int64
+}
+
+// sendTo sends a client to an enforcer every 20 ms.
+func (c *newClients) sendTo(e *enforcertest.Enforcer) (stop func()) {
+	var stopped atomic.Bool
+	var calls sync.WaitGroup
+	calls.Go(func() {
+		for tick := time.Tick(20 * time.Millisecond); !stopped.Load(); <-tick {
+			calls.Go(func() {
+				if err := c.call(e); err != nil {
+					c.t.Errorf("%s: %v", e.Options.Node, err)
+				}
+			})
+		}
+	})
+	return func() {
+		stopped.Store(true)
+		calls.Wait()
+	}
+}
+
+func (c *newClients) call(e *enforcertest.Enforcer) error {
+	client := c.count.Add(1)
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+e.Addresses().HTTP+"/v1/auth/web", http.NoBody)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("X-Customer", fmt.Sprint(client))
+	answer, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if left := answer.Header.Get("X-Ratelimit-Remaining"); answer.StatusCode != http.StatusOK || left != "9" {
+		return fmt.Errorf("client %d gets %s with %q tokens left", client, answer.Status, left)
+	}
+	return nil
+}
+
+// await waits for a number of further clients.
+func (c *newClients) await(more int64) {
+	want := c.count.Load() + more
+	enforcertest.Soon(c.t, "the clients", func() error {
+		if got := c.count.Load(); got < want {
+			return fmt.Errorf("%d of %d have called", got, want)
+		}
+		return nil
+	})
+}
