@@ -71,7 +71,8 @@ func verdict(t *testing.T, old, next version) (listed bool) {
 		Fields: requestjson.Request{Method: "GET", Path: "/", Headers: map[string]string{"user": "alice", "org": "acme"}},
 	}
 	expiresLater := strings.Contains(out.String(), "expires much sooner")
-	if admitted := policytest.AdmitsAfterChange(t, old.snapshot, next.snapshot, r); admitted != listed && !expiresLater {
+	onlyLocal := strings.Contains(out.String(), "each enforcer admits") && strings.Contains(out.String(), ": 1 change") // one engine cannot show that
+	if admitted := policytest.AdmitsAfterChange(t, old.snapshot, next.snapshot, r); admitted != (listed && !onlyLocal) && !expiresLater {
 		t.Errorf("a used-up client is admitted: %v, but diff says: %s", admitted, out.String())
 	}
 	return listed
