@@ -43,6 +43,11 @@ func (c claim) mayReplace(other claim) bool {
 	return sameCallers && slices.Equal(c.limit.When, other.limit.When) && slices.Equal(c.limit.Key, other.limit.Key)
 }
 
+// MayReplace reports whether a limit can take over the counts of an old one while both of their policies exist.
+func MayReplace(p *policy.Policy, l *policy.Limit, oldPolicy *policy.Policy, old *policy.Limit) bool {
+	return claim{policy: p, limit: l}.mayReplace(claim{policy: oldPolicy, limit: old})
+}
+
 // mayShareCounts returns the candidates of the namespaces in which a limit has a former name.
 func mayShareCounts(candidates []*candidate) []*candidate {
 	hasFormerName := func(version *measured) bool {

@@ -13,6 +13,7 @@ const (
 	reset    = "RESET"    // clients get a fresh quota
 	removed  = "REMOVED"  // some or all requests are no longer limited
 	unstored = "UNSTORED" // the stored counts are no longer used
+	blocked  = "BLOCKED"  // the new policy is rejected until the old one is deleted
 )
 
 // Change is one harmful change of a limit or a pool.

@@ -47,6 +47,9 @@ func edited(pairs ...string) string { return strings.NewReplacer(pairs...).Repla
 
 func TestEachChangeSaysWhatToWrite(t *testing.T) {
 	withoutPool, _, _ := strings.Cut(manifests, "---")
+	renamed := func(name, fields string) string {
+		return edited("name: api", "name: "+name, "quota", "quota, formerly: {policy: api}"+fields)
+	}
 	for name, c := range map[string]struct{ old, next, want string }{
 		"rename a limit":       {manifests, edited("quota", "hourly"), "formerly: {limit: quota}"},
 		"rename and raise":     {manifests, edited("quota", "hourly", "10", "20"), "formerly: {limit: quota}"},
@@ -72,6 +75,11 @@ func TestEachChangeSaysWhatToWrite(t *testing.T) {
 		"add storage":          {edited("storage:", "#"), manifests, ""},
 		"switch to volumes":    {manifests, edited("storage:", "storage: {} #"), ""},
 		"another poolName":     {manifests, edited("europe", "eu"), "poolName: europe"},
+		"a first poolName":     {edited(", poolName: europe", ""), manifests, "status.postgresPoolName"},
+		"Local":                {manifests, edited("quota", "quota, sharing: Local"), "sharing: Gossip"},
+		"rename with when":     {manifests, renamed("second", ", when: ['true']"), ""},
+		"rename twice":         {renamed("second", ""), renamed("third", ""), ""},
+		"twice, with when":     {renamed("second", ""), renamed("third", ", when: ['true']"), "BLOCKED shop/second/quota"},
 		"earlier counts":       {manifests, edited("storage: {", "storage: {keepCounts: Earlier, "), "keepCounts: Current"},
 		"set resetToJoin":      {manifests, edited("europe", "europe, resetToJoin: true"), "RESET EnforcerPool main"},
 	} {

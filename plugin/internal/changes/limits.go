@@ -9,6 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -22,6 +23,7 @@ func ofLimit(old, next *limit) []Change {
 		return r.changes
 	}
 	r.checkIdentity(old, next)
+	r.checkTakeover(old, next)
 	r.checkKey(old, next)
 	r.checkCounting(old, next)
 	r.checkPeriod(old, next)
@@ -52,6 +54,15 @@ func (r *report) checkIdentity(old, next *limit) {
 		r.add(reset, "algorithm changes to "+next.Algorithm, "FairShare counts differently from other algorithms. Keep algorithm: "+old.Algorithm)
 	default:
 		r.add(reset, "its FairShare rate gains or loses its queue", "To keep the counts, leave wait and mode as they were.")
+	}
+}
+
+// checkTakeover reports a rename that the manager would take for a copy.
+func (r *report) checkTakeover(old, next *limit) {
+	isRename := old.pool == next.pool && old.origin() == next.origin() && old.policy.Name != next.policy.Name
+	if isRename && !assemble.MayReplace(next.policy, next.Limit, old.policy, old.Limit) {
+		r.add(blocked, "it is renamed again and edited, so the policy "+next.policy.Name+" is rejected while the old limit exists",
+			"Keep its when, key, targetRefs and domain, and change them in a later commit.")
 	}
 }
 
@@ -123,6 +134,9 @@ func (r *report) checkEnforcement(old, next *limit) {
 	}
 	if next.compiled.Shadow() {
 		r.add(removed, "mode changes to Shadow, which denies nothing", "To keep denying, write in the limit: mode: Enforce")
+	}
+	if next.Sharing == policy.Local.String() && old.Sharing != next.Sharing {
+		r.add(removed, "sharing changes to Local, so each enforcer admits the whole limit, and its usage is not billed", "To keep one count for the pool, write in the limit: sharing: "+old.sharing())
 	}
 	for i, o := range next.Overrides {
 		isSame := func(earlier policy.Override) bool {

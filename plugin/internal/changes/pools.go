@@ -52,7 +52,12 @@ func (r *report) checkStorage(old, next *v1alpha1.Storage) {
 		return
 	}
 	before := cmp.Or(old.Postgres, &v1alpha1.PostgresStorage{})
-	if before.PoolName != "" && before.PoolName != next.Postgres.PoolName { // only the cluster knows the default name
+	switch {
+	case old.Postgres == nil, before.PoolName == next.Postgres.PoolName:
+	case before.PoolName == "": // only the cluster knows the default name
+		r.add(unstored, "poolName replaces its default name in the database, and the stored counts stay under that name",
+			"If the pool's status.postgresPoolName is "+next.Postgres.PoolName+", merge this as it is. Otherwise set poolName to the value in the status.")
+	default:
 		r.add(unstored, "its name in the database changes, and the stored counts stay under the old name", "Keep spec.storage.postgres.poolName: "+before.PoolName)
 	}
 	if next.Postgres.ResetToJoin && !before.ResetToJoin {
