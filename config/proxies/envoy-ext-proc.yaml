@@ -38,6 +38,7 @@ static_resources:
               # To let requests wait for 5 s, make the three changes marked "to wait".
               message_timeout: &timeout 10s  # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
               # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
+              max_message_timeout: 300s  # keeps an early response from timing out behind a large upload
               grpc_service:            # without a timeout, which would end the streams of long responses
                 envoy_grpc: {cluster_name: sluice}
                 retry_policy:          # another enforcer answers while one restarts

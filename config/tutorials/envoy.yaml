@@ -24,6 +24,7 @@ static_resources:
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes: [source.address, xds.node.user_agent_build_version.version.minor_number]
               message_timeout: &timeout 40s
+              max_message_timeout: 300s
               grpc_service:
                 envoy_grpc: {cluster_name: sluice}
                 initial_metadata:

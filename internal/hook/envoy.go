@@ -78,6 +78,7 @@ func namedFilter(name, gateway string, o Options) fields {
 			},
 			"failure_mode_allow":  o.OnFailure != Deny,
 			"message_timeout":     timeout,
+			"max_message_timeout": "300s", // an enforcer asks for this if a response may be waiting behind an upload
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
 			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address", versionAttribute},

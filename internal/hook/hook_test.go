@@ -100,6 +100,9 @@ func TestAHookDeclaresItsTimeout(t *testing.T) {
 		if got := fmt.Sprint(config["grpc_service"].(fields)["initial_metadata"]); !strings.Contains(got, want) {
 			t.Errorf("%+v: the metadata %s lacks %s", o, got, want)
 		}
+		if got := config["max_message_timeout"]; got != "300s" {
+			t.Errorf("%+v: max_message_timeout is %v, but enforcers ask for 300s", o, got)
+		}
 	}
 }
 

@@ -3,6 +3,9 @@ package extproc
 import (
 	"sync/atomic"
 	"time"
+
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // This file makes sure that a chunk is read or refused before Envoy's message_timeout, after which its request may pass
@@ -15,6 +18,12 @@ const (
 
 	// maxBodyTimeout bounds how long a frozen Envoy can hold the room for large messages.
 	maxBodyTimeout = 10 * time.Second
+
+	// extendedTimeout is the max_message_timeout of a filter that declares its timeout. Envoy ignores a longer extension.
+	extendedTimeout = 5 * time.Minute
+
+	// maxDelay is how far a stream may fall behind. It must stay well below extendedTimeout.
+	maxDelay = 2 * time.Minute
 )
 
 // bodyTimeoutFor returns how long a chunk may take until it is read. The rest of the timeout is for the decision, and for
@@ -37,7 +46,7 @@ func (d *deadlines) of(a *arrival, started time.Time) time.Time {
 	if since := d.duplexSince.Load(); since != nil {
 		started = later(a.behind, *since)
 	}
-	return started.Add(d.bodyTimeout)
+	return started.Add(min(d.bodyTimeout, maxDelay-started.Sub(a.behind)))
 }
 
 // deadlineOf returns the time by which a chunk that has been received must be read.
@@ -47,6 +56,19 @@ func (x *exchange) deadlineOf(a *arrival) time.Time {
 	}
 	return x.deadlines.of(a, a.began)
 }
+
+// extendTimeout keeps a response from timing out behind the chunks of a slow upload. An application may respond at any
+// time, so the extension is repeated. Envoy applies it only to timers that are running. Call it just before an answer,
+// which stops the request's timer again.
+func (x *exchange) extendTimeout(k kind) {
+	if k != requestBody || !x.extends || time.Since(x.extendedAt) < x.deadlines.bodyTimeout/4 {
+		return
+	}
+	x.extendedAt = time.Now()
+	_ = x.stream.SendMsg(extension) // after an error, the answer fails too
+}
+
+var extension = &extprocv3.ProcessingResponse{OverrideMessageTimeout: durationpb.New(extendedTimeout)}
 
 // noteAnswer updates the deadlines after an answer to Envoy.
 func (x *exchange) noteAnswer(k kind) {

@@ -21,6 +21,9 @@ func (s *stream) slowTurn(after time.Duration) bool {
 	s.reading.leave()
 	s.reading.enter(s.Context(), 0, time.Now().Add(time.Hour))
 	r, err := s.Recv()
+	if r.GetOverrideMessageTimeout() != nil {
+		r, err = s.Recv()
+	}
 	return err == nil && r.GetImmediateResponse() == nil
 }
 
@@ -105,6 +108,42 @@ func TestChunksShareADeadlineWhileBothSidesMaySend(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The headers of an early response would wait behind the chunks.
+func TestASlowUploadExtendsTheTimeout(t *testing.T) {
+	for timeout, want := range map[string]time.Duration{"": 0, "10s": 5 * time.Minute} {
+		run(t, timeout, []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {
+			one := s.openWithTimeout(timeout)
+			defer one.leave()
+			one.send(post(chat))
+			if r := one.send(upload("{", false)); r.GetRequestBody() == nil {
+				s.Errorf("the first answer is %v", r)
+			}
+			<-time.After(time.Second) // virtual time
+			if r := one.send(upload(" ", false)); r.GetOverrideMessageTimeout().AsDuration() != want {
+				s.Errorf("the second answer is %v, want an extension of %v", r, want)
+			}
+		})
+	}
+}
+
+func TestABacklogEndsBeforeTheExtendedTimeout(t *testing.T) {
+	run(t, "", []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {
+		one := s.openWithTimeout("10s")
+		defer one.leave()
+		one.send(post(chat))
+		occupy(&s.reading)
+		for range 50 {
+			_ = one.Send(upload(" ", false))
+		}
+		for range 50 {
+			if !one.slowTurn(3 * time.Second) {
+				return
+			}
+		}
+		s.Error("the upload is not refused")
+	})
 }
 
 func TestOnePauseDoesNotClearALongBacklog(t *testing.T) {

@@ -33,7 +33,9 @@ type exchange struct {
 	ended        bool // the response has reached its end, or is a denial
 	hasSlot      bool // of an enforced limit; the stream is counted in Server.slotStreams
 
-	deadlines deadlines
+	deadlines  deadlines
+	extends    bool      // the hook accepts an extension of its timeout
+	extendedAt time.Time // or when the exchange began
 
 	// These describe the last answer.
 	answeredKind kind
@@ -42,7 +44,9 @@ type exchange struct {
 
 func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, h hook) *exchange {
 	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: h.quotaHeaders}
-	x.deadlines.bodyTimeout = h.bodyTimeout
+	x.deadlines.bodyTimeout = cmp.Or(h.bodyTimeout, defaultBodyTimeout)
+	x.extends = h.bodyTimeout > 0
+	x.extendedAt = time.Now()
 	x.sight = x.sightOf(w.first.envoyMinor)
 	x.uploading = x.bodies != nil && x.bodies.ReadsRequest() && x.sight == seesAll
 	x.undecided = x.bodies.Awaited()
@@ -155,6 +159,7 @@ func (x *exchange) answer(a *arrival) error {
 	if x.ended || !x.needsEnd() && x.response.Headers != nil && !x.bodies.Awaited() {
 		x.settle()
 	}
+	x.extendTimeout(a.kind)
 	if err := cmp.Or(x.stream.Context().Err(), x.stream.SendMsg(r)); err != nil {
 		return err
 	}

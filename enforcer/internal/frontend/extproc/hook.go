@@ -39,7 +39,7 @@ type hook struct {
 	// maxWait is how long a request may wait its turn. The filter's message_timeout must cover it for each attempt.
 	maxWait time.Duration
 
-	// bodyTimeout is how long a chunk of a body may take until it is read.
+	// bodyTimeout is how long a chunk of a body may take until it is read. It is 0 if the filter declares no timeout.
 	bodyTimeout time.Duration
 }
 
@@ -54,7 +54,7 @@ func hookOf(ctx context.Context) (hook, error) {
 	invalid := func(format string, args ...any) (hook, error) {
 		return hook{}, status.Errorf(codes.InvalidArgument, "grpc_service.initial_metadata of the ext_proc filter: "+format, args...)
 	}
-	h := hook{domain: get(domainKey), bodyTimeout: defaultBodyTimeout}
+	h := hook{domain: get(domainKey)}
 	switch value := get(quotaHeadersKey); value {
 	case "always":
 		h.quotaHeaders = true
