@@ -36,7 +36,7 @@ static_resources:
               - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.38 and 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
               # To let requests wait for 5 s, make the three changes marked "to wait".
-              message_timeout: &timeout 10s  # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
+              message_timeout: 10s     # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
               # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
               max_message_timeout: 300s  # keeps an early response from timing out behind a large upload
               grpc_service:            # without a timeout, which would end the streams of long responses
@@ -51,7 +51,7 @@ static_resources:
                   num_retries: 3       # to wait: 12
                 initial_metadata:
                 - {key: sluice-domain, value: shop}
-                - {key: sluice-message-timeout, value: *timeout}  # lets large bodies wait for a busy enforcer
+                - {key: sluice-message-timeout, value: 10s}   # lets large bodies wait; never more than message_timeout
                 - {key: sluice-quota-headers, value: always}  # RateLimit on each 200, for a second message
                 #- {key: sluice-max-wait, value: 5s}          # to wait: remove the first "#"
           - name: envoy.filters.http.router

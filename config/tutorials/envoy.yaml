@@ -23,14 +23,14 @@ static_resources:
               allow_mode_override: true
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes: [source.address, xds.node.user_agent_build_version.version.minor_number]
-              message_timeout: &timeout 40s
+              message_timeout: 40s
               max_message_timeout: 300s
               grpc_service:
                 envoy_grpc: {cluster_name: sluice}
                 initial_metadata:
                 - {key: sluice-domain, value: tutorial}  # selects the policies
                 - {key: sluice-max-wait, value: 10s}     # lets requests wait their turn
-                - {key: sluice-message-timeout, value: *timeout}
+                - {key: sluice-message-timeout, value: 40s}
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   # The service takes a second for each request. At /v1/chat/completions, it answers like a language model.
