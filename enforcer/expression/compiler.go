@@ -32,7 +32,8 @@ type Compiler struct {
 	// Table has the row that the next expressions read. With nil, they cannot read one.
 	Table *Table
 
-	env *cel.Env // nil until the first expression
+	env       *cel.Env // nil until the first expression
+	estimates *cel.Env // env with substringEstimates
 }
 
 // Bool compiles a condition. The error is an *Error.
@@ -86,7 +87,8 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	root := tree.NativeRep().Expr()
 	e.native = native(root)
 	if e.native == nil {
-		e.size.interpreted(c.env, tree)
+		e.size.interpreted(c.estimates, tree)
+		e.size.OpenSubstring = c.hasOpenSubstring(tree)
 		e.cel, err = interpret[T](c.env, tree)
 	}
 	if reads.JWT {
@@ -150,7 +152,7 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 	if reads.Row && c.Table == nil {
 		return nil, Reads{}, errorAll(checked, "only the limits of a policy with spec.table can read row: add spec.table, or read something else")
 	}
-	cost, err := c.env.EstimateCost(tree, sizes{})
+	cost, err := c.estimates.EstimateCost(tree, sizes{})
 	if err == nil && cost.Min > MaxCost {
 		err = errorAll(checked, "this costs at least %d units of work: simplify it to %d or fewer", cost.Min, MaxCost)
 	}
@@ -247,10 +249,14 @@ func place(tree *ast.AST, e ast.Expr) (line, column int) {
 	return max(1, at.Line()), max(0, column) + 1
 }
 
-// prepare creates the environment at its first use.
+// prepare creates the environments at their first use.
 func (c *Compiler) prepare() (err error) {
-	if c.env == nil {
-		c.env, err = newEnvironment()
+	if c.estimates != nil {
+		return nil
 	}
+	if c.env, err = newEnvironment(); err != nil {
+		return err
+	}
+	c.estimates, err = c.env.Extend(substringEstimates())
 	return err
 }

@@ -39,6 +39,9 @@ type Size struct {
 
 	// SHA256 means that the expression calls sha256(), which came with version 12.
 	SHA256 bool
+
+	// OpenSubstring means that each evaluation calls substring() without a literal end, which compiles since version 15.
+	OpenSubstring bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.

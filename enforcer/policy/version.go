@@ -70,7 +70,7 @@ const plansVersion = 12
 // bodiesVersion is the lowest version whose readers know the format JSONRPC, and Policy.KeepsStreamOptions.
 const bodiesVersion = 13
 
-// sharesVersion is the lowest version whose readers know Override.Reserved, Limit.Formerly and Size.WaitsForResponseCost.
+// sharesVersion is the lowest version whose readers know Override.Reserved, Limit.Formerly, Size.OpenSubstring and Size.WaitsForResponseCost.
 const sharesVersion = 15
 
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
@@ -112,6 +112,9 @@ func (p *Policy) Needs(size Size) (version int, part string) {
 	}
 	if size.WaitsForResponseCost && f.version < sharesVersion {
 		return sharesVersion, "wait with a cost from the response"
+	}
+	if size.OpenSubstring && f.version < sharesVersion {
+		return sharesVersion, "substring() without a literal end"
 	}
 	if size.SHA256 && f.version < plansVersion {
 		return plansVersion, "sha256()"
