@@ -83,7 +83,8 @@ func TestExplainShowsScopeAndKeyVisibility(t *testing.T) {
 	question := ask("plans", requestjson.Request{Path: "/", Headers: map[string]string{"X-Customer": "acme"}})
 	shows(t, plugin.Options{}, plugin.Explain{Question: question, Files: sample}, `
 shop/plans/per-month applies
-  key            request.headers['x-customer']  "acme"
+  when           'x-customer' in request.headers  true
+  key            request.headers['x-customer']    "acme"
   cost           1
   rate           1000000 per Month
   scope          Global
@@ -92,7 +93,8 @@ shop/plans/per-month applies
   records        yes, because it takes more than a minute to refill
 
 shop/plans/per-second applies
-  key      request.headers['x-customer']  "acme"
+  when     'x-customer' in request.headers  true
+  key      request.headers['x-customer']    "acme"
   cost     1
   rate     100 per 1s
   counted  approximately, because it allows more than 100 at once or 20 a second

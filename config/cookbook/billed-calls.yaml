@@ -10,6 +10,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: monthly
+    when: ["jwt['account'] != '' || jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['account']"]
     keyVisibility: Plain
     algorithm: FixedWindow

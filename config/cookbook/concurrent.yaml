@@ -9,5 +9,6 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: concurrent
+    when: ["jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['sub']"]
     inFlight: {requests: 100, timeout: 1m}

@@ -9,6 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: cpu
+    when: ["jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['sub']"]
     cost: int(response.headers['x-cpu-ms'])
     rate: {requests: 90000, per: 1m}

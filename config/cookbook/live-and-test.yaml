@@ -9,6 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: per-account
+    when: ["jwt['account'] != '' || jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['mode']", "jwt['account']"]
     rate: {requests: 100, per: 1s}
     overrides:

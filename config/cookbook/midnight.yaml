@@ -9,6 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: daily
+    when: ["jwt['project'] != '' || jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['project']"]
     algorithm: FixedWindow
     rate: {requests: 250, per: Day, timeZone: America/Los_Angeles}

@@ -25,7 +25,9 @@ spec:
     - {key: ["*", sonnet], rate: {requests: 100, per: 1m}}
     onDeny: {format: OpenAI}
   - name: by-path # Gemini's generateContent names the model in the path
-    when: ["request.path.matches('(?i):(stream)?generateContent/?$')"]
+    when:
+    - jwt['org'] != '' || request.method == 'POST'
+    - request.path.matches('(?i):(stream)?generateContent/?$')
     key: ["jwt['org']", "request.path.matches('/models/gemini-[.0-9]+-flash:[A-Za-z]+$') ? 'flash' : 'other'"]
     rate: {requests: 20, per: 1m}
     sharing: Exact

@@ -11,6 +11,7 @@ spec:
   usage: {format: Auto}
   limits:
   - name: spend # in millionths of a dollar: $5,000 a month
+    when: ["jwt['org'] != '' || request.method == 'POST' || 'upgrade' in request.headers"] # calls without a team share one budget
     key: ["jwt['org']"]
     # Put in your own prices. A model that is unknown or not named pays the highest.
     cost: >-

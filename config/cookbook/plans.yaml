@@ -9,6 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: per-app-and-store
+    when: ["jwt['app'] != '' || jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['app']", "jwt['store']"]
     rate: {requests: 2, per: 1s}
     burst: 40

@@ -10,6 +10,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: per-endpoint
+    when: ["jwt['sub'] != ''"] # anonymous.yaml limits the other requests
     key: ["jwt['sub']", route.rule]
     cost: "request.method in ['GET', 'HEAD', 'OPTIONS'] ? 1 : 5"
     rate: {requests: 900, per: 1m}

@@ -9,6 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api, sectionName: prices}
   limits:
   - name: per-session
+    when: ["request.cookies['session'] != ''"]
     key: ["request.cookies['session']"]
     rate: {requests: 10, per: 2m}
   - name: per-address

@@ -9,9 +9,11 @@ spec:
   domain: geocoding
   limits:
   - name: per-day
-    key: ["request.headers['x-api-key']"] # which your proxy has verified
+    when: ["'x-api-key' in request.headers"]
+    key: ["request.headers['x-api-key']"] # which your proxy requires and has verified
     algorithm: FixedWindow
     rate: {requests: 2500, per: Day}
   - name: per-second
+    when: ["'x-api-key' in request.headers"]
     key: ["request.headers['x-api-key']"]
     rate: {requests: 10, per: 1s}

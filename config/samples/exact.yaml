@@ -10,6 +10,7 @@ spec:
   domain: credits
   limits:
   - name: per-customer
+    when: ["'x-customer' in request.headers"]
     key: ["request.headers['x-customer']"] # your authentication must set this header
     algorithm: FixedWindow
     rate: {requests: 10000, per: Month}

@@ -9,11 +9,13 @@ spec:
   domain: plans
   limits:
   - name: per-month
+    when: ["'x-customer' in request.headers"]
     key: ["request.headers['x-customer']"]  # your authentication must set this header
     keyVisibility: Plain                    # no secret, so the usage view may show it
     algorithm: FixedWindow
     rate: {requests: 1000000, per: Month}
     scope: Global
   - name: per-second                        # too short to share: each pool counts its own
+    when: ["'x-customer' in request.headers"]
     key: ["request.headers['x-customer']"]
     rate: {requests: 100, per: 1s}

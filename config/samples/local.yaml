@@ -9,6 +9,7 @@ spec:
   domain: telemetry
   limits:
   - name: per-device
+    when: ["'x-device' in request.headers"]
     key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 20, per: 1s}
     sharing: Local

@@ -8,6 +8,7 @@ spec:
   domain: partners
   limits:
   - name: per-partner
+    when: ["'x-partner' in request.headers"]
     key: ["request.headers['x-partner']"] # your authentication must set this header
     rate: {requests: 100, per: 1s}
     burst: 200

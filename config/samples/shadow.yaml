@@ -9,6 +9,7 @@ spec:
   domain: checkout
   limits:
   - name: per-session
+    when: ["'x-session-id' in request.headers"]
     key: ["request.headers['x-session-id']"] # your authentication must set this header
     rate: {requests: 5, per: 1m}
     sharing: Exact # so that mode Shadow counts this small limit precisely too

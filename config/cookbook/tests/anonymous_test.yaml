@@ -11,3 +11,11 @@ tests:
     expect: {outcome: not_limited}
   - request: {target: httproute/blog}
     expect: {outcome: not_limited}
+- name: a visit to the login page and a preflight count only for their own address
+  steps:
+  - request: {path: /login}
+    expect: {outcome: admitted, remaining: {per-address: 59}}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: admitted, remaining: {per-address: 58}}
+  - request: {method: OPTIONS, source: 192.0.2.2}
+    expect: {outcome: admitted, remaining: {per-address: 59}}

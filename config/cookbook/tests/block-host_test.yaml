@@ -22,3 +22,9 @@ tests:
   - after: 1h
     request: {target: httproute/api}
     expect: {status: 200}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {target: httproute/api, path: /login}
+    expect: {outcome: admitted, remaining: {logins: 20}}
+  - request: {target: httproute/api, method: OPTIONS, path: /login}
+    expect: {outcome: admitted, remaining: {logins: 20}}

@@ -14,3 +14,12 @@ tests:
     expect: {status: 429, limit: concurrent}
   - after: 1m
     expect: {outcome: admitted, remaining: {concurrent: 99}}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {sub: alice}}
+    expect: {outcome: admitted}

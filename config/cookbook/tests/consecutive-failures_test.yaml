@@ -12,3 +12,9 @@ tests:
     repeat: 1152
     expect: {outcome: admitted}
   - expect: {status: 429, limit: failures}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}

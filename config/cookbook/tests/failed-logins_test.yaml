@@ -19,3 +19,9 @@ tests:
     expect: {status: 429, limit: failures}
   - after: 55s
     expect: {status: 200}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {target: httproute/api/login, path: /login}
+    expect: {outcome: admitted, remaining: {failures: 5}}
+  - request: {target: httproute/api/login, method: OPTIONS, path: /login}
+    expect: {outcome: admitted, remaining: {failures: 5}}

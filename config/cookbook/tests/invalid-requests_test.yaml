@@ -12,3 +12,9 @@ tests:
   - after: 59m
     request: {target: httproute/blog}
     expect: {status: 429, limit: invalid, retryAfter: 1m}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {target: httproute/api, path: /login}
+    expect: {outcome: admitted, remaining: {invalid: 10000}}
+  - request: {target: httproute/api, method: OPTIONS, path: /login}
+    expect: {outcome: admitted, remaining: {invalid: 10000}}

@@ -10,3 +10,15 @@ tests:
     repeat: 25
     expect: {outcome: admitted}
   - expect: {status: 429, limit: per-account}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {account: a, mode: live}}
+    expect: {outcome: admitted, remaining: {per-account: 99}}
+  # So does a user whose token lacks the key.
+  - request: {claims: {sub: alice}}
+    expect: {outcome: admitted, emptyKey: true}

@@ -11,3 +11,15 @@ tests:
     repeat: 250
     expect: {outcome: admitted}
   - expect: {status: 429, limit: daily, retryAfter: 24h}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {project: a}}
+    expect: {outcome: admitted, remaining: {daily: 249}}
+  # So does a user whose token lacks the key.
+  - request: {claims: {sub: alice}}
+    expect: {outcome: admitted, emptyKey: true}

@@ -11,3 +11,9 @@ tests:
     expect: {outcome: not_limited}
   - request: {method: POST, path: /v1/messages, claims: {org: b}, maxWait: 30s}
     expect: {outcome: admitted, waited: 20s}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /v1/messages}
+    expect: {outcome: not_limited}

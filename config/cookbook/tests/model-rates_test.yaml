@@ -37,3 +37,14 @@ tests:
     repeat: 600
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-path}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /v1/messages}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: "/v1beta/models/gemini-2.5-pro:generateContent"}
+    expect: {outcome: not_limited}
+  # A call without a team counts.
+  - request: {method: POST, path: "/v1beta/models/gemini-2.5-pro:generateContent"}
+    expect: {outcome: admitted, emptyKey: true}

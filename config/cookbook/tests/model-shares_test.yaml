@@ -12,3 +12,9 @@ tests:
     expect: {outcome: not_limited}
   - request: {method: POST, path: /v1/messages, json: {model: large}, claims: {org: search}, maxWait: 30s}
     expect: {outcome: admitted, waited: 1s}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /v1/messages}
+    expect: {outcome: not_limited}

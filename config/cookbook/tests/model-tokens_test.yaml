@@ -14,3 +14,17 @@ tests:
     repeat: 2
     expect: {outcome: admitted}
   - expect: {status: 429, limit: input}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /v1/messages}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {org: a}}
+    expect: {outcome: admitted}
+  # So does a call or a WebSocket without a team.
+  - request: {method: POST, path: /v1/messages}
+    expect: {outcome: admitted, emptyKey: true}
+  - request: {path: /v1/realtime, headers: {Upgrade: websocket}}
+    expect: {outcome: admitted, emptyKey: true}

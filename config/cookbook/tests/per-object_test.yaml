@@ -10,3 +10,9 @@ tests:
   - expect: {status: 429, limit: updates}
   - request: {method: POST, path: /v1/payments/2}
     expect: {outcome: admitted}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /v1/payments/1}
+    expect: {outcome: not_limited}

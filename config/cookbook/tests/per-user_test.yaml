@@ -11,3 +11,12 @@ tests:
   - expect: {status: 429, limit: per-user}
   - request: {claims: {iss: "https://login.example.com", sub: bob}}
     expect: {outcome: admitted, remaining: {per-user: 4999}}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {iss: "https://login.example.com", sub: alice}}
+    expect: {outcome: admitted, remaining: {per-user: 4999}}

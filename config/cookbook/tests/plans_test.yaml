@@ -14,3 +14,15 @@ tests:
     repeat: 20
     expect: {outcome: admitted}
   - expect: {status: 429, limit: per-app-and-store}
+- name: a visit to the login page and a preflight use no quota
+  steps:
+  - request: {path: /login}
+    expect: {outcome: not_limited}
+  - request: {method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  # A request with the key counts, whatever its method.
+  - request: {method: OPTIONS, claims: {app: a, store: 1}}
+    expect: {outcome: admitted, remaining: {per-app-and-store: 39}}
+  # So does a user whose token lacks the key.
+  - request: {claims: {sub: alice}}
+    expect: {outcome: admitted, emptyKey: true}

@@ -16,3 +16,11 @@ tests:
     expect: {outcome: admitted}
   - expect: {status: 429, limit: parallel}
   - expect: {outcome: admitted}
+- name: visitors of your site use none of the vendor's limit, but every worker does
+  steps:
+  - request: {domain: storefront, path: /login}
+    expect: {outcome: not_limited}
+  - request: {domain: storefront, method: OPTIONS, path: /orders}
+    expect: {outcome: not_limited}
+  - request: {domain: vendor}
+    expect: {outcome: admitted, emptyKey: true}

@@ -19,7 +19,7 @@ import (
 
 // hints are the values that requests need, but that their policies do not spell out. Most match a regular expression.
 var hints = []string{
-	"alice", "192.0.2.1", "gpt-5-mini", "claude-sonnet", "/v1/completions", "/v1/batches",
+	"alice", "192.0.2.1", "session=1", "gpt-5-mini", "claude-sonnet", "/v1/completions", "/v1/batches",
 	"/models/other:generateContent", "/models/gemini-2-flash:generateContent",
 }
 
