@@ -12,12 +12,13 @@ import test_denials
 import test_estimates
 import test_flood
 import test_forms
+import test_queries
 import test_shares
 import test_usage
 from client import Case
 from stage import HERE, Stage
 
-TOGETHER = ["ext_proc", "module", "cookbook"]
+TOGETHER = ["ext_proc", "module", "cookbook", "nginx"]
 SHARES = ["shares-ext_proc", "shares-module"]
 FLOODS = ["flood-ext_proc", "flood-module"]
 
@@ -27,10 +28,13 @@ def run(name: str, patterns: list[str]) -> None:
     loader.testNamePatterns = [f"*{pattern}*" for pattern in patterns or [""]]
     front_end = "module" if name.endswith("module") else "ext_proc"
     policies = (HERE / "policies.yaml").read_text()
-    modules = [test_estimates, test_usage, test_denials, test_bodies, test_forms]
+    modules = [test_estimates, test_usage, test_denials, test_bodies, test_forms, test_queries]
     if name == "cookbook":
         modules = [test_cookbook]
         policies = test_cookbook.policies("authorization", "spend", "rates", "queue")
+    elif name == "nginx":
+        front_end = "nginx"
+        modules = [test_queries]
     elif name in SHARES:
         modules = [test_shares]
         policies = test_cookbook.policies("x-team", "shares")

@@ -120,3 +120,87 @@ spec:
     sharing: Exact
     overrides:
     - {key: ["*", mallory], deny: true}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: queries, namespace: shop}
+spec:
+  domain: shop
+  limits: # laws.py has the same prices
+  - name: names
+    when: ["request.path.startsWith('/queries/')"]
+    key: ["request.headers['authorization']", "request.query['username']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+    overrides:
+    - {key: ["*", mallory], deny: true}
+  - name: searches
+    when: ["request.path.startsWith('/queries/')", "'q' in request.query"]
+    key: ["request.headers['authorization']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: exports
+    when: ["request.path.startsWith('/queries/')", "request.query['format'] == 'pdf'"]
+    key: ["request.headers['authorization']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: expansions
+    when: ["request.path.startsWith('/queries/')"]
+    key: ["request.headers['authorization']"]
+    cost: "'expand' in request.query ? 5 : 1"
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: items
+    when: ["request.path.startsWith('/queries/')"]
+    key: ["request.headers['authorization']"]
+    cost: "'n' in request.query ? int(request.query['n']) : 1"
+    onInvalidCost: Deny
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: forms, namespace: shop}
+spec:
+  domain: shop
+  limits: # laws.py has the same prices
+  - name: names
+    when: ["request.path.startsWith('/forms/')"]
+    key: ["request.headers['authorization']", "request.json['username']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+    overrides:
+    - {key: ["*", mallory], deny: true}
+  - name: searches
+    when: ["request.path.startsWith('/forms/')", "'q' in request.json"]
+    key: ["request.headers['authorization']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: exports
+    when: ["request.path.startsWith('/forms/')", "request.json['format'] == 'pdf'"]
+    key: ["request.headers['authorization']"]
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: expansions
+    when: ["request.path.startsWith('/forms/')"]
+    key: ["request.headers['authorization']"]
+    cost: "'expand' in request.json ? 5 : 1"
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact
+  - name: items
+    when: ["request.path.startsWith('/forms/')"]
+    key: ["request.headers['authorization']"]
+    cost: "'n' in request.json ? int(request.json['n']) : 1"
+    onInvalidCost: Deny
+    algorithm: FixedWindow
+    rate: {requests: 400, per: Year}
+    sharing: Exact

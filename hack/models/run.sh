@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Drives the SDKs of OpenAI and Anthropic, and forms for Go, Flask and Django, through a real Envoy, with ext_proc and with
-# the module. It installs them in bin/models, and needs Python 3.11 with pip. ENVOY_VERSION selects another Envoy.
+# the module. Queries also go through nginx. It installs the libraries in bin/models, and needs Python 3.11 with pip. ENVOY_VERSION selects another Envoy.
 #
 #   hack/models/run.sh               lints and type-checks the tests, and runs them all
-#   hack/models/run.sh module        only runs those of one stage: ext_proc, module, cookbook, shares-ext_proc, shares-module, flood-ext_proc or flood-module
+#   hack/models/run.sh module        only runs those of one stage: ext_proc, module, cookbook, nginx, shares-ext_proc, shares-module, flood-ext_proc or flood-module
 #   hack/models/run.sh -k socket     only runs the tests with this text in their name; you may repeat -k
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -26,9 +26,10 @@ fi
 export NO_PROXY=127.0.0.1 no_proxy=127.0.0.1 # the SDKs would use a proxy of the environment
 export PYTHONPATH=$out/python PYTHONPYCACHEPREFIX=$out/cache
 ENVOY=$(../proxies/install.sh envoy)
+NGINX=$(../proxies/install.sh nginx)
 ENVOY_DYNAMIC_MODULES_SEARCH_PATH=$root/bin/module/$(go env GOARCH)
 go build -o "$root/bin/local/loginserver" ./loginserver
-export ENVOY ENVOY_DYNAMIC_MODULES_SEARCH_PATH
+export ENVOY NGINX ENVOY_DYNAMIC_MODULES_SEARCH_PATH
 if (($#)); then exec python3 main.py "$@"; fi
 
 "$out/python/bin/ruff" check --quiet --no-cache --isolated --line-length 110 --target-version py311 --select E,F,W,B,I,UP,SIM .

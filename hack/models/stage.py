@@ -1,4 +1,4 @@
-"""Starts a model server, three enforcers, and Envoy with a file of config/proxies."""
+"""Starts a model server, three enforcers, and Envoy or nginx with a file of config/proxies."""
 
 import contextlib
 import json
@@ -73,7 +73,10 @@ class Stage:
             self.folder.mkdir(parents=True, exist_ok=True)
             threading.Thread(target=self.server.serve_forever, daemon=True).start()
             self.start_pool()
-            self.start_envoy()
+            if self.front_end == "nginx":
+                self.start_nginx()
+            else:
+                self.start_envoy()
             on_failure.pop_all()
         return self
 
@@ -130,7 +133,8 @@ class Stage:
         routes = [impatient, retries]
         clusters = ""
         for name, port in self.applications.items():
-            routes.append(f"- {{match: {{prefix: /login/{name}/}}, route: {{cluster: {name}}}}}")
+            for policy in "login", "forms", "queries":
+                routes.append(f"- {{match: {{prefix: /{policy}/{name}/}}, route: {{cluster: {name}}}}}")
             host = {"endpoint": {"address": {"socket_address": {"address": "127.0.0.1", "port_value": port}}}}
             hosts = {"cluster_name": name, "endpoints": [{"lb_endpoints": [host]}]}
             clusters += f"  - {json.dumps({'name': name, 'load_assignment': hosts})}\n"
@@ -159,9 +163,37 @@ class Stage:
         file = f"envoy-{self.front_end.replace('_', '-')}.yaml"
         return replace((ROOT / "config" / "proxies" / file).read_text(), changes)
 
+    def start_nginx(self) -> None:
+        """nginx serves only the applications, so a test waits for it when it starts them."""
+        config = self.folder / "nginx.conf"
+        config.write_text(self.nginx_config())
+        self.start("nginx", os.environ["NGINX"], "-p", self.folder, "-c", config, "-e", "stderr")
+
+    def nginx_config(self) -> str:
+        changes = {
+            "listen 80;\n  listen [::]:80;": f"listen 127.0.0.1:{self.port};",
+            "app:8080": f"127.0.0.1:{self.applications['go']}",
+            "http://app;": "http://$application;",
+            # On a busy machine, a late answer would let a request pass unchecked.
+            "proxy_read_timeout 150ms": "proxy_read_timeout 1m",
+            "proxy_connect_timeout 100ms": "proxy_connect_timeout 1m",
+        }
+        for i, ports in enumerate(self.enforcers):
+            changes[f"enforcer-{i + 1}:8080"] = f"127.0.0.1:{ports['http']}"
+        lines = [
+            "daemon off; master_process off; pid nginx.pid; events {}",
+            "http { access_log off;",
+            *(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")),
+            f"map $uri $application {{ default app; ~/python/ 127.0.0.1:{self.applications['python']}; }}",
+            replace((ROOT / "config" / "proxies" / "nginx.conf").read_text(), changes),
+            "}",
+        ]
+        return "\n".join(lines)
+
     def balances(self, path: str, authorization: str, **fields: str) -> dict[str, dict[str, Any]]:
         url = f"http://127.0.0.1:{self.enforcers[0]['http']}/v1/balance/shop"
-        call = {"method": "POST", "path": path, "headers": {"authorization": authorization}, "json": fields}
+        headers = {"authorization": authorization}
+        call = {"method": "POST", "path": path, "headers": headers, "json": fields, "query": fields}
         return {b["limit"]: b for b in self.http.post(url, json=call).raise_for_status().json()["limits"]}
 
     def waiting(self) -> float:

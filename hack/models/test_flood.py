@@ -41,7 +41,7 @@ class Flood(Case):
 
     def assert_only_the_quota_has_arrived(self, c: Client) -> None:
         lines = map(json.loads, self.ledger.read_text().splitlines())
-        self.assertEqual(sum(len(n["names"]) for n in lines if n["client"] == c.authorization), 2)
+        self.assertEqual(sum(len(n["fields"]) for n in lines if n["client"] == c.authorization), 2)
 
     def test_a_burst_of_large_headers(self) -> None:
         c = self.used_up()

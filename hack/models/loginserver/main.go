@@ -1,5 +1,5 @@
 // Command loginserver is the Go application of the tests. It appends a line to a file for each request, with every
-// user name that one of Go's usual ways of reading a request finds.
+// field that one of Go's usual ways of reading a request finds.
 //
 //	loginserver ADDRESS FILE
 package main
@@ -9,7 +9,9 @@ import (
 	"encoding/json"
 	"io"
 	"log"
+	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -21,7 +23,7 @@ func main() {
 		log.Fatal(err)
 	}
 	login := func(_ http.ResponseWriter, r *http.Request) {
-		line := map[string]any{"path": r.URL.Path, "client": r.Header.Get("Authorization"), "names": namesIn(r)}
+		line := map[string]any{"path": r.URL.Path, "client": r.Header.Get("Authorization"), "fields": fieldsIn(r)}
 		if err := json.NewEncoder(ledger).Encode(line); err != nil {
 			log.Fatal(err)
 		}
@@ -30,17 +32,20 @@ func main() {
 	log.Fatal(server.ListenAndServe())
 }
 
-// namesIn ignores errors, as careless applications do. For a flood it saves time, and returns "whole" if the body has ended.
-func namesIn(r *http.Request) []string {
+// fieldsIn ignores errors, as careless applications do. For a flood it saves time, and returns one field if the body has ended.
+func fieldsIn(r *http.Request) url.Values {
 	if strings.HasSuffix(r.URL.Path, "/flood") {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
-			return []string{}
+			return url.Values{}
 		}
-		return []string{"whole"}
+		return url.Values{"body": {"whole"}}
 	}
 	var read bytes.Buffer
 	var document struct{ Username string }
 	_ = json.NewDecoder(io.TeeReader(r.Body, &read)).Decode(&document)
 	r.Body = io.NopCloser(io.MultiReader(&read, r.Body))
-	return []string{document.Username, r.FormValue("username"), r.PostFormValue("username")}
+	_ = r.FormValue("username") // fills r.Form
+	r.Form.Add("username", document.Username)
+	maps.DeleteFunc(r.Form, func(name string, _ []string) bool { return strings.HasPrefix(name, "pad") })
+	return r.Form
 }
