@@ -19,7 +19,7 @@ import (
 
 // hints are the values that requests need, but that their policies do not spell out. Most match a regular expression.
 var hints = []string{
-	"alice", "192.0.2.1", "session=1", "gpt-5-mini", "claude-sonnet", "/v1/completions", "/v1/batches",
+	"alice", "192.0.2.1", "session=1", "20", "gpt-5-mini", "claude-sonnet", "/v1/completions", "/v1/batches",
 	"/models/other:generateContent", "/models/gemini-2-flash:generateContent",
 }
 
@@ -68,7 +68,7 @@ func subjectsOfLimit(t *testing.T, p policy.Policy, l policy.Limit) (all []subje
 	g := guesser{random: rand.New(rand.NewPCG(1, 1)), words: wordsOf(l)}
 	for range guesses {
 		s := subject{snapshot: snapshot, request: g.request(snapshot.Domain(p.Domain))}
-		if !s.setCost(1) || slices.ContainsFunc(all, s.hasSameRate) {
+		if !s.setCost(1) || s.isRefusedBy(l) || slices.ContainsFunc(all, s.hasSameRate) {
 			continue
 		}
 		s.name = l.Name + s.suffix()
@@ -100,6 +100,11 @@ func countRates(l policy.Limit) int {
 		return len(l.Overrides)
 	}
 	return len(l.Overrides) + 1
+}
+
+// isRefusedBy reports whether a limit denies the request for its content, such as a cost that is not a number.
+func (s *subject) isRefusedBy(l policy.Limit) bool {
+	return s.charge.Deny && !slices.ContainsFunc(l.Overrides, func(o policy.Override) bool { return o.Deny })
 }
 
 func (s *subject) hasSameRate(other subject) bool {
