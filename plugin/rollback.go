@@ -171,6 +171,9 @@ func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []s
 		}
 	}
 	add("spec.storage.keepCounts", spec.Storage != nil && spec.Storage.KeepCounts != "")
+	for _, g := range spec.Gateways {
+		add("spec.gateways[].quotaHeaders", g.QuotaHeaders != "")
+	}
 	if r == release05 {
 		return fields
 	}

@@ -43,12 +43,20 @@ type PoolGateway struct {
 	// MaxWait is how long a request may wait its turn at a limit with wait, from
 	// 1ms to 60s. By default no request waits. Traefik waits only for tokens, and
 	// at most 25s. Envoy asks another enforcer if one stops, and the wait then begins
-	// again. After four times this long plus 1s, onFailure decides.
+	// again. After four times this long plus 1s, and at least 10s, onFailure decides.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(m|s|ms)){1,3}$') && duration(self) >= duration('1ms') && duration(self) <= duration('60s')",message="use a duration from 1ms to 60s, such as 5s or 500ms"
 	MaxWait string `json:"maxWait,omitempty"`
+
+	// QuotaHeaders with the value Always adds the RateLimit headers to each
+	// admitted response, which takes a second message to the enforcer. By default,
+	// only denials and the responses that a limit reads have them. Traefik cannot
+	// add them, so it is reported as Unsupported there.
+	//
+	// +optional
+	QuotaHeaders GatewayQuotaHeaders `json:"quotaHeaders,omitempty"`
 
 	// Implementation is EnvoyGateway, Istio or Traefik. By default it follows
 	// from the controllerName of the Gateway's class. Set it if your
@@ -57,6 +65,14 @@ type PoolGateway struct {
 	// +optional
 	Implementation Implementation `json:"implementation,omitempty"`
 }
+
+// GatewayQuotaHeaders says which responses of a Gateway have the RateLimit headers.
+//
+// +kubebuilder:validation:Enum=Always
+type GatewayQuotaHeaders string
+
+// QuotaHeadersAlways selects all responses to which an enforced limit applies.
+const QuotaHeadersAlways GatewayQuotaHeaders = "Always"
 
 // Implementation is a program that runs Gateways.
 //

@@ -70,7 +70,17 @@ static_resources:
     circuit_breakers:                  # by default, 1,024 waiting requests let further ones pass unchecked, and only 3 can retry
       thresholds:
       - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
-    outlier_detection: {interval: 1s, base_ejection_time: 1s}  # an enforcer that hangs is excluded after 5 late answers
+    health_checks:                     # an enforcer that hangs is excluded after a second or two
+    - timeout: 0.5s
+      interval: 1s
+      no_traffic_interval: 1s
+      unhealthy_threshold: 1
+      healthy_threshold: 1
+      http_health_check: {path: /, expected_statuses: [{start: 200, end: 500}]}  # a 404 shows that it answers
+    common_lb_config: {healthy_panic_threshold: {value: 1}}  # or Envoy ignores the health checks once half of them fail
+    upstream_connection_options: {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
+    upstream_bind_config:              # a connection to a node that has vanished ends after 2 s; remove this outside Linux
+      socket_options: [{description: TCP_USER_TIMEOUT, level: 6, name: 18, int_value: 2000}]
     load_assignment:
       cluster_name: sluice
       endpoints:

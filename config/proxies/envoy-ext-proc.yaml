@@ -33,7 +33,7 @@ static_resources:
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes:
               - source.address
-              - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.38 and 1.39
+              - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.37 to 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
               # To let requests wait for 5 s, make the three changes marked "to wait".
               message_timeout: 10s     # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
@@ -66,7 +66,7 @@ static_resources:
         - endpoint: {address: {socket_address: {address: app, port_value: 8080}}}
   - name: sluice
     type: STRICT_DNS
-    connect_timeout: 0.25s
+    connect_timeout: 0.2s
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -74,12 +74,16 @@ static_resources:
           http2_protocol_options:
             max_outbound_frames: 10000000
             max_outbound_control_frames: 10000000
-            connection_keepalive: {interval: 10s, timeout: 10s}  # waiting requests leave an enforcer that hangs
+            connection_keepalive: {interval: 10s, interval_jitter: {value: 1}, timeout: 4s}  # requests leave an enforcer that hangs
     circuit_breakers:                  # by default, 1,024 open responses let all further requests pass unchecked
       thresholds:
       - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
     health_checks:                     # an enforcer that hangs is excluded after a second or two
     - {timeout: 0.5s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, grpc_health_check: {}}
+    common_lb_config: {healthy_panic_threshold: {value: 1}}  # or Envoy ignores the health checks once half of them fail
+    upstream_connection_options: {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
+    upstream_bind_config:              # a connection to a node that has vanished ends after 2 s; remove this outside Linux
+      socket_options: [{description: TCP_USER_TIMEOUT, level: 6, name: 18, int_value: 2000}]
     load_assignment:
       cluster_name: sluice
       endpoints:

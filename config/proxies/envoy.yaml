@@ -73,6 +73,13 @@ static_resources:
         explicit_http_config: {http2_protocol_options: {}}
     health_checks:                     # an enforcer that hangs is excluded after a second or two
     - {timeout: 0.5s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, grpc_health_check: {}}
+    common_lb_config: {healthy_panic_threshold: {value: 1}}  # or Envoy ignores the health checks once half of them fail
+    upstream_connection_options: {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
+    upstream_bind_config:              # a connection to a node that has vanished ends after 2 s; remove this outside Linux
+      socket_options: [{description: TCP_USER_TIMEOUT, level: 6, name: 18, int_value: 2000}]
+    circuit_breakers:                  # by default, a burst of 1,024 requests lets further ones pass unchecked, and only 3 can retry
+      thresholds:
+      - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
     load_assignment:
       cluster_name: sluice
       endpoints:

@@ -61,6 +61,7 @@ func (s *stage) checkHook() error {
 		"an aborted stream is not free":                   g.checkAbort,
 		"a slot lasts until the end of the body":          g.checkSlot,
 		"a cost from the trailers of gRPC":                g.checkTrailers,
+		"a Gateway can ask for RateLimit headers":         g.checkQuotaHeaders,
 		"the table of front ends":                         g.checkTable,
 	})
 	if err == nil {
@@ -103,20 +104,30 @@ func (g *gateway) checkAll(checks map[string]func() error) error {
 	return nil
 }
 
-// start starts the enforcers and Envoy.
-func (g *gateway) start(envoy, app string) (err error) {
+// startPools starts the pool, and the enforcer that is alone.
+func (g *gateway) startPools(name string) (err error) {
 	policies := filepath.Join(g.Dir, "hook-limits.yaml")
 	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.AllPolicies), 0o644); err != nil {
 		return err
 	}
-	o := program.PoolOptions{Name: "hooked", Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}
+	o := program.PoolOptions{Name: name, Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}
 	o.Flags = append(o.Flags, "--drain-time", drainTime.String())
 	if g.pool, err = g.StartPool(o); err != nil {
 		return err
 	}
-	o.Name = "hooked-alone"
+	o.Name = name + "-alone"
 	o.Size = 1
-	if g.alone, err = g.StartPool(o); err != nil {
+	g.alone, err = g.StartPool(o)
+	return err
+}
+
+func (g *gateway) addresses() []string {
+	return g.pool.Each(func(e *program.Enforcer) string { return e.RLS })
+}
+
+// start starts the enforcers and Envoy.
+func (g *gateway) start(envoy, app string) (err error) {
+	if err := g.startPools("hooked"); err != nil {
 		return err
 	}
 	alone := envoytest.Enforcers(g.alone[0].RLS)
@@ -128,13 +139,11 @@ func (g *gateway) start(envoy, app string) (err error) {
 		}
 	}
 	listeners := []object{g.listener(g.admit, hook.Admit, hook.EnvoyName), g.listener(g.deny, hook.Deny, hook.EnvoyName), g.listener(g.exact, hook.Admit, "alone")}
-	return g.startEnvoy(hookName, envoy, hook.Options{}, listeners, alone, envoytest.Cluster("app", app), envoytest.Cluster("down", down))
+	return g.startEnvoy(hookName, envoy, listeners, envoytest.Enforcers(g.addresses()...), alone, envoytest.Cluster("app", app), envoytest.Cluster("down", down))
 }
 
-// startEnvoy starts an Envoy with the hook's cluster for the pool, and with more clusters.
-func (g *gateway) startEnvoy(name, envoy string, o hook.Options, listeners []object, more ...object) error {
-	pool := envoytest.EnforcersWith(o, g.pool.Each(func(e *program.Enforcer) string { return e.RLS })...)
-	text, err := json.Marshal(envoytest.Bootstrap(g.admin, listeners, append(more, pool)...))
+func (g *gateway) startEnvoy(name, envoy string, listeners []object, clusters ...object) error {
+	text, err := json.Marshal(envoytest.Bootstrap(g.admin, listeners, clusters...))
 	if err != nil {
 		return err
 	}
@@ -150,7 +159,7 @@ func (g *gateway) startEnvoy(name, envoy string, o hook.Options, listeners []obj
 
 // listener returns a listener with the user's authentication, and then the hook.
 func (g *gateway) listener(address string, onFailure hook.OnFailure, cluster string) object {
-	filter := hook.Filter("edge/public", hook.Options{OnFailure: onFailure})
+	filter := hook.Filter("edge/public", hook.Options{OnFailure: onFailure, QuotaHeaders: address == g.deny})
 	find(filter, "typed_config", "grpc_service", "envoy_grpc")["cluster_name"] = cluster
 	if g.opts.hookTimeout > 0 {
 		find(filter, "typed_config")["message_timeout"] = fmt.Sprintf("%gs", g.opts.hookTimeout.Seconds())

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sluice-dev/sluice/test/frontends"
 )
@@ -25,6 +26,9 @@ const (
 
 	// holdHeader names the event for which a response waits after its first part.
 	holdHeader = "x-hold"
+
+	// tickHeader asks for a comment of an event stream ten times a second during that wait.
+	tickHeader = "x-tick"
 
 	// Each answer of the model uses promptTokens + completionTokens.
 	promptTokens, completionTokens = 25, 15
@@ -59,11 +63,23 @@ func (a *hookApplication) event(name string) chan struct{} {
 
 // hold sends what has been written, and waits for the event of the request, if it names one.
 func (a *hookApplication) hold(w http.ResponseWriter, r *http.Request) {
-	_ = http.NewResponseController(w).Flush() // the client notices a broken connection
-	if name := r.Header.Get(holdHeader); name != "" {
+	var ticks <-chan time.Time
+	if r.Header.Get(tickHeader) != "" {
+		ticks = time.Tick(100 * time.Millisecond)
+	}
+	for {
+		_ = http.NewResponseController(w).Flush() // the client notices a broken connection
+		name := r.Header.Get(holdHeader)
+		if name == "" {
+			return
+		}
 		select {
+		case <-ticks:
+			_, _ = io.WriteString(w, ":\n\n")
 		case <-a.event(name):
+			return
 		case <-r.Context().Done():
+			return
 		}
 	}
 }

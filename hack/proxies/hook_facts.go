@@ -182,3 +182,16 @@ func (g *gateway) checkTable() error {
 	}
 	return errors.Join(errs...)
 }
+
+func (g *gateway) checkQuotaHeaders() error {
+	for address, want := range map[string]bool{g.admit: false, g.deny: true} {
+		r, err := g.open(address, "/cart/checkout", user("Authorization", tokenOf(newID())))
+		if err != nil {
+			return err
+		}
+		if _, err := r.finish(); err != nil || r.status != http.StatusOK || (r.header.Get("Ratelimit") != "") != want {
+			return errors.Join(err, fmt.Errorf("with quotaHeaders %t, the status is %d and the headers are %v", want, r.status, r.header))
+		}
+	}
+	return nil
+}

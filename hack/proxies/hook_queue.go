@@ -127,7 +127,7 @@ func (g *gateway) startQueue(envoy, app string) (err error) {
 	routes := []object{envoytest.Route("/work", "app", "HTTPRoute/shop/work"), envoytest.Route("/export", "app", "HTTPRoute/shop/export")}
 	settings := hook.Options{MaxWait: time.Minute}
 	listener := envoytest.Listener(g.admit, routes, hook.Filter("edge/public", settings))
-	return g.startEnvoy(queueName, envoy, settings, []object{listener}, envoytest.Cluster("app", app))
+	return g.startEnvoy(queueName, envoy, []object{listener}, envoytest.Enforcers(g.addresses()...), envoytest.Cluster("app", app))
 }
 
 // get sends a request of a user, and returns its status.

@@ -177,7 +177,7 @@ func envoyWithHook() proxy {
 		}
 		o := hook.Options{OnFailure: hook.Deny, MaxWait: time.Minute}
 		listener := envoytest.Listener(at.V4, routes, frontends.VerifyTokens("login"), hook.Filter("edge/public", o))
-		config := envoytest.Bootstrap(at.Inner, []object{listener}, envoytest.Cluster("app", at.App), envoytest.EnforcersWith(o, at.Enforcers[0].RLS))
+		config := envoytest.Bootstrap(at.Inner, []object{listener}, envoytest.Cluster("app", at.App), envoytest.Enforcers(at.Enforcers[0].RLS))
 		text, err := json.Marshal(config)
 		return string(text), err
 	}

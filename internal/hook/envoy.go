@@ -36,9 +36,13 @@ const (
 	// coveredWaits is the number of whole waits in Envoy's timeout: one, and one more for each of three enforcers that stop.
 	coveredWaits = 4
 
-	// minOpenTimeout is the shortest timeout of a hook that fails open. Envoy's timers also expire while Envoy itself is busy.
-	// Smaller: a client with a burst of requests gets them all past the limits. Larger: an enforcer that hangs holds requests for longer.
-	minOpenTimeout = 10 * time.Second
+	// minTimeout is the shortest timeout of a hook. Envoy's timers also expire while Envoy itself is busy. Smaller: a burst of
+	// requests is not decided, large bodies cannot wait, and requests fail with a lost enforcer. Larger: an enforcer that hangs
+	// holds requests for longer.
+	minTimeout = 10 * time.Second
+
+	// overprovisioning is how many percent of their usual load the healthy enforcers may get before Envoy uses the fallback.
+	overprovisioning int64 = 100_000
 
 	// connectionWindow is the HTTP/2 window of a client's connection, in bytes, if requests may wait. Envoy stops reading the body
 	// of a waiting request. With a small window such bodies use it up, and admitted requests hold their slots but cannot send.
@@ -62,6 +66,9 @@ func namedFilter(name, gateway string, o Options) fields {
 	}
 	if o.MaxWait > 0 {
 		metadata = append(metadata, fields{"key": "sluice-max-wait", "value": seconds(o.MaxWait)})
+	}
+	if o.QuotaHeaders {
+		metadata = append(metadata, fields{"key": "sluice-quota-headers", "value": "always"})
 	}
 	namespaces := fields{
 		"forwarding_namespaces": fields{"untyped": list{"envoy.filters.http.jwt_authn"}},
@@ -93,11 +100,7 @@ func namedFilter(name, gateway string, o Options) fields {
 // An enforcer could extend the timeout with override_message_timeout instead. But Envoy does not retry after that answer,
 // so a crash would admit all requests that wait there.
 func messageTimeout(o Options) time.Duration {
-	timeout := coveredWaits*o.MaxWait + time.Second
-	if o.OnFailure == Deny {
-		return timeout
-	}
-	return max(timeout, minOpenTimeout)
+	return max(coveredWaits*o.MaxWait+time.Second, minTimeout)
 }
 
 // seconds formats a duration for Envoy, which knows no other unit.
@@ -120,6 +123,14 @@ func retryPolicy(o Options) fields {
 			"typed_config": fields{"@type": typePrefix + "envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate"},
 		}},
 		"host_selection_retry_max_attempts": int64(3),
+		// The last enforcer that DNS has listed can stop between two health checks. So the third attempt goes to the fallback.
+		"retry_priority": fields{
+			"name": "envoy.retry_priorities.previous_priorities",
+			"typed_config": fields{
+				"@type":            typePrefix + "envoy.extensions.retry.priority.previous_priorities.v3.PreviousPrioritiesConfig",
+				"update_frequency": int64(2),
+			},
+		},
 	}
 }
 
@@ -128,18 +139,22 @@ func retryPolicy(o Options) fields {
 // It spreads calls over the healthy addresses of the headless Service. DNS caches can keep those for 30 s, and a
 // rollout can replace all enforcers sooner. So the address of the other Service, which never changes, is the
 // fallback. It has no health check, because each connection to it reaches another enforcer.
-func Cluster(pool Pool, o Options) map[string]any { return namedCluster(EnvoyName, pool, o) }
+func Cluster(pool Pool) map[string]any { return namedCluster(EnvoyName, pool) }
 
-func namedCluster(name string, pool Pool, o Options) fields {
+func namedCluster(name string, pool Pool) fields {
 	const protocolOptions = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
 	cluster := fields{
 		"name":            name,
 		"type":            "STRICT_DNS",
-		"connect_timeout": "0.25s",
-		"load_assignment": fields{"cluster_name": name, "endpoints": endpoints(pool)},
+		"connect_timeout": "0.2s", // four attempts end within a second
+		"load_assignment": fields{"cluster_name": name, "endpoints": endpoints(pool), "policy": fields{"overprovisioning_factor": overprovisioning}},
+		// By default, Envoy ignores the health checks if half of them fail. It still must if all fail, because a flood can cause that.
+		"common_lb_config":            fields{"healthy_panic_threshold": fields{"value": int64(1)}},
+		"upstream_bind_config":        fields{"socket_options": list{userTimeout()}},
+		"upstream_connection_options": fields{"tcp_keepalive": fields{"keepalive_time": int64(1), "keepalive_interval": int64(1)}},
 		"typed_extension_protocol_options": fields{protocolOptions: fields{
 			"@type":                typePrefix + protocolOptions,
-			"explicit_http_config": fields{"http2_protocol_options": http2Options(o)},
+			"explicit_http_config": fields{"http2_protocol_options": http2Options()},
 		}},
 		"circuit_breakers": fields{"thresholds": list{fields{
 			"max_connections": unlimited, "max_pending_requests": unlimited, "max_requests": unlimited, "max_retries": unlimited,
@@ -157,17 +172,22 @@ func namedCluster(name string, pool Pool, o Options) fields {
 	return cluster
 }
 
+// userTimeout returns TCP_USER_TIMEOUT of Linux, which closes a connection whose data or keepalive probes get no
+// acknowledgment for 2 s. So requests leave a node that has vanished. Kernels answer even while Envoy or the enforcer is busy.
+func userTimeout() fields {
+	return fields{"description": "TCP_USER_TIMEOUT", "level": int64(6), "name": int64(18), "int_value": int64(2000)}
+}
+
 // http2Options returns the options of the connections to enforcers.
-func http2Options(o Options) fields {
-	// Envoy closes a connection with too many queued frames, and its requests pass unchecked. Each chunk of a body is a
-	// frame, and so is each request that a client resets. The enforcer's window bounds their memory.
-	options := fields{"max_outbound_frames": unlimited, "max_outbound_control_frames": unlimited}
-	if o.MaxWait > 0 {
-		// So Envoy notices that an enforcer hangs or that its node is gone, and waiting requests move to another one.
-		// Otherwise they would all be admitted after messageTimeout. Enforcers accept a ping every 10 s.
-		options["connection_keepalive"] = fields{"interval": "10s", "timeout": "2s"}
+func http2Options() fields {
+	return fields{
+		// Envoy closes a connection with too many queued frames, and its requests pass unchecked. Each chunk of a body is a
+		// frame, and so is each request that a client resets. The enforcer's window bounds their memory.
+		"max_outbound_frames": unlimited, "max_outbound_control_frames": unlimited,
+		// Only a ping shows that an enforcer is frozen: a failed health check closes no stream. Enforcers accept one every
+		// 10 s, and keep its timeout from expiring while Envoy is stalled.
+		"connection_keepalive": fields{"interval": "10s", "interval_jitter": fields{"value": int64(1)}, "timeout": "4s"},
 	}
-	return options
 }
 
 func endpoints(pool Pool) list {

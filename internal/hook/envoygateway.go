@@ -43,7 +43,7 @@ func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 	patches := list{fields{
 		"type":      clusterType,
 		"name":      g.envoyName(),
-		"operation": fields{"op": "add", "path": "", "value": namedCluster(g.envoyName(), pool, o)},
+		"operation": fields{"op": "add", "path": "", "value": namedCluster(g.envoyName(), pool)},
 	}}
 	for _, port := range g.Ports() {
 		chains := g.chainsOf(port)

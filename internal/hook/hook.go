@@ -75,6 +75,9 @@ type Options struct {
 
 	// MaxWait is how long a request may wait its turn at a limit with the field wait.
 	MaxWait time.Duration
+
+	// QuotaHeaders adds the RateLimit headers to each admitted response.
+	QuotaHeaders bool
 }
 
 // Name returns the name of the EnvoyPatchPolicy or EnvoyFilter of a Gateway.

@@ -85,7 +85,7 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 }
 
 func TestEnvoyOutlastsTheWaitAtSeveralEnforcers(t *testing.T) {
-	for maxWait, want := range map[time.Duration]string{0: "1s []", 1500 * time.Millisecond: "7s [map[key:sluice-max-wait value:1.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
+	for maxWait, want := range map[time.Duration]string{0: "10s []", 2500 * time.Millisecond: "11s [map[key:sluice-max-wait value:2.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
 		config := Filter("edge/public", Options{MaxWait: maxWait, OnFailure: Deny})["typed_config"].(fields)
 		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[2:]); got != want {
 			t.Errorf("%v: the timeout and the metadata are %s, want %s", maxWait, got, want)
@@ -106,10 +106,10 @@ func TestAHookDeclaresItsTimeout(t *testing.T) {
 	}
 }
 
-func TestOnlyAHookWithAWaitGetsMoreRetriesAndPings(t *testing.T) {
+func TestOnlyAHookWithAWaitGetsMoreRetries(t *testing.T) {
 	for maxWait, want := range map[time.Duration]bool{0: false, time.Second: true} {
 		spec := fmt.Sprint(EnvoyFilter(gateway(), Pool{}, Options{MaxWait: maxWait}).Object)
-		if strings.Contains(spec, "num_retries:12") != want || strings.Contains(spec, "connection_keepalive") != want {
+		if strings.Contains(spec, "num_retries:12") != want || !strings.Contains(spec, "connection_keepalive") {
 			t.Errorf("%v: the hook is %s", maxWait, spec)
 		}
 	}

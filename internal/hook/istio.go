@@ -18,7 +18,7 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstr
 		"subFilter": fields{"name": routerFilter},
 	}}}
 	patches := list{
-		fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool, o)}},
+		fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool)}},
 		fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": Filter(gatewayID(g), o)}},
 	}
 	if o.MaxWait > 0 {

@@ -64,7 +64,10 @@ func (p *pass) planPool(pool *Pool) {
 		maxWait, _ := time.ParseDuration(entry.MaxWait) // the API server has checked it; without one, no request waits
 		g := &gateway{
 			GatewayState: GatewayState{Name: name}, pool: pool, implementation: entry.Implementation,
-			Options: hook.Options{OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops), MaxWait: maxWait},
+			Options: hook.Options{
+				OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops), MaxWait: maxWait,
+				QuotaHeaders: entry.QuotaHeaders == v1alpha1.QuotaHeadersAlways,
+			},
 		}
 		if first := p.gateways[name]; first != nil {
 			g.Accepted = Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf(
@@ -87,6 +90,8 @@ func (g *gateway) unsupportedSetting() Problem {
 	case g.implementation != traefik:
 	case g.OnFailure == hook.Admit:
 		return g.unsupported("has onFailure Admit for it, and Traefik answers 500 if no enforcer answers: remove onFailure")
+	case g.QuotaHeaders:
+		return g.unsupported("has quotaHeaders for it, and Traefik passes on the headers of an enforcer only with a denial: remove quotaHeaders")
 	case g.MaxWait > hook.TraefikMaxWait:
 		return g.unsupported(fmt.Sprintf("has maxWait %gs for it, and Traefik gives up after 30s: use at most %v", g.MaxWait.Seconds(), hook.TraefikMaxWait))
 	}

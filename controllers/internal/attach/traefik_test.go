@@ -151,3 +151,15 @@ func TestHooksDeclareTheWaitOfTheirGateway(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyEnvoyAddsQuotaHeaders(t *testing.T) {
+	w := newWorld(t)
+	const always = v1alpha1.QuotaHeadersAlways
+	w.Pools[0].Spec.Gateways = []v1alpha1.PoolGateway{{Namespace: "shop", Name: "traefik", QuotaHeaders: always}, {Namespace: "shop", Name: "istio", QuotaHeaders: always}}
+	if states := w.plan().Pools["default"].Gateways; states[0].Accepted.Reason != v1alpha1.ReasonUnsupported || !states[1].Accepted.none() {
+		t.Errorf("the Gateways are %+v", states)
+	}
+	if spec := w.hook("EnvoyFilter", "sluice-istio").Spec; !strings.Contains(spec, "sluice-quota-headers") {
+		t.Errorf("the hook is %s", spec)
+	}
+}

@@ -50,12 +50,19 @@ func Route(prefix, cluster, resource string) Object {
 }
 
 // Enforcers returns the cluster of the hook, with addresses in place of the pool's Services.
-func Enforcers(addresses ...string) Object { return EnforcersWith(hook.Options{}, addresses...) }
-
-// EnforcersWith is Enforcers for a Gateway with settings.
-func EnforcersWith(o hook.Options, addresses ...string) Object {
-	c := hook.Cluster(hook.Pool{}, o)
+func Enforcers(addresses ...string) Object {
+	c := hook.Cluster(hook.Pool{})
 	c["load_assignment"] = assignment(hook.EnvoyName, addresses...)
+	return c
+}
+
+// EnforcersWithFallback is Enforcers with the address of the Service that is not headless.
+func EnforcersWithFallback(service string, addresses ...string) Object {
+	c := hook.Cluster(hook.Pool{Service: "service", Enforcers: "enforcers"})
+	priorities := c["load_assignment"].(Object)["endpoints"].([]any)
+	priorities[0] = assignment("", addresses...)["endpoints"].([]Object)[0]
+	fallback := priorities[1].(Object)["lb_endpoints"].([]any)[0].(Object)
+	fallback["endpoint"].(Object)["address"] = socket(service)
 	return c
 }
 

@@ -1833,7 +1833,7 @@ spec:
                         MaxWait is how long a request may wait its turn at a limit with wait, from
                         1ms to 60s. By default no request waits. Traefik waits only for tokens, and
                         at most 25s. Envoy asks another enforcer if one stops, and the wait then begins
-                        again. After four times this long plus 1s, onFailure decides.
+                        again. After four times this long plus 1s, and at least 10s, onFailure decides.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
@@ -1864,6 +1864,15 @@ spec:
                       enum:
                       - Admit
                       - Deny
+                      type: string
+                    quotaHeaders:
+                      description: |-
+                        QuotaHeaders with the value Always adds the RateLimit headers to each
+                        admitted response, which takes a second message to the enforcer. By default,
+                        only denials and the responses that a limit reads have them. Traefik cannot
+                        add them, so it is reported as Unsupported there.
+                      enum:
+                      - Always
                       type: string
                     trustedHops:
                       description: |-

@@ -18,15 +18,19 @@ import (
 // This file notices a frozen Envoy, whose slots the enforcer would otherwise renew forever. Its kernel still acknowledges
 // packets, so only a ping of HTTP/2 shows it. The keepalive of gRPC does not help: it stops when a connection has reached its
 // maximum age, which long streams outlast. It would also ping all other callers of the port.
+//
+// The pings also keep a stalled Envoy from closing the connection, after which its requests would pass unchecked. Its own ping
+// may time out during the stall, but it reads its sockets first, and any frame extends that timeout.
 
 const (
 	// checkInterval is the time between two checks whether a proxy has sent anything. If not, it gets a ping.
-	checkInterval = 5 * time.Second
+	// Two of them must be shorter than the timeout of Envoy's pings.
+	checkInterval = time.Second
 
-	// maxSilentChecks is the number of checks in a row after which the connection of a silent proxy is closed. That is 25 to
-	// 30 s after its last byte, and 20 s after the first ping. Larger: the slots of a frozen Envoy return later. Smaller: a
+	// maxSilentChecks is the number of checks in a row after which the connection of a silent proxy is closed. That happens
+	// only if it has had a slot. Larger: the slots of a frozen Envoy return later. Smaller: a
 	// burst that stalls Envoy may end its streams, and its requests then run without their slots.
-	maxSilentChecks = 5
+	maxSilentChecks = 25
 )
 
 // Credentials returns the transport credentials for the gRPC server. With a nil configuration, it uses plain text.
@@ -54,12 +58,13 @@ func (h handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 	return c, info, nil
 }
 
-// connection is a connection of HTTP/2. It is watched from its first stream with a slot on.
+// connection is a connection of HTTP/2. It gets pings from its first stream of ext_proc on.
 type connection struct {
 	net.Conn
 	frames frameWriter
 
-	watched atomic.Bool
+	pinged  atomic.Bool
+	watched atomic.Bool // it has had a stream with a slot
 	heard   atomic.Bool // something has arrived since the last check
 
 	ignoreStop func() bool
@@ -99,15 +104,27 @@ func (c *connection) closeUnlessWatched() {
 	}
 }
 
-// watchProxy closes the connection of a stream if its proxy stops answering. That ends all its streams.
-func watchProxy(stream context.Context) {
+// connectionOf returns the connection of a stream, or nil if the server has other credentials than those of this package.
+func connectionOf(stream context.Context) *connection {
 	from, ok := peer.FromContext(stream)
 	if !ok {
-		return
+		return nil
 	}
-	address, ok := from.Addr.(proxyAddress)
-	if ok && !address.conn.watched.Swap(true) {
-		go panics.Func(address.conn.watch)()
+	address, _ := from.Addr.(proxyAddress)
+	return address.conn
+}
+
+// pingProxy pings the connection of a stream whenever its proxy is silent.
+func pingProxy(stream context.Context) {
+	if c := connectionOf(stream); c != nil && !c.pinged.Load() && !c.pinged.Swap(true) {
+		go panics.Func(c.watch)()
+	}
+}
+
+// watchProxy closes the connection of a stream if its proxy stops answering those pings. That ends all its streams.
+func watchProxy(stream context.Context) {
+	if c := connectionOf(stream); c != nil {
+		c.watched.Store(true)
 	}
 }
 
@@ -115,7 +132,7 @@ func watchProxy(stream context.Context) {
 func (c *connection) watch() {
 	checks := time.NewTicker(checkInterval)
 	defer checks.Stop()
-	for silent := 0; silent < maxSilentChecks; {
+	for silent := 0; silent < maxSilentChecks || !c.watched.Load(); {
 		select {
 		case <-c.closed:
 			return
@@ -126,7 +143,9 @@ func (c *connection) watch() {
 			continue
 		}
 		silent++
-		go panics.Func(c.frames.ping)() // it blocks if the proxy's buffers are full
+		if silent <= maxSilentChecks {
+			go panics.Func(c.frames.ping)() // it blocks if the proxy's buffers are full
+		}
 	}
 	_ = c.Close()
 }

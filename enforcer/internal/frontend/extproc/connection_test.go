@@ -42,3 +42,13 @@ func TestOnlyAProxyWithAnEnforcedSlotHasToAnswerPings(t *testing.T) {
 		one.send(respond(false, ":status: 200", events))
 	})
 }
+
+func TestAStalledProxyFindsAFrameBeforeItsPingTimesOut(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "")}, func(s *stage) {
+		s.status(post("/"))
+		s.stall(3 * time.Second)
+		if s.pings.Load() == 0 {
+			s.Error("the enforcer has sent no ping")
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -250,6 +251,10 @@ func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 	case x.sight == seesLate:
 		x.uploading = true
 		r.ModeOverride = x.mode(true)
+	case x.needs.Trailers && x.response.Status == http.StatusSwitchingProtocols:
+		// A socket has no trailers, and asking for its messages can hang it, see sight.
+		x.response.Trailers = request.Values{}
+		x.needs.Trailers = false
 	case x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")):
 		// This response may have no trailers. Then only its body shows whether it is complete.
 		r.ModeOverride = x.mode(true)

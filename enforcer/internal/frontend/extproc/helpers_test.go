@@ -1,6 +1,7 @@
 package extproc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ type stage struct {
 	client extprocv3.ExternalProcessorClient
 
 	stalled atomic.Pointer[chan struct{}] // see stall
+	pings   atomic.Int64                  // that the client has read
 
 	// The test reads these after a stream has ended.
 	decided     request.HTTP
@@ -135,6 +137,13 @@ func (c stallingConn) Write(p []byte) (int, error) {
 		<-*resumed
 	}
 	return c.Conn.Write(p)
+}
+
+// Read implements net.Conn.
+func (c stallingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.stage.pings.Add(int64(bytes.Count(p[:n], pingBytes)))
+	return n, err
 }
 
 // stall keeps the client from sending anything for some time, like a frozen Envoy.

@@ -125,6 +125,7 @@ var errNoHeaders = status.Error(codes.InvalidArgument,
 
 // process answers one stream.
 func (s *Server) process(stream grpc.ServerStream) error {
+	pingProxy(stream.Context())
 	w := s.scratch.Get().(*scratch)
 	h, err := s.receive(stream, w)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 // sight is how much an enforcer sees of a WebSocket.
 //
-// Envoy 1.39, and 1.38 from 1.38.4 on, keep headers that an enforcer has answered until their streamed body begins. But
+// Envoy 1.39, and late patches of 1.37 and 1.38, keep headers that an enforcer has answered until their streamed body begins. But
 // neither side of a socket sends a message before the handshake has reached the other one, and some servers wait for the client.
 type sight uint8
 
@@ -26,7 +26,7 @@ const (
 // sightOf returns the sight for a minor version of Envoy 1, which is 0 if it is unknown.
 func (x *exchange) sightOf(minor int) sight {
 	switch {
-	case !x.bodies.IsSocket(), minor > 39, minor > 0 && minor < 38:
+	case !x.bodies.IsSocket(), minor > 39, minor > 0 && minor < 37:
 		return seesAll
 	case minor == 0, x.bodies.ReadsResponseHeaders():
 		return seesLate

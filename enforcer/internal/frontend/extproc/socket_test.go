@@ -19,7 +19,7 @@ func TestNoVersionOfEnvoyWaitsForAMessageBeforeTheHandshake(t *testing.T) {
 		cost, want string
 	}{
 		{40, "usage.total", "STREAMED SEND NONE"},
-		{37, "usage.total", "STREAMED SEND NONE"},
+		{36, "usage.total", "STREAMED SEND NONE"},
 		{39, "usage.total", "NONE SKIP"},
 		{39, "response.status == 401 ? 100 : usage.total", "NONE SEND STREAMED"},
 		{nil, "usage.total", "NONE SEND STREAMED"},
@@ -47,4 +47,16 @@ func TestASocketIsChargedWithoutItsHandshake(t *testing.T) {
 			s.expectUsed(40)
 		})
 	}
+}
+
+func TestACostFromTrailersAsksForNoMessagesOfASocket(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "response.trailers['grpc-status'] == '16' ? 5 : 0")}, func(s *stage) {
+		one := s.open()
+		one.send(get("/", false, "upgrade: websocket"))
+		if r := one.send(respond(false, ":status: 101")); r.GetModeOverride() != nil {
+			s.Errorf("the handshake gets %v", r)
+		}
+		one.leave()
+		s.expectUsed(0)
+	})
 }
