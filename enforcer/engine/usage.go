@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -117,4 +118,11 @@ func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
 	shadow.Quota = &quota
 	quota.Shadow = true
 	return &shadow
+}
+
+// UsedLimits returns the IDs of the limits that have admitted or denied anything at this node.
+func (e *Engine) UsedLimits() map[uint64]bool {
+	used := map[uint64]bool{}
+	e.store.Usage(func(id uint64, u account.Usage) { used[id] = u != account.Usage{} })
+	return used
 }

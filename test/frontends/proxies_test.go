@@ -32,7 +32,7 @@ func rateLimitFilter(t *testing.T, enforcer string, next http.Handler) http.Hand
 	t.Cleanup(func() { _ = conn.Close() })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		entries := []*commonv3.RateLimitDescriptor_Entry{
-			{Key: "path", Value: r.URL.Path}, {Key: "user", Value: r.Header.Get("X-User")}, {Key: "request_id", Value: rand.Text()},
+			{Key: "path", Value: r.RequestURI}, {Key: "user", Value: r.Header.Get("X-User")}, {Key: "request_id", Value: rand.Text()},
 		}
 		ask := func(returns bool) (*rlsv3.RateLimitResponse, error) {
 			return rlsv3.NewRateLimitServiceClient(conn).ShouldRateLimit(context.WithoutCancel(r.Context()), &rlsv3.RateLimitRequest{
@@ -81,7 +81,7 @@ func reserving(enforcer string, next http.Handler) http.Handler {
 		for _, name := range []string{"x-user", "x-team", "x-quota", "x-plan"} {
 			headers[name] = r.Header.Get(name)
 		}
-		body := object{"path": r.URL.Path, "cost": 1, "headers": headers}
+		body := object{"path": r.RequestURI, "cost": 1, "headers": headers}
 		if r.URL.Path == frontends.CostPath {
 			body["cost"] = frontends.Estimate
 			body["timeout"] = "1s"

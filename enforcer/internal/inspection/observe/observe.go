@@ -47,6 +47,7 @@ type Observer struct {
 	impatient impatience
 	slots     slotUses
 	unread    unreadUsage
+	skips     skips
 	doubts    doubts
 
 	unavailable atomic.Int64
@@ -117,6 +118,7 @@ func (o *Observer) noteFeatures(c *decided, sampled bool) {
 		return
 	}
 	if domain := o.domainOf(c.req); domain != nil {
+		o.skips.add(o.now(), domain, c.req)
 		for _, u := range o.supplies.add(o.now(), domain, c) {
 			o.warn(u.String())
 		}

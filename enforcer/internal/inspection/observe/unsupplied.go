@@ -201,6 +201,7 @@ func (o *Observer) Unsupplied() []report.Unsupplied {
 		o.keys.current(now, s),
 		waitWarnings(s, o.impatient.current(now)),
 		o.unread.current(now, s),
+		o.skips.current(now, s, o.engine.UsedLimits),
 		o.doubts.current(now, s),
 		o.slots.warnings(now, s),
 		o.supplies.current(now, s),
