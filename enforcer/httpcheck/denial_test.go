@@ -34,6 +34,19 @@ func TestOnDenyNeverLooksLikeAFailureToAProxy(t *testing.T) {
 	}
 }
 
+func TestNoDecisionCanBeCached(t *testing.T) {
+	for _, target := range []string{"/v1/check/shop", "/v1/auth/shop", "/v1/auth/shop/page", "/v1/route/grpcroute/shop/cart?gateway=shop/edge"} {
+		for _, outcome := range []request.Outcome{request.Admitted, request.NotLimited, request.Denied} {
+			d := deniesWith(402)
+			d.answer.Outcome = outcome
+			w := call(d, http.MethodPost, target, proxy, "{}", nil)
+			if got := w.Header().Get("Cache-Control"); got != "no-store" {
+				t.Errorf("%s, %v: Cache-Control is %q", target, outcome, got)
+			}
+		}
+	}
+}
+
 func TestACheckKeepsItsStatusWithOnDeny(t *testing.T) {
 	w := call(deniesWith(402), http.MethodPost, "/v1/check/shop", proxy, "{}", nil)
 	var problem struct {

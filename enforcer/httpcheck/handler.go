@@ -254,6 +254,7 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, s *scratch, wri
 	if !s.ans.RefundRefused { // the fields would claim that the quota is used up
 		s.fields = append(s.fields, s.quota.Of(&s.ans)...)
 	}
+	s.fields = append(s.fields, quotafields.Field{Name: "Cache-Control", Value: "no-store"}) // a proxy's cache must not repeat a decision
 	if h.options.Node != "" {
 		s.fields = append(s.fields, quotafields.Field{Name: "X-Sluice-Node", Value: h.options.Node})
 	}
