@@ -239,7 +239,7 @@ func (p *hookPass) problemOf(key attach.Key, err error) attach.Problem {
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), " in API group "): // RBAC, not admission control
 		return attach.Problem{Reason: v1alpha1.ReasonForbidden, Message: fmt.Sprintf(
 			"the manager may not write %s in namespace %s: run kubectl create rolebinding %s -n %[2]s --clusterrole %[3]s --serviceaccount %s:sluice-manager",
-			hookResources[key.Kind].Resource, key.Namespace, hookWriterRole, p.namespace)}
+			cmp.Or(hookResources[key.Kind].Resource, key.Kind+" "+key.Name), key.Namespace, hookWriterRole, p.namespace)}
 	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err):
 		return attach.Problem{Reason: v1alpha1.ReasonPatchRejected, Message: fmt.Sprintf("the API server rejects %s: %v", key, err)}
 	}

@@ -51,7 +51,7 @@ type Pool struct {
 	// GRPCPort and HTTPPort are the ports of both hosts. The defaults are 8081 and 8080.
 	GRPCPort, HTTPPort int
 
-	// CA has the PEM certificates by which Envoy verifies the enforcers. If it is empty, Envoy uses plain text.
+	// CA has the PEM certificates by which the proxy verifies the enforcers. If it is empty, the proxy uses plain text.
 	CA string
 }
 

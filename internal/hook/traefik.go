@@ -2,6 +2,7 @@ package hook
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"time"
@@ -46,11 +47,10 @@ func IsForwarded(header string) bool {
 
 // Middlewares returns the hook of a route: the Middleware with a name, and before it the parts that it needs.
 //
-// It calls the pool in plain text: Traefik reads a CA only from a Secret beside the Middleware. It has no
-// OnFailure either: if no enforcer answers, clients get 500.
+// If the pool has a CA, the hook also needs CASecret. It has no OnFailure: if no enforcer answers, clients get 500.
 func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
 	// Traefik appends the address of its peer to X-Forwarded-For, so there is one more hop.
-	address := fmt.Sprintf("http://%s:%d/v1/route/%s/%s/%s?gateway=%s&headers=x-forwarded&hops=%d",
+	address := fmt.Sprintf("%s:%d/v1/route/%s/%s/%s?gateway=%s&headers=x-forwarded&hops=%d",
 		pool.Service, cmp.Or(pool.HTTPPort, defaultHTTPPort), strings.ToLower(r.Kind), r.Namespace, r.Name, r.Gateways[0], r.TrustedHops+1)
 	if len(r.Gateways) > 1 {
 		address += "&also=" + strings.Join(r.Gateways[1:], ",")
@@ -58,7 +58,11 @@ func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
 	if r.MaxWait > 0 {
 		address += "&wait=" + seconds(min(r.MaxWait, TraefikMaxWait))
 	}
-	auth := fields{"address": address, MaxBodyField: maxDenialBytes}
+	auth := fields{"address": "http://" + address, MaxBodyField: maxDenialBytes}
+	if pool.CA != "" {
+		auth["address"] = "https://" + address
+		auth["tls"] = fields{"caSecret": CASecretName}
+	}
 	if r.TrustedHops == 0 {
 		if !r.KeepsForwarded {
 			auth["trustForwardHeader"] = false
@@ -75,6 +79,19 @@ func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
 		middleware(r.Namespace, ask, fields{"forwardAuth": auth}),
 		middleware(r.Namespace, name, fields{"chain": fields{"middlewares": list{fields{"name": clean}, fields{"name": ask}}}}),
 	}
+}
+
+// CASecretName is the same for all pools, so that the manager's role can be limited to this one Secret.
+const CASecretName = "sluice-hook-ca"
+
+// CASecret returns the Secret with the PEM certificates that verify the enforcers. Traefik reads a CA only from the
+// namespace of the Middleware.
+func CASecret(namespace, certificates string) *unstructured.Unstructured {
+	return &unstructured.Unstructured{Object: fields{
+		"apiVersion": "v1", "kind": "Secret",
+		"metadata": fields{"namespace": namespace, "name": CASecretName},
+		"data":     fields{"tls.ca": base64.StdEncoding.EncodeToString([]byte(certificates))},
+	}}
 }
 
 // IdleMiddleware returns a Middleware that asks no pool. It only removes an unused header, because Traefik rejects an empty one.

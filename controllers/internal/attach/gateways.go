@@ -112,11 +112,11 @@ func (p *pass) planGateway(g *gateway) {
 		return
 	}
 	switch {
-	case g.implementation == traefik:
+	case g.implementation == traefik && (g.pool.CA != "" || !g.pool.requiresTLS()):
 		g.Hook = "each route with a policy gets a Middleware"
 	case g.pool.Spec.TLS != nil && g.pool.CA == "":
 		p.keepHooks(g)
-		g.Programmed = Problem{v1alpha1.ReasonReconciling, "the hook waits for a usable certificate in spec.tls of EnforcerPool " + g.pool.Name}
+		g.Programmed = g.pool.noCertificate()
 	case g.implementation == envoyGateway:
 		g.Programmed = cmp.Or(p.patchEnvoyGateway(g), unhooked) // the other hooks name no listeners
 	default:
@@ -165,7 +165,9 @@ func (g *gateway) refusal() Problem {
 	if why := g.whyRefused(g.pool.Guards()); why != "" {
 		return g.unsupported(why)
 	}
-	if g.whyRefused(g.pool.Former) != "" {
+	// No protocol reaches both the old and the new enforcers, and Traefik cannot fail open.
+	dropsTLS := g.implementation == traefik && g.pool.Former.TLS && !g.pool.offersTLS()
+	if dropsTLS || g.whyRefused(g.pool.Former) != "" {
 		return Problem{v1alpha1.ReasonReconciling, fmt.Sprintf("the old enforcers of EnforcerPool %s would refuse the hook of %s: wait for the end of the rollout", g.pool.Name, gatewayKey(g.Name))}
 	}
 	return Problem{}
@@ -177,8 +179,6 @@ func (g *gateway) whyRefused(by Guards) string {
 		return "has protection Restricted, and a hook has no credentials, so no limit applies: use Baseline with allowedClients"
 	case by.Certificate:
 		return "has tls.clientValidation, and a hook has no client certificate, so no limit applies: remove it, or set tls.mode to Permissive"
-	case by.TLS && g.implementation == traefik:
-		return "requires TLS, and Traefik's hook uses plain text, so no limit applies: set tls.mode to Permissive"
 	}
 	return ""
 }
@@ -203,6 +203,15 @@ func (p *Pool) requiresTLS() bool {
 	return p.Spec.TLS != nil && p.Spec.TLS.Mode != v1alpha1.TLSPermissive
 }
 
+// offersTLS reports whether a hook, which has no client certificate, can use TLS.
+func (p *Pool) offersTLS() bool {
+	return p.Spec.TLS != nil && p.Spec.TLS.ClientValidation == nil
+}
+
+func (p *Pool) noCertificate() Problem {
+	return Problem{v1alpha1.ReasonReconciling, "the hook waits for a usable certificate in spec.tls of EnforcerPool " + p.Name}
+}
+
 // forEnvoy returns how Envoy reaches the pool. Stored is the Gateway's hook so far, or nil.
 //
 // With mode Permissive a hook keeps its protocol. The enforcers may still be rolling out from no TLS or from Strict,
@@ -213,13 +222,13 @@ func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 		to = hook.Pool{Service: p.GRPC.Host, Enforcers: p.GRPC.Host, GRPCPort: p.GRPC.Port}
 	}
 	hadTLS := stored != nil && strings.Contains(stored.Spec, `"transport_socket"`)
-	if p.requiresTLS() || hadTLS && p.Spec.TLS != nil && p.Spec.TLS.ClientValidation == nil {
+	if p.requiresTLS() || hadTLS && p.offersTLS() {
 		to.CA = p.CA
 	}
 	return to
 }
 
-// forTraefik returns how Traefik reaches the pool.
+// forTraefik returns how Traefik reaches the pool in plain text.
 func (p *Pool) forTraefik() hook.Pool {
 	return hook.Pool{Service: cmp.Or(p.HTTP.Host, p.ServerName()), HTTPPort: p.HTTP.Port}
 }

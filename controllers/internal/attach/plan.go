@@ -21,6 +21,9 @@ type Writer interface {
 	// Ensure makes an object exist with this content, and returns it as it is stored.
 	Ensure(wanted *unstructured.Unstructured) (*Hook, Problem)
 
+	// EnsureCA makes the hook.CASecret of a namespace exist with these certificates.
+	EnsureCA(namespace, certificates string) Problem
+
 	// Remove deletes a hook.
 	Remove(h *Hook) Problem
 }

@@ -152,8 +152,8 @@ func TestSettingsOfThePool(t *testing.T) {
 		"TLS": {func(p *Pool) {
 			p.Spec.TLS = &v1alpha1.TLS{}
 			p.CA = "PEM"
-		}, "", unsupported, `"inline_string":"PEM"`},
-		"TLS, no Secret": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, v1alpha1.ReasonReconciling, unsupported, ""},
+		}, "", "", `"inline_string":"PEM"`},
+		"TLS, no Secret": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, v1alpha1.ReasonReconciling, v1alpha1.ReasonReconciling, ""},
 		"mutual TLS": {func(p *Pool) {
 			p.Spec.TLS = &v1alpha1.TLS{ClientValidation: mutual}
 			p.CA = "PEM"

@@ -111,13 +111,9 @@ func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1
 			route.Gateways = append(route.Gateways, g.Name.String())
 			route.MaxWait = min(route.MaxWait, g.MaxWait) // Traefik does not say through which one a request came
 		}
-		m := middleware{Key: key, gateways: gateways}
-		for _, u := range hook.Middlewares(key.Name, route, gateways[0].pool.forTraefik()) {
-			_, m.problem = p.ensure(u)
-			if !m.problem.none() { // a chain without one of its parts would break the route
-				p.keepMiddleware(key)
-				break
-			}
+		m := middleware{Key: key, gateways: gateways, problem: p.writeMiddleware(key, route, gateways[0].pool)}
+		if !m.problem.none() {
+			p.keepMiddleware(key)
 		}
 		p.middlewares[r.Key] = m
 	case undecided && p.stored(key) != nil:
@@ -125,6 +121,44 @@ func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1
 	case referenced:
 		p.disconnect(key)
 	}
+}
+
+// writeMiddleware stops at the first problem, because a Middleware without its CA or one of its parts would break the route.
+func (p *pass) writeMiddleware(key Key, route hook.Route, pool *Pool) Problem {
+	to := pool.forTraefik()
+	if p.usesTLS(key, pool) {
+		if pool.CA == "" {
+			return pool.noCertificate()
+		}
+		if problem := p.writer.EnsureCA(key.Namespace, p.authorities()); !problem.none() {
+			return problem
+		}
+		to.CA = pool.CA
+	}
+	for _, u := range hook.Middlewares(key.Name, route, to) {
+		if _, problem := p.ensure(u); !problem.none() {
+			return problem
+		}
+	}
+	return Problem{}
+}
+
+// usesTLS reports whether a Middleware calls its pool with TLS. With mode Permissive it keeps its protocol, as in forEnvoy.
+func (p *pass) usesTLS(key Key, pool *Pool) bool {
+	_, ask := hook.PartNames(key.Name)
+	stored := cmp.Or(p.stored(middlewareKey(key.Namespace, ask)), p.stored(key))
+	hadTLS := pool.Former.TLS || stored != nil && strings.Contains(stored.Spec, `"caSecret"`)
+	return pool.requiresTLS() || hadTLS && pool.offersTLS()
+}
+
+// authorities returns the CAs of all pools with Gateways, because the routes of one namespace can ask different pools.
+func (p *pass) authorities() string {
+	var all []string
+	for _, pool := range p.Pools {
+		all = append(all, pool.CA)
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), "")
 }
 
 // keepMiddleware leaves a Middleware and its parts as they are.

@@ -163,3 +163,35 @@ func TestOnlyEnvoyAddsQuotaHeaders(t *testing.T) {
 		t.Errorf("the hook is %s", spec)
 	}
 }
+
+func TestTraefikKeepsAskingWhileTLSChanges(t *testing.T) {
+	strict := &v1alpha1.TLS{}
+	permissive := &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
+	for hops, asking := range []string{"sluice-cart", "sluicepart-ask-sluice-cart"} {
+		w := newWorld(t)
+		w.Pools[0].Spec.Gateways[2].TrustedHops = int32(hops)
+		w.route("cart", true, "name: traefik")
+		w.policy("HTTPRoute/cart")
+		for _, step := range []struct {
+			tls                    *v1alpha1.TLS
+			ca                     string
+			readOnly               bool
+			scheme, written, state string
+		}{
+			{permissive, "first", false, "http:", "", "fine"},
+			{strict, "", false, "http:", "", "waits for a usable certificate"},
+			{strict, "first", false, "https:", "first", "fine"},
+			{strict, "second", true, "https:", "first", "not programmed"},
+			{permissive, "second", false, "https:", "second", "fine"},
+			{nil, "", false, "http:", "second", "fine"},
+		} {
+			w.Pools[0].Spec.TLS = step.tls
+			w.Pools[0].CA = step.ca
+			w.readOnly = step.readOnly
+			state := w.ancestors()
+			if h := w.hook("Middleware", asking); h == nil || !strings.Contains(h.Spec, step.scheme) || w.ca != step.written || !strings.Contains(state, step.state) {
+				t.Errorf("%+v: the hook is %+v, its CA %q, and the state %q", step, h, w.ca, state)
+			}
+		}
+	}
+}

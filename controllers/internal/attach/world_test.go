@@ -22,7 +22,8 @@ type world struct {
 	*testing.T
 	Cluster
 	planner  Planner
-	readOnly bool // the manager may not write hooks
+	readOnly bool   // the manager may not write hooks
+	ca       string // in the Secret for Traefik
 }
 
 func newWorld(t *testing.T) *world {
@@ -124,6 +125,15 @@ func (w *world) Ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
 	}
 	w.Hooks[wanted.GetKind()] = with(w, w.Hooks[wanted.GetKind()], HookOf, string(text))
 	return w.hook(wanted.GetKind(), wanted.GetName()), Problem{}
+}
+
+// EnsureCA implements Writer.
+func (w *world) EnsureCA(_, certificates string) Problem {
+	if w.readOnly {
+		return forbidden
+	}
+	w.ca = certificates
+	return Problem{}
 }
 
 func (w *world) hook(kind, name string) *Hook {

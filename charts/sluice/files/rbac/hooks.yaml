@@ -13,3 +13,7 @@ rules:
 - apiGroups: [traefik.io]
   resources: [middlewares]
   verbs: [get, create, patch, delete]
+- apiGroups: [""]
+  resources: [secrets]  # only for Traefik and a pool with TLS: Traefik reads the CA from a Secret beside the Middleware
+  resourceNames: [sluice-hook-ca]
+  verbs: [get, create, patch]
