@@ -1,4 +1,4 @@
-# APISIX asks Sluice before each request, with its plugin forward-auth. This is the file
+# APISIX 3.9 or newer asks Sluice before each request, with its plugin forward-auth. This is the file
 # conf/apisix.yaml of standalone mode; the Admin API takes the same objects. Replace:
 #   sluice.sluice-system:8080   the enforcers: one address, which the plugin does not try again
 #   app:8080                    your application

@@ -1,4 +1,4 @@
--- HAProxy asks Sluice with this file and haproxy.cfg, which loads it.
+-- HAProxy 2.6 or newer asks Sluice with this file and haproxy.cfg, which loads it.
 --
 -- `http-request lua.sluice DOMAIN` asks the servers of `listen sluice` and forwards their answer
 -- to the client if they deny. It sets these variables:

@@ -1,5 +1,5 @@
-# ingress-nginx asks Sluice before each request. Add the data of the ConfigMap to that of your
-# controller, and the annotation to each Ingress. Replace:
+# ingress-nginx 1.9 or newer asks Sluice before each request. Add the data of the ConfigMap to that of
+# your controller, and the annotation to each Ingress. Replace:
 #   auth/shop          spec.domain of the RateLimitPolicy
 #   shop.example, app  the host and the Service of your application
 #
@@ -14,6 +14,7 @@ data:
   http-snippet: |
     proxy_connect_timeout 100ms;
     proxy_read_timeout 250ms;
+    error_page 403 = @sluice_limited;  # in a server, it would hide the error pages of http{}
   location-snippet: |
     auth_request_set $sluice_status $upstream_http_x_ratelimit_status;
     auth_request_set $sluice_retry_after $upstream_http_retry_after;
@@ -24,7 +25,6 @@ data:
     auth_request_set $sluice_retry_after_ms $upstream_http_retry_after_ms;
     add_header RateLimit $sluice_ratelimit always;
   server-snippet: |
-    error_page 403 = @sluice_limited;
     location @sluice_limited {
       # For limits with onDeny. return takes no variable as its status, so add a line for each other one.
       types {}
@@ -55,8 +55,8 @@ metadata:
   annotations:
     # The full name: nginx resolves it without the search domains of the pod.
     nginx.ingress.kubernetes.io/auth-url: http://sluice.sluice-system.svc.cluster.local:8080/v1/auth/shop?deny=403&headers=x-original&hops=1
-    # Fail open; without this annotation clients get 500.
-    nginx.ingress.kubernetes.io/auth-snippet: error_page 502 504 = @sluice_unanswered;
+    # Fail open; without this annotation clients get 500. It also keeps a cache from answering in place of Sluice.
+    nginx.ingress.kubernetes.io/auth-snippet: proxy_cache off; error_page 502 504 = @sluice_unanswered;
 spec:
   ingressClassName: nginx
   rules:

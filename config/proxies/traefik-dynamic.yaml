@@ -1,5 +1,5 @@
-# Traefik asks Sluice before each request. forwardAuth knows one address and waits for 30 s, so
-# it asks a second router of Traefik itself, which knows all enforcers. Replace:
+# Traefik 3.7 or newer asks Sluice before each request. forwardAuth knows one address and waits for
+# 30 s, so it asks a second router of Traefik itself, which knows all enforcers. Replace:
 #   enforcer-1, -2, -3   the enforcers; in Kubernetes one, sluice.sluice-system
 #   app:8080             your application
 #   auth/shop            spec.domain of the RateLimitPolicy

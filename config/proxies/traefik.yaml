@@ -1,4 +1,4 @@
-# Traefik's static configuration, with traefik-dynamic.yaml beside it in /etc/traefik.
+# The static configuration of Traefik 3.7 or newer, with traefik-dynamic.yaml beside it in /etc/traefik.
 entryPoints:
   web:
     address: ":80"

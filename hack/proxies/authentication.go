@@ -104,7 +104,7 @@ func (s *stage) checkCaddysAuthentication(e *program.Enforcer) error {
 // startChanged starts a proxy with further replacements, and waits for any answer. It returns nil after an
 // error, or if the proxy is not checked.
 func (s *stage) startChanged(name, change string, e *program.Enforcer, more func(site) []string) (*instance, error) {
-	path, err := s.programOf(name, proxies[slices.Index(names(proxies), name)].program)
+	path, err := s.programOf(name, proxyNamed(name).program)
 	if path == "" {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (s *stage) startChanged(name, change string, e *program.Enforcer, more func
 
 // startWith is startChanged for a proxy whose program is at path.
 func (s *stage) startWith(name, path, change string, e *program.Enforcer, more func(site) []string) (*instance, error) {
-	p := proxies[slices.Index(names(proxies), name)]
+	p := proxyNamed(name)
 	place := p.place
 	p.place = func(at site) []string { return append(more(at), place(at)...) }
 	i, err := s.startProxy(p, path, name+"-"+change, false, slices.Repeat(program.Pool{e}, poolSize))

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/sluice-dev/sluice/internal/testkit/bursts"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
@@ -37,7 +36,7 @@ const minBurstCalls = bursts.Count * bursts.Size / (poolSize + 1)
 func (s *stage) checkBursts() error {
 	var errs []error
 	for _, name := range []string{"nginx", "Envoy-ext_proc", "Envoy"} {
-		if err := s.checkBurstsBehind(proxies[slices.Index(names(proxies), name)]); err != nil {
+		if err := s.checkBurstsBehind(proxyNamed(name)); err != nil {
 			errs = append(errs, fmt.Errorf("bursts behind %s: %w; files and logs are in %s", name, err, s.Dir))
 		}
 	}

@@ -65,6 +65,8 @@ func names(all []proxy) []string {
 	return out
 }
 
+func proxyNamed(name string) proxy { return proxies[slices.Index(names(proxies), name)] }
+
 // lane is a proxy whose facts are checked, in three processes.
 type lane struct {
 	proxy
@@ -206,9 +208,14 @@ func canListen(address string) bool {
 	return listener.Close() == nil
 }
 
+// selects reports whether --only is absent, or has one of some names.
+func (s *stage) selects(names ...string) bool {
+	return len(s.opts.only) == 0 || slices.ContainsFunc(names, func(name string) bool { return slices.Contains(s.opts.only, name) })
+}
+
 // programOf returns the path of a proxy's program, or "" if the proxy is not checked.
 func (s *stage) programOf(name, program string) (string, error) {
-	if len(s.opts.only) > 0 && !slices.Contains(s.opts.only, name) {
+	if !s.selects(name) {
 		return "", nil
 	}
 	programs, err := readPrograms(s.opts.programs)

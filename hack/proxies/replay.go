@@ -56,7 +56,7 @@ func (s *stage) checkReplay() error {
 	i, err := s.startWith("nginx", path, replayName, pool[0], func(site) []string {
 		return []string{
 			"upstream app {", replayLogFormat + " upstream app {",
-			"auth_request /_sluice;", "auth_request /_sluice; access_log " + log + " timed if=$arg_user;",
+			"location @app {", "location @app { access_log " + log + " timed if=$arg_user;",
 			"location @limited {", "location @limited { access_log " + log + " timed;",
 			"timeout 100ms", "timeout 10s", "timeout 150ms", "timeout 10s", // a late answer would admit the request
 		}
