@@ -62,7 +62,7 @@ func (s *stage) checkWaits() error {
 	err = errors.Join(
 		s.checkDelay(waiters), s.checkUploads(waiters),
 		s.checkLeavers(pool, waiters, false), s.checkLeavers(pool, waiters, true),
-		s.checkWaitingRollout(pool, waiters),
+		s.checkWaitingRollout(pool, waiters), s.checkFrozen(pool),
 	)
 	if err != nil {
 		return fmt.Errorf("waiting requests: %w; files and logs are in %s", err, s.Dir)
