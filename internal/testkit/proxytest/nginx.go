@@ -3,7 +3,7 @@ package proxytest
 import "strings"
 
 // NginxFailsOpen is the line of nginx.conf without which nginx fails closed.
-const NginxFailsOpen = "error_page 500 502 503 504 = @unanswered;"
+const NginxFailsOpen = "error_page 502 503 504 = @unanswered;"
 
 // PlaceNginx replaces the addresses in nginx.conf.
 func PlaceNginx(at Site) []string {
