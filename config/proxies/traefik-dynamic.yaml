@@ -26,12 +26,14 @@ http:
         - url: http://enforcer-1:8080
         - url: http://enforcer-2:8080
         - url: http://enforcer-3:8080
-        # To let requests wait for 5 s, make the changes marked "to wait".
-        passiveHealthCheck: {failureWindow: 500ms, maxFailedAttempts: 1}  # to wait: remove this line
+        # No passiveHealthCheck: a few failed calls would turn the limits off for all clients.
+        healthCheck: {path: /, status: 404, interval: 500ms, timeout: 5s}  # a ready enforcer answers / with 404
   serversTransports:
     quick:
-      forwardingTimeouts: {dialTimeout: 100ms, responseHeaderTimeout: 250ms}  # to wait: 6s
+      # Timeouts also expire while Traefik is busy. With responseHeaderTimeout: 250ms, a flood passes unchecked.
+      forwardingTimeouts: {dialTimeout: 3s, responseHeaderTimeout: 6s}
   middlewares:
+    # To let requests wait for 5 s, make the changes marked "to wait".
     again:  # asks another enforcer if the first one is gone, starts or stops
       retry:
         # Before Traefik 3.7, remove status, and do not let requests wait.

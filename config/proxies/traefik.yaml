@@ -5,6 +5,7 @@ entryPoints:
   sluice:  # Traefik asks itself here, see traefik-dynamic.yaml
     address: "127.0.0.1:8079"
     forwardedHeaders: {trustedIPs: [127.0.0.1/32]}
+    http: {maxHeaderBytes: 60000}  # an enforcer cuts off larger headers, which would look like an outage
 ping:
   manualRouting: true  # traefik-dynamic.yaml answers with it if no enforcer does
 providers:

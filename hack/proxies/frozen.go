@@ -18,6 +18,8 @@ import (
 var leavesWithin = map[string]time.Duration{
 	"nginx":   7 * time.Second,
 	"HAProxy": 3 * time.Second,
+	"Caddy":   7 * time.Second,
+	"Traefik": 7 * time.Second,
 }
 
 // checkFrozen freezes an enforcer for good. Like a vanished one, it neither answers nor closes its connections.

@@ -41,9 +41,6 @@ func follow(change, code string) string {
 	if change == `remove the first "#"` {
 		return strings.Replace(code, "#", "", 1)
 	}
-	if change == "remove this line" {
-		return ""
-	}
 	if value := markedEnd.FindString(change); value != "" {
 		return lastNumber.ReplaceAllString(code, value+"${1}")
 	}

@@ -208,7 +208,7 @@ func isDecision(a *answer) bool {
 // is not checked.
 func (s *stage) checkForgedWait(e *program.Enforcer) error {
 	i, err := s.startChanged("Caddy", "forged-wait", e, func(site) []string {
-		return []string{"/v1/auth/shop?headers=x-forwarded&hops=1", "/v1/auth/shop", "response_header_timeout 150ms", "response_header_timeout 5s"}
+		return []string{"/v1/auth/shop?headers=x-forwarded&hops=1", "/v1/auth/shop"}
 	})
 	if i == nil {
 		return err

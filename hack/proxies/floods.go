@@ -1,0 +1,114 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+)
+
+// floodsName selects this check in --only.
+const floodsName = "floods"
+
+// flood is a number of simultaneous requests of a client that has used up its limit.
+type flood struct {
+	name     string
+	requests int
+	padding  int // bytes in a header
+}
+
+var floods = []flood{{"small requests", 900, 0}, {"small requests", 3000, 0}, {"requests with huge headers", 20, 900_000}}
+
+// checkFloods checks that a client cannot make forward auth fail open while the enforcers are healthy.
+func (s *stage) checkFloods() error {
+	var errs []error
+	for _, name := range []string{"nginx", "HAProxy", "Caddy", "Traefik"} {
+		if err := s.checkFloodsAt(proxyNamed(name)); err != nil {
+			errs = append(errs, fmt.Errorf("floods at %s: %w; files and logs are in %s", name, err, s.Dir))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (s *stage) checkFloodsAt(p proxy) error {
+	path, err := s.programOf(floodsName, p.program)
+	if path == "" {
+		return err
+	}
+	pool, err := s.startPool("flood-"+p.name+"-enforcer", 1)
+	if err != nil {
+		return err
+	}
+	defer pool[0].Kill()
+	p.hasty = p.name == "Caddy" || p.name == "Traefik" // the others need the longer timeouts that docs/proxies.md advises
+	i, err := s.startProxy(p, path, "flood-"+p.name, false, slices.Repeat(pool, poolSize))
+	if err != nil {
+		return err
+	}
+	defer program.Stop(i.Program)
+	err = s.Eventually(i.Name+" to deny", func() error {
+		_, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/flood"})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	meter := stall.Start()
+	var miss error
+	for _, f := range floods {
+		statuses := f.send(i.V4)
+		s.Say("floods: %s answers %d %s with %v", p.name, f.requests, f.name, statuses)
+		if passed := statuses[http.StatusOK]; passed > 0 {
+			miss = errors.Join(miss, fmt.Errorf("%d of %d %s passed unchecked", passed, f.requests, f.name))
+		}
+	}
+	return meter.Judge(os.Stdout, miss)
+}
+
+// send counts the answers by status, with 0 for no answer. It connects first, so that the requests arrive together.
+func (f flood) send(address string) map[int]int {
+	request := "GET /path/flood HTTP/1.1\r\nHost: shop\r\nX-Padding: " + strings.Repeat("x", f.padding) + "\r\n\r\n"
+	statuses := make([]int, f.requests)
+	start := make(chan struct{})
+	var sending sync.WaitGroup
+	for n := range statuses {
+		conn, err := net.DialTimeout("tcp", address, clientTimeout)
+		if err != nil {
+			break
+		}
+		sending.Go(func() {
+			<-start
+			statuses[n] = exchange(conn, request)
+		})
+	}
+	close(start)
+	sending.Wait()
+	counts := map[int]int{}
+	for _, status := range statuses {
+		counts[status]++
+	}
+	return counts
+}
+
+// exchange sends a request, closes the connection, and returns the status or 0.
+func exchange(conn net.Conn, request string) int {
+	defer func() { _ = conn.Close() }() // it has been used
+	_ = conn.SetDeadline(time.Now().Add(clientTimeout))
+	_, _ = io.WriteString(conn, request) // a proxy may answer before it has read everything
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
