@@ -1,3 +1,4 @@
+# For Envoy 1.38 or newer.
 # Charges a budget after the response. Add this to a route in envoy.yaml, and replace:
 #   models     spec.domain of the RateLimitPolicy, such as config/samples/budget.yaml
 #   x-tokens   the header field in which your application returns the cost of the request;

@@ -1,3 +1,4 @@
+# For Envoy 1.38 or newer.
 # Envoy asks Sluice before each request, with its filter for external authorization. Policies
 # then read request.path and the like, and a 429 has a body that says why. Replace:
 #   enforcer-1, -2, -3   the enforcers; in Kubernetes one line with default-enforcers.sluice-system,

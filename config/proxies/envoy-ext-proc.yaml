@@ -1,3 +1,4 @@
+# For Envoy 1.38 or newer.
 # Envoy asks Sluice with its filter for external processing. Policies read request.path and the like,
 # claims that jwt_authn has verified, and the response. Replace:
 #   enforcer-1, -2, -3   the enforcers; in Kubernetes one line with default-enforcers.sluice-system,

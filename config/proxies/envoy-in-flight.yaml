@@ -1,3 +1,4 @@
+# For Envoy 1.38 or newer.
 # Limits the requests in flight. Add this to a route in envoy.yaml, and replace:
 #   exports      spec.domain of the RateLimitPolicy, such as config/samples/in-flight.yaml
 #   x-customer   the header field that identifies the client

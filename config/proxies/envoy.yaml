@@ -1,3 +1,4 @@
+# For Envoy 1.38 or newer.
 # Envoy asks Sluice before each request, with its rate limit filter. Replace:
 #   enforcer-1, -2, -3   the enforcers; in Kubernetes one line with default-enforcers.sluice-system,
 #                        the headless Service, which lists all of them
