@@ -6,14 +6,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
+	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // maxDomains is the number of domains whose descriptions a client keeps.
@@ -207,19 +207,30 @@ func selects(names *limitsv1.Names, name string) bool {
 	return names.GetAll() || slices.Contains(names.GetNames(), name)
 }
 
-// selectParameters returns a text that is the same for two raw queries only if limits find the same values of some names.
+// selectParameters returns a raw query without the parameters that no server takes for one of names.
 func selectParameters(names *limitsv1.Names, query string) string {
-	if names.GetAll() {
-		return query
-	}
-	var selected []byte
-	for _, name := range names.GetNames() {
-		for _, value := range canonical.Query(query).AppendValues(nil, name, canonical.Literal) {
-			selected = strconv.AppendQuote(selected, value)
+	var selected strings.Builder
+	for parameter := range strings.SplitSeq(query, "&") {
+		raw, _, _ := strings.Cut(parameter, "=")
+		name, err := url.QueryUnescape(raw)
+		resembles := func(read string) bool { return lettersOf(read) == lettersOf(name) }
+		isUnclear := err != nil || strings.Contains(parameter, ";") || strings.Contains(name, "\x00")
+		if names.GetAll() || isUnclear || slices.ContainsFunc(names.GetNames(), resembles) {
+			selected.WriteString(parameter)
+			selected.WriteByte('&')
 		}
-		selected = append(selected, '&')
 	}
-	return string(selected)
+	return selected.String()
+}
+
+// lettersOf returns what all spellings of a parameter have in common, such as user[0] and user.
+func lettersOf(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) {
+			return r
+		}
+		return -1
+	}, name)
 }
 
 func withoutPort(source string) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Explain shows which limits apply to a request, and why.
@@ -139,7 +140,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 func (e Explain) asSent(r *inspect.Request) *inspect.Request {
 	sent := *r
 	sent.FrontEnd = e.FrontEnd
-	sent.ConflictingHeaders = r.Conflicts
+	sent.ConflictingHeaders = slices.DeleteFunc(slices.Clone(r.Conflicts), headers.IsList)
 	return &sent
 }
 

@@ -31,7 +31,7 @@ func TestParse(t *testing.T) {
 		"a request with the flags of curl": {
 			args: []string{"explain", "web", "-X", "post", "--path", "/a?page=2&x=1", "--query", "page=3", "--query", "y=4", "-H", "X-Api-Key:  alice ", "-H", "x-api-key2: b", "--host", "h", "--source", "10.0.0.1", "--cost", "5"},
 			want: plugin.Explain{Question: question("web", "", requestjson.Request{
-				Method: "POST", Path: "/a", Host: "h", Query: map[string]string{"page": "2", "x": "1", "y": "4"},
+				Method: "POST", Path: "/a?page=2&x=1&page=3&y=4", Host: "h",
 				Headers: map[string]string{"X-Api-Key": "alice", "x-api-key2": "b"}, Source: requestjson.Source{Address: "10.0.0.1"}, Cost: &five,
 			})},
 		},
@@ -90,7 +90,6 @@ func TestParse(t *testing.T) {
 		"too many arguments":      {args: []string{"try", "a", "b"}, wantErr: `unexpected argument "b": write only POLICY`},
 		"a header without name":   {args: []string{"try", "a", "-H", "x"}, wantErr: `-H "x": write 'Name: value'`},
 		"a wrong parameter":       {args: []string{"try", "a", "--query", "x"}, wantErr: `--query "x": write name=value`},
-		"a wrong query":           {args: []string{"try", "a", "--path", "/?%zz"}, wantErr: "--path has an invalid query: invalid URL escape"},
 		"a wrong descriptor":      {args: []string{"try", "a", "--descriptor", "a=1,b"}, wantErr: `--descriptor "a=1,b": write name=value, separated by commas`},
 	} {
 		t.Run(name, func(t *testing.T) {

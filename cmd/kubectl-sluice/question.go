@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
-	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -219,7 +218,7 @@ func withParameters(search string, query []string) (string, error) {
 // addHeader adds the first value of a header, and notes if a later one differs.
 func addHeader(r *requestjson.Request, name, value string) {
 	put(&r.Headers, name, value)
-	if headers.Conflicting(name, []string{r.Headers[name], value}) {
+	if r.Headers[name] != value {
 		r.Conflicts = append(r.Conflicts, strings.ToLower(name))
 	}
 }

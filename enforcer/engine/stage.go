@@ -61,8 +61,8 @@ func (e *Engine) ReadsBodies(domain string) bool {
 	return d != nil && d.ReadsBodies()
 }
 
-// Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer so far,
-// whose verdicts carry over. expected is the model usage predicted for the request, if known. The caller may remove limits from
+// Second returns the Stage for deciding the limits that had to wait for the request's body. first is the answer so far. Its
+// verdicts carry over. expected is the model usage predicted for the request, if known. The caller may remove limits from
 // the result's Later, to decide them another time.
 func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
 	later := slices.DeleteFunc(slices.Clone(st.Later), func(l *policy.CompiledLimit) bool { return st.revises(l.ID) })

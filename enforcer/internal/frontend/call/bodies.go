@@ -50,7 +50,7 @@ type Bodies struct {
 	added     int64            // bytes by which Model has changed its length
 
 	names     map[uint64][]string // the fields that each limit reads, by its ID
-	changes   int                 // those of fields that the last decision has seen
+	changes   int                 // fields.Changes() at the last decision
 	oddSocket bool                // a request with a body has opened a WebSocket
 
 	later     *request.Quota // an enforced limit of the second decision, or nil

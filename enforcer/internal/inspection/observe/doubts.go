@@ -19,7 +19,7 @@ type doubts struct {
 	all map[doubtKey]doubt // guarded by mu
 }
 
-// What has happened to such a request, as in metrics.
+// The outcomes of such a request, as in metrics.
 const (
 	refused     = "refused"
 	wouldRefuse = "would_refuse"
