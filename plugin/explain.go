@@ -189,7 +189,7 @@ func skippedText(e *inspect.Explanation) string {
 	if len(names) == 0 || !request.IsRouteDomain(e.Domain) {
 		return ""
 	}
-	return fmt.Sprintf("Traefik reports no claims, bodies or responses, so its Gateways skip %s.\n", strings.Join(names, ", "))
+	return fmt.Sprintf("Traefik reports no identities, claims, bodies or responses, so its Gateways skip %s.\n", strings.Join(names, ", "))
 }
 
 // morePolicies says how to see policies that the question has not selected, if there may be any.

@@ -70,11 +70,15 @@ func TestExplainHasTheClaimsOfAGateway(t *testing.T) {
 }
 
 func TestATestFileNamesItsFrontEnd(t *testing.T) {
+	const forCart = `when: ["source.serviceAccount == 'cart'"], ` + withSlots
 	for _, tc := range []struct{ front, selector, limit, request, want string }{
 		{"ext-proc", ofDomain, withSlots, "path: /", "PASS"},
 		{"forward-auth", ofDomain, withSlots, "path: /", "calls through forward auth take no slots"},
 		{"traefik-gateway", ofRoute, forScope, "path: /", "does not apply there"},
 		{"envoy-gateway", ofRoute, forScope, "claims: {scope: read write}", "PASS"},
+		{"ext-proc", ofDomain, forCart, "principal: 'spiffe://a/ns/shop/sa/cart'", "PASS"},
+		{"ext-proc", ofDomain, forCart, "principal: a/ns/shop/sa/cart", "write a URI"},
+		{"forward-auth", ofDomain, forCart, "path: /", "no verified client certificate"},
 		{"istio", ofDomain, withSlots, "path: /", "knows no domains"},
 		{"module", ofRoute, withSlots, "path: /", "knows no targets"},
 		{"rate-limit-protocol", ofDomain, withSlots, "path: /", "sends only descriptors"},

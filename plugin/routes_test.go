@@ -75,12 +75,12 @@ shop/failures/ban applies
   records  yes, because it has a ban
 
 3 of 3 limits of rule login of HTTPRoute shop/cart at Gateway edge/public apply.
-Traefik reports no claims, bodies or responses, so its Gateways skip shop/cart/per-user, shop/failures/ban.
+Traefik reports no identities, claims, bodies or responses, so its Gateways skip shop/cart/per-user, shop/failures/ban.
 `)
 }
 
 func TestSelectingATargetInFiles(t *testing.T) {
-	const skipped = "Traefik reports no claims, bodies or responses, so its Gateways skip shop/cart/per-user.\n"
+	const skipped = "Traefik reports no identities, claims, bodies or responses, so its Gateways skip shop/cart/per-user.\n"
 	path, twoGateways := files(t, attached), files(t, strings.Replace(attached, "kind: GRPCRoute, name: pay", "kind: Gateway, name: own", 1))
 	for _, c := range []struct {
 		namespace string

@@ -49,6 +49,9 @@ func testRequestText(r *testfile.Request) string {
 		text, _ := json.Marshal(value) // it came from JSON, or has only strings
 		parts = append(parts, fmt.Sprintf("%s %.200s", name, text))
 	}
+	if f.Source.Principal != "" {
+		add("principal", f.Source.Principal)
+	}
 	if len(f.Headers) > 0 {
 		add("headers", f.Headers)
 	}

@@ -100,6 +100,7 @@ func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, erro
 	set.StringArrayVar(&claims, "claim", nil, "verified `claim` of the client's token, as name=value; repeat it for several, and add iss if the policy has spec.jwt")
 	set.StringVar(&body, "json", "", "`object` with the fields of the body that limits read; without it, a condition on request.json is true")
 	set.StringVar(&r.Source.Address, "source", "", "IP `address` of the client")
+	set.StringVar((*string)(&r.Source.Principal), "principal", "", "`URI` in the client's verified certificate, such as spiffe://cluster.local/ns/shop/sa/cart")
 	set.StringArrayVar(&descriptors, "descriptor", nil, "`entries` of a descriptor of Envoy's rate limit protocol, as name=value, separated by commas; repeat it for several descriptors")
 	set.Int64Var(&cost, "cost", 1, "number of `tokens` that the request takes; limits with their own cost ignore it")
 	return func(args []string) (plugin.Question, error) {
@@ -186,7 +187,7 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		}
 		r.Descriptors = append(r.Descriptors, requestjson.Descriptor{Entries: entries})
 	}
-	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && search == "" && r.Headers == nil && r.JWT == nil && r.JSON == nil {
+	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host == "" && r.Source == (requestjson.Source{}) && search == "" && r.Headers == nil && r.JWT == nil && r.JSON == nil {
 		return nil
 	}
 	r.Path = path

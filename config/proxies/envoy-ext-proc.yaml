@@ -34,6 +34,7 @@ static_resources:
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes:
               - source.address
+              - connection.uri_san_peer_certificate  # source.principal; remove it if the listener has ACCEPT_UNTRUSTED
               - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.37 to 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
               # To let requests wait for 5 s, make the three changes marked "to wait".

@@ -72,7 +72,7 @@ func CostOf(p Place) Cost {
 	switch p {
 	case Query:
 		return Cost{Fixed: querySteps, Queries: 1}
-	case Claim, Row:
+	case Claim, Row, SourceNamespace, SourceServiceAccount:
 		return Cost{Fixed: claimSteps}
 	case DescriptorEntry:
 		return Cost{Fixed: lookupSteps, Entries: 1}

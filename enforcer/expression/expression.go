@@ -77,6 +77,9 @@ type Reads struct {
 	// expression applies without them too, and reads "" or 0.
 	JWT, Route, Response, Usage bool
 
+	// Identity: it reads source.principal or one of its parts. They are "" for a client without a verified certificate.
+	Identity bool
+
 	// JSON: it reads request.json. Without the body a field is "", and a condition that reads one is true.
 	JSON bool
 
@@ -94,6 +97,7 @@ func (r Reads) Union(o Reads) Reads {
 		Descriptor: r.Descriptor || o.Descriptor,
 		Entries:    sortedSet(slices.Concat(r.Entries, o.Entries)),
 		JWT:        r.JWT || o.JWT,
+		Identity:   r.Identity || o.Identity,
 		Route:      r.Route || o.Route,
 		Response:   r.Response || o.Response,
 		Usage:      r.Usage || o.Usage,

@@ -54,6 +54,14 @@ func (l Lookup) Get(in *Input) string {
 		return in.HTTP.Host
 	case SourceAddress:
 		return in.HTTP.Source
+	case SourcePrincipal:
+		return string(in.HTTP.Principal)
+	case SourceNamespace:
+		namespace, _ := in.HTTP.Principal.Workload()
+		return namespace
+	case SourceServiceAccount:
+		_, account := in.HTTP.Principal.Workload()
+		return account
 	case Header:
 		return request.Find(in.HTTP.Headers, l.Name)
 	case Query, JSON:

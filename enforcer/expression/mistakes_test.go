@@ -29,6 +29,8 @@ func TestMistakes(t *testing.T) {
 		"request.path.contains('/../')":                                                    "request.rawPath",
 		"request.path.startsWith('https://a.example/')":                                    "request.host",
 		"source.address in ['203.0.113.0/24']":                                             "inNetwork('203.0.113.0/24')",
+		"source.principal == 'cluster.local/ns/a/sa/b'":                                    "write 'spiffe://cluster.local/ns/a/sa/b'",
+		"source.serviceAccount == 'a/b'":                                                   "source.namespace",
 		"source.address == '10.0.*'":                                                       "inNetwork(",
 		"source.address == '2001:DB8:0::1'":                                                "write '2001:db8::1'",
 		"source.address.network(64) == '10.0.0.0/8'":                                       "inNetwork(",
@@ -46,6 +48,7 @@ func TestMistakes(t *testing.T) {
 		"request.path in ['/a', '/b'] && request.path in ['/b', '/c']":              "",
 		"request.path != '/a' && request.path != '/b'":                              "",
 		"request.headers['a'] == 'x' && request.headers['b'] == 'y*'":               "",
+		"source.principal.startsWith('spiffe://a/')":                                "",
 		"source.address == 'batch' || source.address.startsWith('10.')":             "",
 		"source.address.network(24, 64) == '203.0.113.0/24'":                        "",
 	} {

@@ -27,6 +27,10 @@ const (
 	RouteNamespace                   // route.namespace
 	RouteRule                        // route.rule
 
+	SourcePrincipal      // source.principal
+	SourceNamespace      // source.namespace
+	SourceServiceAccount // source.serviceAccount
+
 	// Only a cost can read the following places, up to UsageModel.
 
 	ResponseStatus   // response.status
@@ -48,7 +52,8 @@ const (
 
 // variables lists the variables for error messages.
 const variables = "request.method, request.path, request.rawPath, request.host, request.headers['x'], request.query['x'], " +
-	"request.cookies['x'], request.json['x'], source.address, jwt['x'], row['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
+	"request.cookies['x'], request.json['x'], source.address, source.principal, source.namespace, source.serviceAccount, " +
+	"jwt['x'], row['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
 	"and a cost also sees response.status, response.headers['x'], response.trailers['x'], " +
 	"usage.input, usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model"
 
@@ -59,6 +64,7 @@ var variableNames = [...]string{
 	Method: "request.method", Path: "request.path", RawPath: "request.rawPath", Host: "request.host",
 	Header: "request.headers", Query: "request.query", Cookie: "request.cookies", JSON: "request.json",
 	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt", Row: "row", PeriodStart: "period.start",
+	SourcePrincipal: "source.principal", SourceNamespace: "source.namespace", SourceServiceAccount: "source.serviceAccount",
 	RouteName: "route.name", RouteNamespace: "route.namespace", RouteRule: "route.rule",
 	ResponseStatus: "response.status", ResponseHeader: "response.headers", ResponseTrailer: "response.trailers",
 	UsageInput: "usage.input", UsageCachedInput: "usage.cachedInput", UsageCacheWrite: "usage.cacheWrite",
@@ -74,6 +80,9 @@ func (p Place) named() bool {
 }
 
 func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || p == ResponseTrailer }
+
+// IsIdentity reports whether a place is the client's verified identity, or a part of it.
+func (p Place) IsIdentity() bool { return p >= SourcePrincipal && p <= SourceServiceAccount }
 
 // numeric reports whether the value of a place is a number. All others are texts.
 func (p Place) numeric() bool { return p == ResponseStatus || p >= UsageInput && p <= UsageTotal }

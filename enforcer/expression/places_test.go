@@ -42,6 +42,31 @@ func TestClaimsBelongToTheIssuerOfTheExpression(t *testing.T) {
 	}
 }
 
+func TestIdentity(t *testing.T) {
+	var c expression.Compiler
+	for principal, parts := range map[request.Principal]string{
+		"spiffe://cluster.local/ns/shop/sa/cart": "shop/cart",
+		"spiffe://ns/ns/sa/sa/ns":                "sa/ns",
+		"spiffe://a/ns/shop/sa/cart/more":        "/",
+		"spiffe://a/team/ns/shop/sa/cart":        "/",
+		"spiffe://a/ns//sa/cart":                 "/",
+		"spiffe://a/ns/shop/sa/":                 "/",
+		"https://a/ns/shop/sa/cart":              "/",
+		"":                                       "/",
+	} {
+		for _, source := range bothForms("source.principal + ' ' + source.namespace + '/' + source.serviceAccount") {
+			e, err := c.String(source)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := e.Eval(&expression.Input{HTTP: &request.HTTP{Principal: principal}})
+			if want := string(principal) + " " + parts; got != want || err != nil {
+				t.Errorf("%s is %q, want %q; %v", source, got, want, err)
+			}
+		}
+	}
+}
+
 func TestCookies(t *testing.T) {
 	var c expression.Compiler
 	for _, tc := range []struct {

@@ -49,6 +49,9 @@ func (r *Reads) add(p Place) {
 	case JSON:
 		r.HTTP = true
 		r.JSON = true
+	case SourcePrincipal, SourceNamespace, SourceServiceAccount:
+		r.HTTP = true
+		r.Identity = true
 	case Row:
 		r.Row = true
 	case PeriodStart:

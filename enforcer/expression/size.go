@@ -34,6 +34,9 @@ type Size struct {
 	// EntryQuery means that the expression calls descriptor.query(), which came with version 15.
 	EntryQuery bool
 
+	// Identity means that the expression reads source.principal or one of its parts, which came with version 15.
+	Identity bool
+
 	// JSON means that the expression reads request.json, which came with version 11.
 	JSON bool
 
@@ -76,6 +79,7 @@ func sizeOf(tree *cel.Ast) Size {
 			s.Cost.Add(CostOf(place))
 			s.Extended = s.Extended || place == RawPath
 			s.NewVariables = s.NewVariables || place >= Cookie
+			s.Identity = s.Identity || place.IsIdentity()
 			s.JSON = s.JSON || place == JSON
 			if place == Cookie {
 				s.Typical += typicalCookies

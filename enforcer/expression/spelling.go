@@ -44,6 +44,10 @@ func neverMatches(value ast.Expr, how string, other ast.Expr) string {
 		remedy = c.forTarget("request.rawPath")
 	case lookup.From == SourceAddress:
 		remedy = c.forAddress()
+	case lookup.From == SourcePrincipal && c.isStart() && strings.Contains(literal, "/") && !request.Principal(literal).IsURI():
+		remedy = c.unless("spiffe://"+literal, "source.principal is a whole URI")
+	case lookup.From == SourceServiceAccount && strings.Contains(literal, "/"):
+		remedy = "source.serviceAccount is only the name: compare source.namespace separately"
 	}
 	if remedy == "" {
 		return ""

@@ -444,6 +444,7 @@ components:
       additionalProperties: false
       properties:
         address: {type: string, description: "The IP address of the client, with or without a port."}
+        principal: {type: string, maxLength: 2048, description: "The URI in a client certificate that the caller has verified, such as spiffe://cluster.local/ns/shop/sa/cart."}
     Route:
       type: object
       description: What expressions read as route.*. It selects no policies.

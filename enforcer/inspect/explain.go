@@ -77,7 +77,7 @@ type Finding struct {
 	// Needs names what the limit needs of a front end, such as claims or slots. It is nil in the answers of releases up to 0.4.
 	Needs []string `json:"needs"`
 
-	// BeyondForwardAuth means that the limit needs verified claims, the body, the response, or the end of the request.
+	// BeyondForwardAuth means that the limit needs a verified identity or claims, the body, the response, or the end of the request.
 	BeyondForwardAuth bool `json:"beyondForwardAuth,omitempty"`
 
 	// These are the fields of the limit and its rate with the same names.

@@ -62,3 +62,14 @@ func TestInNetworkNeedsNewerEnforcers(t *testing.T) {
 		t.Errorf("the policy needs version %d for %q; %v", version, part, err)
 	}
 }
+
+func TestAnIdentityNeedsNewerEnforcers(t *testing.T) {
+	for _, variable := range []string{"source.principal", "source.namespace", "source.serviceAccount"} {
+		p := plain()
+		p.Limits[0].When = []string{variable + " != ''"}
+		size, err := new(policy.Measurer).Measure(&p)
+		if version, _ := p.Needs(size); err != nil || version != 15 {
+			t.Errorf("%s needs version %d; %v", variable, version, err)
+		}
+	}
+}

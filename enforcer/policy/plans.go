@@ -59,7 +59,7 @@ func (l *CompiledLimit) addRateReads(f *faults, field string, r expression.Reads
 	if r.Descriptor && !l.Reads.Descriptor {
 		f.add(field, "this reads a descriptor, but the limit applies to the request as a whole: read a descriptor in its key or when too")
 	}
-	l.Reads = l.Reads.Union(expression.Reads{JWT: r.JWT, Route: r.Route, JSON: r.JSON, Row: r.Row})
+	l.Reads = l.Reads.Union(expression.Reads{JWT: r.JWT, Identity: r.Identity, Route: r.Route, JSON: r.JSON, Row: r.Row})
 }
 
 // DependsOnRequest reports whether the key of a client is not enough to find its rate.

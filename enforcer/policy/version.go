@@ -107,6 +107,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.Identity && f.version < sharesVersion {
+		return sharesVersion, "source.principal, source.namespace or source.serviceAccount"
+	}
 	if size.EntryQuery && f.version < sharesVersion {
 		return sharesVersion, "descriptor.query()"
 	}

@@ -23,7 +23,7 @@ type Unsupplied struct {
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // request, descriptors, jwt, request.json, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
+	Value    string `json:"value"`    // request, descriptors, identity, jwt, request.json, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
 	Frontend string `json:"frontend"` // as in the label frontend of metrics; may be empty with the constants
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.

@@ -170,7 +170,7 @@ type Quota struct {
 	// FairShare means that all clients share Requests and Burst.
 	FairShare bool
 
-	// BeyondForwardAuth means that the limit needs verified claims, the body, the response, or the end of the request.
+	// BeyondForwardAuth means that the limit needs a verified identity or claims, the body, the response, or the end of the request.
 	BeyondForwardAuth bool
 
 	// ReadsUsage means that the cost of the limit reads usage.*, so it counts the tokens of a model or their price.

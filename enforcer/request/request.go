@@ -130,6 +130,9 @@ type HTTP struct {
 
 	RawPath string // path as the client sent it, without the query
 
+	// Principal is the identity that the proxy has verified for the client's connection, or "".
+	Principal Principal
+
 	Headers Lookup // names are lower case; "cookie" has all Cookie headers, joined with "; "
 	Query   Lookup // decoded; Get returns the first value of a repeated parameter, but see expression.Readings
 

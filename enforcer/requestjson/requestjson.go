@@ -66,9 +66,15 @@ type Route struct {
 	Rule      string `json:"rule,omitempty"`
 }
 
+// maxPrincipal is the length of the longest SPIFFE ID, in bytes.
+const maxPrincipal = 2048
+
 // Source identifies the sender of a request.
 type Source struct {
 	Address string `json:"address"` // with or without a port
+
+	// Principal is the URI in a client certificate that the caller has verified.
+	Principal request.Principal `json:"principal,omitempty"`
 }
 
 // Descriptor is a list of entries. Cost replaces the request's cost for the limits that match
@@ -182,8 +188,12 @@ func (r *Request) fillHTTP(http *request.HTTP) error {
 	if err != nil {
 		return err
 	}
+	if p := r.Source.Principal; p != "" && (!p.IsURI() || len(p) > maxPrincipal) {
+		return fmt.Errorf("source.principal is %.100q: write a URI of at most %d bytes, such as spiffe://cluster.local/ns/shop/sa/cart", p, maxPrincipal)
+	}
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: r.Path, Client: r.Source.Address}
 	query, _ := received.Describe(http) // a decoded path may contain any '%'
+	http.Principal = r.Source.Principal
 	http.Headers = headers
 	http.Query = request.Values(r.Query)
 	if len(r.Conflicts) > 0 {
@@ -253,7 +263,7 @@ func (p parameters) Len() int { return p.path.Len() }
 // describesHTTP reports whether the request has more than descriptors.
 func (r *Request) describesHTTP() bool {
 	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil || len(r.Conflicts) > 0 ||
-		r.JWT != nil || r.JSON != nil || r.Route != nil
+		r.JWT != nil || r.JSON != nil || r.Route != nil || r.Source.Principal != ""
 }
 
 // All implements request.Lister.

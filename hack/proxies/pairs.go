@@ -32,7 +32,7 @@ func (s *stage) checkPairs() error {
 		return err
 	}
 	var candidates []frontends.Candidate
-	for _, p := range probedProxies() {
+	for _, p := range withCertificates(probedProxies()) {
 		if programs[p.program] == "" {
 			s.Say("%s is not on the PATH, so its pairs are left out", p.name)
 			continue

@@ -25,6 +25,7 @@ const (
 	Request       Feature = 1 << iota // request.*, apart from the body
 	Descriptors                       // descriptor[...]
 	Address                           // source.address
+	Identity                          // source.principal, source.namespace and source.serviceAccount
 	Route                             // route.*
 	Rule                              // route.rule
 	Claims                            // jwt[...]
@@ -58,6 +59,7 @@ func (l Limit) Needs() (needs Feature) {
 	add(Request, l.Reads.HTTP)
 	add(Descriptors, l.Reads.Descriptor)
 	add(Address, l.Lookups.Uses(expression.SourceAddress))
+	add(Identity, l.Reads.Identity)
 	add(Route, l.Reads.Route)
 	add(Rule, l.Lookups.Uses(expression.RouteRule))
 	add(Claims, l.Reads.JWT)
@@ -123,6 +125,7 @@ func (f Feature) wording() wording {
 		{"request", "reads the request", "have only descriptors", "it never applies", "read descriptor instead"},
 		{"descriptors", "reads descriptor", "have no descriptors", "it never applies", "read request.* instead"},
 		{"address", "reads source.address", "lack the client's address", "all clients look alike", "read a header instead"},
+		{"identity", "reads the client's identity", "have no verified client certificate", "all clients look alike", "read a header that your authentication sets"},
 		{"route", "reads route", "name no route", "all routes look alike", "read request.host and request.path instead"},
 		{"rule", "reads route.rule", "name no rule", "all rules look alike", "read request.path instead"},
 		{"claims", "reads jwt", "have no verified claims", "each claim is empty", "read a header that your authentication sets"},

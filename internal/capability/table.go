@@ -8,6 +8,7 @@ var (
 		Attaches: true,
 		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots,
 		Setup: map[Feature]string{
+			Identity:      "let the Gateway verify client certificates, with Envoy Gateway 1.9 or newer",
 			Claims:        "add a SecurityPolicy with `jwt`",
 			WaitForTokens: setMaxWait,
 			WaitForSlot:   setMaxWait,
@@ -20,6 +21,7 @@ var (
 		Attaches: true,
 		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots,
 		Setup: map[Feature]string{
+			Identity:      "verify client certificates with `spec.tls.frontend` of the Gateway",
 			Claims:        "add a RequestAuthentication",
 			WaitForTokens: setMaxWait,
 			WaitForSlot:   setMaxWait,
@@ -39,6 +41,7 @@ var (
 		Title: "ext_proc",
 		Gives: Request | Address | Body | Response | Slots | NamedSlots,
 		Setup: map[Feature]string{
+			Identity:      "let Envoy verify client certificates, and send the attribute `connection.uri_san_peer_certificate`",
 			Claims:        "let Envoy verify tokens before it asks Sluice",
 			WaitForTokens: "set `sluice-max-wait` in the ext_proc filter",
 			WaitForSlot:   "set `sluice-max-wait` in the ext_proc filter",
@@ -48,7 +51,10 @@ var (
 		Name:  "module",
 		Title: "the Envoy module",
 		Gives: Request | Address | Route | Body | Response | Slots | NamedSlots | WaitForTokens | WaitForSlot,
-		Setup: map[Feature]string{Claims: "let Envoy verify tokens, and add the filter `sluice-claims`"},
+		Setup: map[Feature]string{
+			Identity: "let Envoy verify client certificates, and add the filter `sluice-identity`",
+			Claims:   "let Envoy verify tokens, and add the filter `sluice-claims`",
+		},
 	}
 	RateLimitProtocol = &FrontEnd{
 		Name:  "rate-limit-protocol",
@@ -71,6 +77,7 @@ var (
 		Title: "the HTTP API",
 		Gives: Request | Descriptors | Address,
 		Setup: map[Feature]string{
+			Identity:      "send `source.principal`",
 			Route:         "send `route`",
 			Rule:          "send `route`",
 			Claims:        "send `jwt`",
@@ -100,7 +107,7 @@ var (
 const setMaxWait = "set `maxWait` of the Gateway in the EnforcerPool"
 
 // BeyondForwardAuth has the features that need more than the start of a request, or more than its client has sent.
-const BeyondForwardAuth = Claims | Body | Response | Slots | NamedSlots
+const BeyondForwardAuth = Identity | Claims | Body | Response | Slots | NamedSlots
 
 // FrontEnds returns all front ends, in the order of the docs.
 func FrontEnds() []*FrontEnd {

@@ -22,6 +22,10 @@ const (
 	ruleAttribute = "has(" + sectionName + ") ? " + sectionName + " : ''"
 	sectionName   = "xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName"
 
+	// identityAttribute gives the URI in the client's certificate. A Gateway can be set to accept invalid certificates too.
+	// Before version 1.39, Envoy cannot tell them apart, and sends no identity. Nor does it for a resumed TLS session.
+	identityAttribute = "connection.mtls && connection.peer_certificate_valid ? connection.uri_san_peer_certificate : ''"
+
 	// versionAttribute lets an enforcer avoid a bug of some versions of Envoy, which makes WebSockets hang.
 	versionAttribute = "xds.node.user_agent_build_version.version.minor_number"
 
@@ -88,7 +92,7 @@ func namedFilter(name, gateway string, o Options) fields {
 			"max_message_timeout": "300s", // an enforcer asks for this if a response may be waiting behind an upload
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
-			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address", versionAttribute},
+			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address", identityAttribute, versionAttribute},
 			"metadata_options":    namespaces,
 		},
 	}

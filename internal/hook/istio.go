@@ -1,6 +1,8 @@
 package hook
 
 import (
+	"slices"
+
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
@@ -19,7 +21,7 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstr
 	}}}
 	patches := list{
 		fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool)}},
-		fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": Filter(gatewayID(g), o)}},
+		fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": istioFilter(g, o)}},
 	}
 	if o.MaxWait > 0 {
 		patches = append(patches, windowMerge(match()))
@@ -29,6 +31,28 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstr
 		"priority":         lastPriority,
 		"configPatches":    patches,
 	})
+}
+
+// istioFilter returns the Filter of a Gateway. Istio resumes TLS sessions, for which identityAttribute is empty. So the filter
+// takes the certificate as it is if the Gateway rejects all invalid ones.
+func istioFilter(g *gatewayv1.Gateway, o Options) fields {
+	filter := Filter(gatewayID(g), o)
+	if verifiesClients(g) {
+		attributes := filter["typed_config"].(fields)["request_attributes"].(list)
+		attributes[slices.Index(attributes, any(identityAttribute))] = "connection.uri_san_peer_certificate"
+	}
+	return filter
+}
+
+func verifiesClients(g *gatewayv1.Gateway) bool {
+	if g.Spec.TLS == nil || g.Spec.TLS.Frontend == nil {
+		return false
+	}
+	acceptsInvalid := func(c gatewayv1.TLSConfig) bool {
+		return c.Validation != nil && c.Validation.Mode != "" && c.Validation.Mode != gatewayv1.AllowValidOnly
+	}
+	frontend := g.Spec.TLS.Frontend
+	return !acceptsInvalid(frontend.Default) && !slices.ContainsFunc(frontend.PerPort, func(p gatewayv1.TLSPortConfig) bool { return acceptsInvalid(p.TLS) })
 }
 
 // windowMerge returns the patch that sets connectionWindow in the proxies of a match.

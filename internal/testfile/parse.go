@@ -231,7 +231,8 @@ func readRequest(n node) *Request {
 				n.fail("%.40q: write an IP address, such as 192.0.2.1", f.Source.Address)
 			}
 		},
-		"headers": func(n node) { f.Headers = n.headers() },
+		"principal": func(n node) { f.Source.Principal = request.Principal(n.text()) },
+		"headers":   func(n node) { f.Headers = n.headers() },
 		"claims": func(n node) {
 			if json.Unmarshal(n.object("{sub: alice}"), &f.JWT) != nil {
 				n.fail("a number is too large: write it in quotes")
@@ -251,7 +252,7 @@ func readRequest(n node) *Request {
 // setDefaults completes an HTTP request. It leaves a request with only descriptors as it is.
 func (r *Request) setDefaults() {
 	f := &r.Fields
-	if f.Descriptors != nil && r.Target+f.Method+f.Path+f.Host+f.Source.Address == "" && f.Headers == nil && f.JWT == nil && r.Body == nil {
+	if f.Descriptors != nil && r.Target+f.Method+f.Path+f.Host+f.Source.Address == "" && f.Source.Principal == "" && f.Headers == nil && f.JWT == nil && r.Body == nil {
 		return
 	}
 	f.Method, f.Path = cmp.Or(f.Method, http.MethodGet), cmp.Or(f.Path, "/")

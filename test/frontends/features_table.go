@@ -11,6 +11,7 @@ var featureTitles = map[capability.Feature]string{
 	capability.Request:       "`request.*` and cookies",
 	capability.Descriptors:   "`descriptor[...]`",
 	capability.Address:       "`source.address`",
+	capability.Identity:      "`source.principal` and its parts",
 	capability.Route:         "`route.name`, `route.namespace`",
 	capability.Rule:          "`route.rule`",
 	capability.Claims:        "`jwt[...]`",

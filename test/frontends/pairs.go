@@ -56,6 +56,8 @@ type Subject struct {
 	Warnings func() (map[string]string, error)
 
 	Stop func()
+
+	acceptsCertificates bool
 }
 
 // Covers returns an error unless the candidates include each front end of the harness.
@@ -144,9 +146,10 @@ func (c Candidate) run(ctx context.Context, pairs []*pair) error {
 		return err
 	}
 	defer s.Stop()
+	s.acceptsCertificates = c.FrontEnd.Lacks(capability.Identity) == 0
 	for _, p := range pairs {
 		// This also waits for the front end to start. Until then, no call reaches the limit.
-		if err := newVisitor(ctx, s, app, p.feature).await(http.StatusOK, visit{}); err != nil {
+		if err := newVisitor(ctx, s, app, p.feature).await(http.StatusOK, visit{service: NewService("first")}); err != nil {
 			return fmt.Errorf("the first call for %s: %w", p.feature, err)
 		}
 	}

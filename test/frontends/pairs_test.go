@@ -95,7 +95,7 @@ func reservationOf(r *http.Request) (object, error) {
 	return object{
 		"path":        r.URL.Path,
 		"headers":     firstValues(r.Header),
-		"source":      object{"address": addressOf(r)},
+		"source":      object{"address": addressOf(r), "principal": frontends.ServiceOf(r).Principal},
 		"route":       object{"namespace": "shop", "name": frontends.Rules[at].Route, "rule": frontends.Rules[at].Name},
 		"jwt":         json.RawMessage(claims),
 		"json":        body,

@@ -39,6 +39,7 @@ var probes = map[capability.Feature]probe{
 	capability.Request:     {reads: capability.Request, key: "request.path", limit: oneADay, judge: countsApart(visit{path: ordersPath})},
 	capability.Descriptors: {reads: capability.Descriptors, key: "descriptor['path']", limit: oneADay, judge: countsApart(visit{path: ordersPath})},
 	capability.Address:     {reads: capability.Request, key: "source.address", limit: oneADay, judge: countsApart(visit{address: "127.0.0.3"})},
+	capability.Identity:    {reads: capability.Request, key: "source.serviceAccount", limit: oneADay, judge: knowsServices},
 	capability.Route:       {reads: capability.Request, key: "route.name", limit: oneADay, judge: countsApart(visit{path: ordersPath})},
 	capability.Rule:        {reads: capability.Request, key: "route.rule", limit: oneADay, judge: countsApart(visit{path: buyPath})},
 	capability.Claims:      {reads: capability.Request, key: "jwt['sub']", limit: oneADay, judge: countsApart(visit{user: "bob"})},
@@ -110,6 +111,18 @@ func countsApart(other visit) func(*visitor) error {
 			v.expect("that request again", http.StatusTooManyRequests, other),
 		)
 	}
+}
+
+// knowsServices checks that only a valid certificate names a client. The second request of a service tries to resume its TLS session.
+func knowsServices(v *visitor) error {
+	cart := NewService("cart")
+	search := NewService("search")
+	v.send(visit{service: search.impostor()}) // it is refused or anonymous, and must not use the quota of search
+	return errors.Join(
+		v.expect("the first request", http.StatusOK, visit{service: cart}),
+		v.expect("the same request again", http.StatusTooManyRequests, visit{service: cart}),
+		v.expect("a request of another service", http.StatusOK, visit{service: search}),
+	)
 }
 
 // chargesTheRealCost spends the budget in uneven steps. A cost may arrive after its response, and until then an estimate

@@ -59,6 +59,10 @@ func SendTo(address string) Sender {
 		dialer := &net.Dialer{LocalAddr: from}
 		transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
 		r.URL.Host = address
+		if config := ServiceOf(r).TLS; config != nil {
+			transport.TLSClientConfig = config
+			r.URL.Scheme = "https"
+		}
 		resp, err := transport.RoundTrip(r)
 		if err != nil {
 			return 0, err

@@ -18,10 +18,11 @@ import (
 // visit is a request of a probe. Each has an address, a token and a body, and an empty field means the usual value.
 type visit struct {
 	path, address string
-	user          string // in the token
-	model         string // in the body
-	cost          int    // that the application reports
-	work          string // the ID of work in the application
+	user          string   // in the token
+	model         string   // in the body
+	cost          int      // that the application reports
+	work          string   // the ID of work in the application
+	service       *Service // nil: the client has no certificate
 }
 
 // visitor is a new client of the limit for one feature.
@@ -73,6 +74,9 @@ func (a answer) expect(what string, want int) error {
 func (v *visitor) send(to visit) answer {
 	ctx, cancel := context.WithTimeout(v.ctx, wait.Patience)
 	defer cancel()
+	if to.service != nil && v.subject.acceptsCertificates {
+		ctx = context.WithValue(ctx, serviceKey{}, *to.service)
+	}
 	body := fmt.Sprintf(`{"model": %q}`, cmp.Or(to.model, "small"))
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://shop.example"+cmp.Or(to.path, listPath), strings.NewReader(body))
 	if err != nil {
@@ -82,6 +86,7 @@ func (v *visitor) send(to visit) answer {
 	r.Header.Set("Authorization", "Bearer "+tokenOf(cmp.Or(to.user, "alice")))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-Api-Key", v.key)
+	r.Header.Set("X-Forwarded-Client-Cert", "URI=spiffe://cluster.local/ns/shop/sa/"+rand.Text()) // no front end may believe it
 	r.Header.Set("X-Request-Id", rand.Text())
 	r.Header.Set(costHeader, strconv.Itoa(to.cost))
 	r.Header.Set(workHeader, to.work)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sluice-dev/sluice/internal/capability"
 	"github.com/sluice-dev/sluice/internal/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
@@ -53,6 +54,7 @@ func (w *world) istioConfig(address string) []byte {
 	}
 	authentication := frontends.VerifyTokens("payload") // as for a RequestAuthentication
 	listener := envoytest.Listener(address, routes, authentication, w.istioPatch("HTTP_FILTER"))
+	w.must(frontends.AcceptCertificates(listener, capability.Istio))
 	config := envoytest.Bootstrap(w.freeAddress(), []envoytest.Object{listener}, envoytest.Cluster("app", w.probed.address), w.istioPatch("CLUSTER"))
 	text, err := json.Marshal(config)
 	w.must(err)

@@ -51,7 +51,7 @@ const alice = `"descriptors":[{"entries":[{"key":"api_key","value":"alice"}]}]`
 func checks(c *checker, url string) {
 	const check = "POST /v1/check/storefront"
 	c.send(url, 200, call{route: check, body: `{"method":"GET","path":"/a?b=c","host":"shop.example","query":{"d":"e"},"headers":{"x-api-key":"alice"},
-		"source":{"address":"192.0.2.1"},"descriptors":[{"entries":[{"key":"k","value":"v"}],"cost":1}],"cost":1,
+		"source":{"principal": "spiffe://cluster.local/ns/shop/sa/cart", "address":"192.0.2.1"},"descriptors":[{"entries":[{"key":"k","value":"v"}],"cost":1}],"cost":1,
 		"jwt":{"sub":"alice"},"json":{"model":"small"},"route":{"namespace":"shop","name":"cart","rule":"add"}}`})
 	c.send(url, 200, call{route: check, body: withKey("alice")})
 	c.send(url, 429, call{route: check, body: withKey("alice")})

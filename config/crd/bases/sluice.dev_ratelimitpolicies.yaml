@@ -338,7 +338,8 @@ spec:
                           Expression is a CEL expression over a request. It can read request.method,
                           request.path, request.rawPath, request.host, request.query['x'],
                           request.headers['x'] (with names in lower case), request.cookies['x'],
-                          source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                          source.address, source.principal, source.namespace, source.serviceAccount,
+                          jwt['claim'], route.name, route.namespace, route.rule and, with
                           the Envoy rate limit protocol, descriptor['x']. A missing header, query
                           parameter, cookie, claim or route is an empty string.
 
@@ -717,7 +718,8 @@ spec:
                                 Expression is a CEL expression over a request. It can read request.method,
                                 request.path, request.rawPath, request.host, request.query['x'],
                                 request.headers['x'] (with names in lower case), request.cookies['x'],
-                                source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                                source.address, source.principal, source.namespace, source.serviceAccount,
+                                jwt['claim'], route.name, route.namespace, route.rule and, with
                                 the Envoy rate limit protocol, descriptor['x']. A missing header, query
                                 parameter, cookie, claim or route is an empty string.
 
@@ -1004,7 +1006,8 @@ spec:
                           Expression is a CEL expression over a request. It can read request.method,
                           request.path, request.rawPath, request.host, request.query['x'],
                           request.headers['x'] (with names in lower case), request.cookies['x'],
-                          source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                          source.address, source.principal, source.namespace, source.serviceAccount,
+                          jwt['claim'], route.name, route.namespace, route.rule and, with
                           the Envoy rate limit protocol, descriptor['x']. A missing header, query
                           parameter, cookie, claim or route is an empty string.
 

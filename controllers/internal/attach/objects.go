@@ -61,6 +61,7 @@ func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 			metav1.SetMetaDataLabel(&g.ObjectMeta, string(key), string(value))
 		}
 	}
+	g.Spec.TLS = full.Spec.TLS
 	g.Spec.Addresses = full.Spec.Addresses
 	for _, l := range full.Spec.Listeners {
 		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})

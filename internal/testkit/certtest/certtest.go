@@ -12,16 +12,21 @@ import (
 	"math/big"
 	"net"
 	"net/url"
-	"testing"
 	"time"
 )
+
+// T is the part of testing.TB that this package needs, so that the programs of the soak can use it too.
+type T interface {
+	Helper()
+	Fatal(args ...any)
+}
 
 // Authority signs certificates.
 type Authority struct {
 	// PEM is its own certificate.
 	PEM []byte
 
-	t           testing.TB
+	t           T
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
@@ -30,7 +35,7 @@ type Authority struct {
 type Pair struct{ Certificate, Key []byte }
 
 // New makes an authority.
-func New(t testing.TB) *Authority {
+func New(t T) *Authority {
 	t.Helper()
 	a := &Authority{t: t, key: newKey(t)}
 	own := template()
@@ -98,7 +103,7 @@ func (a *Authority) Client(server string, own ...Pair) *tls.Config {
 }
 
 // TLS is the pair as crypto/tls has it.
-func (p Pair) TLS(t testing.TB) tls.Certificate {
+func (p Pair) TLS(t T) tls.Certificate {
 	t.Helper()
 	c, err := tls.X509KeyPair(p.Certificate, p.Key)
 	if err != nil {
@@ -107,7 +112,7 @@ func (p Pair) TLS(t testing.TB) tls.Certificate {
 	return c
 }
 
-func newKey(t testing.TB) *ecdsa.PrivateKey {
+func newKey(t T) *ecdsa.PrivateKey {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

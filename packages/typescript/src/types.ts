@@ -18,7 +18,7 @@ export interface Request {
   path?: string;
   query?: Record<string, string>;
   headers?: Record<string, string>;
-  source?: { address: string };
+  source?: { address?: string; principal?: string };
   jwt?: Record<string, unknown>;
   json?: Record<string, unknown>;
   route?: { namespace?: string; name?: string; rule?: string };

@@ -41,6 +41,13 @@ const attributesKey = "envoy.filters.http.ext_proc"
 // versionAttribute is the attribute with the minor version of Envoy.
 const versionAttribute = "xds.node.user_agent_build_version.version.minor_number"
 
+// These attributes have the URI in the client's certificate. The first is for listeners that reject every invalid certificate,
+// such as those of Istio's sidecars. The second is safe with any listener, and needs Envoy 1.39.
+const (
+	peerAttribute      = "connection.uri_san_peer_certificate"
+	validPeerAttribute = "connection.mtls && connection.peer_certificate_valid ? " + peerAttribute + " : ''"
+)
+
 // message is a ProcessingRequest. The generated type needs about 60 allocations for the headers of a request. It
 // also rejects text that is not UTF-8, and Envoy would then admit the request.
 type message struct {
@@ -52,6 +59,7 @@ type message struct {
 	observes bool // Envoy ignores all answers
 
 	routeName, rule, source string // the attributes
+	principal               string // from the client's certificate
 	envoyMinor              int    // the minor version of Envoy, or 0
 	tokens                  []byte // an encoded Struct
 }
@@ -117,6 +125,8 @@ func (m *message) decodeAttributes(d *decoder, data []byte) {
 				m.routeName = text(content)
 			case name == "source.address":
 				m.source = text(content)
+			case name == peerAttribute, name == validPeerAttribute:
+				m.principal = text(content)
 			case strings.Contains(name, ".sectionName"): // the name is an expression, which may differ between releases
 				m.rule = text(content)
 			}

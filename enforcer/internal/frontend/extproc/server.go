@@ -192,6 +192,7 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	w.query, _ = received.Describe(&w.http)
 	w.tokens = tokens{encoded: m.tokens}
+	w.http.Principal = request.Principal(m.principal)
 	w.http.Headers = &m.headers
 	w.http.Query = &w.query
 	w.http.JWT = &w.tokens

@@ -58,7 +58,7 @@ func (c *decided) evidence(l *policy.CompiledLimit, ofDomain capability.Feature)
 		return lacks & kinds, 0
 	}
 	// These count even if the limit did not apply, because its conditions may read them.
-	shown = needs & (capability.Route | capability.Claims | capability.Body)
+	shown = needs & (capability.Route | capability.Claims | capability.Identity | capability.Body)
 	if c.req.ForwardAuth {
 		shown |= needs & capability.Address
 	}
@@ -93,6 +93,7 @@ func (c *decided) features() (has capability.Feature) {
 	add(capability.Address, !c.req.SourceIsProxy)
 	add(capability.Route, http.Route != nil)
 	add(capability.Rule, http.Route != nil && (http.Route.Rule != "" || c.frontEnd == capability.ExtProc)) // only it knows that a rule has no name
+	add(capability.Identity, http.Principal != "")
 	add(capability.Claims, http.JWT != nil)
 	add(capability.Body, c.req.Body != request.BodyUnseen || http.JSON != nil) // a front end that sees bodies may decide before it has one
 	return has

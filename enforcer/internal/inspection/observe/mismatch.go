@@ -120,7 +120,7 @@ func lacksValue(reads expression.Reads, h *request.HTTP) bool {
 	if h == nil { // only the conditions of an override can read these without a request
 		h = &request.HTTP{}
 	}
-	return reads.JWT && h.JWT == nil || reads.JSON && h.JSON == nil || reads.Route && h.Route == nil
+	return reads.JWT && h.JWT == nil || reads.JSON && h.JSON == nil || reads.Route && h.Route == nil || reads.Identity && h.Principal == ""
 }
 
 func (m *mismatches) pruneLocked(now limit.Instant) {
