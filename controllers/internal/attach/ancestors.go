@@ -106,7 +106,7 @@ func (p *pass) checkRoute(t target, r *Route) Problem {
 	case len(r.Sets) > 0 && !p.ListenerSets.Problem.none():
 		return p.ListenerSets.Problem
 	case len(r.Parents) == 0 && r.OtherParent != "":
-		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("the parent of %s is a %s: add a Gateway to its parentRefs", t.Key, r.OtherParent)}
+		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("the parent of %s is a %s: add a Gateway to its parentRefs, or see docs/mesh.md for limits between services", t.Key, r.OtherParent)}
 	case r.Rejection != "":
 		return Problem{v1alpha1.ReasonRouteNotAccepted, fmt.Sprintf("no Gateway has accepted %s; %s", t.Key, r.Rejection)}
 	}
@@ -117,7 +117,7 @@ func (p *pass) checkRoute(t target, r *Route) Problem {
 func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	a := Ancestor{Key: gatewayKey(name)}
 	g := p.gateways[name]
-	a.Accepted = notInPool(a.Key, g, t.policy.Pool())
+	a.Accepted = cmp.Or(p.waypoint(name), notInPool(a.Key, g, t.policy.Pool()))
 	if !a.Accepted.none() {
 		return a
 	}

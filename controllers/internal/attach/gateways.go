@@ -133,6 +133,9 @@ func (p *pass) resolve(g *gateway) Problem {
 	if g.object == nil {
 		return cmp.Or(p.Gateways.Problem, notFound(key.String()))
 	}
+	if problem := p.waypoint(g.Name); !problem.none() {
+		return problem
+	}
 	controller := p.controllerOf(g.object)
 	g.implementation = cmp.Or(g.implementation, implementationOf(controller))
 	switch {

@@ -75,6 +75,20 @@ func (g *gateway) hostnamesOf(r *Route) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
+// waypoint returns a problem if a Gateway is a waypoint of Istio's ambient mode, for which Istio ignores the hook.
+func (p *pass) waypoint(name types.NamespacedName) Problem {
+	g := p.Gateways.Items[name]
+	if g == nil {
+		return Problem{}
+	}
+	hasTunnel := slices.ContainsFunc(g.Spec.Listeners, func(l gatewayv1.Listener) bool { return l.Protocol == "HBONE" })
+	if p.controllerOf(g) == "istio.io/mesh-controller" || hasTunnel && !slices.ContainsFunc(g.Spec.Listeners, servesHTTP) {
+		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s is a waypoint, which Sluice does not support: "+
+			"limit at an ingress Gateway, or give the service a sidecar and follow docs/mesh.md", gatewayKey(name))}
+	}
+	return Problem{}
+}
+
 // foreignPods returns a problem if a Gateway of Istio uses the pods that Istio has deployed for another one. They have only
 // the label of that one, so the hook does not select them.
 func (p *pass) foreignPods(g *gateway) Problem {

@@ -55,6 +55,14 @@ func TestAncestors(t *testing.T) {
 			w.policy("Gateway/istio").Spec.PoolRef.Name = "a"
 		}, "istio: not accepted, GatewayNotInPool: .*belongs to EnforcerPool default, not to a.*"},
 		"an unknown controller": {func(w *world) { w.gateway("istio", "example.com/x"); w.policy("Gateway/istio") }, "istio: not accepted, Unsupported: .*example.com/x.*"},
+		"a waypoint": {func(w *world) {
+			w.gateway("istio", "istio.io/mesh-controller")
+			w.policy("Gateway/istio")
+		}, "istio: not accepted, Unsupported: Gateway shop/istio is a waypoint.*docs/mesh.md"},
+		"a waypoint of another controller, in no pool": {func(w *world) {
+			w.Gateways = with(w, w.Gateways, GatewayOf, `{kind: Gateway, metadata: {namespace: shop, name: way}, spec: {gatewayClassName: istio, listeners: [{name: a, port: 15008, protocol: HBONE}]}}`)
+			w.policy("Gateway/way")
+		}, "way: not accepted, Unsupported: Gateway shop/way is a waypoint.*"},
 		"Istio confuses two rules": {func(w *world) {
 			w.route("cart", false, "name: istio")
 			w.route("till", false, "name: istio, sectionName: https")
