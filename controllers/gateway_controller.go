@@ -43,7 +43,8 @@ var allGateways = types.NamespacedName{Name: "all"}
 // enqueues the pools and policies whose part of it changes.
 type gatewayReconciler struct {
 	client         client.Reader
-	namespace      string         // of the pools
+	namespace      string // of the pools
+	clusterDomain  string
 	grpc, http     attach.Address // of the default pool, if they are not those of its Service
 	applier        *applier       // reads certificates
 	watches        *gatewayWatches
@@ -62,6 +63,7 @@ type gatewayReconciler struct {
 // targets changes, when the certificate of a pool changes, and after each change of a watched object.
 func (r *gatewayReconciler) setup(ctx context.Context, mgr ctrl.Manager, o *Options) error {
 	requests := &requestSource{first: []types.NamespacedName{allGateways}} // without pools and policies, hooks may still be left
+	r.clusterDomain = clusterDomain()
 	var err error
 	if r.grpc, err = parseAddress(o.HookGRPCAddress); err != nil {
 		return err
@@ -163,7 +165,7 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 	cluster := &attach.Cluster{Policies: policies.Items}
 	guards := map[types.UID]attach.Guards{}
 	for i := range pools.Items {
-		pool := attach.Pool{EnforcerPool: &pools.Items[i]}
+		pool := attach.Pool{EnforcerPool: &pools.Items[i], ClusterDomain: r.clusterDomain}
 		if !pool.DeletionTimestamp.IsZero() {
 			continue
 		}

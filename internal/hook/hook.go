@@ -53,6 +53,13 @@ type Pool struct {
 
 	// CA has the PEM certificates by which the proxy verifies the enforcers. If it is empty, the proxy uses plain text.
 	CA string
+
+	// MeshHost is Istio's name for Service, such as sluice.sluice-system.svc.cluster.local. Leave it empty unless the enforcers
+	// have Istio's sidecars.
+	MeshHost string
+
+	// RequiresTLS means that the enforcers refuse plain text, even from their own sidecars.
+	RequiresTLS bool
 }
 
 func (p Pool) grpcPort() int64 { return int64(cmp.Or(p.GRPCPort, defaultGRPCPort)) }

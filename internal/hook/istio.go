@@ -19,18 +19,23 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstr
 		"name":      connectionManager,
 		"subFilter": fields{"name": routerFilter},
 	}}}
-	patches := list{
-		fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool)}},
-		fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": istioFilter(g, o)}},
-	}
+	patches := append(clusterPatches(match, pool), istioPatch("HTTP_FILTER", router, "INSERT_BEFORE", istioFilter(g, o)))
 	if o.MaxWait > 0 {
 		patches = append(patches, windowMerge(match()))
 	}
-	return object(EnvoyFilterKind, Name(g.Name), g, fields{
+	filter := object(EnvoyFilterKind, Name(g.Name), g, fields{
 		"workloadSelector": fields{"labels": fields{gatewayv1.GatewayNameLabelKey: g.Name}},
 		"priority":         lastPriority,
 		"configPatches":    patches,
 	})
+	if pool.MeshHost != "" { // Istio can be set to give a Gateway only the clusters that it needs
+		filter.SetAnnotations(map[string]string{"envoyfilter.istio.io/referenced-services": pool.MeshHost})
+	}
+	return filter
+}
+
+func istioPatch(applyTo string, match fields, operation string, value fields) fields {
+	return fields{"applyTo": applyTo, "match": match, "patch": fields{"operation": operation, "value": value}}
 }
 
 // istioFilter returns the Filter of a Gateway. Istio resumes TLS sessions, for which identityAttribute is empty. So the filter
@@ -62,5 +67,5 @@ func windowMerge(match fields) fields {
 		"@type":                  typePrefix + "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager",
 		"http2_protocol_options": fields{"initial_connection_window_size": connectionWindow},
 	}}
-	return fields{"applyTo": "NETWORK_FILTER", "match": match, "patch": fields{"operation": "MERGE", "value": value}}
+	return istioPatch("NETWORK_FILTER", match, "MERGE", value)
 }

@@ -51,6 +51,9 @@ type Pool struct {
 	// GRPC and HTTP replace the Services of the pool in hooks, unless they are zero.
 	GRPC, HTTP Address
 
+	// ClusterDomain ends the full names of Services, such as cluster.local.
+	ClusterDomain string
+
 	// Former has the guards of earlier generations, while enforcers with them may still run.
 	Former Guards
 }

@@ -221,6 +221,10 @@ func (p *Pool) noCertificate() Problem {
 // and then only that protocol reaches all of them.
 func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 	to := hook.Pool{Service: p.ServerName(), Enforcers: p.Service() + "." + p.Namespace + ".svc"}
+	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio {
+		to.MeshHost = to.Service + "." + p.ClusterDomain
+		to.RequiresTLS = p.requiresTLS()
+	}
 	if p.GRPC != (Address{}) {
 		to = hook.Pool{Service: p.GRPC.Host, Enforcers: p.GRPC.Host, GRPCPort: p.GRPC.Port}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/hook"
 )
 
@@ -27,6 +28,29 @@ func TestIstiosHookBelievesOnlyValidCertificates(t *testing.T) {
 		w.Gateways = with(w, w.Gateways, GatewayOf, "{kind: Gateway, metadata: {namespace: shop, name: istio}, spec: {gatewayClassName: istio, tls: "+tls+"}}")
 		if spec := w.istioHook(); strings.Contains(spec, "peer_certificate_valid") != checksItself || !strings.Contains(spec, "uri_san_peer") {
 			t.Errorf("with tls %s, the hook is %s", tls, spec)
+		}
+	}
+}
+
+func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
+	const outbound = `"outbound|8081||sluice.sluice-system.svc.corp.example"`
+	for name, tc := range map[string]struct {
+		change func(*Pool)
+		want   string // the clusters in their order, or "" if there is only one
+	}{
+		"sidecars":     {func(*Pool) {}, outbound + `,"sluice-direct"`},
+		"its own TLS":  {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, `"sluice-direct","sluice-tunnel"`},
+		"another mesh": {func(p *Pool) { p.Spec.ServiceMesh = v1alpha1.ServiceMeshLinkerd }, ""},
+		"no pods":      {func(p *Pool) { p.GRPC = Address{"127.0.0.1", 1} }, ""},
+	} {
+		w := newWorld(t)
+		pool := &w.Pools[0]
+		pool.Spec.ServiceMesh = v1alpha1.ServiceMeshIstio
+		pool.ClusterDomain = "corp.example"
+		pool.CA = "PEM"
+		tc.change(pool)
+		if spec := w.istioHook(); !strings.Contains(spec, tc.want) || strings.Contains(spec, outbound) != (tc.want != "") {
+			t.Errorf("%s: the hook is %s", name, spec)
 		}
 	}
 }
