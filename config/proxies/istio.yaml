@@ -1,4 +1,4 @@
-# The ingress gateway of Istio 1.22 or newer asks Sluice before each request, after its own authentication. Replace:
+# The ingress gateway of Istio 1.29 or newer asks Sluice before each request, after its own authentication. Replace:
 #   istio-ingress    the namespace of the gateway; with istioctl it is istio-system
 #   istio: ingress   a label of its pods, see `kubectl get pods -A -l istio -L istio`; with istioctl
 #                    it is istio: ingressgateway. With a wrong one, nothing is limited.
@@ -39,8 +39,29 @@ spec:
               headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
             authorization_response:
               allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
+            retry_policy:            # another enforcer answers if one is lost
+              retry_on: connect-failure,reset,5xx
+              retry_host_predicate:
+              - name: envoy.retry_host_predicates.previous_hosts
+                typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
+              host_selection_retry_max_attempts: 3
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}  # max_interval also limits each try
+              num_retries: 2
+  - applyTo: CLUSTER
+    match: {context: GATEWAY, cluster: {name: "outbound|8080||sluice.sluice-system.svc.cluster.local"}}
+    patch:
+      operation: MERGE               # an enforcer that hangs is excluded after a second or two
+      value:
+        ignore_health_on_host_removal: true
+        common_lb_config: {healthy_panic_threshold: {value: 1}}
+        health_checks:
+        - timeout: 0.5s
+          interval: 1s
+          no_traffic_interval: 1s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+          http_health_check: {host: sluice, path: /, expected_statuses: [{start: 200, end: 500}]}  # a 404 shows that it answers
 ---
-# An enforcer that hangs is excluded after three late answers.
 apiVersion: networking.istio.io/v1
 kind: DestinationRule
 metadata: {name: sluice, namespace: istio-ingress}
@@ -48,4 +69,3 @@ spec:
   host: sluice.sluice-system.svc.cluster.local
   trafficPolicy:
     connectionPool: {tcp: {connectTimeout: 0.1s}}
-    outlierDetection: {consecutive5xxErrors: 3, interval: 1s, baseEjectionTime: 2s, maxEjectionPercent: 100}

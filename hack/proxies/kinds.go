@@ -120,7 +120,6 @@ var proxies = []proxy{
 		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		wrapper: istioMain,
 		command: proxytest.EnvoyCommand,
-		lacks:   map[string]string{factRestart: "Istio repeats no call; in a cluster it stops asking an enforcer before that ends"},
 	},
 	{
 		name: "Envoy-Gateway", program: "envoy", files: []string{"envoy-gateway.yaml", "envoy-ext-authz.yaml"},

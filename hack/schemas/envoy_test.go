@@ -9,6 +9,7 @@ import (
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/dynamic_modules/v3" // these register the types that "@type" names
@@ -26,6 +27,7 @@ import (
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	istio "istio.io/api/networking/v1alpha3"
 )
@@ -95,6 +97,9 @@ func envoyFilter(spec []byte) error {
 			added = new(manager.HttpFilter)
 		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_ADD:
 			added = new(cluster.Cluster)
+		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_MERGE:
+			added = new(cluster.Cluster)
+			p.GetPatch().GetValue().GetFields()["name"] = structpb.NewStringValue("from Istio")
 		case to == istio.EnvoyFilter_NETWORK_FILTER && operation == istio.EnvoyFilter_Patch_MERGE:
 			err = errors.Join(err, mergesHTTP2Options(p.GetPatch()))
 			continue

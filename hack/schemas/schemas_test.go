@@ -161,7 +161,7 @@ func TestMistakesAreFound(t *testing.T) {
 		{"ingress-nginx.yaml", "pathType:", "type:"},
 		{"istio.yaml", "INSERT_BEFORE", "BEFORE"},
 		{"istio.yaml", "timeout: 0.25s", "timeout: 250ms"},
-		{"istio.yaml", "baseEjectionTime:", "ejectionTime:"},
+		{"istio.yaml", "connectTimeout:", "connectionTimeout:"},
 		{"istio-module.yaml", "filter_name:", "filter:"},
 		{"istio-module.yaml", "kind: EnvoyFilter", "kind: Filter"},
 		{"istio-module-values.yaml", "readOnly:", "readonly:"},
