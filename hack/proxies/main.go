@@ -37,7 +37,7 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), sitesName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName)
+	known := append(names(proxies), sitesName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
@@ -96,6 +96,9 @@ func run(ctx context.Context, opts options) error {
 		return err
 	}
 	if err := s.checkReplay(); err != nil {
+		return err
+	}
+	if err := s.checkMesh(); err != nil {
 		return err
 	}
 	if err := s.checkPairs(); err != nil {

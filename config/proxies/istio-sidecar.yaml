@@ -1,0 +1,105 @@
+# The sidecars of a service ask Sluice about each request that they receive, with the caller's verified identity.
+# It needs Istio 1.29 or newer. See docs/mesh.md. Replace:
+#   shop            the namespace of the service
+#   app: orders     a label of its pods. With a wrong one, nothing is limited.
+#   shop.orders     the domain of the RateLimitPolicy, by default its NAMESPACE.NAME
+#   cluster.local   the domain of your cluster, if it has another
+apiVersion: networking.istio.io/v1alpha3
+kind: EnvoyFilter
+metadata: {name: sluice-orders, namespace: shop}
+spec:
+  workloadSelector: {labels: {app: orders}}
+  priority: 1000                       # after your own EnvoyFilters
+  configPatches:
+  - applyTo: HTTP_FILTER
+    match:
+      context: SIDECAR_INBOUND
+      listener: {filterChain: {filter: {name: envoy.filters.network.http_connection_manager, subFilter: {name: envoy.filters.http.router}}}}
+    patch:
+      operation: INSERT_BEFORE
+      value:
+        name: sluice
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor
+          failure_mode_allow: true     # fail open; false: callers get 500 or 504
+          allow_mode_override: true
+          processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
+          request_attributes:
+          - connection.uri_san_peer_certificate  # source.principal
+          - source.address
+          - xds.node.user_agent_build_version.version.minor_number
+          metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
+          message_timeout: 40s         # four times sluice-max-wait, and 20 s for an enforcer that hangs
+          max_message_timeout: 300s
+          grpc_service:
+            envoy_grpc: {cluster_name: sluice}
+            initial_metadata:
+            - {key: sluice-domain, value: shop.orders}
+            - {key: sluice-max-wait, value: 5s}
+            - {key: sluice-message-timeout, value: 40s}
+            retry_policy:
+              retry_on: connect-failure,refused-stream,reset,unavailable
+              retry_back_off: {base_interval: 0.005s, max_interval: 0.05s}
+              retry_host_predicate:
+              - name: envoy.retry_host_predicates.previous_hosts
+                typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
+              host_selection_retry_max_attempts: 3
+              num_retries: 12
+  - applyTo: NETWORK_FILTER
+    match:
+      context: SIDECAR_INBOUND
+      listener: {filterChain: {filter: {name: envoy.filters.network.http_connection_manager}}}
+    patch:
+      operation: MERGE                 # the largest window of HTTP/2; with a small one, waiting uploads block admitted ones
+      value:
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+          http2_protocol_options: {initial_connection_window_size: 2147483647}
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD                   # Istio's own cluster has mTLS. The direct one is for a mesh that hides the pool.
+      value:
+        name: sluice
+        lb_policy: CLUSTER_PROVIDED
+        common_lb_config: {healthy_panic_threshold: {value: 0}}  # if all health checks fail, use the first cluster
+        circuit_breakers: {thresholds: [{max_retries: 1000000}]}
+        cluster_type:
+          name: envoy.clusters.aggregate
+          typed_config:
+            "@type": type.googleapis.com/envoy.extensions.clusters.aggregate.v3.ClusterConfig
+            clusters: [&outbound "outbound|8081||sluice.sluice-system.svc.cluster.local", sluice-direct]
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND, cluster: {name: *outbound}}
+    patch:
+      operation: MERGE                 # so that requests leave a lost enforcer quickly
+      value: &settings
+        connect_timeout: 0.2s
+        ignore_health_on_host_removal: true
+        common_lb_config: {healthy_panic_threshold: {value: 1}}
+        upstream_connection_options: {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
+        upstream_bind_config: {socket_options: [{level: 6, name: 18, int_value: 2000}]}  # TCP_USER_TIMEOUT, in ms
+        health_checks:
+        - {timeout: 0.5s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, grpc_health_check: {authority: sluice}}
+        typed_extension_protocol_options:
+          envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+            "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+            explicit_http_config:
+              http2_protocol_options:
+                max_outbound_frames: 10000000
+                max_outbound_control_frames: 10000000
+                connection_keepalive: {interval: 10s, interval_jitter: {value: 1}, timeout: 4s}
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD
+      value:
+        <<: *settings
+        name: sluice-direct
+        type: STRICT_DNS
+        circuit_breakers: {thresholds: [{max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000}]}
+        load_assignment:
+          cluster_name: sluice-direct
+          endpoints:
+          - lb_endpoints:
+            - endpoint: {address: {socket_address: {address: default-enforcers.sluice-system.svc, port_value: 8081}}}
