@@ -27,10 +27,6 @@ const (
 	RouteNamespace                   // route.namespace
 	RouteRule                        // route.rule
 
-	SourcePrincipal      // source.principal
-	SourceNamespace      // source.namespace
-	SourceServiceAccount // source.serviceAccount
-
 	// Only a cost can read the following places, up to UsageModel.
 
 	ResponseStatus   // response.status
@@ -47,7 +43,11 @@ const (
 	Row         // row['x']
 	PeriodStart // period.start
 
-	lastPlace = PeriodStart
+	SourcePrincipal      // source.principal
+	SourceNamespace      // source.namespace
+	SourceServiceAccount // source.serviceAccount
+
+	lastPlace = SourceServiceAccount
 )
 
 // variables lists the variables for error messages.
