@@ -15,7 +15,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/capability"
-	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Explain shows which limits apply to a request, and why.
@@ -140,7 +139,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 func (e Explain) asSent(r *inspect.Request) *inspect.Request {
 	sent := *r
 	sent.FrontEnd = e.FrontEnd
-	sent.ConflictingHeaders = slices.DeleteFunc(slices.Clone(r.Conflicts), headers.IsList)
+	sent.ConflictingHeaders = r.Conflicts
 	return &sent
 }
 

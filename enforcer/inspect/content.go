@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // This file makes Explain read the content of a request as its front end does.
@@ -66,9 +67,10 @@ func (r *Request) requestOf(front *capability.FrontEnd) (*request.Request, error
 func (r *Request) findings(now limit.Instant, domain *policy.Domain, req *request.Request) []match.Finding {
 	all := match.ExplainAt(now, domain, req)
 	body := r.readBody(domain, req)
+	conflicts := slices.DeleteFunc(slices.Clone(r.ConflictingHeaders), headers.IsList)
 	refusals := map[*policy.CompiledLimit]*request.Refusal{}
 	for _, f := range all {
-		switch conflict := match.ConflictOf(f.Limit, r.ConflictingHeaders); {
+		switch conflict := match.ConflictOf(f.Limit, conflicts); {
 		case conflict != nil:
 			refusals[f.Limit] = conflict
 		case body == nil || f.Charge == nil || !f.Limit.Reads.JSON:
