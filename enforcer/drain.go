@@ -47,36 +47,37 @@ func (e *Enforcer) drain(ctx context.Context) {
 	case <-calls.Done():
 	}
 	if e.extProc != nil {
-		e.drainSlots(ctx, deadline, stopped)
+		e.drainStreams(ctx, deadline, stopped)
 	}
 	e.grpc.Stop()
 	<-stopped
 }
 
-// drainSlots ends all gRPC calls except the streams with a slot. Those have until the deadline. Stopped is closed when the
+// drainStreams ends all gRPC calls except the streams with a slot or an upload. Those have until the deadline. Stopped is closed when the
 // gRPC server has no connection left.
-func (e *Enforcer) drainSlots(ctx context.Context, deadline time.Time, stopped <-chan struct{}) {
+func (e *Enforcer) drainStreams(ctx context.Context, deadline time.Time, stopped <-chan struct{}) {
 	e.extProc.CloseOtherConnections()
-	if e.extProc.SlotStreams() > 0 {
-		e.opts.Log.Info("waiting for requests that have a slot", "requests", e.extProc.SlotStreams(), "until", deadline)
+	if e.extProc.AwaitedStreams() > 0 {
+		e.opts.Log.Info("waiting for requests that have a slot or are uploading", "requests", e.extProc.AwaitedStreams(), "until", deadline)
 	}
-	why := e.awaitSlotStreams(ctx, deadline)
+	why := e.awaitStreams(ctx, deadline)
 	if why != "" {
-		e.opts.Log.Warn("requests lose their slots; Envoy cuts them, or lets them run if it fails open", "requests", e.extProc.SlotStreams(), "reason", why)
+		e.opts.Log.Warn("uploads are denied, and requests lose their slots; Envoy cuts them, or lets them run if it fails open",
+			"requests", e.extProc.AwaitedStreams(), "reason", why)
 	}
-	e.extProc.EndSlotStreams()
+	e.extProc.EndAwaitedStreams()
 	select {
 	case <-stopped:
 	case <-time.After(lifecycle.CloseTime):
 	}
 }
 
-// awaitSlotStreams waits until no stream has a slot, and returns "". If it gives up, it returns the reason.
-func (e *Enforcer) awaitSlotStreams(ctx context.Context, deadline time.Time) string {
+// awaitStreams waits until those streams have ended, and returns "". If it gives up, it returns the reason.
+func (e *Enforcer) awaitStreams(ctx context.Context, deadline time.Time) string {
 	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
 	aloneSince := time.Now()
-	for e.extProc.SlotStreams() > 0 {
+	for e.extProc.AwaitedStreams() > 0 {
 		if e.othersServe.Load() {
 			aloneSince = time.Now()
 		}

@@ -195,6 +195,11 @@ func (b *Bodies) Enforces() bool {
 	return b != nil && (b.budget != nil || b.unchecked() && b.later != nil)
 }
 
+// ChecksUpload reports whether an enforced limit must see the rest of a body that it may admit. b may be nil.
+func (b *Bodies) ChecksUpload() bool {
+	return b.Enforces() && b.unchecked() && !b.isDenied()
+}
+
 // MayRespond reports whether a response whose usage a budget must count may begin before the client has ended its request.
 // That is so for a WebSocket, and once the whole prompt has arrived and been decided.
 func (b *Bodies) MayRespond() bool {

@@ -176,6 +176,9 @@ func TestAStoppingEnforcerAdmitsNothingUnchecked(t *testing.T) {
 			one := s.open()
 			one.send(first)
 			s.EndStreams()
+			if name == "an upload" {
+				s.EndAwaitedStreams()
+			}
 			r, _ := one.Recv()
 			s.expectStatus(name, int(r.GetImmediateResponse().GetStatus().GetCode()), 503)
 		})

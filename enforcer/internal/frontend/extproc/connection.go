@@ -64,7 +64,7 @@ type connection struct {
 	frames frameWriter
 
 	pinged  atomic.Bool
-	watched atomic.Bool // it has had a stream with a slot
+	watched atomic.Bool // it has had a stream that delays a stop
 	heard   atomic.Bool // something has arrived since the last check
 
 	ignoreStop func() bool

@@ -14,7 +14,7 @@ func TestAFrozenProxyLosesItsSlots(t *testing.T) {
 			s.open().send(post("/"))
 			time.Sleep(age)
 			s.stall(30 * time.Second)
-			if s.SlotStreams() > 0 {
+			if s.AwaitedStreams() > 0 {
 				s.Error("the enforcer still renews the slot")
 			}
 			time.Sleep(time.Second) // the client notices that its connection has ended

@@ -32,7 +32,8 @@ type exchange struct {
 	response     request.Response
 	undecided    bool // Envoy has not been sent the second decision yet
 	ended        bool // the response has reached its end, or is a denial
-	hasSlot      bool // of an enforced limit; the stream is counted in Server.slotStreams
+	hasSlot      bool // of an enforced limit
+	delaysStop   bool // the stream is counted in Server.awaitedStreams
 
 	deadlines  deadlines
 	extends    bool      // the hook accepts an extension of its timeout
@@ -66,7 +67,7 @@ func (x *exchange) readNeeds() {
 // follow answers messages until the limits are settled, the stream ends, or the server stops. If the stream ends
 // without an error, Envoy continues the request on its own.
 func (x *exchange) follow() error {
-	defer x.forgetSlot()
+	defer x.allowStop()
 	defer x.settle()
 	if err := x.stream.SendMsg(x.admit()); err != nil {
 		return err
@@ -76,7 +77,10 @@ func (x *exchange) follow() error {
 	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
 		select {
 		case <-x.stopSignal():
-			return x.stop()
+			if x.delaysStop || !x.bodies.ChecksUpload() {
+				return x.stop()
+			}
+			x.delayStop()
 		case a := <-arrivals:
 			if a == nil {
 				return x.fail(context.Canceled, false)

@@ -81,9 +81,9 @@ type Server struct {
 	large   queue // for the memory of large messages
 
 	// These are the steps of a stop, see stop.go.
-	endStreams, closeOthers, endSlotStreams step
+	endStreams, closeOthers, endAwaitedStreams step
 
-	slotStreams atomic.Int64 // open streams with a slot of an enforced limit
+	awaitedStreams atomic.Int64 // those that delay a stop
 }
 
 // scratch is the working memory of one request. It is reused unless the stream outlasts the decision.
@@ -104,7 +104,7 @@ func New(o Options) *Server {
 	if o.Status == nil {
 		o.Status = quotafields.Status
 	}
-	s := &Server{options: o, endStreams: newStep(), closeOthers: newStep(), endSlotStreams: newStep()}
+	s := &Server{options: o, endStreams: newStep(), closeOthers: newStep(), endAwaitedStreams: newStep()}
 	s.reading.free = runtime.GOMAXPROCS(0)
 	s.large.free = largeAtOnce
 	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }

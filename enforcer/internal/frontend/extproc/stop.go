@@ -10,7 +10,8 @@ import (
 )
 
 // This file ends streams when the enforcer stops. Envoy never reopens a stream, so no other enforcer can take one over. A
-// request whose stream has ended is charged like an aborted one, and loses its slots. So streams with a slot end last.
+// request whose stream has ended is charged like an aborted one, and loses its slots. An upload that a limit is checking cannot
+// go on at all. So a stop awaits the streams with a slot or with such an upload.
 
 // errDrained leaves it to Envoy's failure_mode_allow whether a request goes on without its slot.
 var errDrained = status.Error(codes.Unavailable, "this enforcer has stopped before the end of a request with a slot")
@@ -26,33 +27,40 @@ func newStep() step {
 	return step{due, begin}
 }
 
-// EndStreams ends the streams without a slot of an enforced limit, now and in the future. They end without an error, so
+// EndStreams ends the streams that are not awaited, now and in the future. They end without an error, so
 // Envoy continues the responses in any failure mode. Requests that would escape a limit that way are ended, see call.Bodies.Stop.
 func (s *Server) EndStreams() { s.endStreams.begin() }
 
-// CloseOtherConnections closes the connections that have never had a stream with such a slot, whichever service they call.
+// CloseOtherConnections closes the connections that have never had an awaited stream, whichever service they call.
 func (s *Server) CloseOtherConnections() { s.closeOthers.begin() }
 
-// SlotStreams returns the number of open streams with a slot of an enforced limit.
-func (s *Server) SlotStreams() int { return int(s.slotStreams.Load()) }
+// AwaitedStreams returns the number of streams that delay a stop. Uploads count only after EndStreams.
+func (s *Server) AwaitedStreams() int { return int(s.awaitedStreams.Load()) }
 
-// EndSlotStreams ends those streams with an error. Envoy then cuts their responses, unless it fails open.
-func (s *Server) EndSlotStreams() { s.endSlotStreams.begin() }
+// EndAwaitedStreams denies the uploads, and ends the other streams with an error. Envoy then cuts their responses, unless it
+// fails open.
+func (s *Server) EndAwaitedStreams() { s.endAwaitedStreams.begin() }
 
-// noteSlot counts the stream once it has a slot of an enforced limit. Call it after each decision.
+// noteSlot makes the stream awaited once it has a slot of an enforced limit. Call it after each decision.
 func (x *exchange) noteSlot() {
-	if x.hasSlot || !x.open.HasEnforcedSlot() {
-		return
+	if !x.hasSlot && x.open.HasEnforcedSlot() {
+		x.hasSlot = true
+		x.delayStop()
 	}
-	x.hasSlot = true
-	x.server.slotStreams.Add(1)
-	watchProxy(x.stream.Context())
 }
 
-// forgetSlot undoes noteSlot at the end of the stream.
-func (x *exchange) forgetSlot() {
-	if x.hasSlot {
-		x.server.slotStreams.Add(-1)
+func (x *exchange) delayStop() {
+	if !x.delaysStop {
+		x.delaysStop = true
+		x.server.awaitedStreams.Add(1)
+		watchProxy(x.stream.Context())
+	}
+}
+
+// allowStop undoes delayStop at the end of the stream.
+func (x *exchange) allowStop() {
+	if x.delaysStop {
+		x.server.awaitedStreams.Add(-1)
 	}
 }
 
@@ -61,8 +69,8 @@ func (x *exchange) stopSignal() <-chan struct{} {
 	switch {
 	case x.bodies.KeepsBytes():
 		return nil
-	case x.hasSlot:
-		return x.server.endSlotStreams.due.Done()
+	case x.hasSlot, x.delaysStop && x.bodies.ChecksUpload():
+		return x.server.endAwaitedStreams.due.Done()
 	}
 	return x.server.endStreams.due.Done()
 }

@@ -26,14 +26,14 @@ func TestAStreamWithASlotEndsLastAndWithAnError(t *testing.T) {
 			s.EndStreams()
 			s.CloseOtherConnections()
 			synctest.Wait()
-			if n := s.SlotStreams(); n != 1 {
+			if n := s.AwaitedStreams(); n != 1 {
 				s.Fatalf("%d streams are left for the drain, want 1", n)
 			}
-			s.EndSlotStreams()
+			s.EndAwaitedStreams()
 			if r, err := one.Recv(); status.Code(err) != codes.Unavailable {
 				s.Errorf("the stream gets %v and %v, want an error, so that Envoy's failure mode decides", r, err)
 			}
-			if n := s.SlotStreams(); n != 0 {
+			if n := s.AwaitedStreams(); n != 0 {
 				s.Errorf("%d streams still count", n)
 			}
 		})
@@ -44,10 +44,28 @@ func TestOnlyAnEnforcedSlotDelaysAStop(t *testing.T) {
 	run(t, "", []policy.Limit{shadowSlot()}, func(s *stage) {
 		one := s.open()
 		one.send(post("/"))
-		if n := s.SlotStreams(); n != 0 {
+		if n := s.AwaitedStreams(); n != 0 {
 			s.Fatalf("%d streams delay a stop", n)
 		}
 		s.EndStreams()
 		one.expectEnd()
+	})
+}
+
+func TestAStoppingEnforcerWaitsForAnUpload(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "response.status", byUser)}, func(s *stage) {
+		one := s.open()
+		one.play(post("/"), upload(ann[:12], false))
+		s.EndStreams()
+		synctest.Wait()
+		s.CloseOtherConnections()
+		if n := s.AwaitedStreams(); n != 1 {
+			s.Fatalf("%d streams delay the stop, want 1", n)
+		}
+		s.expectStatus("the upload", one.play(upload(ann[12:], true)), 200)
+		one.expectEnd()
+		if n := s.AwaitedStreams(); n != 0 {
+			s.Errorf("%d streams still count", n)
+		}
 	})
 }
