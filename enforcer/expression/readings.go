@@ -33,6 +33,7 @@ type parameter struct {
 	first, end int // of its values in Readings.texts, which are sorted and distinct
 	chosen     int // the same kind of position
 
+	mayLack   bool // its first value is "" only because of looselyMatched
 	onPath    bool
 	inspected bool // an expression has read more of the chosen value than whether it is empty
 }
@@ -40,6 +41,11 @@ type parameter struct {
 // ambiguous is a request.Lookup in which a name can have several values, see canonical.Query.AppendValues.
 type ambiguous interface {
 	AppendValues(to []string, name string, spelling canonical.Spelling) []string
+}
+
+// looselyMatched has fields that count under any spelling, although the application may know only one.
+type looselyMatched interface {
+	MayLack(name string) bool
 }
 
 // maxKnown is how many parameters are kept for later expressions. With more, a search among them would take too long.
@@ -55,6 +61,14 @@ func (r *Readings) Reset() {
 
 // Differ reports whether the expressions have read something with several values.
 func (r *Readings) Differ() bool { return len(r.path) > 0 }
+
+// OverlooksField reports whether the current reading is that of an application which does not know the client's spelling of a field.
+func (r *Readings) OverlooksField() bool {
+	return slices.ContainsFunc(r.path, func(at int) bool {
+		p := &r.known[at]
+		return p.mayLack && p.chosen == p.first
+	})
+}
 
 // Choices returns a number that grows whenever an expression reads something with several values. r may be nil.
 func (r *Readings) Choices() int {
@@ -125,11 +139,19 @@ func (r *Readings) add(from ambiguous, s source) int {
 	}
 	first := len(r.texts)
 	r.texts = from.AppendValues(r.texts, s.name, s.spelling)
+	mayLack := false
+	if s.spelling == canonical.AnySpelling && !slices.Contains(r.texts[first:], "") {
+		fields, ok := from.(looselyMatched)
+		mayLack = ok && fields.MayLack(s.name)
+	}
+	if mayLack {
+		r.texts = append(r.texts, "")
+	}
 	if found := r.texts[first:]; len(found) > 1 {
 		slices.Sort(found)
 		r.texts = r.texts[:first+len(slices.Compact(found))]
 	}
-	r.known = append(r.known, parameter{source: s, first: first, end: len(r.texts), chosen: first})
+	r.known = append(r.known, parameter{source: s, first: first, end: len(r.texts), chosen: first, mayLack: mayLack})
 	return len(r.known) - 1
 }
 

@@ -79,7 +79,7 @@ func (i *Int) Unreadable(in *Input) (_ Lookup, found bool) {
 
 // suspect returns the value to blame if the cost fails.
 func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
-	explained := false
+	explained := in.Readings != nil && in.Readings.OverlooksField()
 	for _, l := range i.numbers {
 		text := l.get(in)
 		parse := parseInt

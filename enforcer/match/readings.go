@@ -15,6 +15,9 @@ import (
 // A request that servers read in several ways pays for its most expensive reading. A limit applies if any reading meets its
 // conditions. It charges the highest cost of those readings to each of their keys, at the strictest rate that the key has.
 //
+// A reading that overlooks a field for its spelling adds no key to those of the others. Otherwise all clients that send UserName
+// would share the empty key of a limit that reads username.
+//
 // The readings after the first have budgets of their own, one for each mode. So a long list neither makes the expressions of
 // other limits fail, nor lets a shadow limit cause a refusal.
 
@@ -38,8 +41,10 @@ func tooManyValues(detail string) *request.Refusal {
 
 // applyOtherReadings follows the first call of applyReading for a limit, whose charges begin at first.
 func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge, first int) []Charge {
+	var sure keySet
 	if len(out) > first {
 		m.noteKey(&out[first])
+		sure.note(0, &m.readings)
 	}
 	work := &m.enforcedWork
 	if l.Shadow() {
@@ -55,29 +60,53 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 		out = m.applyReading(l, cost, descriptor, out)
 		if len(out) > before {
 			steps += m.keySteps()
-			out = m.mergeLast(out, first)
+			var at int
+			out, at = m.mergeLast(out, first)
+			sure.note(at-first, &m.readings)
 		}
 		work.Spend(steps)
 		if work.Exceeded() {
 			why = tooMuchWork
-		} else if len(out)-first > maxKeys {
+		} else if len(out)-first == len(sure) {
 			why = tooManyKeys
 		}
 	}
 	m.in.Budget = &m.budget
 	m.failed = min(m.failed, failed+1) // metrics count requests, not readings
 	m.WithoutTable = min(m.WithoutTable, withoutTable+1)
+	chargeHighest(out[first:])
+	out = out[:first+sure.keep(out[first:])]
+	if len(out)-first > maxKeys {
+		why = tooManyKeys
+	}
 	if why != nil {
 		m.readings.Reset()
 		m.invalid = expression.Lookup{}
 		return append(out[:first], m.refuse(l, descriptor, why))
 	}
-	chargeHighest(out[first:])
 	return out
 }
 
-// mergeLast merges the last charge into an earlier one with the same key, if there is one from first on.
-func (m *Matcher) mergeLast(out []Charge, first int) []Charge {
+// keySet marks the charges of one limit that come from a reading which overlooks no field. It has room for those of the other
+// readings too.
+type keySet [4 * maxKeys]bool
+
+func (s *keySet) note(at int, r *expression.Readings) { s[at] = s[at] || !r.OverlooksField() }
+
+// keep moves the marked charges to the front, and returns their number. If none is marked, it keeps all.
+func (s *keySet) keep(charges []Charge) (n int) {
+	for i := range charges {
+		if s[i] {
+			charges[n] = charges[i]
+			n++
+		}
+	}
+	return cmp.Or(n, len(charges))
+}
+
+// mergeLast merges the last charge into an earlier one with the same key, if there is one from first on. It also returns the
+// position of that key.
+func (m *Matcher) mergeLast(out []Charge, first int) (_ []Charge, at int) {
 	last := len(out) - 1
 	c := &out[last]
 	for i := first; i < last; i++ {
@@ -93,10 +122,10 @@ func (m *Matcher) mergeLast(out []Charge, first int) []Charge {
 		}
 		same.Cost = cost
 		same.Awaited = awaited
-		return out[:last]
+		return out[:last], i
 	}
 	m.noteKey(c)
-	return out
+	return out, last
 }
 
 // noteKey copies the last key to its charge, if an evaluation without readings may find another one.

@@ -50,10 +50,13 @@ func (r *Received) Authority() string {
 	return authority
 }
 
-// split returns the parts of a request target. Like servers it ignores a fragment.
+// split returns the parts of a request target. A fragment ends the path. It stays in the query, where some servers read it.
 func split(target string) (authority, path, query string) {
-	target, _, _ = strings.Cut(target, "#")
 	path, query, _ = strings.Cut(target, "?")
+	path, _, inFragment := strings.Cut(path, "#")
+	if inFragment && query != "" {
+		query = "#&" + query
+	}
 	if strings.HasPrefix(path, "/") {
 		return "", path, query
 	}
@@ -67,4 +70,10 @@ func split(target string) (authority, path, query string) {
 		authority, path = rest[:i], rest[i:]
 	}
 	return authority[strings.LastIndexByte(authority, '@')+1:], path, query
+}
+
+// HasNoBody reports whether a tool may assume that a request has neither a body nor messages, because it only fetches something.
+func HasNoBody(h *request.HTTP) bool {
+	fetches := h.Method == "GET" || h.Method == "HEAD" || h.Method == "OPTIONS"
+	return fetches && request.Find(h.Headers, "upgrade") == ""
 }

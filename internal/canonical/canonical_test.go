@@ -36,8 +36,8 @@ func TestTargets(t *testing.T) {
 	for target, want := range map[string]struct{ path, raw, query string }{
 		"":                         {"", "", ""},
 		"*":                        {"*", "*", ""},
-		"/a%20b?x=1?y#z":           {"/a b", "/a%20b", "x=1?y"},
-		"/a#?x=1":                  {"/a", "/a", ""},
+		"/a%20b?x=1?y#z":           {"/a b", "/a%20b", "x=1?y#z"},
+		"/a#?x=1":                  {"/a", "/a", "#&x=1"},
 		"?x=1":                     {"/", "/", "x=1"}, // nginx's $request_uri of the next but one
 		"http://shop.example":      {"/", "/", ""},
 		"http://shop.example?x=1":  {"/", "/", "x=1"},

@@ -3,6 +3,7 @@ package canonical
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -34,6 +35,15 @@ func (n Name) Respell(name []byte, anyCase bool) Name {
 // Means reports whether a server may take a name that a client has sent for one that a limit reads.
 func (n Name) Means(read Name) bool {
 	return bytes.Equal(n.text, read.text) || bytes.Equal(n.text[:n.list], read.text)
+}
+
+// IsExactName reports whether a decoded name in a form is that of a field. The nested field a.b is also written a[b].
+func IsExactName(sent []byte, field string) bool {
+	if string(sent) == field {
+		return true
+	}
+	first, nested, isNested := strings.Cut(field, ".")
+	return isNested && bytes.HasSuffix(sent, []byte("]")) && string(sent) == first+"["+strings.ReplaceAll(nested, ".", "][")+"]"
 }
 
 func isIgnored(r rune) bool { return r <= ' ' || r == '\ufeff' || (r > '~' && unicode.IsSpace(r)) }

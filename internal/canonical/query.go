@@ -37,10 +37,15 @@ func RawQuery(query request.Lookup) string {
 // Raw returns the query as it is written.
 func (q Query) Raw() string { return string(q) }
 
+func (q Query) withoutFragment() string {
+	before, _, _ := strings.Cut(string(q), "#")
+	return before
+}
+
 // Get returns the first value of a parameter, decoded. A parameter that does not parse is
 // ignored.
 func (q Query) Get(name string) string {
-	for rest := string(q); rest != ""; {
+	for rest := q.withoutFragment(); rest != ""; {
 		var parameter string
 		parameter, rest, _ = strings.Cut(rest, "&")
 		if strings.IndexByte(parameter, ';') >= 0 {
@@ -63,7 +68,7 @@ func (q Query) Len() int { return len(q) }
 // All lists the parameters with their first values.
 func (q Query) All() iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
-		all, _ := url.ParseQuery(string(q))
+		all, _ := url.ParseQuery(q.withoutFragment())
 		for name := range all {
 			if !yield(name, all.Get(name)) {
 				return

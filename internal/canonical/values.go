@@ -12,6 +12,10 @@ import (
 //	a=1;b=2   Most read one value. Some split it at the semicolon, and Go drops the parameter.
 //	a=100%    Most keep the percent sign. Express decodes nothing of such a value, and Go drops the parameter.
 //	a[]=1     Some read this as a, and others as another name, see Name.
+//	a=1#&b=2  Some end the query at the fragment, and Go and Starlette read on.
+
+// SureParameters is how many parameters all servers read. Express and PHP ignore the rest.
+const SureParameters = 1000
 
 // Spelling says which names an application is sure to take for the one that a limit reads.
 type Spelling uint8
@@ -26,9 +30,36 @@ const (
 // AppendValues appends the values that servers find for a name, and "" if some server finds none. A value may repeat.
 // It allocates memory only to decode a value.
 func (q Query) AppendValues(to []string, name string, spelling Spelling) []string {
+	if cut := q.withoutFragment(); len(cut) < len(q) {
+		to = AppendFormValues(to, cut, name, spelling)
+	}
+	return AppendFormValues(to, string(q), name, spelling)
+}
+
+// MayLack reports whether an application may find nothing for the name of a field, although AnySpelling does.
+func (q Query) MayLack(name string) bool {
+	rest := q.withoutFragment()
+	var decoded []byte
+	for n := 0; rest != "" && n < SureParameters; n++ {
+		var parameter string
+		parameter, rest, _ = strings.Cut(rest, "&")
+		key, value, _ := strings.Cut(parameter, "=")
+		decoded = AppendDecoded(decoded[:0], key)
+		if !IsExactName(decoded, name) {
+			continue
+		}
+		if _, err := url.QueryUnescape(value); err == nil && !strings.Contains(value, ";") {
+			return false
+		}
+	}
+	return true
+}
+
+// AppendFormValues is Query.AppendValues for a form, which has no fragment.
+func AppendFormValues(to []string, form, name string, spelling Spelling) []string {
 	allFindOne := false
-	hasSemicolons := strings.Contains(string(q), ";")
-	for rest := string(q); rest != ""; {
+	hasSemicolons := strings.Contains(form, ";")
+	for n, rest := 0, form; rest != ""; n++ {
 		var parameter string
 		parameter, rest, _ = strings.Cut(rest, "&")
 		var isClear bool
@@ -39,7 +70,8 @@ func (q Query) AppendValues(to []string, name string, spelling Spelling) []strin
 				to, _ = appendParameter(to, part, name, spelling)
 			}
 		}
-		allFindOne = allFindOne || isClear
+		isLate := n >= SureParameters && spelling != AnySpelling // for fields, see MayLack
+		allFindOne = allFindOne || (isClear && !isLate)
 	}
 	if !allFindOne {
 		to = append(to, "")

@@ -23,6 +23,12 @@ func TestValuesOfAParameter(t *testing.T) {
 		"a_b=1;x":          {"|1|1;x", "|1|1;x", "|1|1;x"},
 		"x=1;a_b=2&a_b=3":  {"2|3", "2|3", "2|3"},
 		"a_b=%41%":         {"|%41%|A%", "|%41%|A%", "|%41%|A%"},
+		"a_b=1#&a_b=2":     {"1|1#|2", "1|1#|2", "1|1#|2"},
+		"x=#&a_b=2":        {"|2", "|2", "|2"},
+		"a_b=%23&x=#":      {"#", "#", "#"},
+
+		canonical.Query(strings.Repeat("x&", 999) + "a_b=1"):  {"1", "1", "1"},
+		canonical.Query(strings.Repeat("x&", 1000) + "a_b=1"): {"|1", "|1", "1"},
 	} {
 		for spelling := range want {
 			found := query.AppendValues(nil, "a_b", canonical.Spelling(spelling))

@@ -187,3 +187,27 @@ func TestShadowShowsEachRefusalOfEnforce(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherSpellingOfAFieldGainsNothing(t *testing.T) {
+	l := daily(1000, "'n' in request.json ? int(request.json['n']) : 100")
+	l.When = []string{"request.json['dry'] != 'true'"}
+	run(t, "conditions and costs", []policy.Limit{l}, func(s *stage) {
+		s.play(form("/", "dry=true")...)
+		s.play(form("/", "n=1")...)
+		s.expectUsed(1)
+		s.play(form("/", "DRY=true&n=5")...)
+		s.expectUsed(6)
+		s.play(form("/", "N=1")...)
+		s.expectUsed(106)
+	})
+	run(t, "no other field is blamed", []policy.Limit{daily(100, "int(request.json['n']) * {'large': 5}[request.json['size']]")}, func(s *stage) {
+		s.expectStatus("another spelling", s.play(form("/", "n=2&Size=large")...), 200)
+		s.expectUsed(10)
+	})
+	run(t, "honest clients share no key", []policy.Limit{daily(2, "int(request.json['n'])", byName)}, func(s *stage) {
+		s.expectStatus("one client", s.play(form("/", "Name=ann&N=2")...), 200)
+		s.expectStatus("eight others", s.play(form("/", "N=2&Name="+strings.Join(strings.Split("12345678", ""), "&Name="))...), 200)
+		s.expectStatus("the first again", s.play(form("/", "name=ann&n=1")...), 429)
+		s.expectStatus("no name", s.play(form("/", "n=2")...), 200)
+	})
+}

@@ -80,18 +80,32 @@ func (o *object) readKey(raw []byte) bool {
 		name = o.key
 	}
 	o.path = canonical.AppendFolded(o.path[:o.levels[len(o.levels)-1].prefix], name)
-	o.grammar.top().watchesNext = o.leadsToField()
+	o.grammar.top().watchesNext = o.leadsToField(name)
 	return true
 }
 
-// leadsToField reports whether the path is the name of a field, or of an object or array around one.
-func (o *object) leadsToField() bool {
+// leadsToField reports whether the path is the name of a field, or of an object or array around one. It doubts the fields that
+// spell its last key differently.
+func (o *object) leadsToField(key []byte) (leads bool) {
 	for i := range o.values.fields {
-		if o.values.fields[i].isAtOrBelow(o.path) {
-			return true
+		f := &o.values.fields[i]
+		if !f.isAtOrBelow(o.path) {
+			continue
+		}
+		leads = true
+		if keyAt(f.Name, len(o.levels)) != string(key) {
+			o.values.doubt(f)
 		}
 	}
-	return false
+	return leads
+}
+
+// keyAt returns the part of a field's name at a depth, which counts from 1.
+func keyAt(name string, depth int) (key string) {
+	for range depth {
+		key, name, _ = strings.Cut(name, ".")
+	}
+	return key
 }
 
 func (o *object) readScalar(raw []byte) bool {

@@ -170,25 +170,35 @@ func (m *parts) endHeaders(headers string, at int64) {
 		m.values.fail(http.StatusBadRequest, `A part of the form has unclear headers. Send one Content-Disposition: form-data; name="…".`)
 		return
 	}
-	m.name = m.name.Respell([]byte(name), true)
+	m.name = m.name.Respell([]byte(strings.ReplaceAll(name, `\`, "")), true) // some servers take each backslash for an escape
 	if encoding == isForeign {
 		m.values.each(m.name, m.rejectAsEncoded)
 		return
 	}
-	m.wanted = m.values.beginValue(m.name, at)
+	m.wanted = m.values.beginValue(m.name, []byte(name), at)
+	if m.wanted && mayBeFile.MatchString(headers) {
+		m.values.each(m.name, m.values.doubt)
+	}
 	m.onlyASCII = encoding == extendsASCII
 }
 
 func (m *parts) rejectAsEncoded(f *field) { m.values.reject(f, notPlain) }
 
+// mayBeFile matches the headers of a part that some servers keep apart from the fields.
+var mayBeFile = regexp.MustCompile(`(?i);\s*filename|application/octet-stream`)
+
 var nameParameter = regexp.MustCompile(`(?i)[;\s]name\s*=`)
 
 // isUnclear reports whether servers may find different names in a Content-Disposition. They differ in escapes, and PHP
-// also knows single quotes, which can hide another name.
+// also knows single quotes. Both can hide another name.
 func isUnclear(name, header string) bool {
-	hides := strings.Contains(header, "'") && len(nameParameter.FindAllStringIndex(header, 2)) > 1
-	return hides || strings.Contains(name, `\`) || strings.HasPrefix(name, "'")
+	hides := strings.ContainsAny(header, `'\`) && len(nameParameter.FindAllStringIndex(header, 2)) > 1
+	return hides || strings.HasPrefix(name, "'")
 }
+
+// unquotedBoundary matches a Content-Type of many handwritten clients, whose boundary begins with an equals sign and so needs
+// quotes. Servers read all of that boundary, or none.
+var unquotedBoundary = regexp.MustCompile(`^(multipart/form-data; ?boundary=)(=[\w=-]+)$`)
 
 // isClearBoundary reports whether all servers find this boundary in a Content-Type. Some search the header for the first or
 // the last "boundary=", even within quotes. They also differ in the quotes, escapes and spaces that they remove.

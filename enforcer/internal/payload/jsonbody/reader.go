@@ -6,6 +6,7 @@
 package jsonbody
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"mime"
@@ -44,6 +45,7 @@ type Reader struct {
 	declaresJSON bool
 	needsASCII   bool // a byte of another charset could swallow a quote or a separator
 	begun, ended bool // begun: a byte other than white space has come
+	inPosition   bool // a form has begun with a bracket that is still open
 
 	// Many servers ignore the content type, so a body can be both.
 	object *object // nil unless the body begins like JSON
@@ -86,6 +88,7 @@ func (r *Reader) ReadQuery(query string) {
 		f := &r.values.fields[i]
 		found := canonical.Query(query).AppendValues(nil, f.Name, canonical.AnySpelling)
 		hasValue := slices.ContainsFunc(found, func(value string) bool { return value != "" })
+		f.mayLack = hasValue && canonical.Query(query).MayLack(f.Name)
 		for j := 0; hasValue && j < len(found); j++ {
 			r.values.add(f, found[j])
 		}
@@ -100,6 +103,7 @@ func (r *Reader) Has(name string) bool {
 
 const (
 	tooLarge = "The body is larger than 1 GiB. Send a smaller one."
+	isBatch  = "The body is a JSON array, such as a batch of JSON-RPC. Send one object in each request."
 	notUTF8  = "The body is not in UTF-8. Send it in UTF-8."
 )
 
@@ -108,6 +112,9 @@ func (r *Reader) declare(contentType string) {
 		return
 	}
 	media, params, err := mime.ParseMediaType(contentType)
+	if err != nil {
+		media, params, err = mime.ParseMediaType(unquotedBoundary.ReplaceAllString(contentType, `$1"$2"`))
+	}
 	encoding := charsetOf(params["charset"])
 	r.values.onlyASCII = encoding == extendsASCII
 	r.needsASCII = r.values.onlyASCII && media != "multipart/form-data" // servers split that before they decode it
@@ -150,6 +157,9 @@ func (r *Reader) Write(chunk []byte) {
 	if !r.begun {
 		text = r.begin(chunk, offset)
 	}
+	if r.inPosition {
+		r.skipPosition(text)
+	}
 	if r.object != nil {
 		r.object.write(text)
 	}
@@ -177,8 +187,11 @@ func (r *Reader) begin(p []byte, offset int64) []byte {
 	switch c := p[0]; {
 	case c == '{':
 		r.object = &object{values: &r.values, grammar: newGrammar()}
+	case c == '[' && r.form != nil:
+		r.inPosition = true
+		return p[1:]
 	case c == '[':
-		r.values.fail(http.StatusBadRequest, "The body is a JSON array, such as a batch of JSON-RPC. Send one object in each request.")
+		r.values.fail(http.StatusBadRequest, isBatch)
 	case c == 0, c >= 0xfe: // UTF-16 or UTF-32, which some parsers detect by themselves
 		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
 	case r.declaresJSON, c == '/', c == '#': // a comment could hide an object in a form
@@ -187,6 +200,15 @@ func (r *Reader) begin(p []byte, offset int64) []byte {
 		r.values.fail(http.StatusUnsupportedMediaType, "The body is neither JSON nor a form. Send a JSON object.")
 	}
 	return p
+}
+
+// skipPosition tells a form that begins like [0].id=1 from a JSON array that could have fields.
+func (r *Reader) skipPosition(p []byte) {
+	rest := bytes.TrimLeft(p, "0123456789")
+	r.inPosition = len(rest) == 0
+	if len(rest) > 0 && rest[0] != ']' {
+		r.values.fail(http.StatusBadRequest, isBatch)
+	}
 }
 
 // compare notes that a field is missing for some servers, because only the query has it, or only the reading of a JSON object
@@ -307,6 +329,13 @@ func (r *Reader) AppendValues(to []string, name string, _ canonical.Spelling) []
 		return append(to, f.all...)
 	}
 	return append(to, "")
+}
+
+// MayLack reports whether an application may find no value for a field that has some. A value may have come under another
+// spelling of the name, as a file, or after more parameters than some servers read.
+func (r *Reader) MayLack(name string) bool {
+	f := r.values.named(name)
+	return f != nil && f.mayLack
 }
 
 // ID returns the field IDField as JSON, if it is a string or a number in a JSON object. Otherwise it returns "".

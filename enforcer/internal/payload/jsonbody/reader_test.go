@@ -154,7 +154,7 @@ var refused = []struct {
 	{multipartType, "--XyZ\nContent-Disposition: form-data; name=a\n\n1\n--XyZ--", 400, "boundary within"},
 	{multipartType, part("x", "; name*=utf-8''a", "1") + lastBoundary, 400, "unclear"},
 	{multipartType, part("x", "; name=a", "1") + lastBoundary, 400, "unclear"},
-	{multipartType, part(`\a`, "", "1") + lastBoundary, 400, "unclear"},
+	{multipartType, part(`x\"; name=\"a`, "", "1") + lastBoundary, 400, "unclear"},
 	{multipartType, part("x", "\r\n ; name=a", "1") + lastBoundary, 400, "unclear"},
 	{multipartType, part("x", "\r\nContent-Disposition: form-data; name=a", "1") + lastBoundary, 400, "unclear"},
 	{multipartType, part("x", "\r\nX: "+strings.Repeat("x", maxHeaders), "1") + lastBoundary, 400, "8 KiB"},

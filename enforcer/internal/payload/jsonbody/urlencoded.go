@@ -88,19 +88,19 @@ func (u *urlencoded) endName() {
 	u.name = u.name.Respell(u.decoded, true)
 	u.valueAt = len(u.text) + len("=")
 	u.state = skipping
-	if u.values.beginValue(u.name, u.read) {
+	if u.values.beginValue(u.name, u.decoded, u.read) {
 		u.state = keeping
 	}
 }
 
 func (u *urlencoded) endParameter() {
-	parameter := canonical.Query(u.text)
+	parameter := string(u.text)
 	if u.afterSemicolon {
 		parameter = ";" + parameter
 	}
 	for i := range u.values.fields {
 		f := &u.values.fields[i]
-		u.found = parameter.AppendValues(u.found[:0], f.Name, canonical.AnySpelling)
+		u.found = canonical.AppendFormValues(u.found[:0], parameter, f.Name, canonical.AnySpelling)
 		if len(u.found) == 1 && !u.name.Means(f.inForm) { // it is only missing from this parameter
 			continue
 		}

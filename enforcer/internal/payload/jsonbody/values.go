@@ -17,6 +17,7 @@ type values struct {
 	onlyASCII bool             // the body has another charset than UTF-8
 	problem   *request.Refusal // with the whole body, or with an enforced field; nothing more is read then
 	changes   int              // see Reader.Changes
+	names     int              // of the parameters or parts of a form so far
 
 	// These are offsets in a form, at which values of guarded fields begin: the first one that has not been released, and one
 	// that has not ended. They are 0 without such a value.
@@ -38,7 +39,8 @@ type field struct {
 	released  int            // how many of all the application may get
 	problem   *request.Refusal
 
-	inBody bool
+	inBody  bool
+	mayLack bool // see Reader.MayLack
 
 	// The rest is for JSON.
 	inJSON    string
@@ -78,15 +80,28 @@ func (f *field) isAtOrBelow(path []byte) bool {
 	return len(f.folded) >= n && (len(f.folded) == n || f.folded[n] == '.') && f.folded[:n] == string(path)
 }
 
-// beginValue notes that the value of a name begins at an offset of a form. It reports whether that is a field.
-func (v *values) beginValue(name canonical.Name, at int64) (wanted bool) {
+// beginValue notes that the value of a name begins at an offset of a form. It reports whether that is a field. Sent is the name
+// in the client's spelling.
+func (v *values) beginValue(name canonical.Name, sent []byte, at int64) (wanted bool) {
+	v.names++
 	v.each(name, func(f *field) {
 		wanted = true
 		if f.guarded {
 			v.openAt = at
 		}
+		if v.names > canonical.SureParameters || !canonical.IsExactName(sent, f.Name) {
+			v.doubt(f)
+		}
 	})
 	return wanted
+}
+
+// doubt notes that an application may not take a value for that of a field.
+func (v *values) doubt(f *field) {
+	if !f.mayLack && len(f.all) > 0 {
+		v.changes++
+	}
+	f.mayLack = true
 }
 
 // endValue visits the fields with the name of a form's value, which has ended.

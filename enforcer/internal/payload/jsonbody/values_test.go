@@ -28,6 +28,11 @@ func TestAFieldHasEveryValueThatAServerFinds(t *testing.T) {
 		{"a=2", multipartType, part("a", "", "1") + part(" a\u00a0", "", "3") + lastBoundary, "1|2|3"},
 		{"a=1&A=2", "", "", "1|2"},
 		{"", formType, "a[]=1&a[]=2&b=3", "1|2"},
+		{"", formType, "a=x#y", "x#y"},
+		{"", formType, "[0].id=5&a=1", "1"},
+		{"", formType, `[0,{"a":2}]&a=1`, "a refusal"},
+		{"", multipartType, part(`x\y`, "", "5") + part(`\a`, "", "1") + lastBoundary, "1"},
+		{"", "multipart/form-data; boundary====1===", strings.ReplaceAll(part("a", "", "1")+lastBoundary, "XyZ", "===1==="), "1"},
 		{"", formType, "a=1%", "|1%"},
 		{"", formType, "a=1;x=2", "|1|1;x=2"},
 		{"", formType, "b=1;a=2", "|2"},
@@ -62,5 +67,38 @@ func TestAListHasABound(t *testing.T) {
 	}
 	if why := r.Refusal(); n < 1900 || why == nil || why.Reason != request.TooManyValues {
 		t.Errorf("after %d values, the refusal is %v", n, why)
+	}
+}
+
+func TestOnlyItsExactNameMakesAFieldSure(t *testing.T) {
+	for _, c := range []struct {
+		query, contentType, body string
+		mayLack                  bool
+	}{
+		{"", jsonType, `{"my":{"dry_run":1,"DRY":2}}`, false},
+		{"", jsonType, `{"my":{"\u0064ry_run":1}}`, false},
+		{"", jsonType, `{"my":{"DRY_RUN":1}}`, true},
+		{"", jsonType, `{"My":{"dry_run":1}}`, true},
+		{"", jsonType, `{"my.dry_run":1}`, true},
+		{"my.dry_run=1", jsonType, `{"my":{"Dry_run":1}}`, true},
+		{"my[dry_run]=1", "", "", false},
+		{"my[dry.run]=1", "", "", true},
+		{"", formType, "my%5Bdry_run%5D=1", false},
+		{"", formType, "my.dry_run=1", false},
+		{"", formType, "my_dry_run=1", true},
+		{"", formType, "my[dry_run=1", true},
+		{"", formType, "my.dry_run[]=1", true},
+		{"", formType, strings.Repeat("x&", 1000) + "my.dry_run=1", true},
+		{"", multipartType, part("my[dry_run]", "", "1") + lastBoundary, false},
+		{"", multipartType, part(`my[dry_run]"; filename="x`, "", "1") + lastBoundary, true},
+	} {
+		const name = "my.dry_run"
+		r := New(enforced(name), request.Values{"content-type": c.contentType})
+		r.ReadQuery(c.query)
+		r.Write([]byte(c.body))
+		r.End()
+		if r.Get(name) != "1" || r.MayLack(name) != c.mayLack {
+			t.Errorf("%q with the body %.60q has the value %q, and MayLack is %v", c.query, c.body, r.Get(name), r.MayLack(name))
+		}
 	}
 }
