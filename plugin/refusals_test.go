@@ -18,6 +18,7 @@ func TestExplainTestAndReplayRefuseLikeTheirFrontEnd(t *testing.T) {
 	}{
 		{"ext-proc", rows, "/?n=1&n=-1", 400},
 		{"ext-proc", rows, "/?n=1&n=50.0", 200},
+		{"ext-proc", strings.ReplaceAll(rows, "query", "json"), "/?n=-1", 400},
 		{"forward-auth", rows, "/?n=-1", 200},
 		{"forward-auth", rows + ", onInvalidCost: Deny", "/?n=5;", 400},
 	} {
@@ -59,6 +60,17 @@ func TestExplainReadsTheBodyLikeAProxy(t *testing.T) {
 		change(&c)
 		if out, err := run(t, plugin.Options{}, c); err != nil || !strings.Contains(out, want) || !strings.Contains(out, "1 of 1 limits") {
 			t.Errorf("want %q, but the error is %v after\n%s", want, err, out)
+		}
+	}
+}
+
+func TestExplainKnowsThatAGetHasNoBody(t *testing.T) {
+	const logins = `when: ["request.json['name'] != ''"], rate: {requests: 1, per: 1h}`
+	for method, applies := range map[string]bool{"GET": false, "POST": true} {
+		c := plugin.Explain{Files: policyFile(t, ofDomain, logins), FrontEnd: "ext-proc"}
+		c.Request.Method = method
+		if out, err := run(t, plugin.Options{}, c); err != nil || strings.Contains(out, "1 of 1 limits") != applies {
+			t.Errorf("%s has the error %v after\n%s", method, err, out)
 		}
 	}
 }

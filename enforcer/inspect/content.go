@@ -94,7 +94,7 @@ func (r *Request) findings(now limit.Instant, domain *policy.Domain, req *reques
 
 func sameMatch(a, b match.Finding) bool { return a.Limit == b.Limit && a.Descriptor == b.Descriptor }
 
-// readBody gives req the fields of its body and its query, if the question has any. It returns nil if the front end reads no body.
+// readBody gives req the fields of its body and its query, unless they are unknown. It returns nil if the front end reads no body.
 func (r *Request) readBody(domain *policy.Domain, req *request.Request) *jsonbody.Reader {
 	if req.Body == request.BodyUnseen {
 		return nil
@@ -108,7 +108,7 @@ func (r *Request) readBody(domain *policy.Domain, req *request.Request) *jsonbod
 	body.ReadQuery(canonical.RawQuery(req.HTTP.Query))
 	body.Write(r.JSON)
 	body.End()
-	if r.JSON != nil || slices.ContainsFunc(names, body.Has) {
+	if r.JSON != nil || canonical.HasNoBody(req.HTTP) || slices.ContainsFunc(names, body.Has) {
 		req.HTTP.JSON = body
 	}
 	return body

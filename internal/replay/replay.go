@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/capability"
 )
 
@@ -131,6 +132,10 @@ func (r *run) decide(e *accesslog.Entry) {
 	req := r.router.Request(e)
 	if r.options.FrontEnd.SeesBodies() {
 		req.Body = request.BodyAbsent
+		req.HTTP.JSON = nil
+		if canonical.HasNoBody(req.HTTP) {
+			req.HTTP.JSON = canonical.Query(canonical.RawQuery(req.HTTP.Query)) // the query stands in for the body
+		}
 	}
 	r.input.HTTP = req.HTTP
 	if hadRoom := r.node.decide(req, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
