@@ -9,6 +9,6 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: updates
-    when: ["request.method == 'POST'", "request.path.startsWith('/v1/payments/')"]
+    when: ["request.method == 'POST'", "request.path.matches('(?i)^/v1/payments/')"]
     key: ["request.path.split('/')[3]"]
     rate: {requests: 1000, per: 1h}

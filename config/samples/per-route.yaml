@@ -16,12 +16,12 @@ spec:
     key: [source.address.network(64)]
     rate: {requests: 100, per: 1s}
   - name: search
-    when: ["request.path.startsWith('/search')"]
+    when: ["request.path.matches('(?i)^/search')"]
     key: [source.address.network(64)]
     rate: {requests: 20, per: 1s}
     burst: 40
   - name: export  # an expensive request takes more tokens
-    when: ["request.path == '/export'", "request.method == 'POST'"]
+    when: ["request.path.matches('(?i)^/export/?$')", "request.method == 'POST'"]
     key: [source.address.network(64)]
     rate: {requests: 60, per: 1h}
     cost: "request.query['format'] == 'pdf' ? 10 : 1"

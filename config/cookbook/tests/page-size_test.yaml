@@ -15,6 +15,8 @@ tests:
     expect: {outcome: admitted, remaining: {items: 800}}
   - request: {path: "/products?per_page=0"}
     expect: {outcome: admitted, remaining: {items: 770}}
+  - request: {path: "/Products/?per_page=1&x=#&per_page=100"}
+    expect: {outcome: admitted, remaining: {items: 670}}
   - request: {path: "/products?per_page=-1"}
     expect: {status: 400}
   - request: {path: "/products?per_page=all"}
