@@ -88,6 +88,7 @@ func (s *scratch) setRefusal(l *policy.CompiledLimit, why *request.Refusal) {
 // fewMatches is the number of matches whose holds always fit into a handle. Each may have one for its counter, and one for its bill.
 const fewMatches = min(hold.MaxSlots, (hold.MaxParts-1)/2)
 
+//nolint:gochecknoglobals // a constant
 var tooManyHolds = &request.Refusal{
 	Status: 400, Detail: "Its parameters give too many different keys. Send fewer values in each request.", OfValue: true, Reason: request.TooManyValues,
 }

@@ -30,6 +30,7 @@ const (
 	maxReadings     = expression.MaxCallCost / 2 / minReadingSteps
 )
 
+//nolint:gochecknoglobals // constants
 var (
 	tooManyKeys = tooManyValues("Its parameters give more than " + strconv.Itoa(maxKeys) + " different keys. Send fewer values in each request.")
 	tooMuchWork = tooManyValues("Its parameters have too many combinations of values. Send shorter lists.")

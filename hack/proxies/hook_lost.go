@@ -211,7 +211,7 @@ func (g *gateway) measureLoss(l loss) error {
 
 // readStream notes the pauses of a stream, which must reach its last event.
 func (e *effects) readStream(r *reply) {
-	defer r.Close()
+	defer func() { _ = r.Close() }()
 	for {
 		began := time.Now()
 		line, err := r.rest.ReadString('\n')

@@ -44,8 +44,13 @@ func TestEachFrontEndChargesTheMostExpensiveReading(t *testing.T) {
 			query string
 			want  int
 		}{
-			{"n=-1" + ann, f.refusal}, {"n=1&n=50" + bob + ann, 200}, {"n=+50.0" + ann, 200}, {"n=0" + ann, 200},
-			{"n=1" + bob + ann, 429}, {"n=52" + bob, 429}, {"n=51" + bob, 200},
+			{"n=-1" + ann, f.refusal},
+			{"n=1&n=50" + bob + ann, 200},
+			{"n=+50.0" + ann, 200},
+			{"n=0" + ann, 200},
+			{"n=1" + bob + ann, 429},
+			{"n=52" + bob, 429},
+			{"n=51" + bob, 200},
 		} {
 			answer := httptest.NewRecorder()
 			f.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?"+step.query, nil))

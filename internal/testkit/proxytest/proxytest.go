@@ -48,7 +48,7 @@ func (at Site) Environment(path string) []string {
 }
 
 // shortTimeout matches the timeouts of up to a second. In Envoy's rate limit filter, max_interval also limits each try.
-var shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
+var shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server| check)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
 
 // Patient sets the short timeouts in a proxy's file to 10 s, so that a busy machine does not change what the proxy does.
 func Patient(text string) string {
