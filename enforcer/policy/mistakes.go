@@ -55,6 +55,11 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 		add(".cost", "a request costs %d tokens, and a client never has more than %d, so all are denied: raise rate.requests or burst", cost, out.Quota.Burst)
 	}
 	out.overrides.checkReach(add)
+	for i := range l.Overrides {
+		if rate := l.Overrides[i].Rate; rate != nil {
+			checkCalendar(fmt.Sprintf(".overrides[%d].rate", i), rate, &l.Rate, add)
+		}
+	}
 	if out.Table != nil && len(out.Table.Key.Lookups()) == 0 && out.Table.Key.Mistake() != nil {
 		add("", "spec.table.key: %v", out.Table.Key.Mistake())
 	}
@@ -76,6 +81,24 @@ func checkConditions(when []*expression.Bool, add warner) {
 				break
 			}
 		}
+	}
+}
+
+// checkCalendar finds the rate of an override whose periods differ from those of the limit's own rate only by omission.
+// Inheriting the fields would move the periods of existing policies.
+func checkCalendar(field string, rate, own *Rate, add warner) {
+	if _, calendar, _ := ParsePer(rate.Per); calendar == 0 {
+		return
+	}
+	if rate.TimeZone == "" && own.TimeZone != "" && own.TimeZone != "UTC" {
+		add(field, "its periods begin in UTC, unlike those of the limit: write timeZone: %s, or timeZone: UTC to keep them", own.TimeZone)
+	}
+	switch {
+	case rate.Per != own.Per, rate.StartDay != 0, rate.From.StartDay != "":
+	case own.From.StartDay != "":
+		add(field, "its periods begin on day 1, unlike those of the limit: repeat from.startDay, or write startDay: 1 to keep them")
+	case own.StartDay > 1:
+		add(field, "its periods begin on day 1, unlike those of the limit: write startDay: %d, or startDay: 1 to keep them", own.StartDay)
 	}
 }
 

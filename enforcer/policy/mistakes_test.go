@@ -73,3 +73,38 @@ func TestAnIdentityNeedsNewerEnforcers(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOverrideWithoutItsLimitsCalendarGetsAWarning(t *testing.T) {
+	const zone = "America/New_York"
+	type rate = policy.Rate
+	fromHeader := policy.RateFrom{StartDay: "int(request.headers['x-day'])"}
+	for _, c := range []struct {
+		own, override rate
+		want          string
+	}{
+		{rate{TimeZone: zone}, rate{Per: "Day"}, "write timeZone: " + zone},
+		{rate{TimeZone: zone}, rate{Per: "Day", TimeZone: "UTC"}, ""},
+		{rate{TimeZone: zone}, rate{Per: "1h"}, ""},
+		{rate{TimeZone: "UTC", StartDay: 1}, rate{Per: "Month"}, ""},
+		{rate{StartDay: 15}, rate{Per: "Month"}, "write startDay: 15"},
+		{rate{StartDay: 15}, rate{Per: "Month", StartDay: 1}, ""},
+		{rate{StartDay: 15}, rate{Per: "Week"}, ""},
+		{rate{From: fromHeader}, rate{Per: "Month"}, "repeat from.startDay"},
+		{rate{From: fromHeader}, rate{Per: "Month", From: fromHeader}, ""},
+	} {
+		c.own.Requests = 10
+		c.own.Per = "Month"
+		c.override.Requests = 100
+		p := plain()
+		p.Limits[0].Algorithm = policy.FixedWindow
+		p.Limits[0].Rate = c.own
+		p.Limits[0].Overrides = []policy.Override{{Key: []string{"pro"}, Rate: &c.override}}
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(s.Warnings(), "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%+v has the warnings %q", c, got)
+		}
+	}
+}
