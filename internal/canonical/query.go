@@ -38,7 +38,7 @@ func RawQuery(query request.Lookup) string {
 func (q Query) Raw() string { return string(q) }
 
 func (q Query) withoutFragment() string {
-	before, _, _ := strings.Cut(string(q), "#")
+	before, _ := cut(string(q), '#')
 	return before
 }
 

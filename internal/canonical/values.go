@@ -30,8 +30,8 @@ const (
 // AppendValues appends the values that servers find for a name, and "" if some server finds none. A value may repeat.
 // It allocates memory only to decode a value.
 func (q Query) AppendValues(to []string, name string, spelling Spelling) []string {
-	if cut := q.withoutFragment(); len(cut) < len(q) {
-		to = AppendFormValues(to, cut, name, spelling)
+	if before := q.withoutFragment(); len(before) < len(q) {
+		to = AppendFormValues(to, before, name, spelling)
 	}
 	return AppendFormValues(to, string(q), name, spelling)
 }
@@ -42,8 +42,8 @@ func (q Query) MayLack(name string) bool {
 	var decoded []byte
 	for n := 0; rest != "" && n < SureParameters; n++ {
 		var parameter string
-		parameter, rest, _ = strings.Cut(rest, "&")
-		key, value, _ := strings.Cut(parameter, "=")
+		parameter, rest = cut(rest, '&')
+		key, value := cut(parameter, '=')
 		decoded = AppendDecoded(decoded[:0], key)
 		if !IsExactName(decoded, name) {
 			continue
@@ -61,7 +61,10 @@ func AppendFormValues(to []string, form, name string, spelling Spelling) []strin
 	hasSemicolons := strings.Contains(form, ";")
 	for n, rest := 0, form; rest != ""; n++ {
 		var parameter string
-		parameter, rest, _ = strings.Cut(rest, "&")
+		parameter, rest = cut(rest, '&')
+		if !hasSemicolons && beginsOtherwise(parameter, name) {
+			continue
+		}
 		var isClear bool
 		to, isClear = appendParameter(to, parameter, name, spelling)
 		if hasSemicolons && strings.Contains(parameter, ";") {
@@ -85,7 +88,7 @@ func appendParameter(to []string, parameter, name string, spelling Spelling) (_ 
 	if parameter == "" || beginsOtherwise(parameter, name) {
 		return to, false
 	}
-	key, raw, _ := strings.Cut(parameter, "=")
+	key, raw := cut(parameter, '=')
 	maybe, surely := compareNames(key, name, spelling)
 	if !maybe {
 		return to, false
@@ -97,16 +100,29 @@ func appendParameter(to []string, parameter, name string, spelling Spelling) (_ 
 	return append(to, value), surely
 }
 
-// beginsOtherwise reports whether two texts begin with different letters. That quickly rules out most parameters.
+// beginsOtherwise reports whether the letters with which two texts begin differ. That quickly rules out most parameters.
 func beginsOtherwise(parameter, name string) bool {
-	if name == "" {
-		return false
-	}
 	const lowerCase = 'a' - 'A'
 	isLetter := func(c byte) bool { return c >= 'a' && c <= 'z' }
-	a := parameter[0] | lowerCase
-	b := name[0] | lowerCase
-	return a != b && isLetter(a) && isLetter(b)
+	for i := range min(len(parameter), len(name)) {
+		a := parameter[i] | lowerCase
+		b := name[i] | lowerCase
+		if !isLetter(a) || !isLetter(b) {
+			return false
+		}
+		if a != b {
+			return true
+		}
+	}
+	return false
+}
+
+// cut is strings.Cut for one byte, and faster.
+func cut(text string, separator byte) (before, after string) {
+	if at := strings.IndexByte(text, separator); at >= 0 {
+		return text[:at], text[at+1:]
+	}
+	return text, ""
 }
 
 // compareNames reports whether some servers take an encoded key for a name, and whether all do.
