@@ -3,6 +3,7 @@ package dbsync
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
@@ -14,8 +15,13 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
-	eu := start(t, url, "eu")
+	eu := prepare(t, url, "eu")
 	us := prepare(t, url, "us")
+	if now := eu.now().Time().UTC(); now.Add(2*time.Hour).Year() != now.Year() { // the quota must outlast the next hour
+		eu.ahead.Store(-int64(2 * limit.Hour))
+		us.ahead.Store(-int64(2 * limit.Hour))
+	}
+	eu.run().awaitSync()
 	shorter := global
 	shorter.Rate.Per = "1h"
 	us.setLimits(shorter)
@@ -27,7 +33,7 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 	us.awaitSync()
 	eu.awaitSync()
 	eu.stop()
-	eu.ahead.Store(int64(limit.Hour))
+	eu.ahead.Add(int64(limit.Hour))
 	eu.expectUsed(global, "a", 901)
 }
 
