@@ -14,7 +14,12 @@ type correction struct {
 
 // corrections has the corrections by the names of their steps. docs/upgrade.md tells users about each one. Empty the list
 // when you add a release.
-var corrections = map[string]correction{}
+var corrections = map[string]correction{
+	"ext_proc refuses a query that contradicts the body": {
+		reason: "an honest client may correct a value, so the request pays for both readings",
+		paths:  []string{"response.1.immediate_response", "response.1.dynamic_metadata"},
+	},
+}
 
 var timeField = regexp.MustCompile(`(?i)reset|retry|ratelimit$`)
 
