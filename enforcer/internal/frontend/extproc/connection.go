@@ -3,7 +3,9 @@ package extproc
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,6 +52,10 @@ type handshaker struct {
 // ServerHandshake implements credentials.TransportCredentials.
 func (h handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := h.TransportCredentials.ServerHandshake(raw)
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "PRI *" { // the preface of HTTP/2
+		proxy, _ := netip.ParseAddrPort(raw.RemoteAddr().String())
+		h.server.options.Report(proxy.Addr(), "it calls in plain text, which this pool refuses: give its cluster TLS, or set tls.mode: Permissive in the pool")
+	}
 	if err != nil {
 		return nil, nil, err
 	}

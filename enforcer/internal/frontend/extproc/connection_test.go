@@ -1,6 +1,9 @@
 package extproc
 
 import (
+	"crypto/tls"
+	"net"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -51,4 +54,16 @@ func TestAStalledProxyFindsAFrameBeforeItsPingTimesOut(t *testing.T) {
 			s.Error("the enforcer has sent no ping")
 		}
 	})
+}
+
+func TestAProxyWithoutTheRequiredTLSIsReported(t *testing.T) {
+	for sent, want := range map[string]bool{"PRI * HTTP/2.0\r\n": true, "a port scan": false} {
+		reported := false
+		s := New(Options{Report: func(netip.Addr, string) { reported = true }})
+		proxy, enforcer := net.Pipe()
+		go func() { _, _ = proxy.Write([]byte(sent)) }()
+		if _, _, err := s.Credentials(new(tls.Config)).ServerHandshake(enforcer); err == nil || reported != want {
+			t.Errorf("%q has the error %v; reported: %v", sent, err, reported)
+		}
+	}
 }
