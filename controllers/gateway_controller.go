@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -95,6 +96,7 @@ func (r *gatewayReconciler) setup(ctx context.Context, mgr ctrl.Manager, o *Opti
 	return errors.Join(mgr.Add(r.watches), ctrl.NewControllerManagedBy(mgr).Named("gateways").
 		Watches(&v1alpha1.EnforcerPool{}, toAll, builder.WithPredicates(specChanges, in(r.namespace))).
 		Watches(&v1alpha1.RateLimitPolicy{}, toAll, builder.WithPredicates(specChanges)).
+		Watches(&corev1.Pod{}, toAll, builder.WithPredicates(predicate.NewPredicateFuncs(hasIstioSidecar), predicate.LabelChangedPredicate{})).
 		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.ifCertificate)).
 		WatchesRawSource(requests).
 		Complete(r))
@@ -152,6 +154,11 @@ func isRolledOut(pool *v1alpha1.EnforcerPool) bool {
 	return !pool.BuiltByOperator() || c != nil && c.Reason == v1alpha1.ReasonRolledOut && c.ObservedGeneration == pool.Generation
 }
 
+// hasIstioSidecar reads the label by which Istio itself chooses mTLS for a pod.
+func hasIstioSidecar(pod client.Object) bool {
+	return pod.GetLabels()["security.istio.io/tlsMode"] == "istio"
+}
+
 // poolsAndPolicies returns a cluster with the pools, and the policies that have targets.
 func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Cluster, error) {
 	var pools v1alpha1.EnforcerPoolList
@@ -161,6 +168,10 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 	var policies v1alpha1.RateLimitPolicyList
 	if err := r.client.List(ctx, &policies, client.MatchingFields{targetsField: hasTargets}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the policies with targets: %w", err)
+	}
+	var pods corev1.PodList
+	if err := r.client.List(ctx, &pods, client.InNamespace(r.namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list the pods of the pools: %w", err)
 	}
 	cluster := &attach.Cluster{Policies: policies.Items}
 	guards := map[types.UID]attach.Guards{}
@@ -175,6 +186,7 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 				return nil, err
 			}
 		}
+		pool.HasIstioSidecars = slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return hasIstioSidecar(&p) && p.Labels[v1alpha1.LabelPool] == pool.Name })
 		if pool.Name == v1alpha1.DefaultPool {
 			pool.GRPC = r.grpc
 			pool.HTTP = r.http

@@ -54,6 +54,9 @@ type Pool struct {
 	// ClusterDomain ends the full names of Services, such as cluster.local.
 	ClusterDomain string
 
+	// HasIstioSidecars says that some enforcer has one, whatever spec.serviceMesh is.
+	HasIstioSidecars bool
+
 	// Former has the guards of earlier generations, while enforcers with them may still run.
 	Former Guards
 }

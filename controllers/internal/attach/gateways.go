@@ -221,7 +221,7 @@ func (p *Pool) noCertificate() Problem {
 // and then only that protocol reaches all of them.
 func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 	to := hook.Pool{Service: p.ServerName(), Enforcers: p.Service() + "." + p.Namespace + ".svc"}
-	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio {
+	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio || p.HasIstioSidecars {
 		to.MeshHost = to.Service + "." + p.ClusterDomain
 		to.RequiresTLS = p.requiresTLS()
 	}

@@ -38,8 +38,12 @@ func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
 		change func(*Pool)
 		want   string // the clusters in their order, or "" if there is only one
 	}{
-		"sidecars":     {func(*Pool) {}, outbound + `,"sluice-direct"`},
-		"its own TLS":  {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, `"sluice-direct","sluice-tunnel"`},
+		"sidecars":    {func(*Pool) {}, outbound + `,"sluice-direct"`},
+		"its own TLS": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, `"sluice-direct","sluice-tunnel"`},
+		"undeclared sidecars": {func(p *Pool) {
+			p.Spec.ServiceMesh = ""
+			p.HasIstioSidecars = true
+		}, outbound},
 		"another mesh": {func(p *Pool) { p.Spec.ServiceMesh = v1alpha1.ServiceMeshLinkerd }, ""},
 		"no pods":      {func(p *Pool) { p.GRPC = Address{"127.0.0.1", 1} }, ""},
 	} {
