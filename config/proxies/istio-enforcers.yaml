@@ -32,3 +32,20 @@ spec:
             max_outbound_frames: 10000000
             max_outbound_control_frames: 10000000
             connection_keepalive: {interval: 1s, timeout: 25s}
+---
+# Replaces the circuit breaker of a mesh-wide DestinationRule, beyond which a flood would pass unchecked.
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: sluice, namespace: sluice-system}
+spec:
+  host: sluice.sluice-system.svc.cluster.local
+  trafficPolicy: {connectionPool: {http: {http2MaxRequests: 1000000}}}
+---
+# In a mesh that denies by default, proxies could not ask the enforcers, and would fail open. This leaves access to the pool's
+# own settings. If you narrow the rule, allow each proxy and the manager.
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: sluice-enforcers, namespace: sluice-system}
+spec:
+  selector: {matchLabels: {app.kubernetes.io/name: sluice, app.kubernetes.io/component: enforcer}}
+  rules: [{}]

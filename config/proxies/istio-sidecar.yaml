@@ -58,7 +58,7 @@ spec:
   - applyTo: CLUSTER
     match: {context: SIDECAR_OUTBOUND}
     patch:
-      operation: ADD                   # Istio's own cluster has mTLS. The direct one is for a mesh that hides the pool.
+      operation: ADD                   # Istio's own cluster has mTLS. The other two are for a mesh that hides the pool.
       value:
         name: sluice
         lb_policy: CLUSTER_PROVIDED
@@ -68,7 +68,7 @@ spec:
           name: envoy.clusters.aggregate
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.clusters.aggregate.v3.ClusterConfig
-            clusters: [&outbound "outbound|8081||sluice.sluice-system.svc.cluster.local", sluice-direct]
+            clusters: [&outbound "outbound|8081||sluice.sluice-system.svc.cluster.local", sluice-direct, sluice-mtls]
   - applyTo: CLUSTER
     match: {context: SIDECAR_OUTBOUND, cluster: {name: *outbound}}
     patch:
@@ -97,9 +97,49 @@ spec:
         <<: *settings
         name: sluice-direct
         type: STRICT_DNS
-        circuit_breakers: {thresholds: [{max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000}]}
-        load_assignment:
+        circuit_breakers: &unlimited {thresholds: [{max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000}]}
+        load_assignment: &pods
           cluster_name: sluice-direct
           endpoints:
           - lb_endpoints:
             - endpoint: {address: {socket_address: {address: default-enforcers.sluice-system.svc, port_value: 8081}}}
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD                   # the same with the sidecar's certificate, for enforcers that require mTLS
+      value:
+        <<: *settings
+        name: sluice-mtls
+        type: STRICT_DNS
+        circuit_breakers: *unlimited
+        load_assignment: *pods
+        transport_socket:
+          name: envoy.transport_sockets.tls
+          typed_config:
+            "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+            common_tls_context:
+              alpn_protocols: [istio-h2, istio, h2]
+              tls_params: {tls_maximum_protocol_version: TLSv1_3}
+              tls_certificate_sds_secret_configs:
+              - name: default
+                sds_config: &agent
+                  api_config_source:
+                    api_type: GRPC
+                    transport_api_version: V3
+                    set_node_on_first_message_only: true
+                    grpc_services: [{envoy_grpc: {cluster_name: sds-grpc}}]
+                  initial_fetch_timeout: 0s
+                  resource_api_version: V3
+              combined_validation_context:
+                validation_context_sds_secret_config: {name: ROOTCA, sds_config: *agent}
+                default_validation_context:
+                  match_typed_subject_alt_names: [{san_type: URI, matcher: {prefix: "spiffe://cluster.local/ns/sluice-system/"}}]
+---
+# Replaces the circuit breaker of a mesh-wide DestinationRule, beyond which a flood would pass unchecked.
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: sluice-orders, namespace: shop}
+spec:
+  host: sluice.sluice-system.svc.cluster.local
+  workloadSelector: {matchLabels: {app: orders}}
+  trafficPolicy: {connectionPool: {http: {http2MaxRequests: 1000000}}}

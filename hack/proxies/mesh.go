@@ -162,6 +162,7 @@ func (m *mesh) configure(c meshCase) (config []byte, err error) {
 			filters = append(filters, value)
 		case find(patch, "match", "cluster")["name"] == outboundName:
 			maps.Copy(outbound, value)
+		case value["name"] == "sluice-mtls": // it needs Istio's agent
 		case find(patch, "patch")["operation"] == "ADD":
 			if value["load_assignment"] != nil {
 				value["load_assignment"] = inDNS["load_assignment"]

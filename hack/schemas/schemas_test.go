@@ -14,6 +14,7 @@ import (
 	"github.com/traefik/traefik/v3/pkg/config/dynamic"
 	traefik "github.com/traefik/traefik/v3/pkg/provider/kubernetes/crd/traefikio/v1alpha1"
 	istio "istio.io/api/networking/v1alpha3"
+	security "istio.io/api/security/v1beta1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -88,6 +89,8 @@ func checkObject(document []byte) error {
 		return envoyPatchPolicy(document)
 	case "traefik.io/v1alpha1 Middleware":
 		return decodes[traefik.Middleware](document)
+	case "security.istio.io/v1 AuthorizationPolicy":
+		return errors.Join(decode(document, &mesh), message(mesh.Spec, new(security.AuthorizationPolicy)))
 	case "networking.istio.io/v1 DestinationRule":
 		return errors.Join(decode(document, &mesh), message(mesh.Spec, new(istio.DestinationRule)))
 	case "networking.istio.io/v1alpha3 EnvoyFilter":
