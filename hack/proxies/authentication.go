@@ -89,7 +89,7 @@ func (i instance) expectUntilLimited(ctx context.Context, status int, a ask) err
 // It does nothing if Caddy is not checked.
 func (s *stage) checkCaddysAuthentication(e *program.Enforcer) error {
 	i, err := s.startChanged("Caddy", "forward_auth", e, func(at site) []string {
-		return []string{"\n\timport app\n", "\n\tforward_auth " + at.Inner + " {\n\t\turi /\n\t}\n\timport app\n"} // nothing listens there
+		return []string{"\n\tinvoke sluice\n", "\n\tforward_auth unix/" + at.Dir + "/none {\n\t\turi /\n\t}\n\tinvoke sluice\n"} // nothing listens there
 	})
 	if i == nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
@@ -58,7 +59,8 @@ var proxies = []proxy{
 	{
 		name: "Caddy", program: "caddy", files: []string{"Caddyfile"}, waits: true,
 		place: func(at site) []string {
-			return append(at.EnforcerHTTP(), "app:8080", at.App, "\n:80 {", "\n:"+at.Port()+" {")
+			_, port, _ := net.SplitHostPort(at.Inner)
+			return append(at.EnforcerHTTP(), "app:8080", at.App, ":8079", ":"+port, "\n:80 {", "\n:"+at.Port()+" {")
 		},
 		closed:  [2]string{"handle_errors 502 503 504 {", "handle_errors 599 {"},
 		rotates: true,

@@ -22,7 +22,7 @@ Prints a table of facts, and exits non-zero if one is wrong.
 
 Usage:
   make proxies                                    all of them
-  make proxies PROXIES='--only nginx,caddy'       some
+  make proxies PROXIES='--only nginx,Caddy'       some
 
 Flags:
 `

@@ -80,7 +80,7 @@ func visits() []visit {
 		{"a chunked upload", ask{method: http.MethodPost, target: "/upload", body: upload, chunked: true}, arrived},
 		{"a 403", ask{target: "/forbidden"}, nil},
 		{"a 404", ask{target: "/missing"}, nil},
-		{"a client that nginx blocks", ask{target: "/blocked", from: blockedClient}, nil},
+		{"a request that nginx or Caddy blocks", ask{target: "/blocked", from: blockedClient}, nil},
 		{"an error page", ask{method: http.MethodPost, target: "/broken"}, func(a *answer) bool { return a.text == errorPage }},
 	}
 }
@@ -144,10 +144,13 @@ func (s *stage) checkSite(r realSite, path string) error {
 		errs = append(errs, r.limitsPages(s.Context, both[0], app))
 	}
 	pool[0].Kill()
-	if r.with.program != "envoy" { // the site's error pages must not get in the way of failing open
-		_, err = both[0].expect(s.Context, http.StatusSeeOther, ask{method: http.MethodPost, target: "/login"})
+	if r.with.program != "envoy" { // failing open must skip only the limit
+		for _, v := range visits() {
+			v.name += " without an enforcer"
+			errs = append(errs, v.compare(s.Context, both[0], both[1]))
+		}
 	}
-	return errors.Join(append(errs, err)...)
+	return errors.Join(errs...)
 }
 
 func (v visit) compare(ctx context.Context, with, without instance) error {

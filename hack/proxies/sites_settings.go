@@ -60,8 +60,9 @@ const (
 	nginxSettings = "proxy_cache pages; proxy_cache_valid 200 10m; proxy_cache_key $$host$$request_uri; gzip on; error_page 404 502 /sorry; "
 
 	// Such a cache also ignores the no-store of an enforcer.
-	nginxEager = "proxy_ignore_headers Cache-Control; proxy_intercept_errors on; error_page 403 /sorry; deny " + blockedClient + "; "
-	nginxPage  = "location = /sorry { return 200 " + errorPage + "; } "
+	nginxEager   = "proxy_ignore_headers Cache-Control; proxy_intercept_errors on; error_page 403 /sorry; deny " + blockedClient + "; "
+	nginxRewrite = "rewrite ^/_ /hidden; " // it also matches /_sluice
+	nginxPage    = "location = /sorry { return 200 " + errorPage + "; } "
 )
 
 func nginxSites() []realSite {
@@ -73,7 +74,9 @@ func nginxSites() []realSite {
 		plain := proxyNamed("nginx").rewritten(file, `(?s).+`, "upstream app { server app:8080; }\n"+
 			"server { listen 80; location / { proxy_pass http://app; proxy_http_version 1.1; } }")
 		add := func(p proxy) proxy {
-			return p.rewritten(file, server, nginxZone+inHTTP+"\n$0 "+nginxPage+inServer).rewritten(file, `location (/|@app) \{`, "$0 "+nginxUploads)
+			return p.rewritten(file, server, nginxZone+inHTTP+"\n$0 "+nginxPage+inServer).
+				rewritten(file, `location / \{`, nginxRewrite+"$0").
+				rewritten(file, `location (/|@app) \{`, "$0 "+nginxUploads)
 		}
 		return realSite{name: name, with: add(p), without: add(plain), caches: true}
 	}
@@ -82,7 +85,7 @@ func nginxSites() []realSite {
 	return []realSite{
 		site("nginx-http", proxyNamed("nginx"), settings, ""),
 		inServer,
-		site("nginx-auth", nginxWith(nginxUploads).rewritten(file, `proxy_pass http://app;`, "$0 proxy_cache off;"), settings, ""),
+		site("nginx-auth", nginxWith(nginxUploads+nginxPage).rewritten(file, `proxy_pass http://app;`, "$0 proxy_cache off;"), settings, ""),
 	}
 }
 
@@ -126,6 +129,10 @@ func caddySite() realSite {
 	header `+cors+` *
 	request_body {
 		max_size 50MB
+	}
+	respond /blocked 403
+	handle /popular {
+		reverse_proxy app:8080
 	}
 	handle_errors {
 		respond `+errorPage+`
