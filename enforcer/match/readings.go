@@ -15,8 +15,8 @@ import (
 // A request that servers read in several ways pays for its most expensive reading. A limit applies if any reading meets its
 // conditions. It charges the highest cost of those readings to each of their keys, at the strictest rate that the key has.
 //
-// A reading that overlooks a field for its spelling adds no key to those of the others. Otherwise all clients that send UserName
-// would share the empty key of a limit that reads username.
+// A reading that overlooks a field for its spelling adds no empty key to those of the others. Otherwise all clients that send
+// UserName would share the empty key of a limit that reads username.
 //
 // The readings after the first have budgets of their own, one for each mode. So a long list neither makes the expressions of
 // other limits fail, nor lets a shadow limit cause a refusal.
@@ -45,7 +45,7 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 	var sure keySet
 	if len(out) > first {
 		m.noteKey(&out[first])
-		sure.note(0, &m.readings)
+		sure[0] = m.isKeySure()
 	}
 	work := &m.enforcedWork
 	if l.Shadow() {
@@ -63,7 +63,7 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 			steps += m.keySteps()
 			var at int
 			out, at = m.mergeLast(out, first)
-			sure.note(at-first, &m.readings)
+			sure[at-first] = sure[at-first] || m.isKeySure()
 		}
 		work.Spend(steps)
 		if work.Exceeded() {
@@ -88,11 +88,13 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 	return out
 }
 
-// keySet marks the charges of one limit that come from a reading which overlooks no field. It has room for those of the other
-// readings too.
-type keySet [4 * maxKeys]bool
+// isKeySure reports whether the last key counts even if other readings have keys too.
+func (m *Matcher) isKeySure() bool {
+	return !m.readings.OverlooksField() || !slices.Contains(m.parts, "")
+}
 
-func (s *keySet) note(at int, r *expression.Readings) { s[at] = s[at] || !r.OverlooksField() }
+// keySet marks the charges of one limit whose keys are sure. It has room for the others too.
+type keySet [4 * maxKeys]bool
 
 // keep moves the marked charges to the front, and returns their number. If none is marked, it keeps all.
 func (s *keySet) keep(charges []Charge) (n int) {

@@ -200,6 +200,11 @@ func TestAnotherSpellingOfAFieldGainsNothing(t *testing.T) {
 		s.play(form("/", "N=1")...)
 		s.expectUsed(106)
 	})
+	run(t, "a key with a default", []policy.Limit{daily(1, "", "request.json['model'] == 'mini' ? 'mini' : 'other'")}, func(s *stage) {
+		s.expectStatus("the default", s.play(form("/", "x=1")...), 200)
+		s.expectStatus("another spelling", s.play(form("/", "MODEL=mini")...), 429)
+		s.expectStatus("the exact name", s.play(form("/", "model=mini")...), 200)
+	})
 	run(t, "no other field is blamed", []policy.Limit{daily(100, "int(request.json['n']) * {'large': 5}[request.json['size']]")}, func(s *stage) {
 		s.expectStatus("another spelling", s.play(form("/", "n=2&Size=large")...), 200)
 		s.expectUsed(10)

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 
@@ -56,6 +57,7 @@ func lackingKey(l *policy.CompiledLimit, in *expression.Input) (lacking expressi
 		}
 		at := slices.IndexFunc(key, func(k expression.Lookup) bool {
 			isCredential := k.From == expression.Header || k.From == expression.Cookie || k.From == expression.Claim
+			isCredential = isCredential || (k.From == expression.JSON && in.HTTP.Method == http.MethodPost)
 			return isCredential && k.Name != "" && when.Lookups().Has(k) && !k.Present(in)
 		})
 		if at < 0 {

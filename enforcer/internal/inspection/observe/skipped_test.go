@@ -27,3 +27,18 @@ func TestALimitThatNeverSeesItsKeyGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestAFieldThatNoBodyHasGetsAWarning(t *testing.T) {
+	for method, want := range map[string]bool{"POST": true, "GET": false} {
+		p := shopPolicy("p", "request.json['name']", "")
+		p.Limits[0].When = []string{"request.json['name'] != ''"}
+		o := observed(t, p)
+		req := &request.Request{Domain: "p", Cost: 1, HTTP: &request.HTTP{Method: method, JSON: request.Values{"email": "a"}}}
+		for range manySamples {
+			o.skips.add(now(), o.domainOf(req), req)
+		}
+		if got := fmt.Sprint(o.Unsupplied()); strings.Contains(got, "lack request.json['name']") != want {
+			t.Errorf("for %s, the warnings are %q", method, got)
+		}
+	}
+}

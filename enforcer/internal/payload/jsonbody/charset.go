@@ -37,3 +37,15 @@ func isASCII[Text string | []byte](text Text) bool {
 	}
 	return true
 }
+
+// decodeLatin1 fails for the control characters that some servers read as those of Windows-1252.
+func decodeLatin1(text string) (_ string, ok bool) {
+	var decoded []byte
+	for _, c := range []byte(text) {
+		if c >= 0x80 && c < 0xa0 {
+			return "", false
+		}
+		decoded = utf8.AppendRune(decoded, rune(c))
+	}
+	return string(decoded), true
+}

@@ -124,7 +124,7 @@ func (r *Reader) declare(contentType string) {
 	case encoding == isForeign, r.values.onlyASCII && slices.ContainsFunc(r.values.fields, func(f field) bool { return !isASCII(f.Name) }):
 		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
 	case media == "application/x-www-form-urlencoded":
-		r.form = &urlencoded{values: &r.values}
+		r.form = &urlencoded{values: &r.values, isLatin1: strings.EqualFold(params["charset"], "iso-8859-1")}
 	case media == "multipart/form-data":
 		if !isClearBoundary(params["boundary"], contentType) {
 			r.values.fail(http.StatusBadRequest, "The Content-Type has no clear boundary. Send one of up to 70 letters, digits and dashes.")

@@ -17,6 +17,7 @@ type urlencoded struct {
 	name    canonical.Name
 	valueAt int // in text
 
+	isLatin1       bool // as in the forms of many clients in Java
 	afterSemicolon bool // the current name follows one
 	ended          bool
 	read           int64 // bytes
@@ -105,10 +106,23 @@ func (u *urlencoded) endParameter() {
 			continue
 		}
 		for _, value := range u.found {
-			u.values.addFromBody(f, value)
+			u.add(f, value)
 		}
 	}
 	u.values.openAt = 0
+}
+
+// add gives a field a value. Some servers decode Latin-1, and others ignore the charset.
+func (u *urlencoded) add(f *field, value string) {
+	if u.isLatin1 {
+		if decoded, ok := decodeLatin1(value); ok {
+			f.inBody = true
+			u.values.add(f, decoded)
+			u.values.add(f, value)
+			return
+		}
+	}
+	u.values.addFromBody(f, value)
 }
 
 // dropValue rejects a value that is too long. If only shadow limits read it, other fields may still follow its semicolons.

@@ -28,6 +28,8 @@ func TestAFieldHasEveryValueThatAServerFinds(t *testing.T) {
 		{"a=2", multipartType, part("a", "", "1") + part(" a\u00a0", "", "3") + lastBoundary, "1|2|3"},
 		{"a=1&A=2", "", "", "1|2"},
 		{"", formType, "a[]=1&a[]=2&b=3", "1|2"},
+		{"", formType + "; charset=ISO-8859-1", "a=jos%E9", "josé|jos\xe9"},
+		{"", formType + "; charset=ISO-8859-1", "a=%80", "a refusal"},
 		{"", formType, "a=x#y", "x#y"},
 		{"", formType, "[0].id=5&a=1", "1"},
 		{"", formType, `[0,{"a":2}]&a=1`, "a refusal"},
