@@ -9,7 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: items
-    when: ["request.path.matches('(?i)^/products/?$')"]
+    when: ["request.path.matches('(?i)^/products/?([.;].*)?$')"]
     key: ["source.address.network(64)"]
     # Without a size, or with 0, the application returns 30 items.
     cost: "'per_page' in request.query && int(request.query['per_page']) != 0 ? int(request.query['per_page']) : 30"

@@ -9,7 +9,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: status
-    when: ["request.path.matches('(?i)^/status/?$')"]
+    when: ["request.path.matches('(?i)^/status/?([.;].*)?$')"]
     key: ["source.address.network(64)"]
     rate: {requests: 10, per: 1m}
     overrides:

@@ -21,7 +21,7 @@ spec:
     rate: {requests: 20, per: 1s}
     burst: 40
   - name: export  # an expensive request takes more tokens
-    when: ["request.path.matches('(?i)^/export/?$')", "request.method == 'POST'"]
+    when: ["request.path.matches('(?i)^/export/?([.;].*)?$')", "request.method == 'POST'"]
     key: [source.address.network(64)]
     rate: {requests: 60, per: 1h}
     cost: "request.query['format'] == 'pdf' ? 10 : 1"
