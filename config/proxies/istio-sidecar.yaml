@@ -1,6 +1,7 @@
 # The sidecars of a service ask Sluice about each request that they receive, with the caller's verified identity.
 # It needs Istio 1.29 or newer. See docs/mesh.md. Replace:
 #   shop            the namespace of the service
+#   sluice-orders   another name for each service, or one copy of this file replaces the other
 #   app: orders     a label of its pods. With a wrong one, nothing is limited.
 #   shop.orders     the domain of the RateLimitPolicy, by default its NAMESPACE.NAME
 #   cluster.local   the domain of your cluster, if it has another

@@ -80,7 +80,7 @@ func nginxSites() []realSite {
 		}
 		return realSite{name: name, with: add(p), without: add(plain), caches: true}
 	}
-	inServer := site("nginx-server", proxyNamed("nginx"), "", settings)
+	inServer := site("nginx-server", proxyNamed("nginx"), "", settings+"recursive_error_pages on; error_page 429 = /sorry; ")
 	inServer.with = inServer.with.rewritten(file, `(?ms)((?:^add_header [^\n]*\n)+)(.*^server \{)`, "$2$1") // as the file says
 	return []realSite{
 		site("nginx-http", proxyNamed("nginx"), settings, ""),

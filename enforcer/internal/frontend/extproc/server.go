@@ -83,7 +83,7 @@ type Server struct {
 	// These are the steps of a stop, see stop.go.
 	endStreams, closeOthers, endAwaitedStreams step
 
-	awaitedStreams atomic.Int64 // those that delay a stop
+	awaitedStreams atomic.Int64 // open streams that delay a stop
 }
 
 // scratch is the working memory of one request. It is reused unless the stream outlasts the decision.
