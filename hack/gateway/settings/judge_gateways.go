@@ -92,7 +92,7 @@ func (j *judge) checkProbeStatus(ctx context.Context, l layout) error {
 		switch {
 		case g.connected && !meta.IsStatusConditionTrue(conditions, "Ready"):
 			return fmt.Errorf("the policy %s must be Ready:\n%s", g.probe, describe(conditions))
-		case g.connected && meta.IsStatusConditionTrue(conditions, "Warning"):
+		case g.connected && hasWarning(conditions):
 			return fmt.Errorf("false alarm: nothing touches what the policy %s reads:\n%s", g.probe, describe(conditions))
 		case !g.connected && (ready == nil || ready.Reason != "GatewayNotInPool"):
 			return fmt.Errorf("the policy %s must be GatewayNotInPool:\n%s", g.probe, describe(conditions))

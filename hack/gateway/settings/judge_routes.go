@@ -145,6 +145,12 @@ func (j *judge) readStatus(ctx context.Context, r *caseResult) error {
 
 func isAboutTraffic(c metav1.Condition) bool { return c.Reason == "TrafficMismatch" }
 
+// hasWarning ignores the warning about the used quotas that each seed deletes at its end.
+func hasWarning(conditions []metav1.Condition) bool {
+	c := meta.FindStatusCondition(conditions, "Warning")
+	return c != nil && c.Status == metav1.ConditionTrue && c.Reason != "QuotaRemoved"
+}
+
 func namesCause(conditions []metav1.Condition, name string) bool {
 	return slices.ContainsFunc(conditions, func(c metav1.Condition) bool {
 		warns := c.Type == "Warning" && c.Status == metav1.ConditionTrue
@@ -160,7 +166,7 @@ func (j *judge) judgeCases(ctx context.Context, results []*caseResult) error {
 				return err
 			}
 		}
-		warns := meta.IsStatusConditionTrue(r.status, "Warning")
+		warns := hasWarning(r.status)
 		switch {
 		case !r.touched && r.wrong != nil:
 			j.failCase(r, fmt.Errorf("nothing touches %s, but the traffic is wrong:\n%w", r.reads, r.wrong))
