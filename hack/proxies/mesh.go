@@ -48,7 +48,7 @@ type mesh struct {
 	envoy, app string // the program, and the address
 	address    string // of the running Envoy
 
-	entered chan string   // gets the path of each request to /work/
+	entered chan string   // gets the path of each request to /jobs/
 	finish  chan struct{} // ends one of them
 }
 
@@ -192,7 +192,7 @@ func clientSocket(s *frontends.Service) object {
 
 // ServeHTTP is the application.
 func (m *mesh) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
-	if !strings.HasPrefix(r.URL.Path, "/work/") {
+	if !strings.HasPrefix(r.URL.Path, "/jobs/") {
 		return
 	}
 	m.entered <- r.URL.Path
@@ -235,19 +235,19 @@ func (m *mesh) checkShares() error {
 		}
 		return m.AwaitWaiting(m.pool, waiting)
 	}
-	if err := send(cart, "/work/cart", floodRequests, floodRequests-meshSlots); err != nil {
+	if err := send(cart, "/jobs/cart", floodRequests, floodRequests-meshSlots); err != nil {
 		return err
 	}
-	if err := m.expectWork(ctx, "/work/cart", meshSlots); err != nil {
+	if err := m.expectWork(ctx, "/jobs/cart", meshSlots); err != nil {
 		return err
 	}
-	if err := send(search, "/work/search", share, floodRequests-meshSlots+share); err != nil {
+	if err := send(search, "/jobs/search", share, floodRequests-meshSlots+share); err != nil {
 		return err
 	}
 	for range share {
 		m.finish <- struct{}{}
 	}
-	return m.expectWork(ctx, "/work/search", share)
+	return m.expectWork(ctx, "/jobs/search", share)
 }
 
 // expectWork checks the path of the next requests that reach the application.
