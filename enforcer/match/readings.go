@@ -15,8 +15,8 @@ import (
 // A request that servers read in several ways pays for its most expensive reading. A limit applies if any reading meets its
 // conditions. It charges the highest cost of those readings to each of their keys, at the strictest rate that the key has.
 //
-// A reading that overlooks a field for its spelling adds no empty key to those of the others. Otherwise all clients that send
-// UserName would share the empty key of a limit that reads username.
+// If a client spells a field differently, one reading lacks that field. An empty key from that reading counts only if there is
+// no other key. Otherwise all clients that send UserName would share one counter of a limit that reads username.
 //
 // The readings after the first have budgets of their own, one for each mode. So a long list neither makes the expressions of
 // other limits fail, nor lets a shadow limit cause a refusal.
