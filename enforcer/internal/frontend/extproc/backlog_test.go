@@ -106,8 +106,7 @@ func TestASocketMustKeepUpWithItsClient(t *testing.T) {
 		synctest.Wait()
 		for range 10 {
 			<-time.After(defaultBodyTimeout / 3) // virtual time
-			s.reading.leave()
-			s.reading.enter(s.Context(), 0, time.Now().Add(time.Hour)) // after one message
+			lendTurn(&s.reading)
 			if r, _ := one.Recv(); r.GetImmediateResponse() != nil {
 				return
 			}

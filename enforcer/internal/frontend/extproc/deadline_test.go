@@ -15,11 +15,19 @@ func (s *stage) openWithTimeout(timeout string) *stream {
 	return s.open(domainKey, "web", "sluice-message-timeout", timeout)
 }
 
+// lendTurn lets the first waiting stream of an occupied queue have one turn. It gets in line before it gives the turn away.
+// Otherwise that stream could take any number of turns in between.
+func lendTurn(q *queue) {
+	synctest.Wait()
+	next := q.join(longBurst)
+	q.leave()
+	<-next.granted
+}
+
 // slowTurn gives one turn of the occupied queue away after some virtual time. It reports whether the stream goes on.
 func (s *stream) slowTurn(after time.Duration) bool {
 	<-time.After(after)
-	s.reading.leave()
-	s.reading.enter(s.Context(), 0, time.Now().Add(time.Hour))
+	lendTurn(&s.reading)
 	r, err := s.Recv()
 	if r.GetOverrideMessageTimeout() != nil {
 		r, err = s.Recv()
