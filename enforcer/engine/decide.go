@@ -243,11 +243,8 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		r.tokens = m.Cost
-		if m.Cost < 0 && r.kind.CountsTokens() && s.refusesRefunds(m) {
-			r.kind = ruleset.RefusedRefund
-			r.ref = noRef
-			r.tokens = 0
-			m.Group = 0
+		if m.Cost < 0 {
+			s.checkRefund(m, r)
 		}
 		if s.rules.Bans != nil && e.checkBan(now, &s.decision, m, r) {
 			allowed = allowed && m.Quota.Shadow
@@ -266,7 +263,9 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		case ruleset.MissedTurn:
 			allowed = allowed && m.Quota.Shadow
 		case ruleset.Unlimited:
-			r.reading.Remaining = limit.MaxAmount
+			if !m.Deny {
+				r.reading.Remaining = limit.MaxAmount
+			}
 			r.admits = true
 			if m.Awaited {
 				r.tokens = 0 // the estimate is only for the bill

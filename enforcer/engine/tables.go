@@ -12,8 +12,8 @@ const retryWithoutTable = limit.Second
 
 // decideWithoutTable handles the matches whose lookup table this node has not loaded. For an Exact limit with onUnreachable:
 // LocalShare, it calls admits to check this node's share, which all clients use together. If the share is used up, the match is
-// denied as unavailable. Other matches are billed by the client's last known start day. For admits, pass lease.Node.TakeShare,
-// or HasShare for a dry run.
+// denied as unavailable, and so is a refund whose client is unknown. Other matches are billed by the client's last known start
+// day. For admits, pass lease.Node.TakeShare, or HasShare for a dry run.
 func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(limit.Instant, *lease.Charge) bool) {
 	for i := range s.matched {
 		m := &s.matched[i]
@@ -22,7 +22,9 @@ func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(l
 		}
 		meter := &s.rules.Snapshot.Meters[m.Meter]
 		c := lease.Charge{ID: estimate.ID{Limit: m.Limit}, Params: &meter.Params, Cost: max(1, m.Cost)}
-		if meter.Sharing == policy.Exact && meter.OnUnreachable == policy.LocalShare && !admits(now, &c) {
+		losesRefund := m.Cost < 0 && m.Unidentified
+		hasShare := meter.Sharing == policy.Exact && meter.OnUnreachable == policy.LocalShare
+		if losesRefund || (hasShare && !admits(now, &c)) {
 			m.Quota = meter.Quota
 			m.Unlimited = false
 			m.Deny = true

@@ -56,13 +56,28 @@ func (s *scratch) counterKey(m *match.Charge, r *matchResult) limit.Key {
 // A refund is a negative cost in a request. Settlements, expired holds, resets and the rollback of a denied
 // request return tokens too, but the backends do that by themselves, so no limit refuses them.
 
+// checkRefund refuses a refund if its limit says so. It lets that of a denied client pass, as for an unlimited one.
+func (s *scratch) checkRefund(m *match.Charge, r *matchResult) {
+	counts := r.kind.CountsTokens() || r.bill != nil
+	switch refuses := s.refusesRefunds(m); {
+	case counts && refuses:
+		r.kind = ruleset.RefusedRefund
+		r.ref = noRef
+		r.tokens = 0
+		m.Group = 0
+	case m.Refundable && m.Doubt == nil && !m.Unavailable && !refuses:
+		r.kind = ruleset.Unlimited
+		r.bill = s.rules.BillRuleOf(m.Limit, m.BillDay)
+	}
+}
+
 // countRefund adds a granted or refused refund (a match with a negative cost) to its limit's statistics. Set admitted if the
 // whole request was admitted. Otherwise a refund counts as granted only for a shadow limit or an already incurred cost.
 func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 	switch {
 	case r.kind == ruleset.RefusedRefund:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Refused: 1})
-	case r.kind.CountsTokens() && r.admits && (admitted || m.Quota.Shadow || r.incurred):
+	case (r.kind.CountsTokens() || r.bill != nil) && r.admits && (admitted || m.Quota.Shadow || r.incurred):
 		e.refunds.Add(m.Limit, limitstats.Refunds{Granted: 1})
 	}
 }
@@ -75,7 +90,11 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
 	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
 	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
-	if refused := m.Cost < 0 && s.refusesRefunds(m); charged && !refused && !r.billsHold {
+	switch {
+	case !charged || r.billsHold:
+	case m.Deny:
+		e.records.RefundSuspended(now, m.Key, r.bill, -max(m.Cost, -limit.MaxAmount))
+	default:
 		e.records.Bill(now, m.Key, r.bill, m.Cost)
 	}
 }

@@ -64,6 +64,7 @@ type Charge struct {
 	chargedTo  chargedTo
 	generation uint32       // of the lease, if chargedTo is toLease
 	long       bool         // that lease is a long one
+	prepared   bool         // a refund has the owner's copy of the record
 	recorded   limit.Amount // tokens added to the record
 	onlyBilled limit.Amount // the part of a refund that the record could not take
 	deferred   limit.Amount // the part of onlyBilled that is refunded if the matching usage arrives soon
@@ -97,6 +98,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	c.recorded = 0
 	c.onlyBilled = 0
 	c.long = false
+	c.prepared = false
 	c.deferred = 0
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
@@ -134,6 +136,10 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	}
 	withoutOwner := (unreachable || lacks || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
 	if !withoutOwner {
+		if n.awaitsRecord(now, c, w) {
+			c.Outcome = Pending
+			return
+		}
 		withoutOwner = !c.takeFromLease(now, h, w, &sh.decided)
 	}
 	if withoutOwner {
@@ -145,7 +151,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if h.shouldAsk(now, v.poolSize) || h.reportDue(v.poolSize) || h.hasUnreported() {
 		n.queueAsk(sh, h)
 	}
-	if c.Outcome == Pending {
+	if c.Outcome == Pending || c.prepared {
 		n.queueUrgentAsk(sh, h)
 	}
 }
@@ -357,7 +363,11 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 		n.records.Bill(now, c.ID.Key, c.Rule, -c.onlyBilled)
 		n.records.CancelRefund(c.ID.Key, c.deferred)
 	}
+	if c.prepared {
+		n.records.NoteFreshCopy(now, c.ID.Key)
+	}
 	c.chargedTo = notCharged
+	c.prepared = false
 	c.recorded = 0
 	c.onlyBilled = 0
 }

@@ -116,7 +116,9 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	}
 	switch {
 	case cost < 0:
-		h.refunded += refund(cost)
+		if h.rule == nil { // otherwise the Ask carries the refund in a cell
+			h.refunded += refund(cost)
+		}
 		h.mustAsk = true
 		if !h.ownerFull {
 			h.denyUntil = 0

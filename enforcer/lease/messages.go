@@ -17,7 +17,7 @@ type Ask struct {
 	Granted  uint64       // according to the last Grant, including the carried tokens
 	Settled  uint64       // of Granted: used, or still unused when the lease ended
 	Returned uint64       // of Granted: given back unused
-	Refunded uint64       // given back by clients, after they were used
+	Refunded uint64       // given back by clients, after they were used, unless the node's cells have them
 	Owed     uint64       // admitted standalone, without what the node's share has refilled since; or the cost of work that is done
 	Want     limit.Amount // cost of the waiting requests, beyond what the node holds
 	Least    limit.Amount // the same for the cheapest waiting request

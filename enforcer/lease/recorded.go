@@ -160,8 +160,8 @@ func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 	}
 }
 
-// recordReport writes the refunds that an Ask reports into the counter's record; only the owner knows how much can be
-// refunded. It writes the used tokens too if the sender does not use records yet, and so has not written them to its own cell.
+// recordReport writes into the counter's record what the sender of an Ask has not written to its own cell: the used tokens if
+// it does not use records yet, and the refunds then or if it has an earlier release.
 func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded limit.Amount) {
 	if l.rule == nil {
 		if a.Recorded {
@@ -175,44 +175,61 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 	if refunded > 0 {
 		_, taken := n.records.Add(now, l.id.Key, l.rule, -refunded)
 		n.records.Bill(now, l.id.Key, l.rule, -refunded-taken)
-		n.deferRefund(now, l, refunded+taken)
+		n.records.DeferRefund(now, l.id.Key, l.rule, min(refunded+taken, l.unreported(now)))
 	}
 	n.readRecord(now, l)
 }
 
-// deferRefund postpones rest, the part of a refund that exceeds the recorded usage. It returns the amount postponed, which is
-// capped at the leased tokens. Another node may have used those tokens, and its report may arrive after the refund.
-func (n *Node) deferRefund(now limit.Instant, l *ledger, rest limit.Amount) limit.Amount {
-	tokens := min(rest, l.leased)
-	if tokens > 0 {
-		n.records.DeferRefund(now, l.id.Key, l.rule, tokens)
-	}
-	return tokens
-}
-
-// record writes a charge that was admitted or already incurred into the counter's record, if there is one. It skips a refund
-// to a lease, which the owner records when the next Ask reports it.
+// record writes a charge that was admitted or already incurred into the counter's record, if there is one.
 func (n *Node) record(now limit.Instant, c *Charge) {
-	if c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable) {
+	counts := c.Outcome == Admitted || (c.isDone() && !c.Unavailable)
+	if c.Rule == nil || c.Cost == 0 || !counts {
 		return
 	}
-	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && (c.Cost < 0 || !n.view.Load().owned.Has(ring.Partition(c.ID.Key)))
-	carried := leased && (c.Cost < 0 || !c.long) // by the next Ask
+	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && !n.view.Load().owned.Has(ring.Partition(c.ID.Key))
 	switch {
-	case !carried && c.Hold != nil:
-		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
-	case !carried:
-		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
-		c.onlyBilled = c.Cost - c.recorded
-		n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
-		if c.onlyBilled < 0 && c.chargedTo == toLedger {
-			l := n.shardOf(c.ID.Key).ledgers.find(c.ID.Key)
-			c.deferred = n.deferRefund(now, l, -c.onlyBilled)
-		}
-	case c.Cost > 0:
+	case c.Cost < 0:
+		n.recordRefund(now, c)
+	case leased && !c.long: // the next Ask carries it
 		c.recorded = c.Cost
 		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
+	case c.Hold != nil:
+		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
+	default:
+		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
 	}
+}
+
+// awaitsRecord reports whether a refund has to wait for the owner's copy of the record. If the request cannot wait any longer,
+// this node's copy has to do.
+func (n *Node) awaitsRecord(now limit.Instant, c *Charge, w Waiter) bool {
+	if c.Cost >= 0 || c.Rule == nil || w == nil || w == Waiter(GivesUp{}) {
+		return false
+	}
+	result := n.records.PrepareRefund(now, c.ID.Key, c.Rule, w)
+	c.prepared = result == record.Done
+	return result == record.Waiting
+}
+
+// recordRefund writes a refund into this node's own cells, so that no change of the owner can lose it.
+func (n *Node) recordRefund(now limit.Instant, c *Charge) {
+	state, recorded := n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
+	c.recorded = recorded
+	c.onlyBilled = c.Cost - recorded
+	n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
+	c.deferred = -max(c.onlyBilled, -limit.MaxAmount)
+	if c.chargedTo == toLedger { // the owner knows all usage, except for that of leases
+		c.deferred = min(c.deferred, n.shardOf(c.ID.Key).ledgers.find(c.ID.Key).unreported(now))
+	}
+	n.records.DeferRefund(now, c.ID.Key, c.Rule, c.deferred)
+	if c.prepared {
+		c.Reading = c.Params.DescribeNext(state, now)
+	}
+}
+
+// unreported returns how many tokens other nodes may have used without the owner's record showing it.
+func (l *ledger) unreported(now limit.Instant) limit.Amount {
+	return l.leased.Add(l.params.Used(l.lapsed, now))
 }
 
 // hasUnreported reports whether this node has used leased tokens that the owner needs to hear about soon. That matters in two

@@ -46,6 +46,9 @@ type Charge struct {
 	// Unavailable is set together with Deny if the limit could not be checked, because its table is missing.
 	Unavailable bool
 
+	// Refundable is set together with Deny if the caller refunds tokens to a known client. Key then identifies that client.
+	Refundable bool
+
 	// WithoutTable is set together with Unlimited if the table is missing. For LocalShare, the caller must then admit only this
 	// node's share of the limit. Unidentified means that Key is not that of the client either, so no client is billed.
 	WithoutTable, Unidentified bool
@@ -285,6 +288,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	c.Deny = false
 	c.Unlimited = false
 	c.Unavailable = false
+	c.Refundable = false
 	c.Slot = 0
 	c.ResponseCost = responseCost
 	c.Awaited = awaited
@@ -302,7 +306,10 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	if formula != nil && (failed || c.Cost == 0) {
 		m.checkCost(formula, c, failed)
 	}
-	if c.Deny && descriptor == AllDescriptors {
+	if c.Deny && cost < 0 && formula == nil { // a client must not get past a denial by what it sends
+		m.allowRefund(l, c)
+	}
+	if c.Deny && descriptor == AllDescriptors && !c.Refundable {
 		c.Key = limit.Key{}
 	} else {
 		c.Key = m.keys.hash(l.ID, m.parts)
@@ -315,7 +322,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 
 // noteName calls NoteName unless an override denies the client, or it is unknown.
 func (m *Matcher) noteName(c *Charge, parts []string) {
-	if m.NoteName != nil && !c.Deny && !c.Unidentified {
+	if m.NoteName != nil && (!c.Deny || c.Refundable) && !c.Unidentified {
 		m.NoteName(c.Limit, c.Key, parts)
 	}
 }

@@ -1,6 +1,10 @@
 package match
 
-import "github.com/sluice-dev/sluice/enforcer/policy"
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
 
 // complete finishes the charge of a limit with overrides, rate.from or a table, and reports whether to keep it.
 func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
@@ -29,6 +33,16 @@ func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 		c.setTerms(terms)
 	}
 	m.failed += len(m.failures)
+}
+
+// allowRefund lets a denied client have a refund. If its key has an empty value, as without a row, the refund would not reach
+// its bill.
+func (m *Matcher) allowRefund(l *policy.CompiledLimit, c *Charge) {
+	lacksTable := l.Table != nil && m.in.Lacks(l.Table.Table)
+	c.Refundable = !lacksTable && !m.Reserves && !l.Quota.InFlight && !slices.Contains(m.parts, "")
+	if c.Refundable && l.From != nil {
+		m.setBillDay(l.From, c)
+	}
 }
 
 func (m *Matcher) setBillDay(from *policy.From, c *Charge) {

@@ -83,11 +83,9 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	if c.taken != c.Cost && c.Cost < 0 {
 		c.onlyBilled = c.Cost - c.taken
 		n.bill(now, sh, r, c.Rule, c.onlyBilled)
-		if v.nodes > 1 {
-			r.deferRefund(now, c.Rule, c.taken-c.Cost)
-		}
+		n.deferRefund(now, sh, r, c.Rule, c.taken-c.Cost)
 	}
-	urgent := withheld > 0 || r.refund != nil
+	urgent := withheld > 0
 	if urgent && !v.owns(c.Key) || now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key) {
 		r.asks = true
 		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || len(r.entries) == 0))
@@ -179,47 +177,6 @@ func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit
 			}
 		}
 	})
-}
-
-// pendingRefund is a refund of tokens that this node does not know yet: another node may have charged them.
-type pendingRefund struct {
-	rule   *Rule
-	tokens limit.Amount
-	until  limit.Instant
-}
-
-func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount) {
-	if r.refund == nil || now >= r.refund.until {
-		r.refund = &pendingRefund{}
-	}
-	*r.refund = pendingRefund{rule, r.refund.tokens.Add(tokens), now.Add(refundTime)}
-}
-
-// DeferRefund remembers a refund that exceeds the usage known here, because another node may just have charged those tokens.
-// The refund is applied if that usage arrives soon, and is dropped otherwise. The caller must already have subtracted it from
-// the client's bill.
-func (n *Node) DeferRefund(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
-	n.ifActive(key, func(_ *shard, r *record) { r.deferRefund(now, rule, tokens) })
-}
-
-// CancelRefund reduces a refund that is still waiting for other nodes' usage to arrive, because the request that made it is
-// being undone.
-func (n *Node) CancelRefund(key limit.Key, tokens limit.Amount) {
-	n.ifActive(key, func(_ *shard, r *record) {
-		if r.refund != nil {
-			r.refund.tokens = max(0, r.refund.tokens-tokens)
-		}
-	})
-}
-
-// applyRefund applies the record's pending refund, if any, now that usage has arrived from another node. It refunds at most
-// the tokens that have arrived.
-func (n *Node) applyRefund(now limit.Instant, sh *shard, r *record, arrived limit.Amount) {
-	if p := r.refund; p != nil && now < p.until && arrived > 0 {
-		tokens := n.add(now, sh, n.use(now, sh, r.key, p.rule), p.rule, -min(p.tokens, arrived))
-		p.tokens += tokens
-		n.bill(now, sh, r, p.rule, -tokens) // Take has billed the whole refund
-	}
 }
 
 // Reset voids all usage and holds of a counter, at all nodes.

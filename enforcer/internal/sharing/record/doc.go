@@ -74,7 +74,8 @@
 // and writes the record.
 //
 // A ban is a record too, see ban.go. A client's bill is the usage that a database reports for it; some entries count only
-// there, and not against the limit, see bills.go. crossings.go finds the clients that have reached a threshold of notifyAt.
+// there, and not against the limit, see bills.go and refund.go.
+// crossings.go finds the clients that have reached a threshold of notifyAt.
 //
 // # Memory
 //

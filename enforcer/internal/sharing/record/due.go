@@ -127,7 +127,6 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 // markDirty notes that an active record has something to send, and makes sure that the driver runs no later than the given
 // time.
 func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
-	sh.refunds = sh.refunds || r.refund != nil
 	if !r.dirty {
 		r.dirty = true
 		sh.dirty = append(sh.dirty, r)

@@ -24,7 +24,17 @@ const (
 	toRead                   // all enforcers should send their entries, and one keeper must
 	toGrant                  // the same for Known, which goes on without those that do not answer
 	toConfirm                // all nodes must send their entries, guests too
+	toSearch                 // the same for a pending refund; it fails soon, so that a silent node cannot fill the queryWindow
+	toRefund                 // the owner must send its entries
 )
+
+// patience returns how long a Query waits for the answers that it needs.
+func (p purpose) patience() limit.Span {
+	if p == toSearch || p == toRefund {
+		return silentAfter
+	}
+	return maxQueryTime
+}
 
 // Result is the state of a Query.
 type Result uint32
@@ -148,9 +158,14 @@ func (n *Node) TakeKnown() []limit.Key {
 }
 
 // ask starts a Query: it queues q for the driver to send, and returns q. The Query may end at once, without a wake-up, if
-// this node is alone or has too many open Queries.
+// this node is alone, cut off, or has too many open Queries.
 func (n *Node) ask(now limit.Instant, q *Query) *Query {
-	if v := n.view.Load(); v.nodes == 1 && v.owns(q.key) && q.purpose != toGrant {
+	v := n.view.Load()
+	if v.minority && q.purpose == toSearch {
+		q.result.Store(uint32(NoAnswer))
+		return q
+	}
+	if v.nodes == 1 && v.owns(q.key) && q.purpose != toGrant {
 		q.result.Store(uint32(Done))
 		return q
 	}
@@ -222,7 +237,16 @@ func (n *Node) sendQuery(now limit.Instant, v *view, q *Query, out pool.Outbox) 
 // waitsFor reports whether a peer should answer the Query, and has not.
 func (q *Query) waitsFor(v *view, p *peer) bool {
 	owner, backup := v.table.Owner(q.key)
-	asked := q.purpose == toConfirm || !p.Guest && q.purpose != toKeep || p.Number == owner || p.Number == backup
+	asked := true
+	switch q.purpose {
+	case toRefund:
+		asked = p.Number == owner
+	case toKeep:
+		asked = p.Number == owner || p.Number == backup
+	case toRead, toGrant:
+		asked = !p.Guest
+	case toConfirm, toSearch:
+	}
 	return asked && !slices.Contains(q.answered, p.Number)
 }
 
@@ -234,10 +258,12 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	age := now.Sub(q.began)
 	result := Done
 	switch {
+	case v.minority && q.purpose == toSearch:
+		result = NoAnswer
 	case all, q.purpose == toKeep && keeper:
 	case q.purpose == toRead && age > silentAfter && (keeper || v.keeps(q.key)):
 	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.Has(ring.Partition(q.key))):
-	case age > maxQueryTime:
+	case age > q.purpose.patience():
 		result = NoAnswer
 	default:
 		return false
@@ -249,6 +275,9 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 			r.fetched = max(r.fetched, q.epoch)
 		})
 		n.queries.known = append(n.queries.known, q.key)
+	}
+	if q.purpose == toRefund && result == Done {
+		n.NoteFreshCopy(now, q.key)
 	}
 	q.finish(result)
 	return true

@@ -12,7 +12,7 @@ type sweeper struct {
 	active, records, holds       int           // the next shards
 }
 
-// sweep does the periodic upkeep, shard by shard to spread the work. It asks owners again for the usage that pending refunds
+// sweep does the periodic upkeep, shard by shard to spread the work. It asks again for the usage that pending refunds
 // wait for, packs idle records, and counts the holds once a second. It also visits each record in turn, to compact or delete
 // it.
 func (n *Node) sweep(now limit.Instant, v *view) {
@@ -30,7 +30,7 @@ func (n *Node) sweep(now limit.Instant, v *view) {
 	visit(&s.holdsAt, &s.holds, limit.Second, n.countHolds)
 }
 
-func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
+func (n *Node) sweepActive(now limit.Instant, _ *view, sh *shard) {
 	if !sh.refunds && now < sh.releaseAt {
 		return
 	}
@@ -41,22 +41,10 @@ func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
 	for i := len(sh.unpacked) - 1; i >= 0; i-- { // putAway moves the last record to this place
 		r := sh.unpacked[i]
 		if r.activity != nil {
-			n.repeatRefund(now, v, sh, r)
+			n.repeatRefund(now, sh, r)
 			n.refreshCopies(now, sh, r) // the last open hold may have expired
 		}
 		n.putAway(now, sh, r)
-	}
-}
-
-// repeatRefund asks the owner again for the usage that a pending refund waits for, or drops that refund.
-func (n *Node) repeatRefund(now limit.Instant, v *view, sh *shard, r *record) {
-	switch p := r.refund; {
-	case p == nil:
-	case now >= p.until || p.tokens == 0:
-		r.refund = nil
-	case !v.owns(r.key):
-		r.asks = true
-		n.markDirty(sh, r, now)
 	}
 }
 

@@ -60,6 +60,7 @@ type activity struct {
 	confirmation      *Query // see Confirmed
 
 	refund *pendingRefund
+	fresh  freshCopies
 
 	// copies are the nodes, other than the keepers, to which this node has sent open holds. They need the settlements too.
 	copies []staleCopy
@@ -80,7 +81,7 @@ type shard struct {
 	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
 
 	releaseAt limit.Instant // when the sweep next looks for activities to release
-	refunds   bool          // a record has asked its owner because of a pending refund, so the sweep must repeat that
+	refunds   bool          // a record has a pending refund, which the sweep must repeat or drop
 
 	// For a database.
 	unexported     []*record

@@ -87,8 +87,14 @@ const (
 	// from the limit lag more. Smaller: more frames.
 	refreshTime = 3 * limit.Second
 
-	// refundTime is how long a refund waits for the usage that it refunds. It must be above routineDelay.
-	refundTime = limit.Second
+	// refundTime is how long a Gossip refund waits at least for the usage that it refunds, and maxRefundTime how long any
+	// refund waits while a node does not answer. Larger: a refund above the usage pays for more later requests. Smaller:
+	// after a shorter outage, a refund counts only for the bill.
+	refundTime, maxRefundTime = limit.Second, limit.Minute
+
+	// freshTime is how long the owner's entries are recent enough for the refund that has asked for them. Smaller: a busy
+	// node asks twice.
+	freshTime = 25 * limit.Millisecond
 
 	// liftedTime is how long after a reset no ban begins. It must be above the time for which a node of package lease
 	// denies without asking again, or such a denial would ban the client at once.

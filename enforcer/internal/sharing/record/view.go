@@ -24,6 +24,8 @@ type view struct {
 	epoch   uint32 // of the view
 	leaving bool   // this node is going to stop, so no change waits
 
+	minority bool // see pool.View
+
 	// complete has the partitions of which this node has all entries, if it is their owner.
 	complete *pool.Partitions
 }
@@ -38,6 +40,9 @@ func (v *view) keeps(k limit.Key) bool {
 	return owner == self || backup == self
 }
 
+// isAlone reports whether no other node can have entries for a key.
+func (v *view) isAlone(k limit.Key) bool { return v.nodes == 1 && !v.minority && v.owns(k) }
+
 // SetView replaces the view of the pool, and starts sending records to their new owners and backups. Pass pool.Alone while any
 // node runs a release that does not support records.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
@@ -48,6 +53,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		oldPeers = nil
 	}
 	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(pool.Partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
+	next.minority = v.Minority
 	n.pool = v
 	n.peers = nil
 	n.byAddr = map[string]*peer{}

@@ -43,7 +43,7 @@ func payers(l Limit) map[string]behaviour {
 		all[name] = b
 	}
 	if l.Kind == Quota {
-		all["over-refunded"] = behaviour{honest: true, every: every / 2, adjusts: overRefunds}
+		all["over-refunded"] = behaviour{honest: true, every: every / 20, adjusts: overRefunds} // often enough to meet each hand-over
 		all["refunded"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: refunds}
 		all["reset"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: resets}
 	}
