@@ -39,10 +39,10 @@ func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 		b.watch.start(now)
 		for i := range b.Accounts {
 			if key, rule := b.Accounts[i].Record(); rule != nil {
-				if rule.Exact && rule.IsLong() && b.Engine.Records().Lacking() {
+				if rule.IsLong() && b.Engine.Records().Lacking() {
 					return false, ErrNoBalance
 				}
-				b.queries = append(b.queries, b.Engine.Records().Fetch(now, key, w))
+				b.queries = append(b.queries, b.Engine.Records().FetchComplete(now, key, w))
 			}
 		}
 	}

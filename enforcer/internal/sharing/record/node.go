@@ -64,7 +64,8 @@ type Node struct {
 	header    []byte
 	digest    uint64 // of the view
 	changedAt limit.Instant
-	synced    bool // all enforcers have answered Sync in this view
+	synced    bool        // all enforcers have answered Sync in this view
+	settled   *ring.Table // of the last earlier view in which all records had reached their keepers, or nil
 
 	queries  queries
 	sweeper  sweeper

@@ -22,18 +22,25 @@ type purpose uint8
 const (
 	toKeep    purpose = iota // one keeper must have its entries
 	toRead                   // all enforcers should send their entries, and one keeper must
+	toReport                 // the same for a balance, which trusts only a complete copy
 	toGrant                  // the same for Known, which goes on without those that do not answer
 	toConfirm                // all nodes must send their entries, guests too
 	toSearch                 // the same for a pending refund; it fails soon, so that a silent node cannot fill the queryWindow
 	toRefund                 // the owner must send its entries
 )
 
+func (p purpose) needsMajority() bool { return p == toReport || p == toSearch }
+
 // patience returns how long a Query waits for the answers that it needs.
 func (p purpose) patience() limit.Span {
-	if p == toSearch || p == toRefund {
+	switch p {
+	case toSearch, toRefund:
 		return silentAfter
+	case toReport:
+		return maxReportTime
+	default:
+		return maxQueryTime
 	}
-	return maxQueryTime
 }
 
 // Result is the state of a Query.
@@ -112,6 +119,11 @@ func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 	return n.ask(now, &Query{key: key, purpose: toRead, waiter: w})
 }
 
+// FetchComplete is like Fetch, but fails unless the answers must include a complete copy of the record.
+func (n *Node) FetchComplete(now limit.Instant, key limit.Key, w Waiter) *Query {
+	return n.ask(now, &Query{key: key, purpose: toReport, waiter: w})
+}
+
 // Known reports whether this node, the owner of a key, has all entries of the key's record. If not, it starts to fetch them
 // from the other enforcers, and TakeKnown returns the key when that is done.
 func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
@@ -161,7 +173,7 @@ func (n *Node) TakeKnown() []limit.Key {
 // this node is alone, cut off, or has too many open Queries.
 func (n *Node) ask(now limit.Instant, q *Query) *Query {
 	v := n.view.Load()
-	if v.minority && q.purpose == toSearch {
+	if v.minority && q.purpose.needsMajority() {
 		q.result.Store(uint32(NoAnswer))
 		return q
 	}
@@ -243,7 +255,7 @@ func (q *Query) waitsFor(v *view, p *peer) bool {
 		asked = p.Number == owner
 	case toKeep:
 		asked = p.Number == owner || p.Number == backup
-	case toRead, toGrant:
+	case toRead, toReport, toGrant:
 		asked = !p.Guest
 	case toConfirm, toSearch:
 	}
@@ -256,12 +268,16 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	all := owner >= 0 && !slices.ContainsFunc(n.peers, func(p *peer) bool { return q.waitsFor(v, p) })
 	keeper := slices.Contains(q.answered, owner) || slices.Contains(q.answered, backup)
 	age := now.Sub(q.began)
+	hasKeptCopy := keeper || v.keeps(q.key)
+	// A new keeper may still be waiting for its hand-over.
+	hasCompleteCopy := (hasKeptCopy && n.isSettled(now)) || (owner == self && v.complete.Has(ring.Partition(q.key)))
 	result := Done
 	switch {
-	case v.minority && q.purpose == toSearch:
+	case v.minority && q.purpose.needsMajority(), q.purpose == toReport && n.missesKeepers(q.key):
 		result = NoAnswer
 	case all, q.purpose == toKeep && keeper:
-	case q.purpose == toRead && age > silentAfter && (keeper || v.keeps(q.key)):
+	case q.purpose == toRead && age > silentAfter && hasKeptCopy:
+	case q.purpose == toReport && age > silentAfter && hasCompleteCopy:
 	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.Has(ring.Partition(q.key))):
 	case age > q.purpose.patience():
 		result = NoAnswer

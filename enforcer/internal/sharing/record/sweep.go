@@ -49,7 +49,7 @@ func (n *Node) sweepActive(now limit.Instant, _ *view, sh *shard) {
 }
 
 func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
-	stable := n.synced && !n.pool.Minority && now.Sub(n.changedAt) >= stableTime && !slices.ContainsFunc(n.peers, (*peer).lags)
+	stable := n.isSettled(now) && !slices.ContainsFunc(n.peers, (*peer).lags)
 	if sh == &n.shards[0] {
 		n.census.finishRound()
 	}

@@ -130,6 +130,9 @@ const (
 	// A node has at most maxQueries, and queryWindow of them are on their way.
 	maxQueries, queryWindow = 1 << 16, 256
 
+	// maxReportTime is how long a balance waits for a complete copy. Larger: during a stall, balances fill the queryWindow.
+	maxReportTime = 400 * limit.Millisecond
+
 	// maxQueryTime is how long a receipt waits for a keeper. It is above the time to replace a crashed one.
 	maxQueryTime = 3 * limit.Second
 

@@ -48,6 +48,9 @@ func (v *view) isAlone(k limit.Key) bool { return v.nodes == 1 && !v.minority &&
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
 	old := n.view.Load()
+	if n.isSettled(now) {
+		n.settled = old.table
+	}
 	oldPeers := n.peers
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
@@ -86,6 +89,23 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.abandon(now, oldPeers)
 	n.resendActive(now, old, next)
 	n.startSync(now)
+}
+
+// isSettled reports whether the view has lasted long enough for all records to reach their keepers.
+func (n *Node) isSettled(now limit.Instant) bool {
+	return n.synced && !n.pool.Minority && now.Sub(n.changedAt) >= stableTime
+}
+
+// missesKeepers reports whether both keepers of a record have become unreachable, perhaps without handing it over.
+func (n *Node) missesKeepers(key limit.Key) bool {
+	if n.settled == nil {
+		return false
+	}
+	isAway := func(number int32) bool {
+		return slices.ContainsFunc(n.pool.Peers, func(m pool.Member) bool { return m.Number == number && !m.Reachable })
+	}
+	owner, backup := n.settled.Owner(key)
+	return isAway(owner) && isAway(backup)
 }
 
 func (n *Node) peer(number int32) *peer {
