@@ -28,7 +28,7 @@ func columnsOf(root ast.Expr) *table.Reads {
 		switch args := e.AsCall().Args(); e.AsCall().FunctionName() {
 		case overloads.TypeConvertInt:
 			all.Numbers = appendColumn(all.Numbers, args[0])
-		case operators.Equals, operators.NotEquals:
+		case operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
 			if slices.ContainsFunc(args, isPeriodStart) {
 				all.Dates = appendColumn(appendColumn(all.Dates, args[0]), args[1])
 			}

@@ -92,7 +92,11 @@ func boolSource(t *rapid.T, depth int) string {
 	case 4:
 		return pair("(%s) != (%s)", textSource)
 	case 5:
-		return pair("(%s) "+rapid.SampledFrom([]string{"<", "<=", ">", ">=", "==", "!="}).Draw(t, "operator")+" (%s)", intSource)
+		comparison := "(%s) " + rapid.SampledFrom([]string{"<", "<=", ">", ">=", "==", "!="}).Draw(t, "operator") + " (%s)"
+		if rapid.Bool().Draw(t, "texts") {
+			return pair(comparison, textSource)
+		}
+		return pair(comparison, intSource)
 	case 6:
 		return pair("(%s)."+rapid.SampledFrom([]string{"startsWith", "endsWith", "contains"}).Draw(t, "test")+"(%s)", textSource)
 	case 7:

@@ -112,15 +112,23 @@ func nativeOperator(c ast.CallExpr) func(*Input) bool {
 	case operators.In:
 		return nativeIn(args[0], args[1])
 	case operators.Less:
-		return nativeInfix(args, nativeInt, func(a, b int64) bool { return a < b })
+		return nativeOrder(args, func(a, b int64) bool { return a < b })
 	case operators.LessEquals:
-		return nativeInfix(args, nativeInt, func(a, b int64) bool { return a <= b })
+		return nativeOrder(args, func(a, b int64) bool { return a <= b })
 	case operators.Greater:
-		return nativeInfix(args, nativeInt, func(a, b int64) bool { return a > b })
+		return nativeOrder(args, func(a, b int64) bool { return a > b })
 	case operators.GreaterEquals:
-		return nativeInfix(args, nativeInt, func(a, b int64) bool { return a >= b })
+		return nativeOrder(args, func(a, b int64) bool { return a >= b })
 	}
 	return nil
+}
+
+// nativeOrder compiles a comparison of two numbers, or of two texts such as dates.
+func nativeOrder(args []ast.Expr, holds func(a, b int64) bool) func(*Input) bool {
+	if a := nativeString(args[0]); a != nil {
+		return nativeTexts(a, args[1], func(a, b string) bool { return holds(int64(strings.Compare(a, b)), 0) })
+	}
+	return nativeInfix(args, nativeInt, holds)
 }
 
 // nativeTest compiles text.function(part).

@@ -163,7 +163,7 @@ func (s Summary) Warnings(reads table.Reads) (all []string) {
 			}
 		}
 		if slices.Contains(reads.Dates, c.name) {
-			warn(c.notDate, "never equals period.start: export the date without a time, in the form 2026-12-15")
+			warn(c.notDate, "cannot be compared with period.start: export the date without a time, in the form 2026-12-15")
 		} else {
 			warn(c.localDate, "expressions cannot read as a date: if a policy needs it, export it in the form 2026-12-15")
 		}
