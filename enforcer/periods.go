@@ -13,8 +13,8 @@ import (
 // calmTime is how long the pool must stay the same before records are compared with a table. They arrive meanwhile.
 const calmTime = 2 * time.Second
 
-// billingDays gives quiet clients the start days of their rows, see engine.Engine.FollowTable.
-type billingDays struct {
+// rowPeriods gives quiet clients the periods of their rows, see engine.Engine.FollowTable.
+type rowPeriods struct {
 	e *Enforcer
 
 	mu       sync.Mutex
@@ -22,7 +22,7 @@ type billingDays struct {
 }
 
 // follow passes on a change of a table. Without old rows, it compares all of them.
-func (b *billingDays) follow(name table.Name, old, next *table.Table) {
+func (b *rowPeriods) follow(name table.Name, old, next *table.Table) {
 	err := b.e.engine.FollowTable(b.e.clock.Now(), name, old, next)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -36,7 +36,7 @@ func (b *billingDays) follow(name table.Name, old, next *table.Table) {
 	}
 }
 
-func (b *billingDays) isDisputed(name table.Name) bool {
+func (b *rowPeriods) isDisputed(name table.Name) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.disputed[name]
@@ -44,7 +44,7 @@ func (b *billingDays) isDisputed(name table.Name) bool {
 
 // catchUp compares whole tables until ctx ends: at the start, after a change of the pool, because this enforcer then keeps other
 // records, and after each change of disputed rows, because a deletion may end the dispute.
-func (b *billingDays) catchUp(ctx context.Context) {
+func (b *rowPeriods) catchUp(ctx context.Context) {
 	type comparison struct {
 		pool    limit.Instant
 		version weak.Pointer[table.Table]

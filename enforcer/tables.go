@@ -24,7 +24,7 @@ type tables struct {
 	set     table.Set
 	files   *tablefiles.Files
 	syncer  *tablesync.Syncer // nil without a database
-	days    billingDays
+	days    rowPeriods
 	budgets map[string]int64 // bytes, by namespace
 
 	wanted atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
@@ -33,7 +33,7 @@ type tables struct {
 // openTables reads the files of tables. The options must be valid.
 func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
-	t := &tables{e: e, days: billingDays{e: e, disputed: map[table.Name]bool{}}}
+	t := &tables{e: e, days: rowPeriods{e: e, disputed: map[table.Name]bool{}}}
 	t.wanted.Store(&map[table.Name]table.Reads{})
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{

@@ -157,6 +157,11 @@ func (p Params) With(requests limit.Amount, startDay int) Params {
 	return p
 }
 
+// SamePeriods reports whether the periods of two rates have the same length and begin at the same times.
+func (p *Params) SamePeriods(o *Params) bool {
+	return p.per == o.per && p.calendar == o.calendar && p.daysLate == o.daysLate && p.Zone() == o.Zone()
+}
+
 // Part returns a token bucket with 1/n of the rate and of the burst, and at least one token.
 func (p *Params) Part(n limit.Amount) Params {
 	per := limit.Span(min(float64(p.Per())*float64(n), float64(MaxPer)))

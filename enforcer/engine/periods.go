@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -12,41 +13,88 @@ import (
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
-// FollowTable applies the start days in a new version of a lookup table to the clients' records, so that their quota periods
-// move without waiting for a request. Call it just before next replaces old.
+// This file gives clients new periods without waiting for their requests, so that a quiet client gets as much as one that calls.
+
+// FollowTable applies the plans and start days in a new version of a lookup table to the clients' records. Call it just before
+// next replaces old.
 //
 // If old is nil, it compares the records with all rows, which may have changed while no enforcer was running.
 //
-// A client whose rows disagree on the day keeps its day. The error describes one such client; other clients are still moved.
+// A client whose rows disagree on its periods keeps them. The error describes one whose rows have different start days; other
+// clients are still moved.
 func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) (disagreement error) {
 	rules := e.meters.rules()
 	if rules.Snapshot == nil {
 		return nil
 	}
-	rows := next.All()
-	if old != nil {
-		rows = next.ChangedSince(old)
-	}
 	for _, l := range rules.Snapshot.TableReaders(name) {
-		f := dayFollower{records: e.records, rules: rules, limit: l, days: l.DaysFromRow(), old: old, moves: map[limit.Key]dayMove{}}
-		if len(f.days) == 0 {
+		if len(l.DaysFromRow()) == 0 && !rules.Snapshot.HasSeveralPeriods(l) {
 			continue
 		}
-		f.billsApart = f.days[0] != nil && old != nil && l.MayForgetUsage()
-		for key, row := range rows {
-			f.findMove(now, key, row)
-		}
-		if err := f.dropDisputed(next); err != nil {
+		if err := e.followRows(now, rules, l, old, next); err != nil {
 			disagreement = err
 		}
-		f.move(now)
 	}
 	return disagreement
 }
 
-// dayFollower finds the clients of one limit whose quota periods start on another day in a new version of a lookup table, and
-// records those days.
-type dayFollower struct {
+// followEdits records the new periods of the limits whose own rate an edit has changed, and of overrides that have kept their
+// position. Other pools may have other versions of a Global limit, so only requests change its periods.
+func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
+	edited := map[uint64]bool{}
+	for i, rule := range next.RecordRules {
+		if rule == nil || next.Snapshot.Meters[i].Global {
+			continue
+		}
+		if before := old.RuleOf(rule.Limit, rule.Variant); before != nil && !before.SamePeriods(rule) {
+			edited[rule.Limit] = true
+		}
+	}
+	if len(edited) == 0 {
+		return
+	}
+	for _, name := range next.Snapshot.Document.TableNames() {
+		for _, l := range next.Snapshot.TableReaders(name) {
+			if rows := next.Snapshot.Tables.Of(name).Load(); rows != nil && edited[l.ID] {
+				_ = e.followRows(now, next, l, nil, rows) // FollowTable reports rows that disagree
+			}
+		}
+	}
+	inForce := map[uint64][]*record.Rule{}
+	for _, rule := range next.RecordRules {
+		if rule != nil && edited[rule.Limit] && !slices.ContainsFunc(inForce[rule.Limit], rule.SamePeriods) {
+			inForce[rule.Limit] = append(inForce[rule.Limit], rule)
+		}
+	}
+	for s := range e.records.AllOf(now, func(id uint64) bool { return edited[id] }) {
+		rule := next.RuleOf(s.Rule.Limit, s.Rule.Variant)
+		// A record does not tell which override its client has now, so it may be one with the old periods.
+		mayStay := slices.ContainsFunc(inForce[s.Rule.Limit], func(r *record.Rule) bool { return r.Like(s.Rule).SamePeriods(s.Rule) })
+		if s.Kept && rule != nil && !rule.PerClient && !mayStay {
+			e.records.ChangeRule(now, s.Key, rule, false)
+		}
+	}
+}
+
+// followRows is FollowTable for one limit.
+func (e *Engine) followRows(now limit.Instant, rules *ruleset.Rules, l *policy.CompiledLimit, old, next *table.Table) error {
+	f := rowFollower{now: now, records: e.records, rules: rules, limit: l, days: l.DaysFromRow(), old: old, moves: map[limit.Key]move{}}
+	f.billsApart = f.days[0] != nil && old != nil && l.MayForgetUsage()
+	rows := next.All()
+	if old != nil {
+		rows = next.ChangedSince(old)
+	}
+	for key, row := range rows {
+		f.findMove(key, row)
+	}
+	disagreement := f.dropDisputed(next)
+	f.move()
+	return disagreement
+}
+
+// rowFollower finds the clients of one limit that have other periods in a new version of a lookup table, and records those.
+type rowFollower struct {
+	now        limit.Instant
 	records    *record.Node
 	rules      *ruleset.Rules
 	limit      *policy.CompiledLimit
@@ -54,67 +102,117 @@ type dayFollower struct {
 	old        *table.Table            // may be nil
 	billsApart bool                    // a client may have a bill without any usage that counts
 
-	in    expression.Input
-	moves map[limit.Key]dayMove
+	// The current row, and the key of its client, see enter.
+	in     expression.Input
+	client []string
+
+	moves map[limit.Key]move
 }
 
-// dayMove is the new start day of a client.
-type dayMove struct {
-	variant   uint16
-	day       uint8
-	billsFrom uint8 // the old day, if only the client's bills move
+// move is a change of a client's periods.
+type move struct {
+	last, next *record.Rule // of its level; nil if only its bills move
+
+	billsFrom, billsTo int // the start days of bills that no level counts; equal if they stay
 }
 
 // enter makes a row of the table the input of the limit's expressions, and returns the key of its client's counter. It
 // returns false if the row does not identify a client.
-func (f *dayFollower) enter(key string, row table.Row) (counter limit.Key, ok bool) {
+func (f *rowFollower) enter(key string, row table.Row) (counter limit.Key, ok bool) {
 	f.in.SetRow(f.limit.Table.Table, row)
-	client, ok := f.limit.ClientOfRow(key, &f.in)
-	if !ok {
+	if f.client, ok = f.limit.ClientOfRow(key, &f.in); !ok {
 		return counter, false
 	}
-	return match.ForClient(f.limit, f.rules.Seed, client).Key, true
+	return match.ForClient(f.limit, f.rules.Seed, f.client).Key, true
 }
 
-// day returns the start day for the current table row, which enter selects. Pass variant 0 for the limit's own rate, or the
-// number of an override.
-func (f *dayFollower) day(variant uint16) uint8 {
+// day returns the start day for the current row. Pass variant 0 for the limit's own rate, or the number of an override.
+func (f *rowFollower) day(variant uint16) int {
 	day, _ := f.days[variant].Day(&f.in) // requests get the same day, and report the error
-	return uint8(day)
+	return day
 }
 
-func (f *dayFollower) findMove(now limit.Instant, key string, row table.Row) {
+// rule returns the rule for the current row. What the row does not tell stays as in last, the client's last rule.
+func (f *rowFollower) rule(last *record.Rule) *record.Rule {
+	if rule := f.wholeRule(); rule != nil {
+		return rule
+	}
+	if f.days[last.Variant] == nil {
+		return last
+	}
+	return last.With(last.Params.Requests(), f.day(last.Variant))
+}
+
+// wholeRule returns the rule of all requests with the current row, or nil if they have none or may differ.
+func (f *rowFollower) wholeRule() *record.Rule {
+	variant, ok := f.limit.VariantOfRow(f.client, &f.in)
+	from := f.limit.From
+	if e := f.limit.ExceptionOf(variant); e != nil {
+		from = e.From
+	}
+	switch {
+	case !ok:
+		return nil
+	case from == nil:
+		return f.rules.RuleOf(f.limit.ID, variant)
+	case from.ReadsRequest():
+		return nil
+	}
+	terms, _ := from.For(f.now, &f.in, nil) // requests report the failures
+	return terms.Rule
+}
+
+func (f *rowFollower) findMove(key string, row table.Row) {
 	counter, ok := f.enter(key, row)
 	if !ok || !f.records.Keeps(counter) {
 		return
 	}
-	switch inUse := f.records.RuleInUse(now, counter); {
-	case inUse != nil && f.days[inUse.Variant] != nil:
-		if day := f.day(inUse.Variant); int(day) != inUse.Params.StartDay() {
-			f.moves[counter] = dayMove{variant: inUse.Variant, day: day}
+	var m move
+	if last := f.records.LatestRule(f.now, counter); last != nil {
+		if next := f.rule(last); f.records.MissesRule(f.now, counter, next, f.old != nil) {
+			m = move{last: last, next: next}
 		}
-	case inUse == nil && f.billsApart:
-		day := f.day(0)
-		if oldRow, existed := f.old.Find(key); existed {
-			f.in.SetRow(f.limit.Table.Table, oldRow)
-			if oldDay := f.day(0); oldDay != day {
-				f.moves[counter] = dayMove{day: day, billsFrom: oldDay}
-			}
-		}
+	}
+	if f.billsApart {
+		m.billsFrom, m.billsTo = f.billDays(key, counter)
+	}
+	if m.next != nil || m.billsFrom != m.billsTo {
+		f.moves[counter] = m
 	}
 }
 
-// dropDisputed cancels the planned change of a client's start day if the client's rows in the lookup table disagree on that day.
-// The error describes one such client. It reads the whole table, which is acceptable because start days rarely change.
-func (f *dayFollower) dropDisputed(rows *table.Table) (disagreement error) {
+// billDays returns the old and the new start day of a client whose bills do not follow its level. It changes the current row.
+func (f *rowFollower) billDays(key string, counter limit.Key) (from, to int) {
+	oldRow, existed := f.old.Find(key)
+	if inUse := f.records.RuleInUse(f.now, counter); !existed || (inUse != nil && inUse.IsLong()) {
+		return 0, 0
+	}
+	to = f.day(0)
+	f.in.SetRow(f.limit.Table.Table, oldRow)
+	return f.day(0), to
+}
+
+// dropDisputed cancels the move of a client whose rows in the lookup table disagree on its periods. The error describes one
+// whose rows have different start days. It reads the whole table, which is acceptable because periods rarely change.
+func (f *rowFollower) dropDisputed(rows *table.Table) (disagreement error) {
 	if len(f.moves) == 0 || f.limit.HasRowKey() {
 		return nil
 	}
 	for key, row := range rows.All() {
 		counter, _ := f.enter(key, row)
-		if m, moves := f.moves[counter]; moves && f.day(m.variant) != m.day {
+		m := f.moves[counter]
+		if m.billsFrom != m.billsTo && f.day(0) != m.billsTo {
 			delete(f.moves, counter)
-			disagreement = f.describe(key, m.day, f.day(m.variant))
+			disagreement = f.describe(m.billsTo, f.day(0))
+		}
+		if m.next == nil {
+			continue
+		}
+		if other := f.rule(m.last); !other.SamePeriods(m.next) {
+			delete(f.moves, counter)
+			if other.Variant == m.next.Variant {
+				disagreement = f.describe(m.next.Params.StartDay(), other.Params.StartDay())
+			}
 		}
 	}
 	return disagreement
@@ -122,22 +220,22 @@ func (f *dayFollower) dropDisputed(rows *table.Table) (disagreement error) {
 
 // describe returns the error for a client whose rows have conflicting start days. The error names the client only if the limit
 // has keyVisibility: Plain.
-func (f *dayFollower) describe(key string, day, other uint8) error {
+func (f *rowFollower) describe(day, other int) error {
 	who := "a client"
 	q := f.limit.Quota
 	if f.limit.PlainKey {
-		client, _ := f.limit.ClientOfRow(key, &f.in)
-		who = fmt.Sprintf("the client %.80q", client)
+		who = fmt.Sprintf("the client %.80q", f.client)
 	}
 	return fmt.Errorf("%s of the limit %s/%s has rows with the start days %d and %d", who, q.Policy, q.Limit, min(day, other), max(day, other))
 }
 
-func (f *dayFollower) move(now limit.Instant) {
+func (f *rowFollower) move() {
 	for counter, m := range f.moves {
-		if m.billsFrom == 0 {
-			f.records.MoveStartDay(now, counter, int(m.day), f.old != nil)
-		} else if next := f.rules.BillRuleOf(f.limit.ID, m.day); next != nil {
-			f.records.MoveBills(now, counter, f.rules.BillRuleOf(f.limit.ID, m.billsFrom), next)
+		if next := f.rules.BillRuleOf(f.limit.ID, uint8(m.billsTo)); next != nil && m.billsFrom != m.billsTo {
+			f.records.MoveBills(f.now, counter, f.rules.BillRuleOf(f.limit.ID, uint8(m.billsFrom)), next)
+		}
+		if m.next != nil {
+			f.records.ChangeRule(f.now, counter, m.next, f.old != nil)
 		}
 	}
 }

@@ -14,6 +14,12 @@ import (
 // their counters. If a rate changes, its counters are rescaled: the tokens that a client has used
 // stay used.
 func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
+	old := e.meters.rules()
+	e.setPolicy(now, snapshot)
+	e.followEdits(now, old, e.meters.rules()) // without the lock, because it may read all records
+}
+
+func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
@@ -37,6 +43,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	old := e.meters.rules()
 	rules.ChooseBackends(!e.upgrade.mixed)
+	e.records.SetPlans(rules.RecordRules)
 	rules.FindSmall(e.records)
 	e.approvals.SetRules(now, rules.Small)
 	e.index.Clear()

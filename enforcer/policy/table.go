@@ -155,6 +155,50 @@ func (l *CompiledLimit) DaysFromRow() map[uint16]*From {
 	return all
 }
 
+// VariantOfRow returns the Meter.Variant of a client whose row is set in the input. It returns false if the client has no
+// rate, or if its requests select the rate.
+func (l *CompiledLimit) VariantOfRow(parts []string, in *expression.Input) (variant uint16, ok bool) {
+	o := l.overrides
+	if o == nil {
+		return 0, true
+	}
+	first := o.at(parts)
+	for _, at := range o.plans {
+		candidate := &o.all[at]
+		if first >= 0 && first < at {
+			break
+		}
+		if !candidate.matchClient(parts) {
+			continue
+		}
+		if !slices.ContainsFunc(candidate.plan.when, (*expression.Bool).ReadsRequest) {
+			if holds, _ := candidate.plan.holds(in, nil); holds {
+				first = at
+			}
+		} else if l.ExceptionOf(uint16(at+1)) != nil {
+			return 0, false
+		}
+	}
+	variant = uint16(first + 1)
+	return variant, variant == 0 || l.ExceptionOf(variant) != nil
+}
+
+// ReadsRequest reports whether the rate depends on more than the client's row.
+func (f *From) ReadsRequest() bool {
+	return (f.Requests != nil && f.Requests.ReadsRequest()) || (f.StartDay != nil && f.StartDay.ReadsRequest())
+}
+
+// HasSeveralPeriods reports whether an override has other periods than the limit's own rate.
+func (s *Snapshot) HasSeveralPeriods(l *CompiledLimit) bool {
+	own := &s.Meters[l.Meter].Params
+	for _, o := range l.overrides.list() {
+		if !own.SamePeriods(&s.Meters[o.exception.Meter].Params) {
+			return true
+		}
+	}
+	return false
+}
+
 // MayForgetUsage reports whether any override has Exception.ForgetsUsage.
 func (l *CompiledLimit) MayForgetUsage() bool {
 	for _, o := range l.overrides.list() {

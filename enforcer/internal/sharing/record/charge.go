@@ -226,11 +226,7 @@ func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	})
 	l.convert(rule, now)
 	without.convert(rule, now)
-	p := &rule.Params
-	all, used := p.Used(l.state, now), p.Used(without.state, now)
-	if p.IsFixed() {
-		all = all.Add(p.Aside(l.state, now))
-		used = used.Add(p.Aside(without.state, now))
-	}
-	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: p.DescribeNext(l.state, now)}
+	all := l.usedInPeriod(now)
+	used := without.usedInPeriod(now)
+	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: rule.Params.DescribeNext(l.state, now)}
 }

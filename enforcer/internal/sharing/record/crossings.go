@@ -77,7 +77,7 @@ func (w *Watch) observe(l level, refunded limit.Amount, later []use) {
 	if !p.IsFixed() || !l.rule.IsLong() { // such as an override, or an earlier version of the limit
 		return
 	}
-	tokens := p.Used(l.state, l.at).Add(p.Aside(l.state, l.at)).Add(refunded)
+	tokens := l.usedInPeriod(l.at).Add(refunded)
 	for _, u := range later {
 		if u.since <= l.at {
 			tokens = tokens.Sub(u.refunded)

@@ -89,7 +89,7 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 		if owner == self {
 			w.check(r, n.own.Load())
 		}
-		out = sh.appendUnexported(out, r, owner)
+		out = n.appendUnexported(out, sh, r, owner)
 	}
 	out = append(out, sh.evictedEntries...)
 	sh.evictedEntries = nil
@@ -107,13 +107,10 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 // appendUnexported appends the entries of a record that have changed since the last TakeChanges. It omits those that came from
 // the database, or from another node that owns the record and so stores them itself. owner is the node number of the record's
 // owner.
-func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
-	for i := range r.entries {
-		if c := &r.entries[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
-			out = append(out, c.export(r.key))
-		}
-	}
-	return out
+func (n *Node) appendUnexported(out []Row, sh *shard, r *record, owner int32) []Row {
+	return n.appendRows(out, r, func(c *entry) bool {
+		return c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self)
+	})
 }
 
 // keepChanges saves the unstored changes of a billed record that is about to be evicted, so that TakeChanges still passes them
@@ -126,7 +123,7 @@ func (n *Node) keepChanges(sh *shard, r *record) {
 	owner, _ := n.view.Load().table.Owner(r.key)
 	hasRoom := len(sh.evictedEntries) < maxEvictedEntries
 	if r.unexported && hasRoom {
-		sh.evictedEntries = sh.appendUnexported(sh.evictedEntries, r, owner)
+		sh.evictedEntries = n.appendUnexported(sh.evictedEntries, sh, r, owner)
 	}
 	if owner == self && (s.Behind || r.unexported && !hasRoom) {
 		sh.unwritten++
@@ -139,12 +136,8 @@ func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for slot := range sh.slots {
-		if !wanted(sh.slots[slot].key) {
-			continue
-		}
-		r := sh.peek(slot)
-		for i := range r.entries {
-			out = append(out, r.entries[i].export(r.key))
+		if wanted(sh.slots[slot].key) {
+			out = n.appendRows(out, sh.peek(slot), func(*entry) bool { return true })
 		}
 	}
 	return out

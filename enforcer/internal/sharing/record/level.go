@@ -32,13 +32,30 @@ func (l *level) convert(to *Rule, at limit.Instant) {
 	}
 }
 
+// idleAt returns when the usage of a level no longer counts, or 0 without any.
+func (l *level) idleAt() limit.Instant {
+	if l.rule == nil {
+		return 0
+	}
+	return l.rule.Params.IdleAt(l.state)
+}
+
+// catchUp converts a level to the rule and time of a later one for the same usage. Only the later one knows whether expired
+// usage has moved into a longer period.
+func (l *level) catchUp(later level) {
+	if l.idleAt() <= later.at {
+		l.at = max(l.at, later.at)
+	}
+	l.convert(later.rule, later.at)
+}
+
 // raise merges another level for the same usage into l, keeping the state with fewer tokens left. It returns true if the other
 // level won.
 func (l *level) raise(theirs level) bool {
 	if l.rule != nil && l.at > theirs.at {
-		theirs.convert(l.rule, l.at)
+		theirs.catchUp(*l)
 	} else {
-		l.convert(theirs.rule, theirs.at)
+		l.catchUp(theirs)
 	}
 	p := &l.rule.Params
 	left := func(s decide.State) float64 { return p.Level(s, l.at) - float64(p.Aside(s, l.at)) }

@@ -112,6 +112,10 @@ func TestAChangeOfTheRateConvertsLikeOneCounter(t *testing.T) {
 			if phase > 0 {
 				next := drawRule(t)
 				now = now.Add(drawPause(t, rule))
+				if !next.SamePeriods(rule) { // without a mark, the change would count from the last use
+					n.with(key, func(sh *shard, r *record) { n.mark(now, sh, r, rule) })
+					now++
+				}
 				want = decide.Rescale(want, now, &rule.Params, &next.Params)
 				rule = next
 				n.take(now, rule, 0)

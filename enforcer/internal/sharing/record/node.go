@@ -51,6 +51,7 @@ type Node struct {
 	view      atomic.Pointer[view]
 	bans      atomic.Pointer[Bans]
 	own       atomic.Pointer[OwnRules]
+	plans     atomic.Pointer[longestPlans]
 	stored    atomic.Pointer[Stored] // nil without a database
 	lacking   atomic.Bool            // see Lacking
 	watchdog  pool.Watchdog
@@ -100,6 +101,7 @@ func New(o Options) *Node {
 	}
 	n.census.finishRound()
 	n.SetBans(nil)
+	n.SetPlans(nil)
 	n.dueAt.Store(int64(limit.Never))
 	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
 	return n

@@ -47,10 +47,10 @@ func TestARecentUseKeepsTheUsageUnderANewStartDay(t *testing.T) {
 	}
 }
 
-func TestMoveStartDayActsLikeARequestAtThatTime(t *testing.T) {
+func TestChangeRuleActsLikeARequestAtThatTime(t *testing.T) {
 	n := lone(1)
 	n.take(january(12), fromDay(10), 900)
-	n.MoveStartDay(january(20), key, 15, true)
+	n.ChangeRule(january(20), key, fromDay(15), true)
 	expectUsed(t, n, january(31+14), fromDay(15), 900)
 	expectUsed(t, n, january(31+15), fromDay(15), 0)
 }
@@ -81,7 +81,7 @@ func TestUsageGoesOnAfterTheOldDayWhicheverCellIsUsedLast(t *testing.T) {
 	n, other := lone(1), lone(2)
 	midnight := start.Add(9 * day)
 	n.take(january(5), fromDay(10), 900)
-	n.MoveStartDay(midnight.Add(-minute), key, 20, true)
+	n.ChangeRule(midnight.Add(-minute), key, fromDay(20), true)
 	other.learn(midnight, n.entriesOf(key))
 	other.take(midnight.Add(minute), fromDay(20), 10)
 	n.learn(midnight.Add(minute), other.entriesOf(key))
@@ -99,7 +99,7 @@ func TestAChangeAtAnUnknownTimeCountsFromTheLastUse(t *testing.T) {
 	for newDay, want := range map[int]limit.Amount{11: 900, 15: 0} {
 		n := lone(1)
 		n.take(january(12), fromDay(10), 900)
-		n.MoveStartDay(january(20), key, newDay, false)
+		n.ChangeRule(january(20), key, fromDay(newDay), false)
 		expectUsed(t, n, january(31+10), fromDay(newDay), want)
 	}
 }

@@ -263,9 +263,9 @@ func (n *Node) read(now limit.Instant, r *record) reading {
 }
 
 // readFor returns the level of a record, for a caller that will convert it to rule. It recomputes the cached level if rule
-// has another start day: that conversion needs the time of the last use, which requests do not update in the cache.
+// has other periods: that conversion needs the time of the last use, which requests do not update in the cache.
 func (n *Node) readFor(now limit.Instant, r *record, rule *Rule) reading {
-	if r.activity != nil && r.cached.rule != nil && r.cached.rule.beginsOnAnotherDay(rule) {
+	if r.activity != nil && r.cached.rule != nil && !r.cached.rule.SamePeriods(rule) {
 		r.cached.rule = nil
 	}
 	return n.read(now, r)
@@ -293,13 +293,10 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 	if rule.equal(r.cached.rule) && now < r.cached.validUntil || rule.OnlyBills() {
 		return r
 	}
-	old := n.readFor(now, r, rule).rule
+	old := n.readFor(now, r, rule).level
 	r.cached.convert(rule, now)
-	if old != nil && old.Params != rule.Params { // from now on the counter refills by the new rule, at all nodes
-		c := n.ownCell(now, sh, r, rule)
-		c.add(now, 0)
-		c.at = max(c.at, now) // if the rule returns within a slice, its cell must become the latest one again
-		n.changed(now, sh, r, c, 0)
+	if old.rule != nil && old.rule.Params != rule.Params {
+		n.followRequest(now, sh, r, old, rule)
 	}
 	return r
 }

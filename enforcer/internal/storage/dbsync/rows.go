@@ -86,7 +86,7 @@ FROM unnest($2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], 
 WHERE NOT EXISTS (
     SELECT FROM sluice.records r
     WHERE (r.counter, r.slice_end, r.since, r.writer, r.hold) = (new.counter, new.slice_end, new.since, new.writer, new.hold)
-        AND r.rank >= new.rank AND new.space = ANY (r.spaces)
+        AND r.rank >= new.rank AND r.expires_at >= new.expires_at AND new.space = ANY (r.spaces)
     OFFSET 0)
 ORDER BY counter, slice_end, since, writer, hold
 ON CONFLICT (counter, slice_end, since, writer, hold) DO UPDATE SET
@@ -98,7 +98,7 @@ ON CONFLICT (counter, slice_end, since, writer, hold) DO UPDATE SET
     open_holds = CASE WHEN excluded.rank > old.rank THEN excluded.open_holds ELSE old.open_holds END,
     data = CASE WHEN excluded.rank > old.rank THEN excluded.data ELSE old.data END,
     rank = greatest(excluded.rank, old.rank)
-WHERE excluded.rank > old.rank OR NOT excluded.spaces <@ old.spaces`
+WHERE excluded.rank > old.rank OR excluded.expires_at > old.expires_at OR NOT excluded.spaces <@ old.spaces`
 
 // writeRows merges rows into the database. It sorts them.
 func (s *session) writeRows(ctx context.Context, c *postgres.Connection, rows []record.Row) error {

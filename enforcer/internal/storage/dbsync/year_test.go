@@ -26,8 +26,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// A year of a shop's billing, in virtual time. Its customers change their billing days, numbers and plans at random, and a
-// job writes invoices each night, as docs/usage.md says.
+// A year of a shop's billing, in virtual time. Its customers change their billing days, numbers, plans and periods at random,
+// and are sometimes suspended. The enforcer restarts now and then. A job writes invoices each night, as docs/usage.md says.
 
 const (
 	stepsPerDay = 2
@@ -40,6 +40,7 @@ var customerTable = table.Name{Namespace: "shop", Name: "customers"}
 type terms struct {
 	day, number int
 	unlimited   bool
+	per         string // "" for a month
 }
 
 // use is an entry of the shop's own ledger.
@@ -69,6 +70,7 @@ type shop struct {
 	session  *session
 	conn     *pgx.Conn
 	snapshot *policy.Snapshot
+	url      string
 	query    string // for the invoices at the time $1
 
 	terms    [customers]terms
@@ -90,6 +92,7 @@ func TestEachTokenOfAYearIsOnOneInvoice(t *testing.T) {
 				s.night()
 			}
 			s.checkInvoices()
+			s.checkTwins()
 			s.checkCrossings()
 		})
 	}
@@ -99,13 +102,8 @@ func newShop(t *testing.T, seed uint64) *shop {
 	url := pgtest.Database(t)
 	s := &shop{
 		rand: rand.New(rand.NewPCG(seed, 0)), clock: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC), // the cleanup never runs ahead of the database
-		conn: connect(t, url), ledger: map[string][]use{}, invoices: map[string]invoice{},
+		node: &node{t: t}, url: url, conn: connect(t, url), ledger: map[string][]use{}, invoices: map[string]invoice{},
 	}
-	s.node = prepare(t, url, "eu", func(o *Options) {
-		o.Now = func() limit.Instant { return limit.InstantOf(s.clock) }
-		o.Retention = 1000 * 24 * time.Hour
-		o.Log = slog.New(slog.DiscardHandler)
-	})
 	page, err := os.ReadFile("../../../../docs/usage.md")
 	s.must(err)
 	documented := regexp.MustCompile("(?s)## Invoices.*?```sql\n(.*?)```").FindStringSubmatch(string(page))[1]
@@ -117,30 +115,76 @@ func newShop(t *testing.T, seed uint64) *shop {
 		s.terms[i] = terms{day: 1 + s.rand.IntN(31), number: 1000}
 	}
 	s.snapshot.Tables.Of(customerTable).Store(s.rows())
-	s.engine.SetPolicy(s.now(), s.snapshot)
-	s.session = newSession(s.Syncer)
-	s.must(s.session.begin(t.Context()))
-	s.sync()
+	s.start()
 	return s
 }
 
-// shopPolicy reads the terms of a client from its row. Without a row, it reads them from headers.
+// start starts an enforcer that knows only what the database has.
+func (s *shop) start() {
+	s.node = prepare(s.t, s.url, "eu", func(o *Options) {
+		o.Now = func() limit.Instant { return limit.InstantOf(s.clock) }
+		o.Retention = 1000 * 24 * time.Hour
+		o.Log = slog.New(slog.DiscardHandler)
+	})
+	s.engine.SetPolicy(s.now(), s.snapshot)
+	s.session = newSession(s.Syncer)
+	s.must(s.session.begin(s.t.Context()))
+	s.must(s.engine.FollowTable(s.now(), customerTable, nil, s.rows()))
+	s.sync()
+}
+
+// restart replaces the enforcer, which must change no balance.
+func (s *shop) restart() {
+	before := s.balances()
+	s.Close()
+	s.start()
+	for client, after := range s.balances() {
+		if after != before[client] {
+			s.t.Fatalf("at %s, a restart changes the balance of %s from %+v to %+v", s.clock, client, before[client], after)
+		}
+	}
+}
+
+// balances returns those of all clients, without their quotas. Twins must have the same.
+func (s *shop) balances() map[string]request.Balance {
+	all := map[string]request.Balance{}
+	for i, terms := range s.terms {
+		for _, client := range []string{quiet(i), busy(i), byHeader(i)} {
+			accounts, _, _ := s.engine.AccountsAt(s.now(), s.request(client, i, 0))
+			b := s.engine.Balance(s.now(), &accounts[0])
+			b.Quota = nil
+			all[client] = b
+		}
+		if q, b := all[quiet(i)], all[busy(i)]; q != b {
+			s.t.Fatalf("at %s and under %+v, %s has %+v, and its twin %+v", s.clock, terms, quiet(i), q, b)
+		}
+	}
+	return all
+}
+
+// shopLimit reads the terms of a client with an expression in which %s is the name of a column.
+func shopLimit(sharing, zone, key, column string) policy.Limit {
+	value := func(name string) string { return fmt.Sprintf(column, name) }
+	number := "int(" + value("number") + ")"
+	return policy.Limit{
+		Name: "monthly", Key: []string{key}, KeyVisibility: "Plain", Algorithm: policy.FixedWindow, Sharing: sharing, NotifyAt: []int32{30, 80},
+		Rate: policy.Rate{Requests: 100, Per: "Month", TimeZone: zone, From: policy.RateFrom{Requests: number, StartDay: "int(" + value("day") + ")"}},
+		Overrides: []policy.Override{
+			{When: []string{value("unlimited") + " == 'true'"}, Unlimited: true},
+			{When: []string{value("per") + " == 'Day'"}, Rate: &policy.Rate{Requests: 300, Per: "Day", TimeZone: zone}},
+			{When: []string{value("per") + " == 'Week'"}, Rate: &policy.Rate{Requests: 100, Per: "Week", TimeZone: zone, From: policy.RateFrom{Requests: number}}},
+		},
+	}
+}
+
+// shopPolicy has one limit that reads rows, and one that reads headers.
 func shopPolicy(sharing, zone string) *policy.Document {
-	value := func(name string) string {
-		return fmt.Sprintf("(row['%s'] != '' ? row['%[1]s'] : request.headers['x-%[1]s'])", name)
-	}
-	monthly := policy.Limit{
-		Name: "monthly", Key: []string{"row['org']"}, KeyVisibility: "Plain", Algorithm: policy.FixedWindow, Sharing: sharing, NotifyAt: []int32{30, 80},
-		Rate:      policy.Rate{Requests: 100, Per: "Month", TimeZone: zone, From: policy.RateFrom{Requests: "int" + value("number"), StartDay: "int(row['day'])"}},
-		Overrides: []policy.Override{{When: []string{value("unlimited") + " == 'true'"}, Unlimited: true}},
-	}
-	byHeader := monthly
-	byHeader.Key = []string{"request.path"}
-	byHeader.Rate.From.StartDay = "int(request.headers['x-day'])"
+	monthly := shopLimit(sharing, zone, "row['org']", "row['%s']")
+	byHeader := shopLimit(sharing, zone, "request.path", "request.headers['x-%s']")
 	rows := &policy.Table{Name: customerTable.Name, Key: "request.path"}
 	return &policy.Document{Version: policy.MaxVersion, Pool: "default", Policies: []policy.Policy{
 		{Namespace: "shop", Name: "api", Domain: "rows", Table: rows, Limits: []policy.Limit{monthly}},
-		{Namespace: "shop", Name: "claims", Domain: "headers", Table: rows, Limits: []policy.Limit{byHeader}},
+		{Namespace: "shop", Name: "claims", Domain: "headers", Limits: []policy.Limit{byHeader}},
 	}}
 }
 
@@ -161,6 +205,7 @@ func (t terms) fields() []table.Field {
 		{Column: "day", Value: strconv.Itoa(t.day)},
 		{Column: "number", Value: strconv.Itoa(t.number)},
 		{Column: "unlimited", Value: strconv.FormatBool(t.unlimited)},
+		{Column: "per", Value: t.per},
 	}
 }
 
@@ -203,6 +248,10 @@ func (s *shop) step(open bool) {
 		}
 	}
 	s.sync()
+	s.balances()
+	if s.rand.IntN(15*stepsPerDay) == 0 {
+		s.restart()
+	}
 	s.clock = end
 }
 
@@ -212,9 +261,11 @@ func (s *shop) changeTerms() {
 		case 0, 1:
 			t.day = 1 + s.rand.IntN(31)
 		case 2:
-			t.number = []int{300, 1000, 3000}[s.rand.IntN(3)]
+			t.number = []int{0, 300, 300, 1000, 1000, 3000, 3000}[s.rand.IntN(7)]
 		case 3:
 			t.unlimited = !t.unlimited && s.rand.IntN(2) == 0
+		case 4, 5:
+			t.per = []string{"", "", "Week", "Day"}[s.rand.IntN(4)]
 		}
 	}
 	slot := s.snapshot.Tables.Of(customerTable)
@@ -349,6 +400,21 @@ func (s *shop) checkInvoices() {
 	}
 	if totals := s.number("SELECT count(*) FROM sluice.totals"); moved < 50 || totals == 0 {
 		s.t.Errorf("the test is too weak: %d of %d periods have moved, and the cleanup has written %d totals", moved, len(all), totals)
+	}
+}
+
+// checkTwins expects that calls of cost 0 have changed no invoice.
+func (s *shop) checkTwins() {
+	count := map[invoice]int{}
+	for _, in := range s.invoices {
+		if kind, customer, _ := strings.Cut(in.Customer, "-"); kind != "header" {
+			count[invoice{Customer: customer, Start: in.Start.UTC(), End: in.End.UTC(), Tokens: in.Tokens}]++
+		}
+	}
+	for in, n := range count {
+		if n != 2 {
+			s.t.Errorf("only one twin has the invoice %+v", in)
+		}
 	}
 }
 

@@ -1,0 +1,163 @@
+package engine_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// The ways in which a client gets another plan.
+const byRow, byHeader, byEdit = "row", "header", "edit"
+
+var planRates = map[string]policy.Rate{
+	"Day":   {Requests: 100, Per: "Day"},
+	"Month": {Requests: 1000, Per: "Month"},
+}
+
+// subscriber is the only client of an engine. Its plan is a key of planRates.
+type subscriber struct {
+	t        *testing.T
+	engine   *engine.Engine
+	snapshot *policy.Snapshot
+	way      string
+	plan     string
+	now      limit.Instant
+}
+
+func newSubscriber(t *testing.T, way, sharing, plan string) *subscriber {
+	l := window(policy.FixedWindow, sharing, planRates[plan])
+	if source, ok := map[string]string{byRow: "row['quota']", byHeader: "request.headers['x-plan']"}[way]; ok {
+		l.Rate = planRates["Month"]
+		l.Overrides = []policy.Override{{When: []string{source + " == 'Day'"}, Rate: new(planRates["Day"])}}
+	}
+	s := &subscriber{t: t, snapshot: compileAll(t, withTable("shop", l)), way: way, plan: plan, now: noon(time.January, 8)}
+	setCustomers(t, s.snapshot, [3]string{"a", "acme", plan})
+	s.engine = newEngine(t, s.snapshot)
+	return s
+}
+
+// change gives the client another plan. meanwhile runs before the engine has followed a new row.
+func (s *subscriber) change(plan string, meanwhile func()) {
+	s.plan = plan
+	switch s.way {
+	case byRow:
+		name := table.Name{Namespace: "shop", Name: "customers"}
+		rows := s.snapshot.Tables.Of(name)
+		old := rows.Load()
+		setCustomers(s.t, s.snapshot, [3]string{"a", "acme", plan})
+		meanwhile()
+		if err := s.engine.FollowTable(s.now, name, old, rows.Load()); err != nil {
+			s.t.Fatal(err)
+		}
+	case byEdit:
+		l := s.snapshot.Document.Policies[0].Limits[0]
+		l.Rate = planRates[plan]
+		s.engine.SetPolicy(s.now, compile(s.t, l))
+	}
+}
+
+func (s *subscriber) call(cost limit.Amount) {
+	req := sending("a", "x-plan", s.plan)
+	req.Cost = cost
+	ask(s.engine, s.now, req)
+	s.now = s.now.Add(limit.Second)
+}
+
+// wait lets days pass, in which the sweep runs and the client may send calls of cost 0.
+func (s *subscriber) wait(days int, calls bool) {
+	for range days * 4 {
+		if calls {
+			s.call(0)
+		}
+		s.now = s.now.Add(6 * limit.Hour)
+		s.engine.Tick(s.now, nil)
+	}
+}
+
+func (s *subscriber) balance() request.Balance {
+	accounts, _, _ := s.engine.AccountsAt(s.now, sending("a", "x-plan", s.plan))
+	return s.engine.Balance(s.now, &accounts[0])
+}
+
+func TestAQuietClientHasAsMuchLeftAsOneThatCalls(t *testing.T) {
+	for _, c := range []struct {
+		from, to            string
+		before, after       int          // days between the use and the change, and from then on
+		row, header, edited limit.Amount // tokens that count in the end, for each way
+	}{
+		{"Month", "Day", 0, 0, 100, 100, 100},
+		{"Month", "Day", 0, 1, 0, 0, 0},
+		{"Month", "Day", 3, 0, 100, 0, 0},
+		{"Month", "Day", 3, 20, 0, 0, 0}, // the last day of the month
+		{"Day", "Month", 0, 5, 90, 90, 90},
+		{"Day", "Month", 3, 5, 0, 90, 0},
+		{"Day", "Month", 0, 24, 0, 0, 0},
+	} {
+		for way, want := range map[string]limit.Amount{byRow: c.row, byHeader: c.header, byEdit: c.edited} {
+			for i := range 4 {
+				sharing := []string{"Gossip", "Exact"}[i/2]
+				calls := i%2 == 1
+				s := newSubscriber(t, way, sharing, c.from)
+				s.call(limit.Amount(planRates[c.from].Requests * 9 / 10))
+				s.wait(c.before, calls)
+				s.change(c.to, func() {
+					if calls {
+						s.call(0) // as at a node that gets the table sooner
+					}
+				})
+				s.wait(c.after, calls)
+				if b := s.balance(); b.Used != want || b.Left != b.Quota.Burst-want {
+					t.Errorf("%+v by %s, %s, calls %t: %d tokens are used and %d left, want %d used", c, way, sharing, calls, b.Used, b.Left, want)
+				}
+			}
+		}
+	}
+}
+
+// latestPeriod returns the length in days of the period that a database sees last.
+func (s *subscriber) latestPeriod() limit.Span {
+	var latest record.Row
+	for part := range record.Parts {
+		for _, r := range s.engine.Records().Export(nil, part, func(limit.Key) bool { return true }) {
+			if r.Since > latest.Since {
+				latest = r
+			}
+		}
+	}
+	return latest.PeriodEnd.Sub(latest.PeriodStart) / limit.Day
+}
+
+func TestARevertedEditLeavesTheInvoiceOfAQuietClient(t *testing.T) {
+	for _, c := range []struct{ plan, mistake, want string }{{"Month", "Day", "31 31"}, {"Day", "Month", "31 1"}} {
+		s := newSubscriber(t, byEdit, "Exact", c.plan)
+		s.call(90)
+		s.change(c.mistake, nil)
+		during := s.latestPeriod()
+		s.now = s.now.Add(limit.Minute)
+		s.change(c.plan, nil)
+		if got := fmt.Sprintf("%d %d", during, s.latestPeriod()); got != c.want || s.balance().Used != 90 {
+			t.Errorf("%+v: the periods have %s days, and %d tokens are used", c, got, s.balance().Used)
+		}
+	}
+}
+
+func TestARowMovesTheDayOfAClientWhoseNumberIsInItsRequests(t *testing.T) {
+	l := perOrganisation("Exact")
+	l.Rate.From = policy.RateFrom{Requests: "int(request.headers['x-number'])", StartDay: "int(row['quota'])"}
+	s := &subscriber{t: t, snapshot: compileAll(t, withTable("shop", l)), way: byRow, now: noon(time.January, 9)}
+	setCustomers(t, s.snapshot, [3]string{"a", "acme", "10"})
+	s.engine = newEngine(t, s.snapshot)
+	req := sending("a", "x-number", "100")
+	admitted(s.engine, noon(time.January, 8), req, 80)
+	s.change("20", func() {})
+	if got := admitted(s.engine, noon(time.January, 15), req, 100); got != 20 {
+		t.Errorf("the client gets %d more tokens after its old day, want 20", got)
+	}
+}

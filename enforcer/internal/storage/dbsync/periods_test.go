@@ -1,0 +1,33 @@
+package dbsync
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+)
+
+// No checkpoint replaces the day's rows while the pool is down, so they must not expire with their day.
+func TestUsageThatAnEditCarriesOverSurvivesALongStop(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	s := newShop(t, 0)
+	l := policy.Limit{Name: "edited", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: quota, Per: "Day"}}
+	s.setLimits(l)
+	s.spend(l, "alice", 25)
+	s.sync()
+
+	s.pass(time.Hour)
+	l.Rate.Per = "Month"
+	s.setLimits(l)
+	s.sync()
+
+	s.Close()
+	s.clock = s.clock.AddDate(0, 0, 5)
+	s.start()
+	s.setLimits(l)
+	if used := s.spend(l, "alice", 0); used != 25 {
+		t.Errorf("%d tokens are used, want 25", used)
+	}
+}
