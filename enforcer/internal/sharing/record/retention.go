@@ -1,6 +1,10 @@
 package record
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // After a change of periods, an entry can count for longer than its own rule says. This file keeps it that long, in memory
 // and in a database, so that a level depends on neither the sweep nor a restart.
@@ -27,40 +31,58 @@ func (n *Node) SetPlans(rules []*Rule) {
 	n.plans.Store(&plans)
 }
 
-// carriedUntil returns until when a change of periods may let an entry count, or 0. latest is the rule of its record.
-func (n *Node) carriedUntil(c *entry, latest *Rule) (until limit.Instant) {
+// carriedUntil returns until when an entry would count if its client moved to the plan with the longest periods, or 0.
+func (n *Node) carriedUntil(c *entry) limit.Instant {
 	const longMonth = 2 * limit.Day // more than a calendar period can exceed its nominal length
-	if longest := (*n.plans.Load())[c.rule.Limit]; longest != nil && longest.isLongerPlan(c.rule) {
-		until = longest.refilledAt(c.at)
-		if longest.Params.Calendar() != 0 { // the client may get any start day
-			until = c.at.Add(longest.Params.Per() + longMonth)
+	switch longest := (*n.plans.Load())[c.rule.Limit]; {
+	case longest == nil || !longest.isLongerPlan(c.rule):
+		return 0
+	case longest.Params.Calendar() != 0: // the client may get any start day
+		return c.at.Add(longest.Params.Per() + longMonth)
+	default:
+		return longest.refilledAt(c.at)
+	}
+}
+
+// outlastsChanges reports whether the row of an entry may stay longer than its rule says. A short rule has too many rows.
+func (r *entry) outlastsChanges() bool { return r.rule.IsLong() && !r.rule.OnlyBills() }
+
+// commonExpiry returns when the last row of a record with different periods expires, and 0 for other records. Its rows must
+// expire together: a later one may carry the usage of an earlier one on, or end it.
+func (n *Node) commonExpiry(rs entries) (last limit.Instant) {
+	if rs.haveOneRate() {
+		return 0
+	}
+	latest := rs.latestRule()
+	if !slices.ContainsFunc(rs, func(c entry) bool { return c.outlastsChanges() && !c.rule.SamePeriods(latest) }) {
+		return 0
+	}
+	for i := range rs {
+		if c := &rs[i]; c.outlastsChanges() {
+			last = max(last, c.expires(), n.carriedUntil(c))
 		}
 	}
-	if !c.rule.OnlyBills() && !c.rule.SamePeriods(latest) {
-		until = max(until, latest.refilledAt(c.rule.refilledAt(c.at)))
-	}
-	return until
+	return last
 }
 
 // endOf returns when a record can be deleted.
 func (n *Node) endOf(now limit.Instant, rs entries) limit.Instant {
 	end := rs.endsAt(now, n.own.Load())
 	for i := range rs {
-		end = max(end, n.carriedUntil(&rs[i], rs[i].rule)) // the level has what its present rule carries
+		end = max(end, n.carriedUntil(&rs[i]))
 	}
 	return end
 }
 
 // appendRows appends the rows for the wanted entries of a record.
 func (n *Node) appendRows(out []Row, r *record, wanted func(*entry) bool) []Row {
-	if len(r.entries) == 0 {
-		return out
-	}
-	latest := r.entries.latestRule()
+	common := n.commonExpiry(r.entries)
 	for i := range r.entries {
 		if c := &r.entries[i]; wanted(c) {
 			row := c.export(r.key)
-			row.Expires = min(max(row.Expires, n.carriedUntil(c, latest)), maxTime)
+			if c.outlastsChanges() {
+				row.Expires = min(max(row.Expires, n.carriedUntil(c), common), maxTime)
+			}
 			out = append(out, row)
 		}
 	}
@@ -72,9 +94,9 @@ func (n *Node) storeAgain(now limit.Instant, sh *shard, r *record) {
 	if n.stored.Load() == nil {
 		return
 	}
-	latest := r.entries.latestRule()
+	common := n.commonExpiry(r.entries)
 	for i := range r.entries {
-		if c := &r.entries[i]; n.carriedUntil(c, latest) > c.expires() {
+		if c := &r.entries[i]; c.outlastsChanges() && c.expires() < common {
 			n.changed(now, sh, r, c, 0)
 		}
 	}

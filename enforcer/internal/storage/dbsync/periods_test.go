@@ -31,3 +31,23 @@ func TestUsageThatAnEditCarriesOverSurvivesALongStop(t *testing.T) {
 		t.Errorf("%d tokens are used, want 25", used)
 	}
 }
+
+// The row that ends the period early must stay as long as the rows before it.
+func TestARestartBringsNoEndedUsageBack(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	s := newShop(t, 0)
+	for _, step := range []struct {
+		day, lasts int
+		cost       int64
+	}{{day: 28, cost: 210}, {day: 2, lasts: 4}, {day: 26}} {
+		s.terms[0].day = step.day
+		s.storeRows()
+		s.pass(time.Minute)
+		s.send(quiet(0), 0, step.cost)
+		s.send(busy(0), 0, step.cost)
+		s.sync()
+		s.clock = s.clock.AddDate(0, 0, step.lasts)
+	}
+	s.restart()
+}

@@ -264,10 +264,17 @@ func (s *shop) changeTerms() {
 			t.number = []int{0, 300, 300, 1000, 1000, 3000, 3000}[s.rand.IntN(7)]
 		case 3:
 			t.unlimited = !t.unlimited && s.rand.IntN(2) == 0
-		case 4, 5:
-			t.per = []string{"", "", "Week", "Day"}[s.rand.IntN(4)]
+		case 4, 5, 6:
+			if s.clock.Hour() < 24/stepsPerDay { // a bill does not resolve a change and its revert within one day
+				t.per = []string{"", "", "Week", "Day"}[s.rand.IntN(4)]
+			}
 		}
 	}
+	s.storeRows()
+}
+
+// storeRows gives the enforcer the present terms.
+func (s *shop) storeRows() {
 	slot := s.snapshot.Tables.Of(customerTable)
 	next := s.rows()
 	s.must(s.engine.FollowTable(s.now(), customerTable, slot.Load(), next))
