@@ -35,11 +35,18 @@ func twoNamespaces(t *testing.T) usageDB {
 
 var boundViews = []string{"crossings", "denials", "namespace_usage", "rows", "tables"}
 
+// boundSources adds calls of the functions for bound roles. Each asks for the rows of both namespaces.
+var boundSources = append([]string{
+	"usage_at('2021-03-02Z')", "crossings_at('2021-03-02Z')", "crossings_since('-infinity')", "denials_since('-infinity')",
+}, boundViews...)
+
 func (db usageDB) wantNamespaces(want ...string) {
 	db.t.Helper()
-	for _, view := range boundViews {
+	for _, view := range boundSources {
 		db.wantLines("SELECT namespace FROM sluice."+view+" ORDER BY 1", want...)
 	}
+	db.wantLines("SELECT namespace FROM unnest('{"+hashOf(1)+","+hashOf(2)+"}'::text[]) c, sluice.usage_of(c) ORDER BY 1", want...)
+	db.wantLines("SELECT n FROM unnest('{bank,shop}'::text[]) n WHERE sluice.get_row(n, 'customers', 'a') = '{}'", want...)
 }
 
 func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
@@ -84,6 +91,23 @@ func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
 	admin.exec("DROP ROLE " + role) // fails while it has a privilege
 }
 
+// failsForBank is a filter whose error would quote the other namespace.
+const failsForBank = "replace(namespace, 'shop', '1')::integer = 1"
+
+func TestAPlanOfAnotherRoleShowsNoOtherNamespace(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	admin := twoNamespaces(t)
+	role, _ := admin.login(t, "team")
+	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	for _, view := range boundViews {
+		admin.exec("PREPARE of_" + view + " AS SELECT namespace FROM sluice." + view + " WHERE " + failsForBank)
+		admin.exec("EXPLAIN EXECUTE of_" + view) // caches the plan
+		admin.exec("SET ROLE " + role)
+		admin.wantLines("EXECUTE of_"+view, "[shop]")
+		admin.exec("RESET ROLE")
+	}
+}
+
 func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	admin := twoNamespaces(t)
@@ -96,8 +120,9 @@ func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
 
 	team.exec(`CREATE FUNCTION pg_temp.is_shop(text) RETURNS boolean LANGUAGE plpgsql COST 0.0001
 		AS $$BEGIN ASSERT $1 = 'shop', 'a filter has seen ' || $1; RETURN true; END$$`)
-	for _, view := range boundViews {
+	for _, view := range boundSources {
 		team.wantLines("SELECT namespace FROM sluice."+view+" WHERE pg_temp.is_shop(namespace)", "[shop]")
+		team.wantLines("SELECT namespace FROM sluice."+view+" WHERE "+failsForBank, "[shop]")
 	}
 	admin.wantLines(`SELECT proname FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND (prosecdef OR proname = 'checked_fields')
 		AND 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE`)
@@ -113,6 +138,8 @@ func TestAQueryPlanRevealsNoOtherNamespace(t *testing.T) {
 		UPDATE sluice.limits SET policy = 'secret' WHERE namespace = 'bank';
 		UPDATE sluice.denial_rows SET key = '{secret}', policy = 'secret' WHERE namespace = 'bank';
 		SELECT sluice.put_row('bank', 'secret', 'secret', '{}'), sluice.put_row('bank', 'customers', 'secret', '{}');
+		-- A frequent value gets its own estimate.
+		INSERT INTO sluice.denial_rows SELECT n, 1, now(), now(), NULL, false, 'eu', 'a', 'bank', 'secret', 'monthly', 'used_up' FROM generate_series(3, 99) n;
 		ANALYZE`)
 	for _, settings := range []string{"", "SET enable_seqscan = off", "SET enable_nestloop = off"} {
 		team.exec("RESET ALL; SET jit = off; " + settings)
@@ -121,11 +148,17 @@ func TestAQueryPlanRevealsNoOtherNamespace(t *testing.T) {
 			"namespace_usage WHERE client = '" + hashOf(2) + "'", "crossings WHERE key = '{secret}'", "crossings WHERE policy = 'secret'",
 			"denials WHERE key = '{secret}'", "denials WHERE policy = 'secret'",
 			"rows WHERE key = 'secret'", "rows WHERE table_name = 'secret'", "tables WHERE table_name = 'secret'",
+			"crossings WHERE client = '" + hashOf(2) + "'", "usage_of('" + hashOf(2) + "')", "usage_at('2021-03-02Z') WHERE key = '{secret}'",
 		} {
 			absent := strings.NewReplacer("secret", "absent", hashOf(2), hashOf(3))
 			plan := func(query string) string {
 				lines := team.texts("EXPLAIN (ANALYZE, TIMING off, SUMMARY off) SELECT * FROM sluice." + query)
 				return absent.Replace(strings.Join(lines, "\n"))
+			}
+			for _, user := range []usageDB{admin, team} {
+				if text := strings.Join(user.texts("EXPLAIN SELECT * FROM sluice."+query), "\n"); strings.Contains(text, "Filter: false") {
+					t.Errorf("the plan for %s still has the half of the view that is for other roles:\n%s", query, text)
+				}
 			}
 			if with, without := plan(query), plan(absent.Replace(query)); with != without {
 				t.Errorf("%s; the plan for %s is\n%s\nand for a value that does not exist\n%s", settings, query, with, without)
@@ -144,6 +177,7 @@ func TestARoleNeedsNoRightOfPublic(t *testing.T) {
 	for _, view := range boundViews {
 		team.exec("SELECT * FROM sluice." + view)
 	}
+	team.wantNamespaces("[shop]")
 	team.exec(putSQL, "a", "{}")
 	team.exec("SELECT sluice.note_file_end('shop', 'customers', false)")
 	if got := team.replace(`VALUES ('a', '{"org": "acme"}')`, false); got != "(0,1,0)" {
