@@ -17,6 +17,7 @@ const maxColumns = 256
 // column has the first value of each kind that a column has.
 type column struct {
 	name   string
+	rows   int // that have the column, even if it is empty
 	values int // that are neither empty nor null
 	zeros  int // among the values
 
@@ -58,7 +59,11 @@ func (s *Summary) noteColumns(line int, fields []table.Field) {
 			i = len(s.columns)
 			s.columns = append(s.columns, column{name: f.Column})
 		}
-		if i >= 0 && f.Value != "" {
+		if i < 0 {
+			continue
+		}
+		s.columns[i].rows++
+		if f.Value != "" {
 			s.columns[i].note(line, f.Value)
 		}
 	}
@@ -121,6 +126,11 @@ func (s Summary) Lacks(columns []string) []string {
 	}
 	has := s.Columns()
 	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, name) })
+}
+
+// MostRowsHave reports whether more than half of the rows have a column, even an empty one. In CSV, all rows have each column.
+func (s Summary) MostRowsHave(name string) bool {
+	return slices.ContainsFunc(s.columns, func(c column) bool { return c.name == name && 2*c.rows > s.Rows })
 }
 
 // Values returns the number of rows with a value in a column, and of those whose value is not 0.

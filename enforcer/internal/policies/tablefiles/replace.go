@@ -36,10 +36,7 @@ func suspect(old, next *version, reads table.Reads) string {
 			gone++
 		}
 	}
-	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool {
-		had, _ := old.summary.Values(column)
-		return had == 0
-	})
+	dropped := droppedColumns(old, next, reads)
 	switch {
 	case 2*gone > old.rows.Len():
 		return fmt.Sprintf("lacks %d of the %d rows in force: check that the export is complete", gone, old.rows.Len())
@@ -55,4 +52,19 @@ func suspect(old, next *version, reads table.Reads) string {
 		}
 	}
 	return ""
+}
+
+// droppedColumns returns the columns in use that a new version seems to lack by mistake. JSON may omit empty fields, so a rare
+// column disappears with its last value. That is suspicious only if an unknown column appears, which may be its new name.
+func droppedColumns(old, next *version, reads table.Reads) (dropped []string) {
+	mayBeRenamed := slices.ContainsFunc(old.summary.Lacks(next.summary.Columns()), func(column string) bool {
+		_, has := next.summary.Values(column)
+		return has > 0 && !slices.Contains(reads.Columns, column)
+	})
+	for _, column := range next.summary.Lacks(reads.Columns) {
+		if had, _ := old.summary.Values(column); had > 0 && (mayBeRenamed || old.summary.MostRowsHave(column)) {
+			dropped = append(dropped, column)
+		}
+	}
+	return dropped
 }

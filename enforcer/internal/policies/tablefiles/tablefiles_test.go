@@ -47,6 +47,32 @@ func TestASuspiciousExportNeedsApproval(t *testing.T) {
 	}
 }
 
+func TestJSONMayOmitEmptyFields(t *testing.T) {
+	const others = `{"id": "b", "quota": 1} {"id": "c", "quota": 1}`
+	const first = `{"id": "a", "quota": 1, "topUp": 5}` + others
+	parse := func(text string) *version {
+		file := tablefile.File{Path: filepath.Join(t.TempDir(), "plans")}
+		write(t, file.Path, text)
+		v, err := read(t.Context(), file, 1<<30)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &v
+	}
+	for name, c := range map[string]struct{ old, next, problem string }{
+		"the last top-up ends":    {first, `{"id": "a", "quota": 1}` + others, ""},
+		"a first trial begins":    {first, `{"id": "a", "quota": 1, "trial": 1}` + others, ""},
+		"a rare field is renamed": {first, `{"id": "a", "quota": 1, "top_up": 5}` + others, `lacks the columns ["topUp"]`},
+		"a usual field is gone":   {first, `{"id": "a", "topUp": 5} {"id": "b"} {"id": "c"}`, `lacks the columns ["quota"]`},
+		"CSV drops a rare column": {"id,topUp\na,5\nb,\nc,\n", "id\na\nb\nc\n", `lacks the columns ["topUp"]`},
+	} {
+		got := suspect(parse(c.old), parse(c.next), table.Reads{Columns: []string{"quota", "topUp", "trial"}})
+		if (got == "") != (c.problem == "") || !strings.Contains(got, c.problem) {
+			t.Errorf("%s: got the problem %q, want %q", name, got, c.problem)
+		}
+	}
+}
+
 func write(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -156,6 +156,31 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 	}
 }
 
+func TestRowsMayOmitEmptyFields(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(addReader, 1000)
+	db.exec("UPDATE sluice.table_readers SET columns = '{quota,topUp,trial}'")
+	rows := func(first, others string) string {
+		return fmt.Sprintf("VALUES ('a', '{%s}'), ('b', '{%s}'), ('c', '{%[2]s}')", first, others)
+	}
+	const usual = `"quota": 1, "name": "x"`
+	first := rows(usual+`, "topUp": 5`, usual)
+	for name, c := range map[string]struct{ old, next, want string }{
+		"the last top-up ends":    {first, rows(usual, usual), "(0,1,0)"},
+		"a first trial begins":    {first, rows(usual+`, "trial": 1`, usual), "(0,1,0)"},
+		"a field is always null":  {first, rows(usual+`, "note": null`, usual), "(0,1,0)"},
+		"a rare field is renamed": {first, rows(usual+`, "top_up": 5`, usual), "a policy reads the column 'topUp'"},
+		"a usual field is gone":   {first, rows(`"topUp": 5`, ""), "a policy reads the column 'quota'"},
+		"CSV drops a rare column": {rows(`"topUp": 5`, `"topUp": ""`), rows("", ""), "a policy reads the column 'topUp'"},
+	} {
+		db.replace(c.old, true)
+		if got := db.replace(c.next, false); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
 func TestACopyKeepsNewerRows(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	job := newUsageDB(t)

@@ -198,6 +198,80 @@ $$;
 
 SELECT sluice.bind_role(b.role, b.namespace) FROM sluice.role_bindings b JOIN pg_roles r ON r.rolname = b.role;
 
+-- TABLES
+
+-- As in version 5, but rows may omit empty fields. So a missing column is an error only if most rows had it, or if an unknown
+-- column appears, which may be its new name. Package tablefiles has the same rule.
+CREATE OR REPLACE FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    wanted text[];
+    tightest record;
+    copied record;
+    bytes bigint;
+    unread text[];
+    lacking text;
+    emptied record;
+    problem text;
+BEGIN
+    SELECT r.pool, r.max_bytes INTO tightest FROM sluice.own_table_readers r
+    WHERE (r.namespace, r.name) = (namespace, table_name) ORDER BY r.max_bytes LIMIT 1;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    wanted := ARRAY(
+        SELECT DISTINCT unnest(r.columns) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) ORDER BY 1);
+
+    -- The sizes are those of package table: a row takes 10 bytes, a value 2, and each of up to 1024 parts 64.
+    SELECT coalesce(sum(f.bytes), 0) AS bytes, coalesce(array_agg(f.name), '{}') AS columns, jsonb_object_agg(f.name, f.filled) AS filled INTO copied FROM (
+        SELECT e.key AS name, count(*) FILTER (WHERE sluice.is_value(e.value)) AS filled,
+               sum(2 + octet_length(e.value) + (octet_length(e.value) > 127)::integer) FILTER (WHERE e.value <> '') AS bytes
+        FROM pg_temp.sluice_rows c, jsonb_each_text(CASE WHEN jsonb_typeof(c.data::jsonb) = 'object' THEN c.data::jsonb END) e
+        GROUP BY e.key) f;
+    SELECT copied.bytes + sum(10 + octet_length(c.key::text)) + 64 * least(count(*), 1024) INTO bytes FROM pg_temp.sluice_rows c;
+    IF bytes IS NULL THEN -- there are no rows
+        RETURN;
+    END IF;
+
+    IF bytes > tightest.max_bytes THEN
+        problem := format('the table %s/%s would take %s, and the budget of its namespace leaves %s in the pool %s, whose enforcers would keep the old rows',
+            namespace, table_name, pg_size_pretty(bytes), pg_size_pretty(tightest.max_bytes), tightest.pool);
+        IF NOT force THEN
+            RAISE invalid_parameter_value USING MESSAGE = problem || ': export fewer columns, raise maxSize in the pool''s spec.tables, or pass force => true';
+        END IF;
+        RAISE WARNING USING MESSAGE = problem;
+    END IF;
+
+    unread := ARRAY(SELECT c FROM unnest(copied.columns) c WHERE c <> ALL (wanted) AND (copied.filled ->> c)::bigint > 0);
+    FOR lacking IN SELECT unnest(wanted) EXCEPT SELECT unnest(copied.columns) ORDER BY 1 LOOP
+        problem := format('a policy reads the column %L, and the new rows of the table %s/%s have only %s',
+            lacking, namespace, table_name, left(copied.columns::text, 400));
+        IF NOT force AND (
+            SELECT bool_or(s.data ->> lacking <> '') AND (2 * count(s.data -> lacking) > count(*) OR EXISTS (
+                SELECT unnest(unread)
+                EXCEPT SELECT jsonb_object_keys(o.data) FROM sluice.rows o WHERE o.namespace = namespace AND o.table_name = table_name))
+            FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
+        ) THEN
+            RAISE invalid_parameter_value USING MESSAGE = problem || ': export the column under that name, or pass force => true';
+        END IF;
+        RAISE WARNING USING MESSAGE = problem || ', so it is empty for every client';
+    END LOOP;
+
+    -- Only a column with few values needs a look at the old ones.
+    FOR emptied IN
+        SELECT w.name, (copied.filled ->> w.name)::bigint AS has, old.had FROM unnest(wanted) w (name), LATERAL (
+            SELECT count(*) FILTER (WHERE sluice.is_value(s.data ->> w.name)) AS had, count(*) AS total
+            FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
+              AND 2 * (copied.filled ->> w.name)::bigint < (SELECT t.row_count FROM sluice.tables t WHERE (t.namespace, t.table_name) = (namespace, table_name))) old
+        WHERE NOT force AND 2 * old.had > old.total AND 2 * (copied.filled ->> w.name)::bigint < old.had
+    LOOP
+        RAISE invalid_parameter_value USING MESSAGE = format(
+            'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
+            emptied.name, namespace, table_name, emptied.has, emptied.had);
+    END LOOP;
+END $$;
+
 -- These locks can block the writes of enforcers, so they come last.
 CREATE INDEX ON sluice.moved_periods ((encode(uuid_send(counter), 'hex') COLLATE "C"));
 CREATE INDEX ON sluice.moved_periods (period_end);
