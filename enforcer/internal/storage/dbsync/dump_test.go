@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
-// runDocumented runs the command of docs/postgres.md that begins with some words.
-func runDocumented(t *testing.T, start, url, dir string) {
+// documented returns the command of docs/postgres.md that begins with some words.
+func documented(t *testing.T, start, url, dir string) *exec.Cmd {
 	t.Helper()
 	page, err := os.ReadFile("../../../../docs/postgres.md")
 	if err != nil {
@@ -26,13 +27,19 @@ func runDocumented(t *testing.T, start, url, dir string) {
 		t.Fatalf("the page has no command with %s", start)
 	}
 	command := strings.Replace(string(line[0]), program, pgtest.Program(t, program), 1)
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "URL="+url)
+	return cmd
+}
+
+func runDocumented(t *testing.T, start, url, dir string) {
+	t.Helper()
 	wait.For(t, "the restore", func() error {
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "URL="+url)
+		cmd := documented(t, start, url, dir)
 		out, err := cmd.CombinedOutput()
 		if err != nil && !strings.Contains(string(out), "deadlock detected") { // after which the page says to run it again
-			t.Fatalf("%s: %v\n%s", line[0], err, out)
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
 		}
 		return unless(err == nil, "%s", out)
 	})
@@ -88,6 +95,40 @@ func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
 	awaitBill(t, url, "asia pool carol 1, eu pool alice 30, us pool alice 12, * global alice 42, * global bob 6")
 	awaitLines(t, url, "SELECT count(*)::text FROM sluice.tables", "0")
 	awaitLines(t, url, "SELECT (version >= 6)::text FROM sluice.schema_version", "true")
+}
+
+func TestTheDocumentedRestoresStopAtTheViewsOfUsers(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	dir := t.TempDir()
+	conn, err := postgres.Source{URL: url}.Connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	runDocumented(t, "pg_dump", url, dir)
+	runDocumented(t, "pg_restore --no-owner", url, dir)
+	for _, own := range []struct{ kind, name, definition string }{
+		{"VIEW", "public.invoices", "AS SELECT * FROM sluice.usage"},
+		{"VIEW", "sluice.invoices", "AS SELECT * FROM sluice.usage"}, // the default schema of a role named sluice
+		{"VIEW", "sluice.warnings", "AS SELECT * FROM sluice.crossings_at(now())"},
+		{"MATERIALIZED VIEW", "public.warnings", "AS SELECT * FROM sluice.crossings_at(now())"},
+		{"FUNCTION", "public.bills()", "RETURNS SETOF sluice.usage LANGUAGE sql AS 'TABLE sluice.usage'"},
+	} {
+		if _, err := conn.Exec(t.Context(), "CREATE "+own.kind+" "+own.name+" "+own.definition); err != nil {
+			t.Fatal(err)
+		}
+		for _, restore := range []string{"pg_restore --clean", "psql"} {
+			if out, err := documented(t, restore, url, dir).CombinedOutput(); err == nil || !strings.Contains(string(out), own.name) {
+				t.Errorf("%s does not stop and name %s (error %v):\n%.500s", restore, own.name, err, out)
+			}
+		}
+		if _, err := conn.Exec(t.Context(), "DROP "+own.kind+" "+own.name); err != nil {
+			t.Fatalf("%s has not survived: %v", own.name, err)
+		}
+	}
+	runDocumented(t, "psql", url, dir)
 }
 
 // The restored database has the enforcer's last heartbeat, but not its last write, and no connection has closed.

@@ -1,5 +1,6 @@
--- Version 7 of the schema: small queries use indexes. Enforcers of versions 2 to 6 keep working, and those of this version also
--- work without it. Views are replaced in place, so that their grants and the views of users stay.
+-- Version 7 of the schema: small queries use indexes, rows may omit empty fields, and a restore drops no view of a user.
+-- Enforcers of versions 2 to 6 keep working, and those of this version also work without it.
+-- Views are replaced in place, so that their grants and the views of users stay.
 
 -- USAGE AND CROSSINGS
 --
@@ -270,6 +271,29 @@ BEGIN
             'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
             emptied.name, namespace, table_name, emptied.has, emptied.had);
     END LOOP;
+END $$;
+
+-- RESTORES
+
+-- Raises an error that names the objects of users which depend on this schema, because DROP SCHEMA would drop them too. A role
+-- named sluice creates its views in this schema by default, so a migration that adds a view must add it to the list.
+CREATE FUNCTION sluice.check_drop() RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+    our_views CONSTANT text[] := '{caller, crossings, denials, indexed_crossings, indexed_denials, indexed_rows, indexed_usage,
+        moved_crossings, namespace_usage, own_crossings, own_denials, own_heads, own_limits, own_periods, own_rows, own_table_readers,
+        own_usage, own_usage_parts, own_wanted_tables, pool_periods, rows, tables, timed_records, timed_totals, unsummed, usage, usage_parts}';
+    objects text;
+BEGIN
+    SELECT string_agg(DISTINCT coalesce(pg_describe_object('pg_class'::regclass, r.ev_class, 0), pg_describe_object(d.classid, d.objid, d.objsubid)), ', ')
+    INTO objects
+    FROM pg_depend d LEFT JOIN pg_rewrite r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid,
+         pg_identify_object_as_address(d.classid, d.objid, 0) dependent
+    WHERE d.deptype = 'n' AND (pg_identify_object(d.refclassid, d.refobjid, 0)).schema = 'sluice'
+      AND (dependent.object_names[1] <> 'sluice' OR r.oid IS NOT NULL AND dependent.object_names[2] <> ALL (our_views));
+    IF objects IS NOT NULL THEN
+        RAISE dependent_objects_still_exist USING MESSAGE = format(
+            'dropping the schema sluice would also drop %s: save their definitions and grants, drop them, and create them again after the restore', objects);
+    END IF;
 END $$;
 
 -- These locks can block the writes of enforcers, so they come last.
