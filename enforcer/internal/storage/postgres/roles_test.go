@@ -152,7 +152,7 @@ func TestAQueryPlanRevealsNoOtherNamespace(t *testing.T) {
 		} {
 			absent := strings.NewReplacer("secret", "absent", hashOf(2), hashOf(3))
 			plan := func(query string) string {
-				lines := team.texts("EXPLAIN (ANALYZE, TIMING off, SUMMARY off) SELECT * FROM sluice." + query)
+				lines := team.texts("EXPLAIN (ANALYZE, BUFFERS off, TIMING off, SUMMARY off) SELECT * FROM sluice." + query)
 				return absent.Replace(strings.Join(lines, "\n"))
 			}
 			for _, user := range []usageDB{admin, team} {
