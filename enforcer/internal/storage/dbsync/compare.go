@@ -117,14 +117,17 @@ type version struct {
 }
 
 // pageSQL returns at least one row, for the last key. It finds that key first, so that the rows of other pools cannot
-// make a page take long. An expired checkpoint or reset stays while it replaces any row.
+// make a page take long. An expired checkpoint or reset stays while it replaces any row. It is left out if a later one
+// replaces it: the refunds between the two have expired, and a longer period would count its usage without them.
 const pageSQL = `
 WITH page AS MATERIALIZED (
     SELECT coalesce((SELECT counter FROM sluice.records WHERE counter > $1 ORDER BY counter OFFSET $2 LIMIT 1),
         'ffffffff-ffff-ffff-ffff-ffffffffffff') AS last)
 SELECT last, r.* FROM page LEFT JOIN LATERAL (
-    SELECT counter, slice_end, since, writer, hold, rank, spaces, data FROM sluice.records
-    WHERE counter > $1 AND counter <= last AND (expires_at > $3 OR slice_end = 0)
+    SELECT counter, slice_end, since, writer, hold, rank, spaces, data FROM sluice.records stored
+    WHERE counter > $1 AND counter <= last
+        AND (expires_at > $3 OR slice_end = 0 AND NOT EXISTS (
+            SELECT FROM sluice.covering(stored.counter, stored.since, stored.spaces) c WHERE c.covers_from <= stored.covers_from OFFSET 0))
         AND ($4 = ANY (spaces) OR $5 = ANY (spaces) AND limit_id = ANY ($6))
         AND ($7::bytea IS NULL OR get_bit($7, ` + partitionSQL + `) = 1)
     ORDER BY counter) r ON true`
