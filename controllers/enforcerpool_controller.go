@@ -59,6 +59,8 @@ type poolScope struct {
 	facts       poolFacts
 	keys        keyProgress
 	certificate *x509.Certificate // of the enforcers; nil without a usable one
+
+	toOverrideEnd time.Duration // until the next override ends; 0 if none does
 }
 
 // Reconcile applies the objects that run the enforcers of a pool, publishes the document with its
@@ -74,7 +76,7 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 		err = errors.Join(err, failed)
 		toWarning := r.warnOfExpiry(s)
 		if err == nil {
-			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()))
+			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd)
 			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, s.toNextCopy()))
 		}
 	}()

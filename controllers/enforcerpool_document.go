@@ -60,6 +60,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	}
 	s.memory.removals.expire(r.now())
 	s.memory.removals.warn(results, s.memory.document())
+	s.noteIncident(results, observed, r.now())
 
 	s.memory.records = s.memory.records.update(s.memory.published)
 	s.memory.following = followers.describe(counts, s.memory.published, s.memory.following)
@@ -92,7 +93,7 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
 		Barred: rejected, Unchecked: unchecked, Endpoints: counts.ready, Domains: s.pool.Spec.Domains, Namespaces: named,
 		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
-		Previous: s.memory.document(), Cache: s.memory.compiled, Database: database && !apart,
+		Previous: s.memory.document(), Cache: s.memory.compiled, Database: database && !apart, Paused: s.pool.Spec.LimitsPaused,
 		Tables: &assemble.Tables{Database: database, Guests: hasGuests(s.pool, observed), Budgets: s.pool.Spec.Tables, AnyNamespace: !s.pool.BuiltByOperator()},
 	})
 	if apart {

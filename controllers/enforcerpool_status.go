@@ -24,6 +24,7 @@ const settleTime = 2 * time.Second
 
 // poolFacts is the input of poolStatus, besides the pool.
 type poolFacts struct {
+	pause         string                                 // see describePause
 	workload      *workloadState                         // nil if it does not exist
 	podProblems   []string                               // of the pods that are not ready
 	terminating   int32                                  // pods of a StatefulSet that are being deleted
@@ -130,7 +131,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	setConditions(&status.Conditions, pool.Generation, now, all...)
 	setHealth(&status.Conditions, pool.Generation, now, f.obstacle(pool, ready))
 	f.setGateways(pool, &status, now)
-	setPoolWarning(&status, now)
+	f.setWarning(&status, now)
 	return status
 }
 

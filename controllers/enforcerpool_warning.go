@@ -11,10 +11,14 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
-// setPoolWarning collects the problems that Ready leaves out, so that kubectl get shows them. The first one gives the reason.
-func setPoolWarning(status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+// setWarning collects the problems that Ready leaves out, so that kubectl get shows them. The first one gives the reason.
+func (f *poolFacts) setWarning(status *v1alpha1.EnforcerPoolStatus, now time.Time) {
 	warning := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
 	var messages []string
+	if f.pause != "" {
+		warning.Reason = v1alpha1.ReasonLimitsPaused
+		messages = append(messages, f.pause)
+	}
 	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
 		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {
 			warning.Reason = cmp.Or(warning.Reason, c.Reason)

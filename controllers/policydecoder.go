@@ -148,7 +148,7 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 		}
 		for j := range l.Overrides {
 			o := &l.Overrides[j]
-			size += overrideBytes
+			size += overrideBytes + len(o.Until)
 			if o.Rate != nil {
 				size += len(o.Rate.From.Requests) + len(o.Rate.From.StartDay)
 			}

@@ -107,6 +107,8 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.outcome = result.outcome
 	facts.omittedRoute = result.omittedRoute
 	facts.removedQuotas = result.removedQuotas
+	facts.pause = result.pause
+	facts.endedOverrides = result.endedOverrides
 	facts.lacksStorage = state.result.lacksStorage
 	facts.publishError = state.result.publishError
 	facts.usage = state.observation.usage[policy.UID]

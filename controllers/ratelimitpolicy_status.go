@@ -33,9 +33,10 @@ type policyFacts struct {
 	table        tableState              // of spec.table
 	callProblems
 
-	removedQuotas  string // as in policyResult
-	lacksStorage   bool   // the pool has its counts only in memory
-	poolReconciles bool   // for example during a rollout
+	removedQuotas, pause, endedOverrides string // as in policyResult
+
+	lacksStorage   bool // the pool has its counts only in memory
+	poolReconciles bool // for example during a rollout
 }
 
 // policyObservation is the state of a policy at one enforcer.
@@ -220,10 +221,15 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 		l := &policy.Spec.Limits[i]
 		status.Limits = append(status.Limits, f.withEndpoints(f.withRecords(f.usageOf(l.Name, shown.Limits))))
 		calls := f.measured(l.Name)
-		if f.defaults.ModeOf(l) == v1alpha1.ModeShadow {
+		switch {
+		case f.defaults.ModeOf(l) == v1alpha1.ModeShadow:
 			hasTrial = true
 			wouldDeny += calls.limitedCalls
-		} else {
+		case f.pause != "":
+			hasTrial = true
+			admitted += calls.admittedCalls
+			wouldDeny += calls.limitedCalls
+		default:
 			admitted += calls.admittedCalls
 			limited += calls.limitedCalls
 		}

@@ -24,6 +24,7 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 			messages = append(messages, message)
 		}
 	}
+	add(v1alpha1.ReasonLimitsPaused, f.pause)
 	add(v1alpha1.ReasonQuotaRemoved, f.removedQuotas)
 	for _, p := range f.following.problems {
 		add(p.Reason, p.Message)
@@ -46,6 +47,7 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 			add(enforced.Reason, enforced.Message)
 		}
 	}
+	add(v1alpha1.ReasonOverrideEnded, f.endedOverrides)
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, c.Type)
 		return nil

@@ -223,7 +223,9 @@ func verdictText(f *inspect.Finding) string {
 	case f.Rate == nil && f.RateFrom.Requests != "":
 		text = "applies, and denies this client, whose number is 0"
 	}
-	if f.Shadow && f.Applies {
+	if f.Paused {
+		text += ", but the limits of the pool are paused: it counts, but denies nothing"
+	} else if f.Shadow && f.Applies {
 		text += ", in mode Shadow: it counts, but denies nothing"
 	}
 	if f.FurtherKey {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -74,9 +76,15 @@ func (f *policyFiles) add(ctx context.Context, in files.Input) error {
 	return nil
 }
 
-// compile returns a new snapshot, whose tables are empty.
-func (f *policyFiles) compile() (*policy.Snapshot, error) {
-	return policy.Compile(policy.New(v1alpha1.DefaultPool, f.policies))
+// compile returns a new snapshot, whose tables are empty. Its overrides have ended as of now, which may be 0.
+func (f *policyFiles) compile(now limit.Instant) (*policy.Snapshot, error) {
+	compiler := policy.Compiler{Now: now}
+	return compiler.Compile(policy.New(v1alpha1.DefaultPool, f.policies))
+}
+
+// compileNow returns the snapshot that an enforcer would have at present.
+func (f *policyFiles) compileNow() (*policy.Snapshot, error) {
+	return f.compile(limit.InstantOf(time.Now()))
 }
 
 // noteSkipped tells the user what -R would add.

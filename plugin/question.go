@@ -81,7 +81,7 @@ func (q *Question) inFiles(o *Options, path string, read *policyFiles, front *ca
 	if err != nil {
 		return nil, nil, err
 	}
-	snapshot, err := read.compile()
+	snapshot, err := read.compileNow()
 	if err != nil {
 		return nil, nil, fmt.Errorf("-f %s:\n%w", path, err)
 	}

@@ -122,7 +122,7 @@ func (c Replay) loadPolicies(ctx context.Context, o *Options) (*policy.Snapshot,
 		return nil, err
 	}
 	read.noteSkipped(o)
-	return read.compile()
+	return read.compileNow()
 }
 
 // standardOutput is the path that stands for Options.Out.

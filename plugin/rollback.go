@@ -170,6 +170,7 @@ func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []s
 			fields = append(fields, field)
 		}
 	}
+	add("spec.limitsPaused", spec.LimitsPaused)
 	add("spec.storage.keepCounts", spec.Storage != nil && spec.Storage.KeepCounts != "")
 	for _, g := range spec.Gateways {
 		add("spec.gateways[].quotaHeaders", g.QuotaHeaders != "")

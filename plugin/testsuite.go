@@ -40,7 +40,7 @@ func (c Test) loadSuite(ctx context.Context, o *Options, path string, policies *
 			return nil, err
 		}
 	}
-	if s.snapshot, err = policies.compile(); err != nil {
+	if s.snapshot, err = policies.compile(0); err != nil { // each test has its own clock
 		return nil, s.Policies[0].Errorf("%w", err)
 	}
 	if err := s.loadTables(ctx, o); err != nil {

@@ -183,6 +183,13 @@ const (
 	// new period is below an hour, the warning lasts for the whole former period.
 	ReasonQuotaRemoved = "QuotaRemoved"
 
+	// ReasonOverrideEnded: the time in the field until of an override has passed.
+	ReasonOverrideEnded = "OverrideEnded"
+
+	// ReasonLimitsPaused: the pool has spec.limitsPaused, so its limits deny and
+	// delay nothing.
+	ReasonLimitsPaused = "LimitsPaused"
+
 	// ReasonBudgetExceeded: the policy needs more memory than an expression, its
 	// namespace or its pool may have, or it makes calls too expensive. The message
 	// has the figure and the remedy. The last accepted version, if any, stays in

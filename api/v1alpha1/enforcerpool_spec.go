@@ -91,6 +91,14 @@ type EnforcerPoolSpec struct {
 	// +optional
 	Defaults *LimitDefaults `json:"defaults,omitempty"`
 
+	// LimitsPaused stops all limiting and waiting in the pool, and restarts
+	// nothing. Usage is still counted and billed, but no client earns a ban.
+	// Overrides with deny, the credentials of callers, and refunds: Deny stay in
+	// force. Leave this field out of Git, so that no sync undoes it.
+	//
+	// +optional
+	LimitsPaused bool `json:"limitsPaused,omitempty"`
+
 	// ServiceName means that you run the pool's enforcers yourself. It is the
 	// name of a headless Service in the pool's namespace, whose EndpointSlices
 	// list the enforcers. The Service needs a port "gossip" and a port "admin".

@@ -31,6 +31,15 @@ type Override struct {
 	// +kubebuilder:validation:MaxItems=4
 	Key []KeyPattern `json:"key,omitempty"`
 
+	// Until is when the override ends, such as 2027-03-01T18:00:00Z. Enforcers end
+	// it by their own clocks, and its clients keep their usage. The policy then has
+	// the warning OverrideEnded until you remove the override.
+	//
+	// +optional
+	// +kubebuilder:validation:Format=date-time
+	// +kubebuilder:validation:MaxLength=40
+	Until string `json:"until,omitempty"`
+
 	// Rate replaces the limit's rate for these clients. Each client has its own
 	// counter.
 	//

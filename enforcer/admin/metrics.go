@@ -88,6 +88,7 @@ type Counts struct {
 
 	Incomplete bool // the enforcer started without the counts of some peers
 	Minority   bool // it reaches at most half of its pool
+	Paused     bool // all its limits only count
 
 	ExpressionErrors uint64
 	Peers            int // peers that sent a message in the last seconds
@@ -165,6 +166,7 @@ var (
 	journalFail = desc("journal_failed", "1 while the enforcer cannot write its --journal. If it restarts while the API server is down, it has old policies or none. 0 also without --journal.")
 	incomplete  = desc("started_without_counts", "1 if the enforcer answered its first calls without the counts of some peers, because they had not arrived after 3 s. Clients may then have exceeded their limits for a moment. 0 otherwise.")
 	minority    = desc("minority", "1 while the enforcer reaches at most half of its pool, or waits for the other volumes after a restart. It then owns no counters, and onUnreachable decides for Exact and inFlight limits.")
+	paused      = desc("limits_paused", "1 while all limits of the enforcer are paused, so that they only count.")
 	failures    = desc("expression_errors_total", "Expressions that failed for a request. The limit still applied.")
 	peers       = desc("peers", "Peers that sent a message in the last 2 seconds.")
 	document    = desc("document_info", "Digest of the policy document in force.", "digest")
@@ -176,7 +178,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
-		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
+		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, paused, failures, peers, document, build,
 		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
 		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable, slotsInUse, slotCapacity,
 	} {

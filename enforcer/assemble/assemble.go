@@ -60,6 +60,9 @@ type Input struct {
 	// Defaults are the pool's defaults for fields that limits leave out. It may be nil.
 	Defaults *v1alpha1.LimitDefaults
 
+	// Paused is spec.limitsPaused of the pool.
+	Paused bool
+
 	// Protection is that of the pool. It sets the default of refunds.
 	Protection v1alpha1.Protection
 
@@ -155,6 +158,7 @@ func Document(in Input) Result {
 		in.Previous = result.Document
 		result, _ = in.assemble()
 	}
+	result.Document.Paused = in.Paused
 	if targeted := targetedObjects(result.Document.Policies); len(targeted) > 0 { // otherwise older enforcers would have another digest
 		result.Document.Gateways = slices.Sorted(slices.Values(in.Gateways))
 		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Oldest.readable(in.Routes))

@@ -133,6 +133,7 @@ func choosesGossip(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) bool {
 
 func overrideOf(o *v1alpha1.Override) policy.Override {
 	out := policy.Override{When: texts(o.When), Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny, Priority: string(o.Priority), Reserved: o.Reserved}
+	out.Until = o.Until
 	out.Networks = slices.ContainsFunc(out.Key, policy.IsNetwork)
 	if o.Rate != nil {
 		rate := rateOf(*o.Rate)

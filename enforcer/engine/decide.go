@@ -108,6 +108,9 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	if len(conflicts) > 0 || s.stage != nil {
 		s.addShadowRefusals(conflicts)
 	}
+	if s.rules.Paused {
+		s.pauseMatches()
+	}
 	if req.Counted != nil {
 		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
@@ -162,7 +165,9 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		}
 		e.queues.end(now, s, allowed)
 	}
-	if s.rules.Bans != nil {
+	if s.rules.Paused {
+		s.noteExcess()
+	} else if s.rules.Bans != nil {
 		applyBans(&s.decision)
 		e.beginBans(now, &s.decision, allowed)
 	}
@@ -201,6 +206,9 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	e.decideWithoutTable(now, s, e.lease.HasShare)
+	if s.rules.Paused {
+		s.pauseMatches()
+	}
 	if len(s.matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
@@ -246,8 +254,11 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if m.Cost < 0 {
 			s.checkRefund(m, r)
 		}
-		if s.rules.Bans != nil && e.checkBan(now, &s.decision, m, r) {
+		if s.rules.Bans != nil && !s.rules.Paused && e.checkBan(now, &s.decision, m, r) {
 			allowed = allowed && m.Quota.Shadow
+		}
+		if m.Quota.Paused && e.addsDebt(now, s, m, r) {
+			r.kind = ruleset.Banned
 		}
 		if len(s.refusals) > 0 {
 			s.applyRefusal(i)

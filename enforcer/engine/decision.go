@@ -82,6 +82,7 @@ type matchResult struct {
 
 	fromQueue   bool // the owner's queue charges the tokens, see wait.go
 	billsHold   bool // a settlement replaces what the bill gets
+	excess      bool // see noteExcess
 	admits      bool // the limit has room for the request
 	unavailable bool // it does not admit, because it could not be checked
 	incurred    bool // the cost counts even if the request is denied
@@ -162,7 +163,8 @@ func (s *decision) refusesRefunds(m *match.Charge) bool {
 // countsAfterDenial reports whether the charge of a match stays if the request is denied later, by a limit that reads its
 // body. That is so for shadow limits, and for charge: Always without a response cost.
 func (s *decision) countsAfterDenial(m *match.Charge) bool {
-	return m.Quota.Shadow || !m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
+	isTrial := m.Quota.Shadow && !m.Quota.Paused
+	return isTrial || (!m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways())
 }
 
 // maxGroups is the most groups (the limits of one policy and mode) whose statistics count one request. They must fit into the

@@ -47,7 +47,7 @@ func (p *pool) reserveTicket(node int, req *request.Request) *record.Ticket {
 		}
 		p.Run(5 * limit.Millisecond)
 	}
-	if ans.Outcome != request.Admitted {
+	if ans.Outcome == request.Denied {
 		return nil
 	}
 	return &r.Tickets()[0]

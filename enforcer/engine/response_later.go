@@ -31,7 +31,7 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	rules := e.meters.rules()
 	key := h.charge.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
-	if l == nil || l.Shadow() || h.charge.onBill {
+	if l == nil || l.OnlyCounts() || h.charge.onBill {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}

@@ -28,7 +28,11 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.startedAt.CompareAndSwap(0, int64(now))
 	e.memory.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
-	e.records.SetBans(rules.Bans)
+	if rules.Paused {
+		e.records.SetBans(nil)
+	} else {
+		e.records.SetBans(rules.Bans)
+	}
 	e.records.SetOwnRules(rules.GlobalRules())
 	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
 	e.setRulesLocked(now, rules)

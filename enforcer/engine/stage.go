@@ -133,7 +133,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 			return true
 		}
 		m.Awaited = false
-		return !l.Shadow() && e.backends.tokensLeft(now, s.rules, m) <= 0
+		return !l.OnlyCounts() && e.backends.tokensLeft(now, s.rules, m) <= 0
 	}
 	return true
 }

@@ -89,7 +89,7 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 // its ticket. admitted is the outcome of the whole request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
 	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
-	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
+	charged := incurred || (r.admits && (admitted || m.Quota.Shadow)) || (r.excess && admitted)
 	switch {
 	case !charged || r.billsHold:
 	case m.Deny:
@@ -112,7 +112,7 @@ func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans 
 		m := &s.matched[i]
 		result := &s.results[i]
 		switch {
-		case result.bill == nil || !result.admits || m.Cost < 0:
+		case result.bill == nil || (!result.admits && !result.excess) || m.Cost < 0:
 		case result.billsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
 			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)

@@ -11,7 +11,7 @@ import (
 func (q *queues) judgeShadows(now limit.Instant, s *scratch) (found bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if !r.kind.CountsTokens() || m.Cost <= 0 || s.meterOf(m) == nil || s.meterOf(m).Shadow == nil {
+		if m.Quota.Paused || !r.kind.CountsTokens() || m.Cost <= 0 || s.meterOf(m) == nil || s.meterOf(m).Shadow == nil {
 			continue
 		}
 		if !found {

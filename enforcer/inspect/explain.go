@@ -62,6 +62,7 @@ type Finding struct {
 	Cost     int64     `json:"cost"`
 	CostFrom string    `json:"costFrom,omitempty"`
 	Shadow   bool      `json:"shadow,omitempty"` // the limit never denies
+	Paused   bool      `json:"paused,omitempty"` // that is because the limits of its pool are paused
 
 	// RateFrom has the expressions that compute Rate and StartDay. Failures are those of these expressions, and of the
 	// conditions of overrides.
@@ -226,6 +227,8 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 			out.StartDay = int32(c.Rule.Params.StartDay())
 		}
 		out.Applies = true
+		out.Shadow = c.Quota.Shadow
+		out.Paused = c.Quota.Paused
 		out.setDoubt(f.Limit, c.Doubt)
 		out.Rate = RateOf(c.Quota)
 		out.Cost = int64(c.Cost)

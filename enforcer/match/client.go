@@ -1,6 +1,8 @@
 package match
 
 import (
+	"cmp"
+
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -8,7 +10,7 @@ import (
 // ForClient returns the charge of a limit for one client, given by the values of the limit's
 // key. Its cost is 0. It does not check whether the limit applies.
 func ForClient(l *policy.CompiledLimit, seed Seed, parts []string) Charge {
-	c := Charge{Quota: l.Quota, Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID}
+	c := Charge{Quota: cmp.Or(l.PausedQuota, l.Quota), Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID}
 	if e, ok := l.Override(parts); ok {
 		c.apply(&e)
 	}

@@ -18,6 +18,9 @@ func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
 // selectRate gives a charge the rate of its client: that of an override, and the numbers of rate.from.
 func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 	from := l.From
+	if l.PausedQuota != nil {
+		c.Quota = l.PausedQuota
+	}
 	m.override, m.failures = l.Select(m.parts, &m.in, m.failures[:0])
 	if m.override >= 0 {
 		e := l.Exception(m.override)
@@ -31,6 +34,11 @@ func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 		var terms *policy.Terms
 		terms, m.failures = from.For(m.Now, &m.in, m.failures)
 		c.setTerms(terms)
+		if c.Deny && c.Quota.Paused { // a quota of 0 has no counter, but its client is billed
+			c.Deny = false
+			c.Unlimited = true
+			m.setBillDay(from, c)
+		}
 	}
 	m.failed += len(m.failures)
 }

@@ -33,6 +33,9 @@ type Compiler struct {
 	// Tables has the rows that the snapshots read. If it is nil, the first call of Compile makes a Set.
 	Tables *table.Set
 
+	// Now is the time by which overrides have ended. With 0, none has.
+	Now limit.Instant
+
 	expressions expressions
 }
 
@@ -43,8 +46,10 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 		r.Tables = new(table.Set)
 	}
 	s := &Snapshot{Digest: digests.Document, Document: d, PolicyDigests: digests.Policies, Tables: r.Tables, domains: map[string]*Domain{}}
+	s.Time = r.Now
+	s.NextEnd = limit.Never
 	r.expressions.begin()
-	c := compiler{snapshot: s, expressions: &r.expressions}
+	c := compiler{snapshot: s, expressions: &r.expressions, paused: d.Paused}
 	var all []error
 	order := make([]int, len(d.Policies))
 	for i := range order {
@@ -99,6 +104,7 @@ type compiler struct {
 	snapshot    *Snapshot
 	expressions *expressions
 	policies    int32 // that were added before
+	paused      bool
 
 	// claims has the limits of the current namespace, by the names of their counts.
 	claims map[Name]Name
@@ -129,7 +135,11 @@ func (c *compiler) add(p *Policy) error {
 		} else {
 			c.claimCounts(f, field, p, l)
 		}
-		limits = append(limits, c.limit(f, field, p, l))
+		if c.paused {
+			limits = append(limits, c.pausedLimit(f, field, p, l))
+		} else {
+			limits = append(limits, c.limit(f, field, p, l))
+		}
 	}
 	domain.add(p, limits)
 	c.snapshot.attached.attach(f, p, limits)
@@ -204,7 +214,7 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
-			out.overrides.add(o, e, c.compilePlan(f, at, out, o, &e))
+			out.overrides.add(o, e, c.compilePlan(f, at, out, o, &e), c.hasEnded(f, at, o))
 			out.dependsOnRequest = out.dependsOnRequest || len(o.When) > 0 || e.From != nil
 		}
 	}

@@ -74,6 +74,8 @@ func (m *Meter) whyNotAsked() string {
 		return "it " + m.whyCovered()
 	case m.Cautious:
 		return "it has firstBurst Share"
+	case m.Quota.Paused:
+		return "paused limits delay no request"
 	case m.Quota.Shadow:
 		return "mode Shadow delays no request"
 	}

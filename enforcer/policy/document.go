@@ -31,7 +31,8 @@ import (
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
 // Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
-// Version 15 added Override.Reserved and Limit.Formerly. Its readers also accept Limit.Wait with a cost from the response.
+// Version 15 added Override.Reserved, Override.Until and Limit.Formerly. Its readers also know Document.Paused, and accept
+// Limit.Wait with a cost from the response.
 func NewestVersion() int { return 15 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
@@ -54,6 +55,9 @@ type Document struct {
 	// ordered by Route.Compare. Only a document with targets has these fields, so they need no version of their own.
 	Gateways []string `json:"gateways,omitempty"`
 	Routes   []Route  `json:"routes,omitempty"`
+
+	// Paused stops all limiting, see pause.go. It has no version of its own: earlier enforcers go on limiting in any case.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // Policy is a RateLimitPolicy with its defaults and its domain.
@@ -190,6 +194,9 @@ type Override struct {
 	Burst     int64    `json:"burst,omitempty"`
 	Unlimited bool     `json:"unlimited,omitempty"`
 	Deny      bool     `json:"deny,omitempty"`
+
+	// Until is when the override ends, as in RFC 3339, or "".
+	Until string `json:"until,omitempty"`
 
 	InFlight *InFlightOverride `json:"inFlight,omitempty"`
 

@@ -128,7 +128,7 @@ func (p pattern) isBadNetwork() bool {
 
 // covers reports whether an override matches all clients of another one.
 func (o *override) covers(other *override) bool {
-	if o.plan != nil {
+	if o.plan != nil || o.ends {
 		return false
 	}
 	if len(other.parts) == 0 {

@@ -25,6 +25,8 @@ type override struct {
 	parts     []pattern
 	exception Exception
 	plan      *plan // nil without conditions
+
+	ends, ended bool // it has until, and that time has come
 }
 
 // pattern matches one part of a key. The pattern '*' is an empty prefix.
@@ -75,9 +77,9 @@ func (o *overrides) compared() []int {
 }
 
 // add appends an override. It has at most MaxKey patterns.
-func (o *overrides) add(source *Override, e Exception, plan *plan) {
+func (o *overrides) add(source *Override, e Exception, plan *plan, ended bool) {
 	at := len(o.all)
-	next := override{exception: e, plan: plan}
+	next := override{exception: e, plan: plan, ends: source.Until != "", ended: ended}
 	star := false
 	network := false
 	for i, p := range source.Key {
@@ -91,6 +93,8 @@ func (o *overrides) add(source *Override, e Exception, plan *plan) {
 	}
 	o.all = append(o.all, next)
 	switch {
+	case ended:
+		return
 	case plan != nil:
 		o.plans = append(o.plans, at)
 		return

@@ -16,6 +16,9 @@ type Snapshot struct {
 	Digest   string // digest of Document
 	Document *Document
 
+	// Time is Compiler.Now. The snapshot is outdated from NextEnd on, when an override ends; see At.
+	Time, NextEnd limit.Instant
+
 	// PolicyDigests are the digests of the policies, in the order of Document.
 	PolicyDigests []uint64
 
@@ -216,6 +219,9 @@ type CompiledLimit struct {
 	ID    uint64 // see LimitID
 	Meter int    // index of its own rate in Snapshot.Meters
 	Quota *request.Quota
+
+	// PausedQuota is nil unless the limit is paused. It then describes its own rate, and Quota only its refusals.
+	PausedQuota *request.Quota
 
 	// Group is a number for the limits of the same policy and mode, from 1. Each group counts its
 	// calls.

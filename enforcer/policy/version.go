@@ -17,6 +17,9 @@ func features() []feature {
 		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
 		}},
+		{sharesVersion, "overrides[].until", func(l *Limit) bool {
+			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Until != "" })
+		}},
 		{14, "wait with a rate of algorithm FairShare", (*Limit).sharesRateWithWait},
 		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {

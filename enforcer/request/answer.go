@@ -178,6 +178,17 @@ type Quota struct {
 
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool
+
+	// Paused is set together with Shadow if the limit would be enforced, but the limits of its pool are paused.
+	Paused bool
+}
+
+// Enforced returns a copy of a paused quota for the denials that stay in force.
+func (q *Quota) Enforced() *Quota {
+	enforced := *q
+	enforced.Shadow = false
+	enforced.Paused = false
+	return &enforced
 }
 
 // SlotTimeout returns when the first slot of a reservation returns unless it is renewed. Ok is false if it has no slot.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/accesslog"
@@ -22,6 +23,7 @@ type plan struct {
 	policies []*policy.Policy
 	limits   []*plannedLimit
 	tables   *table.Set
+	now      limit.Instant // by which overrides have ended
 }
 
 // plannedLimit is one limit of the chosen policies.
@@ -38,7 +40,7 @@ type plannedLimit struct {
 
 // newPlan chooses the policies, and sets aside the limits that no log can serve.
 func newPlan(all *policy.Snapshot, o *Options) (*plan, error) {
-	p := &plan{domain: o.Domain, gateway: o.Gateway, tables: all.Tables}
+	p := &plan{domain: o.Domain, gateway: o.Gateway, tables: all.Tables, now: all.Time}
 	if err := p.choose(all.Document.Policies); err != nil {
 		return nil, err
 	}
@@ -79,7 +81,7 @@ func (p *plan) compile(has *accesslog.Values) (*policy.Snapshot, error) {
 	if err := p.checkAnyRuns(); err != nil {
 		return nil, err
 	}
-	compiler := policy.Compiler{Tables: p.tables}
+	compiler := policy.Compiler{Tables: p.tables, Now: p.now}
 	return compiler.Compile(policy.New("", running))
 }
 

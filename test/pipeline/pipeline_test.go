@@ -1,4 +1,5 @@
-// Package pipeline follows one policy from kubectl, through the manager and three enforcers, to a 429 of real proxies.
+// Package pipeline follows one policy from kubectl, through the manager and three enforcers, to a 429 of real proxies. It then
+// runs the commands of the runbook in the same pool.
 package pipeline
 
 import (
@@ -73,6 +74,7 @@ func TestAPolicyLimitsRequestsAtRealProxies(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the runbook", func(t *testing.T) { followRunbook(t, w) })
 }
 
 // client sends requests with one API key to a proxy.

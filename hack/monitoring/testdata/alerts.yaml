@@ -59,6 +59,13 @@ tests:
   - {series: 'sluice_policies{pool="good", pod="c"}', values: 3x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluicePoliciesGone"}', exp_samples: [{labels: 'ALERTS{alertname="SluicePoliciesGone", alertstate="firing", pool="bad", severity="critical"}', value: 1}]}
+- name: SluiceLimitsPaused
+  interval: 1m
+  input_series:
+  - {series: 'sluice_limits_paused{pool="bad", pod="a"}', values: 1x20}
+  - {series: 'sluice_limits_paused{pool="good", pod="b"}', values: 1x10 0x10}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceLimitsPaused"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceLimitsPaused", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceManagerDown, because the only one waits for the API server
   interval: 1m
   input_series:

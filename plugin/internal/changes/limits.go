@@ -140,7 +140,7 @@ func (r *report) checkEnforcement(old, next *limit) {
 	}
 	for i, o := range next.Overrides {
 		isSame := func(earlier policy.Override) bool {
-			return earlier.Unlimited && slices.Equal(earlier.Key, o.Key) && slices.EqualFunc(earlier.When, o.When, sameExpression)
+			return earlier.Unlimited && (earlier.Until == "" || earlier.Until == o.Until) && slices.Equal(earlier.Key, o.Key) && slices.EqualFunc(earlier.When, o.When, sameExpression)
 		}
 		if o.Unlimited && !slices.ContainsFunc(old.Overrides, isSame) {
 			r.add(removed, fmt.Sprintf("overrides[%d] makes its clients unlimited", i), "To keep a limit for them, give the override a higher number instead of unlimited.")

@@ -21,6 +21,8 @@ import (
 // Rules is what a decision reads at once: the policies, their meters in the store, and the seed of
 // the key hashes. It must not change once it is in force.
 type Rules struct {
+	Paused bool // as in the document
+
 	Snapshot  *policy.Snapshot // nil until the node has policies
 	Refs      []account.Ref    // by position in Snapshot.Meters
 	Kinds     []Kind           // by position in Snapshot.Meters
@@ -87,7 +89,7 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 
 // New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindSmall before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
-	rules := &Rules{Snapshot: s, Seed: seed, Since: now}
+	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Paused: s.Document.Paused}
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		rules.MayWait = rules.MayWait || m.InFlight || m.Sharing == policy.Exact

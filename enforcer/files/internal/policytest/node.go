@@ -96,7 +96,11 @@ func (n *node) nextEvent(to limit.Instant, ticksOnTime bool) error {
 	if ticksOnTime {
 		to = min(to, n.tickAt)
 	}
-	n.now = max(n.now, to)
+	snapshot := n.engine.Snapshot()
+	n.now = max(n.now, min(to, snapshot.NextEnd))
+	if later := snapshot.At(n.now); later != snapshot {
+		n.engine.SetPolicy(n.now, later)
+	}
 	for len(n.inFlight) > 0 && n.inFlight[0].end <= n.now {
 		n.inFlight[0].respond()
 		n.inFlight = n.inFlight[1:]

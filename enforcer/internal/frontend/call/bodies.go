@@ -134,7 +134,7 @@ func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 			continue
 		}
 		reads = true
-		if !l.Shadow() {
+		if !l.OnlyCounts() {
 			b.budget = l.Quota
 			rewrite = rewrite || l.AddsStreamOptions
 		}

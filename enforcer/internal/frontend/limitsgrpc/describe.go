@@ -54,7 +54,7 @@ func describe(s *policy.Snapshot, domain *policy.Domain) *limitsv1.Description {
 	}
 	for _, l := range domain.Limits {
 		// Policies of two namespaces may have the same name. A caller could not tell their limits apart.
-		if name := quotafields.Name(l.Quota); uses[name] == 1 && !l.Shadow() && !l.Quota.InFlight {
+		if name := quotafields.Name(l.Quota); uses[name] == 1 && !l.OnlyCounts() && !l.Quota.InFlight {
 			out.Limits = append(out.Limits, describeLimit(name, l))
 		}
 	}

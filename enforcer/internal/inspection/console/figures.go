@@ -106,8 +106,8 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 	shadow := map[inspect.Name]bool{}
 	plain := map[inspect.Name]bool{}
 	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
-		f.Limits = append(f.Limits, limitOf(name, p, l, usage[name]))
-		shadow[name] = l.Mode == policy.Shadow
+		shadow[name] = d.ModeOf(l) == policy.Shadow
+		f.Limits = append(f.Limits, limitOf(name, p, l, shadow[name], usage[name]))
 		plain[name] = l.KeyVisibility == policy.KeyPlain
 	})
 	f.Limits, f.MoreLimits = busiest(f.Limits)
@@ -127,9 +127,9 @@ func (u *Usage) add(o *Usage) {
 }
 
 // limitOf describes a limit. Usage is nil if it is unused.
-func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, usage *Usage) Limit {
+func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, usage *Usage) Limit {
 	out := Limit{
-		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: l.Mode == policy.Shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
+		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
 		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(), id: policy.LimitID(p, l),
 	}
 	if l.Ban != "" {

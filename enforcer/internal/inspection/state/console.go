@@ -78,8 +78,9 @@ func (e *Reporter) reading() console.Reading {
 	for id, u := range r.Usage {
 		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited}
 	}
-	console.EachLimit(e.document(), func(_ inspect.Name, p *policy.Policy, l *policy.Limit) {
-		if l.Mode == policy.Shadow {
+	d := e.document()
+	console.EachLimit(d, func(_ inspect.Name, p *policy.Policy, l *policy.Limit) {
+		if d.ModeOf(l) == policy.Shadow {
 			id := policy.LimitID(p, l)
 			if t, used := totals[id]; used {
 				t.Shadow = true
@@ -117,6 +118,9 @@ func (e *Reporter) consoleState() report.State {
 	r := e.report()
 	s := e.stateOf(r, nil)
 	var all []string
+	if r.Snapshot != nil && r.Snapshot.Document.Paused {
+		all = append(all, "All limits are paused: they only count, and only overrides with deny still deny.")
+	}
 	for i := range s.Tables {
 		if warning := s.Tables[i].Warning(s.Now); warning != "" {
 			all = append(all, warning)

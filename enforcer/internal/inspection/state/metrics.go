@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,6 +58,7 @@ func (e *Reporter) counts() admin.Counts {
 		APIServerLost:    e.APIServer.Problem() != "",
 		JournalFailed:    e.Cache.Failed(),
 		Minority:         r.Minority,
+		Paused:           r.Snapshot != nil && r.Snapshot.Document.Paused,
 		Incomplete:       e.Incomplete(),
 		ExpressionErrors: r.Failed, Version: e.Version, Revision: e.Revision,
 		Tables: e.tables(), WithoutTable: r.WithoutTable, Now: now.Time(),
@@ -137,7 +137,7 @@ func limitsOf(now limit.Instant, r *engine.Report) (all []admin.Usage) {
 			all = append(all, admin.Usage{
 				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 				ActiveKeys: l.ActiveKeys, Admitted: l.Admitted, Limited: l.Limited, OverAdmitted: float64(l.OverAdmitted) / 1000, Uncounted: l.Uncounted,
-				Mode:          cmp.Or(written.Limits[j].Mode, policy.Enforce),
+				Mode:          r.Snapshot.Document.ModeOf(&written.Limits[j]),
 				AdmittedCalls: l.Calls.Admitted, LimitedCalls: l.Calls.Limited,
 				Full: l.Full, Lost: short.Lost, Refused: short.Refused,
 				Bans: written.Limits[j].Ban != "", Banned: r.Banned[id],

@@ -50,6 +50,7 @@ type Loader struct {
 	newest       *policy.Document // that has compiled
 	waiting      []heldBack
 	beginsToWait chan struct{} // nil before Run
+	applied      chan struct{} // the same; it wakes endOverrides
 
 	mu         sync.Mutex
 	rejected   string // why the newest document was rejected; "" if it is in force
@@ -119,6 +120,9 @@ func (l *Loader) announce(d *policy.Document) {
 		return
 	}
 	l.Log.Info("policies are in force", "digest", d.Digest(), "policies", len(d.Policies))
+	if d.Paused {
+		l.Log.Warn("all limits are paused, so they deny and delay nothing")
+	}
 	if l.path != "" && !l.Database {
 		l.warnOfNoDatabase(d)
 	}
@@ -162,9 +166,11 @@ func (l *Loader) loadCache() {
 // Run follows the source until ctx ends.
 func (l *Loader) Run(ctx context.Context) {
 	l.beginsToWait = make(chan struct{}, 1)
+	l.applied = make(chan struct{}, 1)
 	var waiter sync.WaitGroup
 	defer waiter.Wait()
 	waiter.Go(panics.Func(func() { l.awaitTables(ctx) }))
+	waiter.Go(panics.Func(func() { l.endOverrides(ctx) }))
 	l.source.Run(ctx, l.update)
 }
 
@@ -208,6 +214,7 @@ func (l *Loader) applyLocked(d *policy.Document) error {
 	if l.Tables != nil {
 		l.compiler.Tables = l.Tables.Rows()
 	}
+	l.compiler.Now = l.Now()
 	snapshot, err := l.compiler.Compile(d)
 	if err != nil {
 		return err
@@ -228,6 +235,10 @@ func (l *Loader) applyLocked(d *policy.Document) error {
 		l.Tables.Want(wanted)
 	}
 	l.Engine.SetPolicy(l.Now(), snapshot)
+	select {
+	case l.applied <- struct{}{}:
+	default:
+	}
 	if warnings := snapshot.Warnings(); len(warnings) > 0 && l.path != "" { // in a cluster, the status of a policy has them
 		l.Log.Warn("some limits cannot do what they say", "warnings", len(warnings), "first", strings.Join(warnings[:min(len(warnings), maxWarnings)], "\n"))
 	}

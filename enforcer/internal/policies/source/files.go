@@ -28,6 +28,9 @@ const (
 
 	// pollInterval is how often the files are checked without a notification.
 	pollInterval = 5 * time.Second
+
+	// pauseFile is the name of the file beside the policies that pauses all limits, like spec.limitsPaused of a pool.
+	pauseFile = "PAUSED"
 )
 
 // errClusterBudgets follows the policies above a budget in the error for files that are only inspected.
@@ -83,7 +86,7 @@ func NewFiles(path, pool string, log *slog.Logger) (*Files, error) {
 // Load reads the files. Its error names every file, document and field that is invalid.
 func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
 	if f.watcher == nil {
-		f.watcher = follow.Watch(follow.Options{Look: f.signature, Every: f.poll, Settle: settleTime, Folder: f.folder(), Log: f.log})
+		f.watcher = follow.Watch(follow.Options{Look: f.look, Every: f.poll, Settle: settleTime, Folder: f.folder(), Log: f.log})
 	}
 	before := f.leftOut
 	document, err := f.load(ctx)
@@ -157,7 +160,7 @@ func (f *Files) Versions() follow.Versions { return *f.blank.Load() }
 
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {
-	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document}
+	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document, Paused: f.paused()}
 	a := assembleLocated(in, policies)
 	if a.invalid != nil {
 		return nil, errors.Join(a.invalid, a.overBudget)
@@ -231,6 +234,12 @@ func (f *Files) reload(ctx context.Context, update func(Update)) {
 	digestBefore := f.lastDigest
 	errorBefore := f.lastError
 	document, err := f.Load(ctx)
+	if last := f.document; err != nil && last != nil && last.Paused != f.paused() { // an invalid file must not block the switch
+		f.document = new(*last)
+		f.document.Paused = !last.Paused
+		update(Update{Document: f.document})
+		errorBefore = ""
+	}
 	switch {
 	case ctx.Err() != nil:
 	case err != nil && f.lastError != errorBefore:
@@ -239,6 +248,14 @@ func (f *Files) reload(ctx context.Context, update func(Update)) {
 		update(Update{Document: document, OverBudget: f.overBudget, Warnings: f.warnings})
 	}
 }
+
+func (f *Files) paused() bool {
+	_, err := os.Stat(filepath.Join(f.folder(), pauseFile))
+	return f.Standalone && err == nil
+}
+
+// look returns a text that changes whenever the files should be read again.
+func (f *Files) look() string { return fmt.Sprint(f.paused(), f.signature()) }
 
 // folder returns the folder to watch even for a single file, because editors and the kubelet replace files
 // instead of writing to them.

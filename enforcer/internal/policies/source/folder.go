@@ -72,6 +72,8 @@ func otherThanPolicies(info fs.FileInfo, name string) string {
 		return subfolderReason
 	case !info.Mode().IsRegular():
 		return "this is not a regular file"
+	case name == pauseFile:
+		return "this file pauses all limits of an enforcer"
 	case !slices.Contains([]string{".yaml", ".yml", ".json"}, extension):
 		return "policies must be in files with the extension .yaml, .yml or .json"
 	case strings.EqualFold(strings.TrimSuffix(name, filepath.Ext(name)), "kustomization"):

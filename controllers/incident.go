@@ -1,0 +1,52 @@
+package controllers
+
+import (
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file has the warnings about what an incident leaves behind: paused limits, and overrides that have ended. Neither
+// affects Ready, so that no tool rolls anything back because of them.
+
+// describePause returns the warning of a pool whose published document is paused, and of its policies. It is "" otherwise.
+func describePause(pool *v1alpha1.EnforcerPool, published *policy.Document, observed *observation) string {
+	if !published.Paused {
+		return ""
+	}
+	text := fmt.Sprintf("EnforcerPool %s has spec.limitsPaused, so its limits only count, and only overrides with deny still deny: remove that field to resume", pool.Name)
+	if observed != nil && observed.oldest.maxVersion != 0 && observed.oldest.maxVersion < policy.PauseVersion {
+		text += fmt.Sprintf("; but enforcers or guests of version %s do not know the field, and go on limiting: upgrade them", observed.oldest.release)
+	}
+	return text
+}
+
+// noteIncident adds these warnings to the results of the published policies, and to the facts of their pool.
+func (s *poolScope) noteIncident(results map[types.NamespacedName]policyResult, observed *observation, now time.Time) {
+	published := s.memory.document()
+	if published == nil {
+		return
+	}
+	s.facts.pause = describePause(s.pool, published, observed)
+	ended := map[types.NamespacedName]string{}
+	for i := range published.Policies {
+		p := &published.Policies[i]
+		overrides, next := p.EndedOverrides(limit.InstantOf(now))
+		if len(overrides) > 0 {
+			ended[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] = enumerate(overrides)
+		}
+		if next != limit.Never {
+			s.toOverrideEnd = soonest(s.toOverrideEnd, next.Time().Sub(now))
+		}
+	}
+	for name, result := range results {
+		result.pause = s.facts.pause
+		result.endedOverrides = ended[name]
+		results[name] = result
+	}
+}

@@ -1,0 +1,57 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// A paused limit counts like one in mode Shadow, so it leaves no debt. This file has the differences: its bills are real, so
+// they have all that passes and nothing else, and it still refuses refunds.
+
+// pauseMatches prepares the matches of a request for a pool whose limits are paused.
+func (s *scratch) pauseMatches() {
+	denied := false
+	for i := range s.matched {
+		m := &s.matched[i]
+		if m.Own != nil {
+			m.Quota = new(*m.Quota)
+			m.Quota.Shadow = true
+			m.Quota.Paused = true
+		}
+		refusesRefund := m.Cost < 0 && !m.Quota.InFlight && s.refusesRefunds(m)
+		if refusesRefund && m.Quota.Paused {
+			m.Quota = m.Quota.Enforced()
+		}
+		if !m.Quota.Shadow && (refusesRefund || (m.Deny && !m.Refundable)) {
+			denied = true
+		}
+	}
+	if denied {
+		s.matched = slices.DeleteFunc(s.matched, func(m match.Charge) bool { return m.Quota.Paused && !m.Quota.InFlight })
+	}
+}
+
+// addsDebt reports whether a paused limit with charge: Always would charge a counter that is used up. Enforced, it would have
+// stopped that work, and its debt would deny requests long after the pause.
+func (e *Engine) addsDebt(now limit.Instant, s *scratch, m *match.Charge, r *matchResult) bool {
+	isIncurred := s.meterOf(m) != nil && m.Cost > 0 && !s.reservesFor(m) && r.kind.CountsTokens() && e.paramsOf(r).ChargesAlways()
+	return isIncurred && e.backends.tokensLeft(now, s.rules, m) <= 0
+}
+
+// noteExcess marks the costs for which paused limits had no tokens. If the request passes, they count only for the bill.
+func (s *scratch) noteExcess() {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if !m.Quota.Paused || m.Deny || r.admits || r.incurred {
+			continue
+		}
+		r.excess = true
+		if r.rule != nil && r.rule.IsLong() {
+			r.bill = r.rule.ForBills()
+			r.billsHold = r.hold != nil
+			m.BillDay = uint8(r.rule.Params.StartDay())
+		}
+	}
+}

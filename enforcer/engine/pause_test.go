@@ -1,0 +1,165 @@
+package engine_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// setPaused turns the switch of a pool.
+func (p *pool) setPaused(paused bool) {
+	p.t.Helper()
+	d := *p.snapshot.Document
+	d.Paused = paused
+	snapshot, err := policy.Compile(&d)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	for _, e := range p.nodes {
+		e.SetPolicy(p.Now(), snapshot)
+	}
+	p.Run(limit.Second)
+}
+
+// passes sends requests to the nodes in turn, and returns how many were not denied.
+func (p *pool) passes(req *request.Request, n int) (count int) {
+	for i := range n {
+		if p.answerTo(i%len(p.nodes), req, req.Cost).Outcome != request.Denied {
+			count++
+		}
+		p.Run(50 * limit.Millisecond)
+	}
+	return count
+}
+
+func TestPausedLimitsDenyOnlyWhatAnOverrideDenies(t *testing.T) {
+	for name, change := range map[string]func(*policy.Limit){
+		"a bucket":     func(*policy.Limit) {},
+		"mode Enforce": func(l *policy.Limit) { l.Mode = policy.Enforce },
+		"Exact":        func(l *policy.Limit) { l.Sharing = "Exact" },
+		"Local":        func(l *policy.Limit) { l.Sharing = "Local" },
+		"a quota":      func(l *policy.Limit) { *l = yearly("client", 5, "Gossip") },
+		"a ban":        func(l *policy.Limit) { l.Ban = "1h" },
+		"a queue":      func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} },
+		"a budget":     func(l *policy.Limit) { l.Charge = policy.Always },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := perClient("client", 5, "1m", 0)
+			change(&l)
+			l.Overrides = []policy.Override{{Key: []string{"abuser"}, Deny: true}}
+			p := newQuotaPool(t, l)
+			p.passes(client("heavy"), 20)
+
+			p.setPaused(true)
+			if heavy, abuser := p.passes(client("heavy"), 20), p.passes(client("abuser"), 3); heavy != 20 || abuser != 0 {
+				t.Errorf("%d of 20 requests of a heavy client pass, and %d of a denied one", heavy, abuser)
+			}
+			p.passes(client("modest"), 2)
+			p.passes(client("new"), 20)
+
+			p.setPaused(false)
+			if modest, usedUp := p.passes(client("modest"), 2), p.passes(client("new"), 3); modest != 2 || usedUp != 0 {
+				t.Errorf("afterwards, %d of 2 requests of a modest client pass, and %d of one that has used its limit", modest, usedUp)
+			}
+		})
+	}
+}
+
+func TestAPauseLeavesNoBanAndNoDebt(t *testing.T) {
+	banning := perClient("client", 5, "5s", 0)
+	banning.Ban = "1h"
+	shared := perClient("client", 5, "5s", 0)
+	shared.Algorithm = policy.FairShare
+	budget := total("client", 5, "5s")
+	budget.Charge = policy.Always
+	for name, l := range map[string]policy.Limit{"a ban": banning, "a shared rate": shared, "a budget for all": budget} {
+		p := newQuotaPool(t, l)
+		p.setPaused(true)
+		during := p.passes(client("a"), 100)
+		p.setPaused(false)
+		p.Run(5 * limit.Second)
+		if after := p.passes(client("a"), 1); during != 100 || after != 1 {
+			t.Errorf("%s: %d of 100 requests pass in the pause, and %d of 1 a period later", name, during, after)
+		}
+	}
+}
+
+func TestAPausedQuotaBillsExactlyWhatPasses(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		l := yearly("client", 5, sharing)
+		l.Rate.From.Requests = "request.headers['x-state'] == 'zero' ? 0 : 5"
+		gate := total("gate", 100, "1s")
+		gate.Overrides = []policy.Override{{When: []string{"request.headers['x-state'] == 'denied'"}, Deny: true}}
+		q := newQuotaPool(t, l, gate)
+		q.setPaused(true)
+		passed := q.passes(sending("a", "x-state", "denied"), 3) + q.passes(client("a"), 20) + q.passes(sending("a", "x-state", "zero"), 3)
+		ticket := q.reserveTicket(0, costing(50))
+		q.nodes[1].SettleTicket(q.Now(), ticket, 7, nil)
+		if passed != 23 {
+			t.Errorf("%s: %d requests pass, want 23", sharing, passed)
+		}
+		q.expectTotals(5, 23+7)
+	}
+}
+
+// twoKeys are the headers of a request that repeats x-api-key with another value.
+type twoKeys struct{ request.Values }
+
+func (twoKeys) Conflicts() []string { return []string{"x-api-key"} }
+
+func TestAPauseKeepsAccessControl(t *testing.T) {
+	plain := perClient("client", 5, "1m", 0)
+	guard := plain
+	guard.Refunds = policy.RefundsDeny
+	guard.Overrides = []policy.Override{{Key: []string{"abuser"}, Deny: true}}
+	trial := guard
+	trial.Mode = policy.Shadow
+	ambiguous := client("a")
+	ambiguous.HTTP.Headers = twoKeys{request.Values{"x-api-key": "a"}}
+	for name, c := range map[string]struct {
+		limit policy.Limit
+		req   *request.Request
+		want  int
+	}{
+		"two keys where one is denied": {guard, ambiguous, 0},
+		"two keys elsewhere":           {plain, ambiguous, 10},
+		"a refused refund":             {guard, costing(-1), 0},
+		"an allowed refund":            {plain, costing(-1), 10},
+		"a denial in mode Shadow":      {trial, client("abuser"), 10},
+		"a limit of the caller":        {plain, own("a", 1, limit.Hour, ""), 10},
+	} {
+		p := newPool(t, 1, 1, steadyLink, compile(t, c.limit))
+		p.setPaused(true)
+		if got := p.passes(c.req, 10); got != c.want {
+			t.Errorf("%s: %d of 10 requests pass, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestAClientKeepsItsUsageWhenItsOverrideEnds(t *testing.T) {
+	end := start.Add(15 * limit.Second)
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		for _, per := range []string{"1m", "8760h"} { // without and with records
+			l := window(policy.FixedWindow, sharing, policy.Rate{Requests: 2, Per: per})
+			l.Overrides = []policy.Override{
+				{Key: []string{"a"}, Rate: &policy.Rate{Requests: 100, Per: per}, Until: end.Time().Format(time.RFC3339)},
+				{Key: []string{"a"}, Rate: &policy.Rate{Requests: 10, Per: per}},
+			}
+			p := newQuotaPool(t, l)
+			if warnings := p.snapshot.Warnings(); len(warnings) > 0 || p.snapshot.At(end-1) != p.snapshot {
+				t.Errorf("the override ends early, or the policy has the warnings %q", warnings)
+			}
+			before := p.admits(client("a"), 7, 300*limit.Millisecond)
+			p.Run(end.Sub(p.Now()))
+			for _, e := range p.nodes {
+				e.SetPolicy(end, p.snapshot.At(end))
+			}
+			if after := p.admits(client("a"), 10, 300*limit.Millisecond); before != 7 || after != 3 {
+				t.Errorf("%s per %s: %d requests pass before the end and %d after it, want 7 and 3", sharing, per, before, after)
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package policy
+
+import (
+	"cmp"
+	"slices"
+)
+
+// In a paused Document, each enforced limit counts as in mode Shadow, and its quotas have Paused. But an override with deny is
+// access control, and stays enforced. So its limit must go on refusing what it cannot read: otherwise a denied client could
+// pass by sending its name twice.
+
+// PauseVersion is the lowest version whose readers know Document.Paused.
+const PauseVersion = sharesVersion
+
+// ModeOf returns the mode in which a limit of the document counts.
+func (d *Document) ModeOf(l *Limit) string {
+	if d.Paused {
+		return Shadow
+	}
+	return cmp.Or(l.Mode, Enforce)
+}
+
+// pausedLimit compiles a limit of a paused document.
+func (c *compiler) pausedLimit(f *faults, field string, p *Policy, l *Limit) *CompiledLimit {
+	if l.Mode != "" && l.Mode != Enforce {
+		return c.limit(f, field, p, l)
+	}
+	shadow := *l
+	shadow.Mode = Shadow
+	out := c.limit(f, field, p, &shadow)
+	out.Group-- // its calls still count apart from those of the policy's shadow limits
+	for i := out.Meter; i < len(c.snapshot.Meters); i++ {
+		c.snapshot.Meters[i].Quota.Paused = true
+	}
+	for _, o := range out.overrides.list() {
+		if q := o.exception.Quota; q != nil {
+			q.Shadow = !o.exception.Deny
+			q.Paused = !o.exception.Deny
+		}
+	}
+	if out.Table != nil {
+		out.Table.Unlimited.Paused = true
+	}
+	out.PausedQuota = out.Quota
+	if slices.ContainsFunc(out.overrides.list(), func(o override) bool { return o.exception.Deny && !o.ended }) {
+		out.Quota = out.Quota.Enforced()
+	}
+	return out
+}
+
+// OnlyCounts reports whether the limit admits a client that has used up its quota: it is in mode Shadow, or paused.
+func (l *CompiledLimit) OnlyCounts() bool { return l.Shadow() || l.PausedQuota != nil }
