@@ -75,8 +75,8 @@ func Start(s *program.Stage, o Options) (*Cluster, error) {
 }
 
 func (c *Cluster) start() error {
-	if _, err := c.Start(); err != nil {
-		return fmt.Errorf("start the API server: %w", err)
+	if err := c.startControlPlane(); err != nil {
+		return err
 	}
 	if err := os.WriteFile(c.Admin, c.KubeConfig, 0o600); err != nil {
 		return err
@@ -89,6 +89,38 @@ func (c *Cluster) start() error {
 		_, err := c.Kubectl("", "wait", "--for=condition=Established", "crd", "--all")
 		return err
 	})
+}
+
+// startControlPlane starts etcd and the API server. Its error quotes their log, because envtest calls every failure a timeout.
+func (c *Cluster) startControlPlane() error {
+	log, err := os.Create(filepath.Join(c.stage.Dir, "control-plane.log"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }() // the programs have their own descriptors
+	c.ControlPlane.Etcd = &envtest.Etcd{Out: log, Err: log}
+	c.ControlPlane.APIServer = &envtest.APIServer{Out: log, Err: log}
+	c.ControlPlane.Etcd.Configure().Set("log-level", "fatal") // its messages at shutdown would hide the API server's error
+
+	// Without an address, the API server needs a default route to find one. Endpoints may not have a loopback address.
+	flags := c.ControlPlane.APIServer.Configure()
+	flags.Set("advertise-address", "127.0.0.1")
+	flags.Set("endpoint-reconciler-type", "none")
+
+	if _, err := c.Start(); err != nil {
+		return fmt.Errorf("start the API server: %w\n%s ends with:\n%s", err, log.Name(), lastLines(log.Name(), 5))
+	}
+	return nil
+}
+
+// lastLines returns the last n lines of a file, or the reason why it cannot be read.
+func lastLines(path string, n int) string {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err.Error()
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
 // Close stops the API server and etcd.
