@@ -50,6 +50,7 @@ demo: build kube ## Start the same, check its behaviour, and stop it
 .PHONY: build
 build: ## Build bin/manager, bin/enforcer, bin/kubectl-sluice and bin/local/local
 	@hack/progress.sh 'Compiling the programs' go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
+	@ln -sf kubectl-sluice bin/kubectl_complete-sluice
 	@go build -o bin/local/ ./hack/local
 
 .PHONY: module

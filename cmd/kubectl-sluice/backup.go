@@ -11,7 +11,9 @@ import (
 const wholePool = "ignored: the command covers all policies of the pool, in any `namespace`"
 
 var backupCommand = command{
-	name: "backup",
+	name:     "backup",
+	summary:  "write the usage of long limits and budgets to a file",
+	complete: completeFiles,
 	usage: `Writes the usage records of a pool to a file: what each client has used of long limits and
 budgets, and its open holds. The pool goes on working. Limits that refill within a minute,
 Local and FairShare limits, and requests in flight have no records.
@@ -41,7 +43,9 @@ Examples:
 }
 
 var restoreCommand = command{
-	name: "restore",
+	name:     "restore",
+	summary:  "merge such a file into a pool",
+	complete: completeFiles,
 	usage: `Merges a backup into a pool, and returns when two enforcers have each record. Later usage and
 later resets stay in force, and restoring twice changes nothing. A file that is incomplete
 or damaged is rejected before anything changes.

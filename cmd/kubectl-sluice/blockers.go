@@ -9,7 +9,8 @@ import (
 )
 
 var blockersCommand = command{
-	name: "blockers",
+	name:    "blockers",
+	summary: "list the objects that block a rollback",
 	usage: `Lists the policies, pools and Gateways that block a rollback, because they use something
 that the earlier release lacks. After a rollback, such a policy can stay Ready without any
 effect. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API

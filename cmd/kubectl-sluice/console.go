@@ -7,7 +7,8 @@ import (
 )
 
 var consoleCommand = command{
-	name: "console",
+	name:    "console",
+	summary: "open the page with the figures of a pool",
 	usage: `Serves the console of a pool at 127.0.0.1, and prints its address. The page has the
 figures of all namespaces, so it needs the Role sluice-observer.
 

@@ -10,6 +10,7 @@ import (
 
 var diffCommand = command{
 	name: "diff", offline: true, namespace: fileNamespaceUsage,
+	summary: "list the changes in files that reset counts or remove a limit",
 	usage: `Compares two versions of your policies and pools. It lists the changes that reset counts or
 remove a limit, and says what to write instead. It needs no cluster.
 

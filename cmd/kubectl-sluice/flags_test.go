@@ -79,6 +79,8 @@ func TestParse(t *testing.T) {
 		"a look at a key":         {args: []string{"keys", "web", "l", "--key", "a,b", "--key", ""}, want: plugin.Keys{Policy: "web", Limit: "l", Key: []string{"a,b", ""}}},
 		"a reset":                 {args: []string{"keys", "reset", "web", "l"}, want: plugin.Keys{Policy: "web", Limit: "l", Reset: true}},
 		"a policy named reset":    {args: []string{"keys", "reset", "l"}, want: plugin.Keys{Policy: "reset", Limit: "l"}},
+		"a reset of that policy":  {args: []string{"keys", "reset", "reset", "l"}, want: plugin.Keys{Policy: "reset", Limit: "l", Reset: true}},
+		"a flag before reset":     {args: []string{"keys", "--key", "keys", "reset", "--", "help", "l"}, want: plugin.Keys{Policy: "help", Limit: "l", Key: []string{"keys"}, Reset: true}},
 		"the latest requests":     {args: []string{"requests"}, want: plugin.Requests{Limit: 20}},
 		"requests of a domain":    {args: []string{"requests", "web", "--limit", "5"}, want: plugin.Requests{Domain: "web", Limit: 5}},
 		"stored counts":           {args: []string{"stored"}, want: plugin.Stored{}},
@@ -94,7 +96,7 @@ func TestParse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := plugin.Options{Out: io.Discard, Terminal: c.options.Terminal}
-			got, err := parse(c.args, &o)
+			got, err := parse(t.Context(), c.args, &o)
 			if c.wantErr != "" {
 				if err == nil || !strings.Contains(err.Error(), c.wantErr) {
 					t.Fatalf("error %v, want one with %q", err, c.wantErr)
@@ -154,8 +156,8 @@ func TestEveryCommandHasHelpWithAnExample(t *testing.T) {
 		if text := out.String(); !strings.Contains(text, "Example") || !strings.Contains(text, "\n  kubectl sluice "+c.name) || strings.Contains(text, "--enforcer") == c.offline {
 			t.Errorf("%s --help has no example, or not all flags:\n%s", c.name, text)
 		}
-		if !strings.Contains(usage, "\n  "+c.name) {
-			t.Errorf("--help does not list %s", c.name)
+		if c.summary == "" {
+			t.Errorf("%s has no summary", c.name)
 		}
 		for line := range strings.Lines(out.String()) {
 			if len(line) > 121 {

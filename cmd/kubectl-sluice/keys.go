@@ -9,7 +9,9 @@ import (
 )
 
 var keysCommand = command{
-	name: "keys",
+	name:     "keys",
+	summary:  "show how much a client has left of a limit, or reset it",
+	complete: completeKeys,
 	usage: `Shows the counter of one client of a limit, on every enforcer of the pool: how much is
 left, when it is full again, how much is used, and how much open reservations hold.
 

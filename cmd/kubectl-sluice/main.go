@@ -11,35 +11,34 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/sluice-dev/sluice/internal/version"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
 func main() {
+	args := arguments(os.Args)
+	if asksForCompletions(args) {
+		detachFromTerminal()
+	}
 	isTerminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	o := plugin.Options{
 		In: os.Stdin, InTerminal: isTerminal(os.Stdin),
 		Out: os.Stdout, Terminal: isTerminal(os.Stdout),
 		Err: os.Stderr, ErrTerminal: isTerminal(os.Stderr),
 	}
-	os.Exit(run(context.Background(), os.Args[1:], o, os.Stderr))
+	os.Exit(run(context.Background(), args, o, os.Stderr))
 }
 
 // run runs one command and returns the exit code: 2 for an invalid command line, and otherwise that of
 // exitCode.
 func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer) int {
-	c, err := parse(args, &o)
+	c, err := parse(ctx, args, &o)
 	switch {
-	case errors.Is(err, pflag.ErrHelp):
-		return 0
 	case err != nil:
 		fmt.Fprintf(stderr, "kubectl sluice: %v\n", err)
 		return 2
 	case c == nil:
-		fmt.Fprintln(o.Out, version.Line("kubectl-sluice"))
 		return 0
 	}
 	if !endsAtOnce(c) {

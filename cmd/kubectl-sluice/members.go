@@ -7,7 +7,8 @@ import (
 )
 
 var membersCommand = command{
-	name: "members",
+	name:    "members",
+	summary: "show the enforcers of a pool, also those inside Envoy",
 	usage: `Shows the enforcers of a pool, and its guests: the enforcers outside the pool's pods, such
 as those inside Envoy. All should have the same policies, a digest of which is shown.
 

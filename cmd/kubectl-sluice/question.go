@@ -16,7 +16,9 @@ const targetHelp = `A TARGET is gateway/NAME, httproute/NAME or grpcroute/NAME. 
 The policies of the Gateway, the route and the rule all apply.`
 
 var explainCommand = command{
-	name: "explain",
+	name:     "explain",
+	summary:  "show which limits apply to a request, and why",
+	complete: completePolicy,
 	usage: `Shows for every limit of a domain or a route whether it applies to a request, and why: the
 value of each condition, the client's key, the override that matched, the rate and the cost.
 It warns of limits that cannot do what they say, and does not read any counter.
@@ -57,7 +59,9 @@ Examples:
 }
 
 var tryCommand = command{
-	name: "try",
+	name:     "try",
+	summary:  "show how enforcers would answer a request, without charging it",
+	complete: completePolicy,
 	usage: `Shows how every enforcer would answer a request now: whether it would be admitted, which
 limit decides, and how much would be left. Nothing is charged.
 

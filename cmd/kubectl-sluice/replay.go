@@ -14,6 +14,8 @@ import (
 
 var replayCommand = command{
 	name: "replay", offline: true, namespace: fileNamespaceUsage,
+	summary:  "show what policies would deny of the requests in an access log",
+	complete: completeFiles,
 	usage: `Runs the requests of access logs through the engine of an enforcer. It prints what each limit
 would deny, and for which clients. It needs no cluster. A LOG may be compressed with gzip;
 - is standard input.

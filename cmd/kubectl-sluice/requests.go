@@ -10,7 +10,8 @@ import (
 )
 
 var requestsCommand = command{
-	name: "requests",
+	name:    "requests",
+	summary: "show the latest requests, as the enforcers understood them",
 	usage: `Shows the latest requests as the enforcers of a pool understood them, newest last.
 Use it when a limit never applies: the proxy may use another domain, or may not report the
 path or the client. Busy enforcers show a sample, which always includes some denied requests

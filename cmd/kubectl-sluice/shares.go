@@ -10,7 +10,9 @@ import (
 )
 
 var sharesCommand = command{
-	name: "shares",
+	name:     "shares",
+	summary:  "show how clients share a capacity",
+	complete: completePolicy,
 	usage: `Shows how clients share the capacity of a limit with algorithm FairShare. Clients that are
 held back come first. They appear as hashes, unless the limit has keyVisibility: Plain. Their
 calls come from a sample.

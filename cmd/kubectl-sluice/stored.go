@@ -7,7 +7,8 @@ import (
 )
 
 var storedCommand = command{
-	name: "stored",
+	name:    "stored",
+	summary: "show what the enforcers of a pool have stored",
 	usage: `Shows what the enforcers of a pool have stored: for each limit, the number of counters, the
 tokens that clients have used or reserved, and the number of enforcers that list them. Two
 enforcers store each usage record, but only its owner lists it. Limits that refill in less

@@ -11,6 +11,8 @@ import (
 
 var suggestCommand = command{
 	name: "suggest", offline: true, namespace: "`namespace` of the policy (default: none, so kubectl apply chooses it)",
+	summary:  "print a policy whose limits fit the clients in an access log",
+	complete: completeFiles,
 	usage: `Prints a RateLimitPolicy with limits per second, minute and hour. They allow twice the peaks of the
 busiest browser in some access logs, and deny no request of at least 99% of the clients. Scripts far
 above every browser are not spared. It needs no cluster.

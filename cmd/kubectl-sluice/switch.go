@@ -10,6 +10,7 @@ import (
 
 var importCommand = command{
 	name: "import", namespace: "`namespace` to read, and of policies from files that name none",
+	summary: "translate the limits of other products into policies",
 	usage: `Prints the limits of other products as RateLimitPolicies. It changes nothing. Comments list
 what is left out, what differs, and what to do in the proxy. It reads:
 
@@ -39,7 +40,8 @@ Examples:
 }
 
 var compareCommand = command{
-	name: "compare",
+	name:    "compare",
+	summary: "count different answers of envoyproxy/ratelimit and an enforcer",
 	usage: `Sends the same calls to envoyproxy/ratelimit and to an enforcer, at POST /json, and counts
 different answers. The exit code is 1 if they decide a call differently.
 

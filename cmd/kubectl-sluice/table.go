@@ -15,6 +15,8 @@ const tableUsage = "`[NAMESPACE/]NAME[:KEY_COLUMN]=FILE` with the rows of a poli
 
 var tableCommand = command{
 	name: "table", offline: true,
+	summary:  "load the rows of a table from a file into the database of a pool",
+	complete: completeTable,
 	usage: `Replaces the rows of a table in the PostgreSQL database of a pool by those of a file. Policies
 with spec.table read them within seconds. It connects with your own role, which must be bound
 to the namespace, and needs no cluster.

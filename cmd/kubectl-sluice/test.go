@@ -12,6 +12,8 @@ import (
 
 var testCommand = command{
 	name: "test", offline: true, namespace: fileNamespaceUsage,
+	summary:  "check that policies give the expected answers to requests",
+	complete: completeFiles,
 	usage: `Runs the requests in test files through the engine of one enforcer, in virtual time, and compares
 the answers with the expected ones. It needs no cluster. A PATH is a test file, or a folder to
 search for *_test.yaml. The exit code is 1 if a test fails, or if there is none.

@@ -10,7 +10,9 @@ import (
 )
 
 var topCommand = command{
-	name: "top",
+	name:     "top",
+	summary:  "show how much each limit admits and denies",
+	complete: completePolicy,
 	usage: `Shows for every limit how much all enforcers of its pool admit and deny per second, how
 many clients it counts, and the percentage of admitted tokens above the limit.
 

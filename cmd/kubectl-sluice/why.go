@@ -13,6 +13,8 @@ import (
 
 var whyCommand = command{
 	name: "why", offline: true, namespace: "search only the limits of this `namespace` (default: all)",
+	summary:  "show which limits denied a client, from the logs of the enforcers",
+	complete: completeFiles,
 	usage: `Says which limits denied a client, how often, and when that ended. It reads the logs of all
 enforcers of a pool with spec.denialLog, also inside an export of a log store as text or JSON.
 It needs no cluster. A LOG may be compressed with gzip; - is standard input.
