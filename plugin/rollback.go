@@ -155,6 +155,8 @@ func (r earlierRelease) lacksOfPolicy(p *v1alpha1.RateLimitPolicy, measurer *pol
 	}
 	followsEndpoints := func(l v1alpha1.Limit) bool { return l.InFlight != nil && l.InFlight.PerEndpointOf != nil }
 	switch {
+	case size.Respelled:
+		return "a value in overrides[].key that is not spelled like the client's key"
 	case r != release05 && p.Spec.Usage != nil && p.Spec.Usage.StreamOptions != "":
 		return "spec.usage.streamOptions"
 	case r == release03 && slices.ContainsFunc(p.Spec.Limits, followsEndpoints): // enforcers never see this field

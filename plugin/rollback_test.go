@@ -47,3 +47,15 @@ func TestBlockersOfARollback(t *testing.T) {
 	o.Namespace = "blog"
 	shows(t, o, plugin.Blockers{Release: "0.3"}, "Nothing uses a field or function that release 0.3 lacks.\n")
 }
+
+func TestBlockersFindsBlocksThatARollbackWouldEnd(t *testing.T) {
+	for pattern, blocks := range map[string]bool{"#2bd806c97f0e00af": true, "2001:db8::7": true, "2001:db8::/64": false} {
+		s := serve(t, map[string]string{"GET /apis/sluice.dev/v1alpha1/namespaces/shop/ratelimitpolicies": `{"items": [{
+			"metadata": {"namespace": "shop", "name": "web"}, "spec": {"limits": [{"name": "l", "key": ["source.address.network(64)"],
+			"rate": {"requests": 2, "per": "1h"}, "overrides": [{"key": ["` + pattern + `"], "deny": true}]}]}}]}`})
+		out, err := run(t, plugin.Options{Kubeconfig: s.kubeconfig(t), Namespace: "shop"}, plugin.Blockers{Release: "0.5"})
+		if (err != nil) != blocks || strings.Contains(out, "overrides[].key") != blocks {
+			t.Errorf("%s: the error is %v after\n%s", pattern, err, out)
+		}
+	}
+}

@@ -25,6 +25,9 @@ type Override struct {
 	// smaller network in it. Other text matches only itself. An override needs key
 	// or when. With both, both must match.
 	//
+	// With deny, a pattern may also be the long hash that kubectl sluice top shows,
+	// or the value from which the key is made, such as an address under network(64).
+	//
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1

@@ -134,6 +134,7 @@ func choosesGossip(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) bool {
 func overrideOf(o *v1alpha1.Override) policy.Override {
 	out := policy.Override{When: texts(o.When), Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny, Priority: string(o.Priority), Reserved: o.Reserved}
 	out.Networks = slices.ContainsFunc(out.Key, policy.IsNetwork)
+	out.Hashes = o.Deny && slices.ContainsFunc(out.Key, policy.IsLongHash)
 	if o.Rate != nil {
 		rate := rateOf(*o.Rate)
 		out.Rate = &rate

@@ -61,7 +61,9 @@ func (c *Compiler) String(source string) (*String, error) {
 		return nil, err
 	}
 	e.mistake = cmp.Or(e.mistake, keyMistake(root))
-	return &String{e}, nil
+	form := keyFormOf(root)
+	e.size.Memory += form.memory()
+	return &String{e, form}, nil
 }
 
 // Int compiles an expression whose value is a number. Only these can read the response. The error is an *Error.

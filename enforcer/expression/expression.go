@@ -134,7 +134,10 @@ func (b *Bool) Requires() []Requirement { return b.requires }
 
 // String is a compiled expression whose value is a text. It is immutable and safe for concurrent
 // use. Compile one with a Compiler.
-type String struct{ compiled[string] }
+type String struct {
+	compiled[string]
+	form *keyForm
+}
 
 // Int is a compiled expression whose value is a number. It is immutable and safe for concurrent
 // use. Compile one with a Compiler.

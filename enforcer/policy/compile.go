@@ -204,7 +204,7 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
-			out.overrides.add(o, e, c.compilePlan(f, at, out, o, &e))
+			out.overrides.add(out.spelled(o), e, c.compilePlan(f, at, out, o, &e))
 			out.dependsOnRequest = out.dependsOnRequest || len(o.When) > 0 || e.From != nil
 		}
 	}

@@ -207,6 +207,9 @@ type Override struct {
 	// it they match only their own text, as before this field. Enforcers that do not know it go
 	// on like that. A new version would make them reject policies that they have accepted.
 	Networks bool `json:"networks,omitempty"`
+
+	// Hashes says that a long hash among the patterns matches its client. It needs Deny, and version 15.
+	Hashes bool `json:"hashes,omitempty"`
 }
 
 // Values of the fields of a Limit.

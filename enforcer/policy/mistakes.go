@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // This file finds valid limits that cannot do what their author meant. Such limits stay in force, with a warning.
@@ -55,6 +56,7 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 		add(".cost", "a request costs %d tokens, and a client never has more than %d, so all are denied: raise rate.requests or burst", cost, out.Quota.Burst)
 	}
 	out.overrides.checkReach(add)
+	out.checkPatterns(add)
 	for i := range l.Overrides {
 		if rate := l.Overrides[i].Rate; rate != nil {
 			checkCalendar(fmt.Sprintf(".overrides[%d].rate", i), rate, &l.Rate, add)
@@ -138,6 +140,8 @@ func (o *override) covers(other *override) bool {
 		switch {
 		case p.network != nil:
 			return !q.prefix && contains(*p.network, networkOf(q.text))
+		case q.hash != nil && p.hash == nil && !p.prefix:
+			return q.hash.Matches(clientname.Of(p.text))
 		case q.network != nil:
 			return p.prefix && p.text == ""
 		}

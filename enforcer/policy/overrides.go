@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // overrides finds the first override that matches a client. A map finds overrides without a
@@ -16,9 +17,12 @@ type overrides struct {
 	patterns []int          // positions of the overrides with a '*', and without a network
 	networks []int          // positions of the overrides with a network
 	plans    []int          // positions of the overrides with conditions, which are in no other list
+	hashed   []int          // positions of the overrides with a hash, with or without conditions; they are in no other list
 	all      []override
 
 	addressParts [MaxKey]bool // parts of the key that some override compares with a network
+	hashedPlans  bool         // an override has a hash and conditions
+	respelled    bool         // see CompiledLimit.spelled
 }
 
 type override struct {
@@ -31,7 +35,8 @@ type override struct {
 type pattern struct {
 	text    string
 	prefix  bool
-	network *netip.Prefix // nil: compare the text
+	network *netip.Prefix    // nil: compare the text
+	hash    *clientname.Hash // nil unless the pattern also matches the part with this hash
 }
 
 // parsePattern returns the pattern in a policy. Networks says whether it may be a network.
@@ -71,7 +76,7 @@ func (o *overrides) compared() []int {
 	if o == nil {
 		return nil
 	}
-	return slices.Concat(o.patterns, o.networks, o.plans)
+	return slices.Concat(o.patterns, o.networks, o.plans, o.hashed)
 }
 
 // add appends an override. It has at most MaxKey patterns.
@@ -89,8 +94,15 @@ func (o *overrides) add(source *Override, e Exception, plan *plan) {
 			o.addressParts[i] = true
 		}
 	}
+	if source.Hashes && source.Deny {
+		next.parseHashes()
+	}
 	o.all = append(o.all, next)
 	switch {
+	case slices.ContainsFunc(next.parts, pattern.isHash):
+		o.hashed = append(o.hashed, at)
+		o.hashedPlans = o.hashedPlans || plan != nil
+		return
 	case plan != nil:
 		o.plans = append(o.plans, at)
 		return
@@ -141,6 +153,9 @@ func (o *overrides) at(parts []string) int {
 	}
 	if len(o.networks) > 0 {
 		best = o.firstNetwork(parts, best)
+	}
+	if len(o.hashed) > 0 {
+		best = o.firstHashed(parts, best, func(*plan) bool { return false })
 	}
 	if best == len(o.all) {
 		return -1

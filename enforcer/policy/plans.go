@@ -73,6 +73,9 @@ func (l *CompiledLimit) Select(parts []string, in *expression.Input, failures []
 		return -1, failures
 	}
 	first := o.at(parts)
+	if o.hashedPlans {
+		first, failures = o.selectHashed(parts, first, in, failures)
+	}
 	for _, at := range o.plans {
 		if first >= 0 && first < at {
 			break

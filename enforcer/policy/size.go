@@ -69,6 +69,10 @@ type Size struct {
 	// takes kilobytes for its statistics and metrics.
 	Rates int64
 
+	// Respelled means that a denying override has a client's own value instead of its key. Releases up to 0.5 accept such an
+	// override, but it matches nobody there.
+	Respelled bool
+
 	// Largest is the highest memory of one expression, and LargestField the field of that expression.
 	Largest      int64
 	LargestField string
@@ -167,6 +171,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.Memory += partBytes + 2*int64(len(w)) // the expression has the text too
 	}
 	s.Memory += l.indexMemory()
+	s.Respelled = s.Respelled || l.overrides != nil && l.overrides.respelled
 	s.WaitsForResponseCost = s.WaitsForResponseCost || l.hasWait && l.ResponseCost != nil
 	for field, e := range l.expressions() {
 		size := e.Size()

@@ -17,6 +17,7 @@ func features() []feature {
 		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
 		}},
+		{sharesVersion, "a hash in overrides[].key", (*Limit).deniesByHash},
 		{14, "wait with a rate of algorithm FairShare", (*Limit).sharesRateWithWait},
 		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {

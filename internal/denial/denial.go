@@ -2,12 +2,11 @@
 package denial
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // Interval is the time that one line sums up. Larger: lines come later, and a crash loses more. Smaller: a client
@@ -104,15 +103,7 @@ func Hash(part string) string {
 	if part == "" {
 		return Empty
 	}
-	if scheme, credentials, _ := strings.Cut(part, " "); strings.EqualFold(scheme, "Basic") {
-		if decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(credentials)); err == nil {
-			if user, _, ok := strings.Cut(string(decoded), ":"); ok {
-				part = user
-			}
-		}
-	}
-	sum := sha256.Sum256([]byte(part))
-	return "#" + hex.EncodeToString(sum[:8])
+	return clientname.Of(part).InLog().String()
 }
 
 // timeLayout has a fixed width, so that the times of lines sort as text.

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // A log has only the hashes of keys. So a search hashes each form that a limit may have given the client's value.
@@ -42,8 +44,10 @@ func wantedOf(part string) wanted {
 			}
 		}
 	}
-	digits := part[strings.IndexByte(part, '#')+1:] // kubectl sluice requests shows a network before the hash
-	if len(digits) >= 8 && strings.Trim(digits, "0123456789abcdef") == "" {
+	digits := part[strings.IndexByte(part, '#')+1:] // a search changes nothing, so it also takes a hash that was copied in part
+	if hash, ok := clientname.Parse(part); ok {
+		w.prefix = hash.InLog().String()
+	} else if len(digits) >= 8 && strings.Trim(digits, "0123456789abcdef") == "" {
 		w.prefix = "#" + digits
 	} else if part == Empty {
 		w.prefix = Empty

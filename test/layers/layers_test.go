@@ -30,7 +30,7 @@ type floor struct {
 var floors = []floor{
 	{"rules and types that several programs share need no other part of Sluice", []string{
 		"api", "config/crd", "internal/textfile internal/table", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook",
-		"internal/denial", "internal/network", "internal/heap", "internal/logging", "internal/version",
+		"internal/clientname internal/denial", "internal/network", "internal/heap", "internal/logging", "internal/version",
 	}},
 	{"programs that ask for limits must not need the enforcer", []string{"client"}},
 	{"requests, arithmetic and owners are plain values", []string{
@@ -76,7 +76,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/clientname", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
@@ -89,7 +89,7 @@ var only = []struct {
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide", "enforcer/ring", "enforcer/internal/sharing/...",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/names", "enforcer/engine/...",
-	"internal/canonical", "internal/capability", "internal/hook", "internal/table",
+	"internal/canonical", "internal/capability", "internal/clientname", "internal/hook", "internal/table",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}
