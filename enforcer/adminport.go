@@ -20,7 +20,7 @@ func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored])
 	records, _ := i.(admin.Records) // only policies have records
 	return admin.New(admin.Options{
 		Registry: e.registry, Ready: e.ready, Notice: e.reporter.Notice, State: e.reporter.State,
-		Inspect: i, Records: records, Stored: stored, Shares: e.reporter.Shares, Console: e.console,
+		Inspect: i, Records: records, Stored: stored, Shares: e.reporter.Shares, Recent: e.reporter.Recent, Console: e.console,
 		Guard: guard, Owner: e.domainOwner, Log: e.opts.Log, Profiles: e.opts.Profiles,
 		Requests: func(domain string, limit int) *inspect.Requests {
 			return &inspect.Requests{Node: e.opts.Node, Requests: e.observer.Requests(domain, limit)}

@@ -43,6 +43,7 @@ func (e *Enforcer) newGuest() *guest.Guest {
 		State: e.guestState, Names: e.engine.Names(), Log: e.opts.Log, SetUnavailableStatus: e.followHostStatus, Denials: e.denials,
 		Usage:   func() guest.Usage { return e.reporter.GuestUsage() },
 		Clients: func() []inspect.Share { return e.observer.Shares().Clients },
+		Recent:  func(n int) []inspect.RecentClient { return e.observer.Roster.Clients(n) },
 		Enforcers: func() []string {
 			if names := e.enforcers.Load(); names != nil {
 				return *names

@@ -54,6 +54,9 @@ func twoTeams(g admin.Guard) admin.Options {
 				Queues:  []inspect.Queue{{Name: bank}, {Name: shop}},
 			}
 		},
+		Recent: func() *inspect.Recent {
+			return &inspect.Recent{Clients: []inspect.RecentClient{{Name: bank}, {Name: shop}}, Bans: []inspect.BanCount{{Name: bank}}}
+		},
 		Requests: func(_ string, limit int) *inspect.Requests {
 			return &inspect.Requests{Requests: inspect.Latest([]inspect.Seen{
 				seen("web", inspect.Verdict{Name: shop}), seen("shop.typo"), seen("bank.typo"),
@@ -104,6 +107,7 @@ func TestATeamSeesOnlyItsNamespace(t *testing.T) {
 	h := admin.New(twoTeams(teamGuard{}))
 	for route, want := range map[string]string{
 		"GET /v1/state": `"own"`, "GET /v1/shares": `"own"`, "GET /v1/requests?limit=2": `"own"`, "GET /v1/requests": "shop.typo",
+		"GET /v1/shares?recent=true": `"own"`,
 	} {
 		if got := serve(h, route, "").Body.String(); !strings.Contains(got, want) || strings.Contains(got, "bank") {
 			t.Errorf("%s: %s\nwant %s, and nothing of bank", route, got, want)

@@ -41,6 +41,9 @@ type Options struct {
 	// Shares returns the clients of limits with algorithm FairShare or keyVisibility: Plain. Optional.
 	Shares func() *inspect.Shares
 
+	// Recent returns the clients that were lately denied or shown. Optional, and it may return nil.
+	Recent func() *inspect.Recent
+
 	// Inspect answers questions about policies and counters.
 	Inspect Inspector
 
@@ -105,6 +108,10 @@ func New(o Options) http.Handler {
 	mux.HandleFunc(profilesRoute, showProfiles(&o))
 	if o.Shares != nil {
 		mux.HandleFunc("GET /v1/shares", func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Get("recent") == "true" { // a path of its own would need new permissions
+				jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, &inspect.Shares{Recent: o.viewOf(r).recent()})
+				return
+			}
 			jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.viewOf(r).shares())
 		})
 	}

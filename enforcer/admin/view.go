@@ -88,6 +88,17 @@ func (v view) shares() *inspect.Shares {
 	}
 }
 
+func (v view) recent() *inspect.Recent {
+	if v.o.Recent == nil {
+		return nil
+	}
+	all := v.o.Recent()
+	if all == nil || v.namespace == "" {
+		return all
+	}
+	return all.Of(func(n inspect.Name) bool { return n.Namespace == v.namespace })
+}
+
 // checkDomain returns the same error for a domain of another namespace as for one that does not exist.
 func (v view) checkDomain(domain string) error {
 	if v.namespace == "" || v.owns(domain) {

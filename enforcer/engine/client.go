@@ -12,8 +12,13 @@ import (
 // key identify the client. The reading is empty if the match has Deny or Unlimited set. Look returns false if the limit does
 // not exist, or if key has the wrong number of values.
 func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.Charge, decide.Reading, bool) {
+	return e.LookClient(now, &Client{Name: name, Key: key})
+}
+
+// LookClient is Look for a Client.
+func (e *Engine) LookClient(now limit.Instant, client *Client) (match.Charge, decide.Reading, bool) {
 	rules := e.meters.rules()
-	a, ok := accountOf(rules, name, key)
+	a, ok := client.account(rules)
 	c := e.chargeOfAccount(now, &a)
 	if !ok || c.Deny || c.Unlimited {
 		return c, decide.Reading{}, ok
@@ -46,9 +51,15 @@ type Keeping struct {
 }
 
 // Kept returns which node owns a client's Exact counter and, if that is this node, how many tokens it has leased out.
-func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keeping) {
+func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) Keeping {
+	return e.KeptClient(now, &Client{Name: name, Key: key})
+}
+
+// KeptClient is Kept for a Client.
+func (e *Engine) KeptClient(now limit.Instant, client *Client) (k Keeping) {
 	rules := e.meters.rules()
-	if c, ok := rules.Client(name, key); ok {
+	if a, ok := client.account(rules); ok {
+		c := a.charge
 		k.By = e.backends.ownerOf(rules, &c)
 		if k.By != "" {
 			k.Lent = e.lease.Leased(now, exactCounterID(c.Key, &rules.Snapshot.Meters[c.Meter]).Key)
@@ -61,10 +72,15 @@ func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keep
 // the limit does not exist or key has the wrong number of values. Call Fill on every node of the pool. Tokens that the client
 // uses in the meantime may be refunded too.
 func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
+	return e.FillClient(now, &Client{Name: name, Key: key})
+}
+
+// FillClient is Fill for a Client.
+func (e *Engine) FillClient(now limit.Instant, client *Client) (match.Charge, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := e.meters.rules()
-	a, ok := accountOf(rules, name, key)
+	a, ok := client.account(rules)
 	c := e.chargeOfAccount(now, &a)
 	if ok && !c.Deny && !c.Unlimited {
 		e.backends.adjustLocked(now, counterID(c.Key, &rules.Snapshot.Meters[c.Meter]), rules.Refs[c.Meter], 0, causeReset)

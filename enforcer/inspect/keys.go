@@ -16,6 +16,9 @@ import (
 type Client struct {
 	Name
 	Key []string `json:"key"`
+
+	// Handle is that of a RecentClient. With it, Key has the hashes of the client instead of its values.
+	Handle string `json:"handle,omitempty"`
 }
 
 // ID returns a text for use as the key of a map: it differs for other clients, and for other limits.
@@ -25,6 +28,13 @@ func (c *Client) ID() string { return c.String() + "\x00" + strings.Join(c.Key, 
 type Counter struct {
 	Node string `json:"node,omitempty"` // the enforcer's name
 	Client
+
+	// Hashes has the long hash of each part of the key. It is nil if the enforcer takes keys exactly as they are typed and
+	// reports no bans, as up to release 0.5.
+	Hashes []string `json:"hashes,omitzero"`
+
+	// BannedUntil is the end of the client's ban, if it has one.
+	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 
 	// Rate is the client's quota. Remaining is how many tokens are left. ResetAfter is the time
 	// until the client's quota resets.

@@ -2,6 +2,7 @@ package match
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -15,6 +16,15 @@ func ForClient(l *policy.CompiledLimit, seed Seed, parts []string) Charge {
 	if !c.Deny && !c.Unlimited {
 		h := hasher{seed: seed}
 		c.Key = h.compute(l.ID, parts)
+	}
+	return c
+}
+
+// ForCounter is ForClient for a client of which only the counter's key and the index of its override are known, or -1.
+func ForCounter(l *policy.CompiledLimit, key limit.Key, override int) Charge {
+	c := Charge{Quota: l.Quota, Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID, Key: key}
+	if override >= 0 {
+		c.apply(l.Exception(override))
 	}
 	return c
 }

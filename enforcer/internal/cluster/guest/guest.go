@@ -34,7 +34,7 @@ const (
 	flushTimeout = 300 * time.Millisecond
 )
 
-// Options configure a Guest. All fields but Names, Denials and SetUnavailableStatus are required.
+// Options configure a Guest. All fields but Recent, Names, Denials and SetUnavailableStatus are required.
 type Options struct {
 	// State describes this enforcer.
 	State func() report.Guest
@@ -44,6 +44,9 @@ type Options struct {
 
 	// Clients returns the sampled clients of capacities, busiest first. The first call starts the sample.
 	Clients func() []inspect.Share
+
+	// Recent returns at most n of the clients that were lately denied or shown. The result is not nil.
+	Recent func(n int) []inspect.RecentClient
 
 	// Names has the names of this enforcer's clients. The Guest takes them.
 	Names *names.Table
@@ -84,6 +87,7 @@ type Guest struct {
 	names     nameSender
 	confirmed atomic.Value // string: the enforcer that last answered as a host; only it gets usage
 	sampling  bool         // that host has asked for clients
+	recentAt  time.Time    // when a question last had Recent
 }
 
 // NewGuest returns a Guest that has received the policies with a digest before, or "".
@@ -135,7 +139,7 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 		return false
 	}
 	asked := g.host
-	q := question{Guest: g.opts.State(), Received: g.received}
+	q := question{Guest: g.opts.State(), Received: g.received, Recent: g.dueRecent()}
 	if g.confirmed.Load() == asked {
 		q.Usage = g.backlog.take(g.opts.Usage)
 		q.Names = g.names.next(false)

@@ -66,7 +66,8 @@ type Host struct {
 type hosted struct {
 	report.Guest
 	clients []inspect.Share
-	waiting map[uint64]int64 // as in Usage
+	recent  []inspect.RecentClient // nil if it has never sent any
+	waiting map[uint64]int64       // as in Usage
 }
 
 // NewHost returns a Host.
@@ -118,7 +119,7 @@ func (h *Host) answer(q *question) *answer {
 		h.pruneLocked()
 	}
 	q.LastHeard = time.Now()
-	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients)), q.Usage.Waiting}
+	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients)), h.recentLocked(q), q.Usage.Waiting}
 	h.usage.add(document, digest, q.Usage.Limits)
 	a.LogsDenials = h.opts.Denials != nil
 	if a.LogsDenials {

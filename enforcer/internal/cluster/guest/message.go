@@ -34,6 +34,9 @@ type question struct {
 	Clients []inspect.Share `json:"clients,omitempty"` // if the last answer had Sample
 	Names   *nameBatch      `json:"names,omitempty"`   // if the last answer had NameTable
 	Denials []denial.Sum    `json:"denials,omitempty"` // since the last question, if the last answer had LogsDenials
+
+	// Recent replaces the guest's earlier list, unless it is nil. Each host gets one with the first question.
+	Recent []inspect.RecentClient `json:"recent,omitzero"`
 }
 
 // answer is what a host returns: a line of JSON, and then the encoded policies if there are any.

@@ -37,7 +37,7 @@ const (
 	shareReuse = 500 * time.Millisecond
 )
 
-// Options configure a Console. All fields are required.
+// Options configure a Console. All fields but Recent are required.
 type Options struct {
 	// State describes this enforcer, with all its policies.
 	State func() report.State
@@ -53,6 +53,9 @@ type Options struct {
 
 	// Clients lists the busiest clients of this enforcer, busiest first.
 	Clients func() []Client
+
+	// Recent lists the clients that this enforcer has lately denied. It may return nil.
+	Recent func() *inspect.Recent
 
 	// Queues lists the limits with inFlight and wait, and what this enforcer knows of their clients.
 	Queues func() []inspect.Queue

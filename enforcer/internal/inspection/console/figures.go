@@ -36,6 +36,9 @@ type Figures struct {
 
 	// Queues has the queues whose slots are in use, or in which requests wait.
 	Queues []inspect.Queue `json:"queues,omitempty"`
+
+	// Denied is nil if the answering enforcer has no policies.
+	Denied *Denied `json:"denied,omitempty"`
 }
 
 // Enforcer is one enforcer of the pool.
@@ -113,6 +116,7 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 	f.Limits, f.MoreLimits = busiest(f.Limits)
 	f.Clients = mergeClients(shares, shadow, plain)
 	f.Queues = mergeQueues(shares, plain)
+	f.Denied = mergeDenied(shares, plain)
 	f.Enforcers = enforcers(shares, peers)
 	return f
 }
@@ -192,6 +196,9 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 			if known := byLimit[id]; known != nil {
 				c.PerSecond += known.PerSecond
 				c.Use = c.Use.fuller(known.Use)
+				if c.Hashes == nil || known.Hashes != nil && known.PerSecond > c.PerSecond/2 {
+					c.Hashes = known.Hashes // if short hashes collide, name the busier client
+				}
 				if c.PlainKey == nil {
 					c.PlainKey = known.PlainKey
 				}

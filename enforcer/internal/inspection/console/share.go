@@ -40,6 +40,7 @@ type Share struct {
 	Clients  []Client `json:"clients"`
 
 	Queues []inspect.Queue `json:"queues,omitempty"`
+	Recent *inspect.Recent `json:"recent,omitempty"` // nil up to release 0.5
 }
 
 // Peer is an enforcer, as another one sees it.
@@ -86,6 +87,9 @@ type Client struct {
 
 	// PlainKey is the key as text, if the limit has keyVisibility: Plain.
 	PlainKey []string `json:"plainKey,omitempty"`
+
+	// Hashes is as in inspect.RecentClient. It is nil for a very long key, and up to release 0.5.
+	Hashes []string `json:"hashes,omitempty"`
 }
 
 // share returns this enforcer's Share.
@@ -100,6 +104,9 @@ func (c *Console) share() Share {
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
 		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(), HasPast: true,
+	}
+	if c.opts.Recent != nil {
+		s.Recent = c.opts.Recent()
 	}
 	if state.APIServer != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s cannot watch the API server, so changes of policies and peers wait: %s", s.Node, state.APIServer))

@@ -1,4 +1,5 @@
-// Package denials sums up the denials of each client, and writes them to the log at a bounded rate.
+// Package denials sums up the denials of each client, and writes them to the log at a bounded rate. Its Roster
+// lists the denied clients for kubectl sluice top and the console.
 package denials
 
 import (
@@ -94,9 +95,11 @@ func (l *Log) Merge(sums []denial.Sum) {
 }
 
 // hash identifies a key in the ledger. Its seed is secret, so no client can hide behind another one.
-func (l *Log) hash(key []string) (sum uint64) {
+func (l *Log) hash(key []string) uint64 { return hashKey(l.seed, key) }
+
+func hashKey(seed maphash.Seed, key []string) (sum uint64) {
 	for _, part := range key {
-		sum = 31*sum + maphash.String(l.seed, part)
+		sum = 31*sum + maphash.String(seed, part)
 	}
 	return sum
 }

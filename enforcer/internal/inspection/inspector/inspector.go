@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // Inspector implements admin.Inspector for an engine with policies.
@@ -77,16 +78,26 @@ func (i *Inspector) Try(r *inspect.Request) (*inspect.Answer, error) {
 	return answer, err
 }
 
-// errChanged means that a limit was removed between two reads. That is rare.
+// errChanged means that a limit was removed between two reads, or that a handle is older than its policy.
 var errChanged = errors.New("the policies have just changed: try again")
 
-// Look implements admin.Inspector.
-func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
-	if err := c.Check(i.Engine.Snapshot()); err != nil {
+// find returns the client that an operator means.
+func (i *Inspector) find(c *inspect.Client) (*engine.Client, error) {
+	s := i.Engine.Snapshot()
+	if err := c.Check(s); err != nil {
 		return nil, err
 	}
 	name := policy.Name(c.Name)
-	account, ok := i.Engine.AccountOf(name, c.Key)
+	return &engine.Client{Name: name, Key: s.Limit(name).Spell(c.Key), Handle: c.Handle}, nil
+}
+
+// Look implements admin.Inspector.
+func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
+	client, err := i.find(c)
+	if err != nil {
+		return nil, err
+	}
+	account, ok := i.Engine.AccountOfClient(client)
 	if !ok {
 		return nil, errChanged
 	}
@@ -95,7 +106,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 		return nil, inspect.Unavailable(err.Error())
 	}
 	now := i.Now()
-	charge, reading, ok := i.Engine.Look(now, name, c.Key)
+	charge, reading, ok := i.Engine.LookClient(now, client)
 	if !ok {
 		return nil, errChanged
 	}
@@ -103,11 +114,19 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 		reading.Remaining = b.Left // this enforcer may have no copy of the slots
 	}
 	out := c.Counter(&charge, reading)
+	out.Hashes = c.Key
+	if c.Handle == "" {
+		out.Key = client.Key
+		out.Hashes = clientname.OfKey(client.Key)
+	}
+	if left := i.Engine.BanLeft(now, &account); left > 0 {
+		out.BannedUntil = now.Add(left).Time().UTC()
+	}
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
-	if l := i.Engine.Snapshot().Limit(name); l != nil {
+	if l := i.Engine.Snapshot().Limit(client.Name); l != nil {
 		out.ByRequest = l.DependsOnRequest()
 	}
-	kept := i.Engine.Kept(now, name, c.Key)
+	kept := i.Engine.KeptClient(now, client)
 	out.Node = i.Node
 	out.KeptBy = string(kept.By)
 	out.Lent = int64(kept.Lent)
@@ -116,10 +135,11 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 
 // Reset implements admin.Inspector.
 func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
-	if err := c.Check(i.Engine.Snapshot()); err != nil {
+	client, err := i.find(c)
+	if err != nil {
 		return nil, err
 	}
-	charge, ok := i.Engine.Fill(i.Now(), policy.Name(c.Name), c.Key)
+	charge, ok := i.Engine.FillClient(i.Now(), client)
 	switch {
 	case !ok:
 		return nil, errChanged

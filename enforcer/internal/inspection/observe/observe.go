@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/extproc"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/denials"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/recent"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -32,6 +33,7 @@ type Observer struct {
 	Latency   *admin.Latency
 	Refused   *admin.Refused
 	Undecided *admin.Undecided
+	Roster    *denials.Roster
 
 	engine    *engine.Engine
 	now       func() limit.Instant
@@ -68,6 +70,7 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 	refused, refusedErr := admin.NewRefused(registry)
 	undecided, undecidedErr := admin.NewUndecided(registry, extproc.Unanswered, extproc.Incomplete, extproc.Unreadable)
 	o := &Observer{Latency: latency, Refused: refused, Undecided: undecided, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
+	o.Roster = denials.NewRoster(e, now)
 	return o, errors.Join(callsErr, latencyErr, refusedErr, undecidedErr, registry.Register(admin.UnreadableCollector(o.unreadable)))
 }
 
@@ -84,6 +87,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 			o.unavailable.Add(1)
 		}
 		o.noteDoubts(ans)
+		o.Roster.Record(req, ans)
 		kept := o.requests.Add(frontend, req, ans)
 		o.clients.Add(req, ans, o.now, snapshot)
 		if req.Attached() && request.IsRouteDomain(req.Domain) {
@@ -214,4 +218,13 @@ func (o *Observer) Requests(domain string, n int) []inspect.Seen {
 
 // Busiest returns at most n of the clients with the most requests. It also starts sampling them, so the
 // first answer is empty.
-func (o *Observer) Busiest(n int) []recent.Busy { return o.clients.Busiest(o.now(), n) }
+func (o *Observer) Busiest(n int) []recent.Busy {
+	const shown = 100 // operators may name these by their hashes, even after the sample has ended
+	all := o.clients.Busiest(o.now(), n)
+	for _, b := range all[:min(len(all), shown)] {
+		if !b.IsCut() {
+			o.Roster.Remember(b.Client)
+		}
+	}
+	return all
+}

@@ -15,11 +15,11 @@ import (
 // for concurrent use. The zero value is ready.
 type impatience struct {
 	mu     sync.Mutex
-	limits map[uint64]denials // by policy.Meter.Limit; guarded by mu
+	limits map[uint64]queueDenials // by policy.Meter.Limit; guarded by mu
 }
 
-// denials has the last queueing.Stats.CouldNotWait of a limit, and the time until which its growth counts.
-type denials struct {
+// queueDenials has the last queueing.Stats.CouldNotWait of a limit, and the time until which its growth counts.
+type queueDenials struct {
 	count uint64
 	until limit.Instant
 }
@@ -36,7 +36,7 @@ func (m *impatience) update(now limit.Instant, queues map[uint64]queueing.Stats)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.limits
-	m.limits = map[uint64]denials{}
+	m.limits = map[uint64]queueDenials{}
 	begun = map[uint64]bool{}
 	for id := range queues {
 		d := before[id]
@@ -47,7 +47,7 @@ func (m *impatience) update(now limit.Instant, queues map[uint64]queueing.Stats)
 			}
 			d.until = now.Add(suppliedFor)
 		}
-		m.limits[id] = denials{count, d.until}
+		m.limits[id] = queueDenials{count, d.until}
 	}
 	return begun
 }

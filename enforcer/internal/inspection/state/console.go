@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // sharedClients is the number of the busiest clients that an enforcer reports to the console.
@@ -26,6 +27,7 @@ func (e *Reporter) NewConsole() *console.Console {
 				c := console.Client{Client: b.Client, PerSecond: b.PerSecond}
 				if !b.IsCut() {
 					c.Use = e.used(b.Client)
+					c.Hashes = clientname.OfKey(b.Key)
 				}
 				c.PlainKey = b.PlainKey(plain[b.Name])
 				c.Key = b.ShownKey()
@@ -33,6 +35,7 @@ func (e *Reporter) NewConsole() *console.Console {
 			}
 			return out
 		},
+		Recent: func() *inspect.Recent { return e.ownRecent(sharedClients) },
 		Queues: e.consoleQueues,
 		Used:   func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
 		Send:   func(node string, message []byte) error { return e.Membership.Send(node, message) },

@@ -57,8 +57,28 @@ func (n *Node) banLeft(now limit.Instant, r *record, ban *Rule) limit.Span {
 	if l.rule == nil {
 		return 0
 	}
-	shortened := max(0, l.rule.Params.Per()-ban.Params.Per())
-	return max(0, l.rule.Params.IdleAt(l.state).Sub(now)-shortened)
+	return leftOfBan(now, l.state, l.rule, ban)
+}
+
+// leftOfBan returns how much longer a ban lasts that began under one rule, now that its limit has another.
+func leftOfBan(now limit.Instant, state decide.State, began, ban *Rule) limit.Span {
+	shortened := max(0, began.Params.Per()-ban.Params.Per())
+	return max(0, began.Params.IdleAt(state).Sub(now)-shortened)
+}
+
+// CountBans returns the number of running bans, by the ID of their limit.
+func (n *Node) CountBans(now limit.Instant, bans Bans) map[uint64]int {
+	if len(bans) == 0 {
+		return nil // saves visiting all records
+	}
+	counts := map[uint64]int{}
+	for s := range n.AllOf(now, func(id uint64) bool { return bans[BanID(id)] != nil }) { // BanID is its own inverse
+		id := BanID(s.Rule.Limit)
+		if ban := bans[id]; ban != nil && leftOfBan(now, s.State, s.Rule, ban) > 0 {
+			counts[id]++
+		}
+	}
+	return counts
 }
 
 // BanIfUsedUp bans a client if this node's copy of its record has fewer than cost tokens left, and returns the ban's remaining

@@ -204,12 +204,38 @@ function showTrials(f) {
   }));
 }
 
+// keyCell returns a client's name or network, and its long hashes. Those have quotes, because # begins a comment in a shell and in YAML.
+function keyCell(c) {
+  const name = { text: (c.plainKey ?? c.key).map((part) => printable(part) || "(empty)").join(", "), kind: c.plainKey ? "key name" : "key" };
+  if (!c.hashes) return { parts: [name] };
+  const hashes = c.hashes.map((hash) => `'${printable(hash)}'`).join(", ");
+  const saysMore = (c.plainKey ?? c.key).some((part) => !/^'?#[0-9a-f]{8,}'?$/.test(part));
+  return saysMore ? { parts: [name, { text: hashes, kind: "key sub" }] } : text(hashes, "key");
+}
+
 // clientCells returns the cells with the key and the limit of a client.
 const clientCells = (c) => [
-  c.key?.length ? text((c.plainKey ?? c.key).map((part) => printable(part) || "(empty)").join(", "), c.plainKey ? "key name" : "key")
-    : text(c.key ? "all clients" : "not in the sample", "quiet"),
+  c.key?.length ? keyCell(c) : text(c.key ? "all clients" : "not in the sample", "quiet"),
   { parts: [{ text: c.limit }, { text: limitName(c), kind: "sub" }] },
 ];
+
+function stateOfClient(c) {
+  if (c.blocked) return text("blocked by an override", "hot");
+  if (c.bannedUntil) return text(`banned until ${new Date(c.bannedUntil).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" })}`, "hot");
+  return text(`last denied at ${new Date(c.lastDenied).toLocaleTimeString("en-GB")}`, "quiet");
+}
+
+function showDenied(f) {
+  const { clients = [], moreBans, lacking } = f.denied ?? {};
+  fill("denied", clients.map((c) => [...clientCells(c), { kind: "number", ...text(plain(c.denied)) }, stateOfClient(c)]));
+  $("denied-more").textContent = [
+    moreBans && `${count(moreBans, "more ban")} not shown. kubectl sluice top -o json lists all clients that the enforcers remember.`,
+    lacking && `The clients of ${lacking.join(", ")} are missing: release 0.5 and earlier do not report them.`,
+  ].filter(Boolean).join(" ");
+  $("denied-more").hidden = !moreBans && !lacking;
+  $("denied-note").hidden = clients.length === 0;
+  $("denied-section").hidden = !f.denied;
+}
 
 function showQueues(f) {
   const clients = (f.queues ?? []).flatMap((q) => q.clients);
@@ -280,6 +306,7 @@ function show(f) {
   $("lacking").hidden = plotted.coverage.every((c) => c === "all");
   showProblems(f);
   showLimits(f);
+  showDenied(f);
   showQueues(f);
   showTrials(f);
   showClients(f);

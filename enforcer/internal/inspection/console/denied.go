@@ -1,0 +1,32 @@
+package console
+
+import "github.com/sluice-dev/sluice/enforcer/inspect"
+
+// Denied has the most denied clients of a pool, and the banned ones.
+type Denied struct {
+	Clients  []inspect.RecentClient `json:"clients,omitempty"`
+	MoreBans int                    `json:"moreBans,omitempty"`
+	Lacking  []string               `json:"lacking,omitempty"` // the enforcers that do not report their clients
+}
+
+func mergeDenied(shares []Share, plain map[inspect.Name]bool) *Denied {
+	if shares[0].Recent == nil {
+		return nil
+	}
+	d := &Denied{}
+	var all []*inspect.Recent
+	for i := range shares {
+		s := &shares[i]
+		all = append(all, s.Recent)
+		if s.Recent == nil && s.Document != "" {
+			d.Lacking = append(d.Lacking, s.Node)
+		}
+	}
+	d.Clients, d.MoreBans = inspect.JoinRecent(all...).Denied(maxClients)
+	for i := range d.Clients {
+		if c := &d.Clients[i]; !plain[c.Name] { // as in mergeClients
+			c.PlainKey = nil
+		}
+	}
+	return d
+}
