@@ -10,13 +10,14 @@ import (
 	"text/tabwriter"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
 // Keys shows the counter of one client of a limit, on every enforcer. With Reset, it resets the
 // client's quota.
 type Keys struct {
 	Policy, Limit string
-	Key           []string // values of the limit's key expressions for the client
+	Key           []string // for each part of the limit's key: the client's value, or its hash
 	Reset         bool
 }
 
@@ -30,38 +31,65 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	client := inspect.Client{Name: inspect.Name{Namespace: t.namespace, Policy: t.policy, Limit: k.Limit}, Key: k.Key}
-	method := http.MethodPost
-	if k.Reset {
-		method = http.MethodPut
-	}
-	answers, problem := askAll[inspect.Counter](ctx, t.enforcers, method, "/v1/keys", client)
-	var known []*inspect.Counter
-	for _, a := range answers {
-		if a != nil {
-			known = append(known, a)
+	counters, problem := askCounters(ctx, t.enforcers, http.MethodPost, client)
+	if at := slices.IndexFunc(counters, spellsKeys); at >= 0 && !slices.Equal(counters[at].Key, client.Key) {
+		client.Key = counters[at].Key
+		if slices.ContainsFunc(counters, takesKeysAsTyped) {
+			counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)
 		}
 	}
-	if len(known) == 0 {
+	if slices.ContainsFunc(k.Key, clientname.IsHash) {
+		if len(counters) == 0 {
+			return problem
+		}
+		if client, err = k.resolve(ctx, t.enforcers, client, counters); err != nil {
+			return err
+		}
+		counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)
+	}
+	defer o.noteOldKeys(counters)
+	if k.Reset {
+		return o.reset(ctx, t.enforcers, client, counters, problem == nil)
+	}
+	if len(counters) == 0 {
 		return problem
 	}
-	if err := o.writeCounters(known, problem == nil); err != nil || problem == nil {
-		return err
+	if o.Output == outputJSON {
+		return cmp.Or(o.writeJSON(counters), problem)
 	}
-	if k.Reset {
-		return fmt.Errorf("reset on %d of %d enforcers; repeat it for the others:\n%w", len(known), len(answers), problem)
+	return cmp.Or(o.writeCounters(counters, problem == nil, ""), problem)
+}
+
+// askCounters returns the counters of the enforcers that answer.
+func askCounters(ctx context.Context, enforcers []enforcer, method string, client inspect.Client) ([]*inspect.Counter, error) {
+	answers, problem := askAll[inspect.Counter](ctx, enforcers, method, "/v1/keys", client)
+	return slices.DeleteFunc(answers, func(c *inspect.Counter) bool { return c == nil }), problem
+}
+
+func spellsKeys(c *inspect.Counter) bool { return c.Hashes != nil }
+
+func takesKeysAsTyped(c *inspect.Counter) bool { return !spellsKeys(c) }
+
+// noteOldKeys warns if no enforcer could have found the key for a client's own value.
+func (o *Options) noteOldKeys(counters []*inspect.Counter) {
+	if len(counters) > 0 && !slices.ContainsFunc(counters, spellsKeys) {
+		o.writeNote("These enforcers need the exact key, such as 2001:db8::/64, and do not show bans: " + olderEnforcers + ".")
 	}
-	return problem
 }
 
 // writeCounters writes the counter of a client, as each enforcer knows it. With exact sharing,
 // it writes only the owner's counter, if it has that. Complete means that all enforcers that it asked have answered.
-func (o *Options) writeCounters(counters []*inspect.Counter, complete bool) error {
-	if o.Output == outputJSON {
-		return o.writeJSON(counters)
-	}
+// The outcome is that of a reset, or "".
+func (o *Options) writeCounters(counters []*inspect.Counter, complete bool, outcome string) error {
 	var out strings.Builder
 	first := counters[0]
 	fmt.Fprintf(&out, "%s %q: %s\n", first.Name, first.Key, grant(first))
+	if outcome != "" {
+		fmt.Fprintln(&out, outcome)
+	}
+	if until := standingOf(counters).bannedUntil; !until.IsZero() {
+		fmt.Fprintf(&out, "The client is banned until %s.\n", utcText(until))
+	}
 	if first.KeptBy != "" && (slices.ContainsFunc(counters, ownsCount) || slices.ContainsFunc(counters, approximate)) {
 		var text string
 		text, counters = ownerOf(counters, len(o.Enforcers) > 0 && complete)

@@ -40,7 +40,7 @@ func TestAnEnforcerThatAskedForATokenAlwaysGetsOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	mu.Lock()
-	if want := []string{"GET,,", "GET,reads,", "PUT,writes,jane"}; !slices.Equal(got, want) {
+	if want := []string{"GET,,", "GET,reads,", "POST,reads,", "PUT,writes,jane"}; !slices.Equal(got, want) {
 		t.Errorf("requests %q, want %q", got, want)
 	}
 	mu.Unlock()

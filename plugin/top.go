@@ -12,8 +12,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
-// Top shows how much limits admit and deny, and names the busiest clients of limits with
-// keyVisibility: Plain. It updates the figures until it is stopped.
+// Top shows how much limits admit and deny, lists the most denied and the banned clients, and names the busiest
+// clients of limits with keyVisibility: Plain. It updates the figures until it is stopped.
 type Top struct {
 	Policy   string // "" for all policies in the namespace
 	All      bool   // show all namespaces
@@ -57,7 +57,12 @@ func (t Top) run(ctx context.Context, o *Options) error {
 		}
 		clients, err := namedClients(ctx, scopes, usage)
 		if round > 0 { // a rate needs two measurements
-			if err := t.write(o, usage, clients, cmp.Or(problem, err)); err != nil || t.Once {
+			recent, notes := recentClients(ctx, scopes)
+			err = t.write(o, usage, clients, recent, cmp.Or(problem, err))
+			for _, note := range notes {
+				o.writeNote(note)
+			}
+			if err != nil || t.Once {
 				return err
 			}
 		}
@@ -70,19 +75,23 @@ func (t Top) run(ctx context.Context, o *Options) error {
 }
 
 // write writes the figures. On a terminal, they replace the previous ones.
-func (t Top) write(o *Options, usage []Usage, clients map[inspect.Name][]namedClient, problem error) error {
+func (t Top) write(o *Options, usage []Usage, clients map[inspect.Name][]namedClient, recent *inspect.Recent, problem error) error {
 	if o.Output == outputJSON {
 		type withClients struct {
 			Usage
 			Clients []namedClient `json:"clients,omitempty"`
+
+			Denied   []inspect.RecentClient `json:"deniedClients,omitempty"`
+			MoreBans int                    `json:"moreBans,omitempty"` // whose clients no enforcer remembers
 		}
 		var all []withClients
 		for i := range usage {
-			all = append(all, withClients{usage[i], clients[usage[i].Name]})
+			denied, moreBans := recent.Of(func(n inspect.Name) bool { return n == usage[i].Name }).Denied(len(recent.Clients))
+			all = append(all, withClients{usage[i], clients[usage[i].Name], denied, moreBans})
 		}
 		return o.writeJSON(all)
 	}
-	text := usageTable(usage, o.Terminal) + clientTable(usage, clients)
+	text := usageTable(usage, o.Terminal) + clientTable(usage, clients) + deniedTable(recent)
 	if problem != nil {
 		text += fmt.Sprintf("\nNo answer: %v\n", problem)
 	}

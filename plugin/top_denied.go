@@ -1,0 +1,106 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/clientname"
+)
+
+// olderEnforcers is the reason why some enforcers know no recent clients.
+const olderEnforcers = "they run release 0.5 or earlier, or the rules of envoyproxy/ratelimit"
+
+// askRecent returns the recent clients of a pool, and the names of the enforcers that keep none.
+func askRecent(ctx context.Context, enforcers []enforcer) (_ *inspect.Recent, older []string, _ error) {
+	answers, problem := askAll[inspect.Shares](ctx, enforcers, http.MethodGet, "/v1/shares?recent=true", nil)
+	var all []*inspect.Recent
+	for i, a := range answers {
+		switch {
+		case a == nil:
+		case a.Recent == nil:
+			older = append(older, enforcers[i].name)
+		default:
+			all = append(all, a.Recent)
+		}
+	}
+	return inspect.JoinRecent(all...), older, problem
+}
+
+// recentClients returns those of the selected limits, and a note for each reason why some may be missing.
+func recentClients(ctx context.Context, scopes []scope) (_ *inspect.Recent, notes []string) {
+	var all []*inspect.Recent
+	var older []string
+	var problem error
+	for _, s := range scopes {
+		recent, names, err := askRecent(ctx, s.enforcers)
+		all = append(all, recent.Of(func(n inspect.Name) bool { return s.selects(n.Namespace, n.Policy) }))
+		older = append(older, names...)
+		problem = errors.Join(problem, err)
+	}
+	joined := inspect.JoinRecent(all...)
+	if len(older) > 0 {
+		notes = append(notes, fmt.Sprintf("These enforcers do not list denied clients, because %s: %s.", olderEnforcers, strings.Join(older, ", ")))
+	}
+	if joined.OldGuests > 0 {
+		notes = append(notes, fmt.Sprintf("The denied clients of %s are missing: release 0.5 and earlier do not list them.", counted(joined.OldGuests, "Envoy module")))
+	}
+	if problem != nil && ctx.Err() == nil {
+		notes = append(notes, fmt.Sprintf("Denied clients may be missing: %v", problem))
+	}
+	return joined, notes
+}
+
+// writeNote tells the user what an answer lacks, apart from the output that scripts read.
+func (o *Options) writeNote(text string) {
+	if o.Err != nil {
+		fmt.Fprintln(o.Err, printableLines(text))
+	}
+}
+
+// deniedTable returns a table of the most denied and the banned clients, or "" without any. It offers hashes for copying even
+// where names are allowed, because a client can choose a name such as *, which an override would read as a pattern.
+func deniedTable(recent *inspect.Recent) string {
+	clients, moreBans := recent.Denied(topClients)
+	var out strings.Builder
+	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
+	if len(clients) > 0 {
+		fmt.Fprintf(table, "\nNAMESPACE\tPOLICY\tLIMIT\tDENIED/%dM\tSTATE\tCLIENT\tKNOWN AS\n", inspect.DeniedMinutes)
+	}
+	for i := range clients {
+		c := &clients[i]
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", c.Namespace, c.Policy, c.Limit, c.Denied, stateOfClient(c), hashesText(c.Hashes), knownAs(c))
+	}
+	_ = table.Flush() // to a strings.Builder
+	if moreBans > 0 {
+		fmt.Fprintf(&out, "\n%s not shown. -o json lists all clients that the enforcers remember.\n", counted(moreBans, "more ban"))
+	}
+	return out.String()
+}
+
+func stateOfClient(c *inspect.RecentClient) string {
+	switch {
+	case c.Blocked:
+		return "blocked by an override"
+	case !c.BannedUntil.IsZero():
+		return "banned until " + utcText(c.BannedUntil)
+	}
+	return "last denied at " + c.LastDenied.UTC().Format(time.TimeOnly+" MST")
+}
+
+// knownAs returns a client's name or network, if it may be shown.
+func knownAs(c *inspect.RecentClient) string {
+	switch {
+	case c.PlainKey != nil:
+		return keyText(c.PlainKey)
+	case slices.ContainsFunc(c.Key, func(part string) bool { return !clientname.IsHash(part) || part[0] != '#' }):
+		return keyText(c.Key)
+	}
+	return "-"
+}
