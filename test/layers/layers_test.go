@@ -76,7 +76,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/clientname", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/limit", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/clientname", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
