@@ -1984,6 +1984,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              limitsPaused:
+                description: |-
+                  LimitsPaused stops all limiting and waiting in the pool, and restarts
+                  nothing. Usage is still counted and billed, but no client earns a ban.
+                  Overrides with deny, the credentials of callers, and refunds: Deny stay in
+                  force. Leave this field out of Git, so that no sync undoes it.
+                type: boolean
               maxKeys:
                 description: |-
                   MaxKeys is the number of clients that an enforcer can count at the same

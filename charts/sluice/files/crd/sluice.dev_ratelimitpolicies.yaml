@@ -558,6 +558,9 @@ spec:
                               network such as 10.0.0.0/8 or 2001:db8::/32 matches every address and every
                               smaller network in it. Other text matches only itself. An override needs key
                               or when. With both, both must match.
+
+                              With deny, a pattern may also be the long hash that kubectl sluice top shows,
+                              or the value from which the key is made, such as an address under network(64).
                             items:
                               description: KeyPattern matches one part of a key.
                               maxLength: 128
@@ -699,6 +702,14 @@ spec:
                           unlimited:
                             description: Unlimited admits all requests of these clients.
                             type: boolean
+                          until:
+                            description: |-
+                              Until is when the override ends, such as 2027-03-01T18:00:00Z. Enforcers end
+                              it by their own clocks, and its clients keep their usage. The policy then has
+                              the warning OverrideEnded until you remove the override.
+                            format: date-time
+                            maxLength: 40
+                            type: string
                           weight:
                             description: |-
                               Weight is the relative size of the share of each of these clients, with

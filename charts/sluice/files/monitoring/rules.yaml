@@ -26,6 +26,14 @@ spec:
         summary: Pool {{ $labels.pool }} has lost all its policies
         description: It had policies in the last 6 hours. Now all requests pass without limits.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicepoliciesgone
+    - alert: SluiceLimitsPaused
+      expr: max by (pool) (sluice_limits_paused) == 1
+      for: 1m
+      labels: {severity: warning}
+      annotations:
+        summary: The limits of pool {{ $labels.pool }} are paused
+        description: Requests pass without limits until somebody turns them on again.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicelimitspaused
     - alert: SluiceManagerDown
       expr: absent(sluice_pool_enforcers) # the manager that works exports it; others wait
       for: 5m
