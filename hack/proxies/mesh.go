@@ -81,12 +81,14 @@ func (s *stage) checkMesh() error {
 	g := &gatewayv1.Gateway{}
 	g.Namespace = "edge"
 	g.Name = "public"
-	hooked := hook.EnvoyFilter(g, hook.Pool{Service: "sluice", MeshHost: meshHost}, hook.Options{OnFailure: hook.Deny}).Object
+	hooked := hook.EnvoyFilter(g, hook.Pool{Service: "sluice", MeshHost: meshHost, Namespace: "sluice-system"}, hook.Options{OnFailure: hook.Deny}).Object
 	for _, c := range []meshCase{
-		{fact: "the hook works with strict mTLS", filter: hooked},
+		{fact: "the hook works with strict mTLS", filter: hooked, strict: true},
 		{fact: "the hook works if the mesh hides the pool", filter: hooked, hidden: true},
+		{fact: "the hook works if a strict mesh hides the pool", filter: hooked, hidden: true, strict: true},
+		{fact: "a sidecar works if a strict mesh hides the pool", filter: sidecar, hidden: true, strict: true},
 		{fact: "a sidecar works if the mesh hides the pool", filter: sidecar, hidden: true},
-		{fact: "a flooding service with forged headers leaves another its share", filter: sidecar, then: m.checkShares},
+		{fact: "a flooding service with forged headers leaves another its share", filter: sidecar, strict: true, then: m.checkShares},
 	} {
 		if err := m.check(c); err != nil {
 			return fmt.Errorf("mesh: ✗ %s: %w; files and logs are in %s", c.fact, err, s.Dir)
@@ -99,7 +101,8 @@ func (s *stage) checkMesh() error {
 type meshCase struct {
 	fact   string
 	filter object       // an EnvoyFilter that fails closed
-	hidden bool         // Istio has no cluster for the pool; otherwise the pool requires mTLS
+	hidden bool         // Istio has no cluster for the pool
+	strict bool         // the pool requires mTLS
 	then   func() error // may be nil
 }
 
@@ -151,6 +154,8 @@ func (m *mesh) configure(c meshCase) (config []byte, err error) {
 	inDNS := enforcer
 	if !c.hidden {
 		clusters = append(clusters, outbound)
+	}
+	if c.strict {
 		inDNS = outbound
 	}
 	var filters []object
@@ -162,10 +167,12 @@ func (m *mesh) configure(c meshCase) (config []byte, err error) {
 			filters = append(filters, value)
 		case find(patch, "match", "cluster")["name"] == outboundName:
 			maps.Copy(outbound, value)
-		case value["name"] == "sluice-mtls": // it needs Istio's agent
 		case find(patch, "patch")["operation"] == "ADD":
 			if value["load_assignment"] != nil {
 				value["load_assignment"] = inDNS["load_assignment"]
+			}
+			if value["name"] == "sluice-mtls" { // there is no agent of Istio to provide the certificate
+				value["transport_socket"] = outbound["transport_socket"]
 			}
 			clusters = append(clusters, value)
 		}

@@ -21,6 +21,7 @@ func TestHooksFitTheirTypes(t *testing.T) {
 	merged := hook.EnvoyGateway{Gateway: g, Merged: []*gatewayv1.Gateway{g}}
 	plain := hook.Pool{Service: "sluice.sluice-system.svc"}
 	secure := hook.Pool{Service: plain.Service, Enforcers: "default-enforcers.sluice-system.svc", CA: "PEM"}
+	meshed := hook.Pool{Service: plain.Service, MeshHost: plain.Service + ".cluster.local", Namespace: "sluice-system"}
 	route := hook.Route{Kind: "HTTPRoute", Namespace: "shop", Name: "cart", Gateways: []string{"edge/public"}}
 	behind := route
 	behind.TrustedHops = 1
@@ -37,6 +38,7 @@ func TestHooksFitTheirTypes(t *testing.T) {
 		{merged.Confirmation(merged.Patch(plain, hook.Options{}), merged.Ports()), "jsonPath", "jsonpath"},
 		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit, MaxWait: 1500 * time.Millisecond}), "subFilter", "filter"},
 		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},
+		{hook.EnvoyFilter(g, meshed, hook.Options{}), "initial_fetch_timeout", "fetch_timeout"},
 		{hook.Middlewares("sluice-cart", route, plain)[0], "address", "url"},
 		{parts[0], "customRequestHeaders", "requestHeaders"},
 		{parts[1], "authResponseHeaders", "responseHeaders"},

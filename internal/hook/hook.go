@@ -58,6 +58,9 @@ type Pool struct {
 	// have Istio's sidecars.
 	MeshHost string
 
+	// Namespace is the namespace of the enforcers. With MeshHost, the certificates of their sidecars must name it.
+	Namespace string
+
 	// RequiresTLS means that the enforcers refuse plain text, even from their own sidecars.
 	RequiresTLS bool
 }

@@ -3,17 +3,17 @@ package hook
 import "fmt"
 
 const (
-	directName  = EnvoyName + "-direct"
-	tunnelName  = EnvoyName + "-tunnel"
-	exitName    = tunnelName + "-exit"
-	serviceName = EnvoyName + "-service"
+	directName = EnvoyName + "-direct"
+	mtlsName   = EnvoyName + "-mtls"
+	tunnelName = EnvoyName + "-tunnel"
+	exitName   = tunnelName + "-exit"
 )
 
 // clusterPatches returns the patches that give a proxy of Istio the cluster that Filter calls.
 //
 // The sidecars of enforcers may require mTLS, which Istio adds only to its own outbound clusters. But a mesh can also hide the
-// pool's Service, and then there is no such cluster. The manager sees neither, so the proxy gets both ways, and its health
-// checks choose.
+// pool's Service, and then there is no such cluster. The manager sees neither, so the proxy also gets clusters with and
+// without mTLS, and its health checks choose.
 func clusterPatches(match func() fields, pool Pool) list {
 	add := func(cluster fields) fields { return istioPatch("CLUSTER", match(), "ADD", cluster) }
 	if pool.MeshHost == "" {
@@ -22,15 +22,14 @@ func clusterPatches(match func() fields, pool Pool) list {
 	outbound := fmt.Sprintf("outbound|%d||%s", pool.grpcPort(), pool.MeshHost)
 	ofOutbound := match()
 	ofOutbound["cluster"] = fields{"name": outbound}
-	patches := list{add(directCluster(pool)), istioPatch("CLUSTER", ofOutbound, "MERGE", outboundSettings(pool))}
+	patches := list{add(checkedCluster(directName, pool)), add(mtlsCluster(pool)), istioPatch("CLUSTER", ofOutbound, "MERGE", outboundSettings(pool))}
 	if !pool.RequiresTLS {
-		return append(patches, add(firstHealthy(EnvoyName, outbound, directName)))
+		return append(patches, add(firstHealthy(EnvoyName, outbound, mtlsName, directName)))
 	}
 	// A cluster has only one layer of TLS. So the pool's TLS passes through a listener inside Envoy, and then gets Istio's.
 	return append(patches,
 		istioPatch("LISTENER", match(), "ADD", tunnelListener()),
-		add(firstHealthy(exitName, outbound, serviceName)),
-		add(serviceCluster(pool)),
+		add(firstHealthy(exitName, outbound, mtlsName)),
 		add(tunnelCluster(pool)),
 		add(firstHealthy(EnvoyName, directName, tunnelName)),
 	)
@@ -51,9 +50,9 @@ func firstHealthy(name string, names ...any) fields {
 	}
 }
 
-// directCluster returns Cluster with a health check for its fallback too, which a strict sidecar would refuse.
-func directCluster(pool Pool) fields {
-	cluster := namedCluster(directName, pool)
+// checkedCluster returns Cluster with a health check for its fallback too, which a strict sidecar would refuse.
+func checkedCluster(name string, pool Pool) fields {
+	cluster := namedCluster(name, pool)
 	for _, group := range cluster["load_assignment"].(fields)["endpoints"].(list) {
 		for _, host := range group.(fields)["lb_endpoints"].(list) {
 			delete(host.(fields)["endpoint"].(fields), "health_check_config")
@@ -62,9 +61,50 @@ func directCluster(pool Pool) fields {
 	return cluster
 }
 
+// mtlsCluster returns a substitute for Istio's outbound cluster. It uses the proxy's own certificate.
+func mtlsCluster(pool Pool) fields {
+	cluster := throughSidecars(checkedCluster(mtlsName, pool), pool)
+	protocols := list{"istio-h2", "istio", "h2"}
+	if pool.RequiresTLS {
+		protocols = list{"istio"}
+	}
+	identity := fields{"san_type": "URI", "matcher": fields{"contains": "/ns/" + pool.Namespace + "/sa/"}} // the trust domain is unknown
+	cluster["transport_socket"] = fields{"name": "envoy.transport_sockets.tls", "typed_config": fields{
+		"@type": typePrefix + "envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext",
+		"common_tls_context": fields{
+			"alpn_protocols":                     protocols,
+			"tls_params":                         fields{"tls_maximum_protocol_version": "TLSv1_3"},
+			"tls_certificate_sds_secret_configs": list{agentSecret("default")},
+			"combined_validation_context": fields{
+				"validation_context_sds_secret_config": agentSecret("ROOTCA"),
+				"default_validation_context":           fields{"match_typed_subject_alt_names": list{identity}},
+			},
+		},
+	}}
+	return cluster
+}
+
+// agentSecret refers to a secret of the Istio agent that runs beside each proxy.
+func agentSecret(name string) fields {
+	return fields{"name": name, "sds_config": fields{
+		"api_config_source": fields{
+			"api_type":              "GRPC",
+			"transport_api_version": "V3",
+			"grpc_services":         list{fields{"envoy_grpc": fields{"cluster_name": "sds-grpc"}}},
+		},
+		"resource_api_version":  "V3",
+		"initial_fetch_timeout": "5s", // a Gateway with mounted certificates may lack the secret, and must still start
+	}}
+}
+
 // outboundSettings returns the settings of Cluster that find a lost enforcer. Istio provides the rest.
 func outboundSettings(pool Pool) fields {
 	cluster := without(Cluster(pool), "name", "type", "load_assignment", "transport_socket", "circuit_breakers")
+	return throughSidecars(cluster, pool)
+}
+
+// throughSidecars adapts the protocol and the health check of a cluster that has Istio's mTLS, and returns the cluster.
+func throughSidecars(cluster fields, pool Pool) fields {
 	check := cluster["health_checks"].(list)[0].(fields)
 	if pool.RequiresTLS { // the cluster cannot see into the tunnel
 		delete(check, "grpc_health_check")
@@ -81,15 +121,6 @@ func tunnelCluster(pool Pool) fields {
 	cluster := without(namedCluster(tunnelName, pool), "type", "health_checks", "upstream_bind_config", "upstream_connection_options")
 	endpoint := fields{"address": fields{"envoy_internal_address": fields{"server_listener_name": tunnelName}}}
 	cluster["load_assignment"].(fields)["endpoints"] = list{fields{"lb_endpoints": list{fields{"endpoint": endpoint}}}}
-	return cluster
-}
-
-// serviceCluster returns the tunnel's exit for a mesh that hides the pool. Its host is marked unhealthy, so that Envoy uses
-// it only if Istio's cluster has no hosts at all.
-func serviceCluster(pool Pool) fields {
-	cluster := without(namedCluster(serviceName, pool), "health_checks", "transport_socket", "typed_extension_protocol_options")
-	host := fields{"endpoint": fields{"address": address(pool.Service, pool.grpcPort())}, "health_status": "UNHEALTHY"}
-	cluster["load_assignment"].(fields)["endpoints"] = list{fields{"lb_endpoints": list{host}}}
 	return cluster
 }
 

@@ -132,7 +132,7 @@ func TestThePatchesOfEarlierReleasesAreReplaced(t *testing.T) {
 	w.Pools[0].CA = "PEM"
 	w.Pools[0].Spec.TLS = &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
 	for _, name := range []string{"sluice-envoy", "sluice.http3-envoy"} {
-		w.Hooks["EnvoyPatchPolicy"] = with(w, w.Hooks["EnvoyPatchPolicy"], HookOf, `{kind: EnvoyPatchPolicy, spec: {transport_socket: {}}, metadata: {namespace: shop, name: `+name+`,
+		w.Hooks["EnvoyPatchPolicy"] = with(w, w.Hooks["EnvoyPatchPolicy"], HookOf, `{kind: EnvoyPatchPolicy, spec: {transport_socket: {trusted_ca: {}}}, metadata: {namespace: shop, name: `+name+`,
 			labels: {app.kubernetes.io/managed-by: sluice-manager}, ownerReferences: [{kind: Gateway, name: envoy}]}}`)
 	}
 	w.plan()

@@ -223,12 +223,13 @@ func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 	to := hook.Pool{Service: p.ServerName(), Enforcers: p.Service() + "." + p.Namespace + ".svc"}
 	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio || p.HasIstioSidecars {
 		to.MeshHost = to.Service + "." + p.ClusterDomain
+		to.Namespace = p.Namespace
 		to.RequiresTLS = p.requiresTLS()
 	}
 	if p.GRPC != (Address{}) {
 		to = hook.Pool{Service: p.GRPC.Host, Enforcers: p.GRPC.Host, GRPCPort: p.GRPC.Port}
 	}
-	hadTLS := stored != nil && strings.Contains(stored.Spec, `"transport_socket"`)
+	hadTLS := stored != nil && strings.Contains(stored.Spec, `"trusted_ca"`)
 	if p.requiresTLS() || hadTLS && p.offersTLS() {
 		to.CA = p.CA
 	}

@@ -38,7 +38,7 @@ func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
 		change func(*Pool)
 		want   string // the clusters in their order, or "" if there is only one
 	}{
-		"sidecars":    {func(*Pool) {}, outbound + `,"sluice-direct"`},
+		"sidecars":    {func(*Pool) {}, outbound + `,"sluice-mtls","sluice-direct"`},
 		"its own TLS": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, `"sluice-direct","sluice-tunnel"`},
 		"undeclared sidecars": {func(p *Pool) {
 			p.Spec.ServiceMesh = ""
@@ -56,5 +56,17 @@ func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
 		if spec := w.istioHook(); !strings.Contains(spec, tc.want) || strings.Contains(spec, outbound) != (tc.want != "") {
 			t.Errorf("%s: the hook is %s", name, spec)
 		}
+	}
+}
+
+func TestIstiosMTLSIsNotMistakenForThePoolsTLS(t *testing.T) {
+	w := newWorld(t)
+	pool := &w.Pools[0]
+	pool.Spec.ServiceMesh = v1alpha1.ServiceMeshIstio
+	before := w.istioHook()
+	pool.Spec.TLS = &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
+	pool.CA = "PEM"
+	if after := w.istioHook(); after != before {
+		t.Errorf("the old enforcers have no TLS yet, but the hook changes to %s", after)
 	}
 }
