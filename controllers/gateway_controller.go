@@ -96,7 +96,7 @@ func (r *gatewayReconciler) setup(ctx context.Context, mgr ctrl.Manager, o *Opti
 	return errors.Join(mgr.Add(r.watches), ctrl.NewControllerManagedBy(mgr).Named("gateways").
 		Watches(&v1alpha1.EnforcerPool{}, toAll, builder.WithPredicates(specChanges, in(r.namespace))).
 		Watches(&v1alpha1.RateLimitPolicy{}, toAll, builder.WithPredicates(specChanges)).
-		Watches(&corev1.Pod{}, toAll, builder.WithPredicates(predicate.NewPredicateFuncs(hasIstioSidecar), predicate.LabelChangedPredicate{})).
+		Watches(&corev1.Pod{}, toAll, builder.WithPredicates(in(r.namespace), predicate.LabelChangedPredicate{})).
 		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.ifCertificate)).
 		WatchesRawSource(requests).
 		Complete(r))
@@ -186,7 +186,9 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 				return nil, err
 			}
 		}
-		pool.HasIstioSidecars = slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return hasIstioSidecar(&p) && p.Labels[v1alpha1.LabelPool] == pool.Name })
+		inPool := func(p corev1.Pod) bool { return p.Labels[v1alpha1.LabelPool] == pool.Name }
+		pool.HasPods = slices.ContainsFunc(pods.Items, inPool)
+		pool.HasIstioSidecars = slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return inPool(p) && hasIstioSidecar(&p) })
 		if pool.Name == v1alpha1.DefaultPool {
 			pool.GRPC = r.grpc
 			pool.HTTP = r.http

@@ -57,6 +57,9 @@ type Pool struct {
 	// HasIstioSidecars says that some enforcer has one, whatever spec.serviceMesh is.
 	HasIstioSidecars bool
 
+	// HasPods says that the pool has any pod. Without one, HasIstioSidecars means nothing.
+	HasPods bool
+
 	// Former has the guards of earlier generations, while enforcers with them may still run.
 	Former Guards
 }

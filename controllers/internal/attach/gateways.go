@@ -221,7 +221,7 @@ func (p *Pool) noCertificate() Problem {
 // and then only that protocol reaches all of them.
 func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 	to := hook.Pool{Service: p.ServerName(), Enforcers: p.Service() + "." + p.Namespace + ".svc"}
-	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio || p.HasIstioSidecars {
+	if p.usesIstio(stored) {
 		to.MeshHost = to.Service + "." + p.ClusterDomain
 		to.Namespace = p.Namespace
 		to.RequiresTLS = p.requiresTLS()
@@ -234,6 +234,14 @@ func (p *Pool) forEnvoy(stored *Hook) hook.Pool {
 		to.CA = p.CA
 	}
 	return to
+}
+
+// usesIstio reports whether the enforcers have Istio's sidecars. While the pool has no pods, the stored hook tells.
+func (p *Pool) usesIstio(stored *Hook) bool {
+	if p.Spec.ServiceMesh == v1alpha1.ServiceMeshIstio || p.HasIstioSidecars {
+		return true
+	}
+	return !p.HasPods && stored != nil && strings.Contains(stored.Spec, `"outbound|`)
 }
 
 // forTraefik returns how Traefik reaches the pool in plain text.

@@ -70,3 +70,21 @@ func TestIstiosMTLSIsNotMistakenForThePoolsTLS(t *testing.T) {
 		t.Errorf("the old enforcers have no TLS yet, but the hook changes to %s", after)
 	}
 }
+
+func TestIstiosHookStaysWhileAPoolHasNoPods(t *testing.T) {
+	w := newWorld(t)
+	pool := &w.Pools[0]
+	for _, sidecars := range []bool{false, true, false} {
+		pool.HasPods = true
+		pool.HasIstioSidecars = sidecars
+		before := w.istioHook()
+		if strings.Contains(before, "sluice-mtls") != sidecars {
+			t.Errorf("sidecars %v: the hook is %s", sidecars, before)
+		}
+		pool.HasPods = false
+		pool.HasIstioSidecars = false
+		if w.istioHook() != before {
+			t.Errorf("sidecars %v: the hook changes when the last pod goes", sidecars)
+		}
+	}
+}
