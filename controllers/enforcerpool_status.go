@@ -130,7 +130,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	setConditions(&status.Conditions, pool.Generation, now, all...)
 	setHealth(&status.Conditions, pool.Generation, now, f.obstacle(pool, ready))
 	f.setGateways(pool, &status, now)
-	setPoolWarning(&status, now)
+	setPoolWarning(&status, f.enforcers, now)
 	return status
 }
 

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,9 +13,14 @@ import (
 )
 
 // setPoolWarning collects the problems that Ready leaves out, so that kubectl get shows them. The first one gives the reason.
-func setPoolWarning(status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+func setPoolWarning(status *v1alpha1.EnforcerPoolStatus, enforcers []enforcer, now time.Time) {
 	warning := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
 	var messages []string
+	if slices.ContainsFunc(enforcers, func(e enforcer) bool { return e.sidecarDenies }) {
+		warning.Reason = v1alpha1.ReasonDeniedByMesh
+		messages = append(messages, "the Istio sidecars of the enforcers deny calls, so requests may fail or pass unchecked: "+
+			"let your AuthorizationPolicies allow all proxies to call the ports 8080 and 8081")
+	}
 	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
 		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {
 			warning.Reason = cmp.Or(warning.Reason, c.Reason)

@@ -140,9 +140,26 @@ func TestAPoolWarnsOfAMissingGateway(t *testing.T) {
 	var s v1alpha1.EnforcerPoolStatus
 	for _, reason := range []string{v1alpha1.ReasonTargetNotFound, v1alpha1.ReasonReconciling} {
 		setConditions(&s.Conditions, 1, day, metav1.Condition{Type: v1alpha1.ConditionGatewaysProgrammed, Status: metav1.ConditionFalse, Reason: reason})
-		setPoolWarning(&s, day)
+		setPoolWarning(&s, nil, day)
 		if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionWarning) != (reason == v1alpha1.ReasonTargetNotFound) {
 			t.Errorf("%s: the pool has %v", reason, s.Conditions)
 		}
+	}
+}
+
+func TestAPoolWarnsWhileASidecarDeniesCalls(t *testing.T) {
+	var s v1alpha1.EnforcerPoolStatus
+	last := &observation{enforcers: make([]enforcer, 2)}
+	for _, denies := range []bool{true, false} {
+		next := &observation{enforcers: make([]enforcer, 2)}
+		next.enforcers[1].setState(&report.State{SidecarDenies: denies}, nil)
+		if _, pool := last.changed(next, nil); !pool {
+			t.Errorf("denies %v: the pool is not reconciled", denies)
+		}
+		setPoolWarning(&s, next.enforcers, day)
+		if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionWarning) != denies {
+			t.Errorf("denies %v: the pool has %v", denies, s.Conditions)
+		}
+		last = next
 	}
 }

@@ -68,6 +68,7 @@ type enforcer struct {
 	versions     policyVersions
 
 	earlierCounts report.EarlierCounts
+	sidecarDenies bool
 }
 
 // policyVersion identifies a version of a policy and its content.
@@ -235,6 +236,7 @@ func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.keys = strings.Join(s.GossipKeys, " ")
 	e.notStored = notStored(s.Storage)
 	e.protection = s.Protection
+	e.sidecarDenies = s.SidecarDenies
 	e.database = databaseStateOf(s)
 	if s.Storage != nil {
 		e.earlierCounts = s.Storage.EarlierCounts
@@ -303,7 +305,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 	same := func(a, b enforcer) bool {
 		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
-			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts
+			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
 	arrived := next.traffic.namespacesBeyond(o.traffic)

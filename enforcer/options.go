@@ -145,6 +145,10 @@ type Options struct {
 	// v1alpha1.DefaultDrainTime.
 	DrainTime time.Duration
 
+	// SidecarAdmin is the address of the admin port of the enforcer's Istio sidecar. With it, the enforcer warns if the sidecar
+	// denies calls.
+	SidecarAdmin string
+
 	// Journal is a folder for the last document and the last peers. With it, the enforcer can
 	// start while the API server is down. It needs PoolNamespace or PoliciesFromPeers.
 	Journal string

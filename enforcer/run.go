@@ -52,6 +52,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	start(func() error { e.tls.Run(background); return nil })
 	start(func() error { e.verifyTokens(background); return nil })
 	start(func() error { e.console.Run(background); return nil })
+	start(func() error { e.reporter.Sidecar.Run(background); return nil })
 	start(func() error { e.runDenials(background); return nil })
 	start(func() error { e.runTraces(background); return nil })
 	start(func() error { e.announce(background); return nil })

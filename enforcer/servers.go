@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/limitsgrpc"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/sidecar"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/state"
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
@@ -52,7 +53,7 @@ func (e *Enforcer) newReporter() *state.Reporter {
 	r := &state.Reporter{
 		Node: e.opts.Node, Version: e.opts.Version, Revision: e.opts.Revision, Started: e.started, Now: e.clock.Now, Log: e.opts.Log,
 		Engine: e.engine, Transport: e.transport, Observer: e.observer, Membership: e.membership, Host: e.host,
-		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache,
+		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache, Sidecar: &sidecar.Watcher{Admin: e.opts.SidecarAdmin, Log: e.opts.Log},
 		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load, Tables: e.tables.report,
 	}
 	if p := e.opts.Protection; p.AtLeastBaseline() {

@@ -40,11 +40,12 @@ const (
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
-	// with the reason QuotaRemoved, or that of GatewaysProgrammed or CountsStored.
+	// with the reason DeniedByMesh or QuotaRemoved, or that of GatewaysProgrammed
+	// or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
-	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved.
+	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -182,6 +183,10 @@ const (
 	// A quota whose period shrinks to less than half gets this warning too. If the
 	// new period is below an hour, the warning lasts for the whole former period.
 	ReasonQuotaRemoved = "QuotaRemoved"
+
+	// ReasonDeniedByMesh: the Istio sidecar of an enforcer has denied a call in the
+	// last minute. If the caller is a proxy that fails open, its limits are off.
+	ReasonDeniedByMesh = "DeniedByMesh"
 
 	// ReasonBudgetExceeded: the policy needs more memory than an expression, its
 	// namespace or its pool may have, or it makes calls too expensive. The message

@@ -80,7 +80,7 @@ func (in Input) container() corev1.Container {
 		Args:            in.args(),
 		Env: slices.Concat([]corev1.EnvVar{{
 			Name: variableName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}},
-		}}, goRuntime(resources), in.drainVariables(), in.Pool.Spec.Env, in.replacedVariables()),
+		}}, goRuntime(resources), in.drainVariables(), in.meshVariables(), in.Pool.Spec.Env, in.replacedVariables()),
 		Ports: []corev1.ContainerPort{
 			{Name: portRLS, ContainerPort: numberRLS, Protocol: corev1.ProtocolTCP},
 			{Name: portHTTP, ContainerPort: numberHTTP, Protocol: corev1.ProtocolTCP},

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
@@ -32,4 +34,12 @@ func (in Input) podAnnotations() map[string]string {
 		}
 	}
 	return all
+}
+
+// meshVariables tells the enforcers where their Istio sidecar counts the calls that it denies.
+func (in Input) meshVariables() []corev1.EnvVar {
+	if in.Pool.Spec.ServiceMesh != v1alpha1.ServiceMeshIstio {
+		return nil
+	}
+	return []corev1.EnvVar{{Name: variableSidecar, Value: "localhost:15000"}}
 }

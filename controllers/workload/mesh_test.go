@@ -2,7 +2,10 @@ package workload
 
 import (
 	"maps"
+	"slices"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
@@ -21,6 +24,16 @@ func TestGossipBypassesTheServiceMesh(t *testing.T) {
 		pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceMesh: c.mesh, PodAnnotations: c.own}}
 		if got := (Input{Pool: pool}).podTemplate().Annotations; !maps.Equal(got, c.want) || !maps.Equal(c.own, before) {
 			t.Errorf("%s: the pods have the annotations %v, want %v; the pool now has %v", name, got, c.want, c.own)
+		}
+	}
+}
+
+func TestEnforcersWatchOnlyASidecarOfIstio(t *testing.T) {
+	for mesh, want := range map[v1alpha1.ServiceMesh]bool{"": false, v1alpha1.ServiceMeshLinkerd: false, v1alpha1.ServiceMeshIstio: true} {
+		pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceMesh: mesh}}
+		env := (Input{Pool: pool}).podTemplate().Spec.Containers[0].Env
+		if slices.ContainsFunc(env, func(v corev1.EnvVar) bool { return v.Name == variableSidecar }) != want {
+			t.Errorf("with the mesh %q, the variables are %v", mesh, env)
 		}
 	}
 }

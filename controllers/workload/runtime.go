@@ -12,10 +12,11 @@ const goMemoryFraction = 0.9
 
 // Environment variables that the operator sets. Users set others.
 const (
-	variableName   = "SLUICE_NODE_NAME"
-	variableCores  = "GOMAXPROCS"
-	variableMemory = "GOMEMLIMIT"
-	variableDrain  = "SLUICE_DRAIN_TIME"
+	variableName    = "SLUICE_NODE_NAME"
+	variableCores   = "GOMAXPROCS"
+	variableMemory  = "GOMEMLIMIT"
+	variableDrain   = "SLUICE_DRAIN_TIME"
+	variableSidecar = "SLUICE_SIDECAR_ADMIN"
 )
 
 // goRuntime returns environment variables that tell Go the resources of the container. By

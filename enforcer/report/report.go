@@ -55,6 +55,9 @@ type State struct {
 	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// SidecarDenies means that the enforcer's Istio sidecar has denied a call in the last minute. Releases up to 0.5 do not report it.
+	SidecarDenies bool `json:"sidecarDenies,omitempty"`
+
 	// Traffic has the targets for which requests have arrived. Unsupplied has the limits that lack a value in their calls.
 	Traffic    []Traffic    `json:"traffic,omitempty"`
 	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/sidecar"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
@@ -48,6 +49,7 @@ type Reporter struct {
 	TLS        *certificate.Files
 	APIServer  *apiserver.Connection
 	Cache      *journal.Journal
+	Sidecar    *sidecar.Watcher
 
 	Ready      func() error  // returns why the enforcer is not ready
 	Rejected   func() string // returns why the newest limits are not in force, or ""
@@ -72,7 +74,10 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	s := report.State{
 		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.NewestVersion(), Protection: e.Protection,
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
-		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
+		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{}, SidecarDenies: e.Sidecar.Denies(),
+	}
+	if s.SidecarDenies {
+		s.Warnings = append(s.Warnings, sidecar.Warning)
 	}
 	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
 		s.Policies = policiesOf(now, &r)
