@@ -59,7 +59,7 @@ spec:
   - applyTo: CLUSTER
     match: {context: SIDECAR_OUTBOUND}
     patch:
-      operation: ADD                   # Istio's own cluster has mTLS. The other two are for a mesh that hides the pool.
+      operation: ADD                   # Istio's own cluster has mTLS. The others are for a hidden pool, or one with its own TLS.
       value:
         name: sluice
         lb_policy: CLUSTER_PROVIDED
@@ -69,20 +69,20 @@ spec:
           name: envoy.clusters.aggregate
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.clusters.aggregate.v3.ClusterConfig
-            clusters: [&outbound "outbound|8081||sluice.sluice-system.svc.cluster.local", sluice-direct, sluice-mtls]
+            clusters: ["outbound|8081||sluice.sluice-system.svc.cluster.local", sluice-direct, sluice-mtls, sluice-tls, sluice-tunnel]
   - applyTo: CLUSTER
-    match: {context: SIDECAR_OUTBOUND, cluster: {name: *outbound}}
+    match: {context: SIDECAR_OUTBOUND, cluster: {name: "outbound|8081||sluice.sluice-system.svc.cluster.local"}}
     patch:
       operation: MERGE                 # so that requests leave a lost enforcer quickly
       value: &settings
         connect_timeout: 0.2s
         ignore_health_on_host_removal: true
         common_lb_config: {healthy_panic_threshold: {value: 1}}
-        upstream_connection_options: {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
-        upstream_bind_config: {socket_options: [{level: 6, name: 18, int_value: 2000}]}  # TCP_USER_TIMEOUT, in ms
+        upstream_connection_options: &keepalive {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
+        upstream_bind_config: &timeout {socket_options: [{level: 6, name: 18, int_value: 2000}]}  # TCP_USER_TIMEOUT, in ms
         health_checks:
         - {timeout: 0.5s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, grpc_health_check: {authority: sluice}}
-        typed_extension_protocol_options:
+        typed_extension_protocol_options: &http2
           envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
             "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
             explicit_http_config:
@@ -114,7 +114,7 @@ spec:
         type: STRICT_DNS
         circuit_breakers: *unlimited
         load_assignment: *pods
-        transport_socket:
+        transport_socket: &mtls
           name: envoy.transport_sockets.tls
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
@@ -135,6 +135,72 @@ spec:
                 validation_context_sds_secret_config: {name: ROOTCA, sds_config: *agent}
                 default_validation_context:
                   match_typed_subject_alt_names: [{san_type: URI, matcher: {prefix: "spiffe://cluster.local/ns/sluice-system/"}}]
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD                   # for a pool that requires its own TLS
+      value:
+        name: sluice-tls
+        connect_timeout: 0.2s
+        ignore_health_on_host_removal: true
+        common_lb_config: {healthy_panic_threshold: {value: 1}}
+        upstream_connection_options: *keepalive
+        upstream_bind_config: *timeout
+        typed_extension_protocol_options: *http2
+        type: STRICT_DNS
+        circuit_breakers: *unlimited
+        load_assignment: *pods
+        health_checks:                 # a flood must not fail these, because the pool refuses the first cluster
+        - {timeout: 10s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, grpc_health_check: {authority: sluice}}
+        transport_socket: &tls
+          name: envoy.transport_sockets.tls
+          typed_config:
+            "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+            common_tls_context:        # like sluice-direct, this does not verify the enforcers
+              alpn_protocols: [h2]
+              tls_params: {tls_maximum_protocol_version: TLSv1_3}
+  # A cluster has only one layer of TLS. For enforcers that require both, calls pass through a listener inside the sidecar.
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD
+      value:
+        name: sluice-tunnel
+        connect_timeout: 1s
+        circuit_breakers: *unlimited
+        typed_extension_protocol_options: *http2
+        transport_socket: *tls
+        health_checks:                 # each connection reaches another enforcer, so one failure means little
+        - {timeout: 10s, interval: 1s, no_traffic_interval: 1s, unhealthy_threshold: 10, healthy_threshold: 1, tcp_health_check: {}}
+        load_assignment:
+          cluster_name: sluice-tunnel
+          endpoints: [{lb_endpoints: [{endpoint: {address: &tunnel {pipe: {path: "@sluice-tunnel"}}}}]}]
+  - applyTo: LISTENER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD
+      value:
+        name: sluice-tunnel
+        address: *tunnel               # health checks cannot reach an internal_listener
+        filter_chains:
+        - filters:
+          - name: envoy.filters.network.tcp_proxy
+            typed_config:
+              "@type": type.googleapis.com/envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy
+              stat_prefix: sluice-tunnel
+              cluster: sluice-tunnel-exit
+  - applyTo: CLUSTER
+    match: {context: SIDECAR_OUTBOUND}
+    patch:
+      operation: ADD
+      value:
+        name: sluice-tunnel-exit
+        type: STRICT_DNS
+        connect_timeout: 0.2s
+        load_assignment: *pods
+        upstream_connection_options: *keepalive
+        upstream_bind_config: *timeout
+        transport_socket: *mtls
 ---
 # Replaces the circuit breaker of a mesh-wide DestinationRule, beyond which a flood would pass unchecked.
 apiVersion: networking.istio.io/v1

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -88,6 +89,8 @@ func (s *stage) checkMesh() error {
 		{fact: "the hook works if a strict mesh hides the pool", filter: hooked, hidden: true, strict: true},
 		{fact: "a sidecar works if a strict mesh hides the pool", filter: sidecar, hidden: true, strict: true},
 		{fact: "a sidecar works if the mesh hides the pool", filter: sidecar, hidden: true},
+		{fact: "a sidecar works with the pool's strict TLS", filter: sidecar, hidden: true, ownTLS: true},
+		{fact: "a sidecar works with the pool's strict TLS in a strict mesh", filter: sidecar, strict: true, ownTLS: true},
 		{fact: "a flooding service with forged headers leaves another its share", filter: sidecar, strict: true, then: m.checkShares},
 	} {
 		if err := m.check(c); err != nil {
@@ -103,6 +106,7 @@ type meshCase struct {
 	filter object       // an EnvoyFilter that fails closed
 	hidden bool         // Istio has no cluster for the pool
 	strict bool         // the pool requires mTLS
+	ownTLS bool         // the pool requires its own TLS
 	then   func() error // may be nil
 }
 
@@ -122,6 +126,7 @@ func (m *mesh) check(c meshCase) error {
 	if err != nil {
 		return err
 	}
+	config = bytes.ReplaceAll(config, []byte("@sluice-tunnel"), []byte("@sluice-tunnel-"+m.address)) // each Envoy needs its own socket
 	file := filepath.Join(m.Dir, "mesh.json")
 	if err := os.WriteFile(file, config, 0o644); err != nil {
 		return err
@@ -139,10 +144,10 @@ func (m *mesh) check(c meshCase) error {
 	return c.then()
 }
 
-// configure applies the patches for clusters and HTTP filters. The same Envoy is also the enforcer's sidecar.
+// configure applies the patches for clusters, listeners and HTTP filters. The same Envoy is also the enforcer's sidecar, and serves its TLS.
 func (m *mesh) configure(c meshCase) (config []byte, err error) {
-	var admin, enforcersSidecar string
-	for _, address := range []*string{&admin, &enforcersSidecar, &m.address} {
+	var admin, enforcersSidecar, enforcersTLS string
+	for _, address := range []*string{&admin, &enforcersSidecar, &enforcersTLS, &m.address} {
 		if *address, err = m.Ports.Free(m.Context); err != nil {
 			return nil, err
 		}
@@ -152,6 +157,12 @@ func (m *mesh) configure(c meshCase) (config []byte, err error) {
 	enforcer := envoytest.Cluster("enforcer", m.pool[0].RLS)
 	clusters := []object{envoytest.Cluster("app", m.app), enforcer}
 	inDNS := enforcer
+	listeners := []object{strictListener(enforcersSidecar, "enforcer")}
+	if c.ownTLS {
+		inDNS = envoytest.Cluster("enforcer-tls", enforcersTLS)
+		clusters = append(clusters, inDNS)
+		listeners = []object{tcpListener(enforcersSidecar, "enforcer-tls"), poolListener(enforcersTLS, "enforcer")}
+	}
 	if !c.hidden {
 		clusters = append(clusters, outbound)
 	}
@@ -165,20 +176,39 @@ func (m *mesh) configure(c meshCase) (config []byte, err error) {
 		switch {
 		case find(patch)["applyTo"] == "HTTP_FILTER":
 			filters = append(filters, value)
+		case find(patch)["applyTo"] == "LISTENER":
+			listeners = append(listeners, value)
 		case find(patch, "match", "cluster")["name"] == outboundName:
 			maps.Copy(outbound, value)
+		case value["name"] == "sluice-mtls" && c.ownTLS: // the real one would reject the pool's certificate
 		case find(patch, "patch")["operation"] == "ADD":
-			if value["load_assignment"] != nil {
+			if value["type"] == "STRICT_DNS" {
 				value["load_assignment"] = inDNS["load_assignment"]
 			}
-			if value["name"] == "sluice-mtls" { // there is no agent of Istio to provide the certificate
+			if value["name"] == "sluice-mtls" || value["name"] == "sluice-tunnel-exit" { // there is no agent of Istio to provide the certificate
 				value["transport_socket"] = outbound["transport_socket"]
 			}
 			clusters = append(clusters, value)
 		}
 	}
-	listeners := []object{strictListener(m.address, "app", filters...), strictListener(enforcersSidecar, "enforcer")}
+	listeners = append(listeners, strictListener(m.address, "app", filters...))
 	return json.Marshal(envoytest.Bootstrap(admin, listeners, clusters...))
+}
+
+// tcpListener is a strictListener that forwards bytes, as a sidecar does for a port with TLS.
+func tcpListener(address, cluster string) object {
+	l := strictListener(address, cluster)
+	find(l, "filter_chains", 0)["filters"] = []object{{"name": "tcp", "typed_config": object{
+		"@type": envoytest.Filters + "network.tcp_proxy.v3.TcpProxy", "stat_prefix": cluster, "cluster": cluster,
+	}}}
+	return l
+}
+
+// poolListener serves TLS to clients without a certificate.
+func poolListener(address, cluster string) object {
+	l := tcpListener(address, cluster)
+	find(l, "filter_chains", 0, "transport_socket", "typed_config")["require_client_certificate"] = false
+	return l
 }
 
 func strictListener(address, cluster string, filters ...object) object {

@@ -18,6 +18,7 @@ import (
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ratelimit/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
 	manager "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/priority/previous_priorities/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
@@ -100,11 +101,13 @@ func envoyFilter(spec []byte) error {
 		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_MERGE:
 			added = new(cluster.Cluster)
 			p.GetPatch().GetValue().GetFields()["name"] = structpb.NewStringValue("from Istio")
+		case to == istio.EnvoyFilter_LISTENER && operation == istio.EnvoyFilter_Patch_ADD:
+			added = new(listener.Listener)
 		case to == istio.EnvoyFilter_NETWORK_FILTER && operation == istio.EnvoyFilter_Patch_MERGE:
 			err = errors.Join(err, mergesHTTP2Options(p.GetPatch()))
 			continue
 		default:
-			return errors.New("a patch adds no HTTP filter and no cluster")
+			return errors.New("a patch adds no HTTP filter, cluster or listener")
 		}
 		value, marshalErr := protojson.Marshal(p.GetPatch().GetValue())
 		err = errors.Join(err, marshalErr, message(value, added))
