@@ -84,8 +84,18 @@ local function ask(call)
   end
 end
 
+-- decide is like ask, but makes a last attempt with a long timeout if no enforcer has decided. Otherwise a flood could pass
+-- by slowing the enforcers down.
+local function decide(domain, headers)
+  headers["sluice-last-attempt"] = nil  -- a client must not set it
+  local answer = ask(encode(domain, headers))
+  if not answer or answer.status < 500 then return answer end
+  headers["sluice-last-attempt"] = {"1"}
+  return ask(encode(domain, headers))
+end
+
 core.register_action("sluice", {"http-req"}, function(txn, domain)
-  local answer = ask(encode(domain, describe(txn)))
+  local answer = decide(domain, describe(txn))
   -- `listen sluice` answers even if all enforcers are down. So the request itself may be at fault, and must not fail open.
   if not answer then return txn:done(txn:reply{status = 503}) end
 

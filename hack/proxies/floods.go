@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
@@ -50,7 +51,7 @@ func (s *stage) checkFloodsAt(p proxy) error {
 		return err
 	}
 	defer pool[0].Kill()
-	p.hasty = p.name == "Caddy" || p.name == "Traefik" // the others need the longer timeouts that docs/proxies.md advises
+	p.hasty = true
 	i, err := s.startProxy(p, path, "flood-"+p.name, false, slices.Repeat(pool, poolSize))
 	if err != nil {
 		return err
@@ -64,7 +65,7 @@ func (s *stage) checkFloodsAt(p proxy) error {
 		return err
 	}
 	meter := stall.Start()
-	var miss error
+	miss := s.checkSlow(i, pool[0])
 	for _, f := range floods {
 		statuses := f.send(i.V4)
 		s.Say("floods: %s answers %d %s with %v", p.name, f.requests, f.name, statuses)
@@ -73,6 +74,22 @@ func (s *stage) checkFloodsAt(p proxy) error {
 		}
 	}
 	return meter.Judge(os.Stdout, miss)
+}
+
+// checkSlow delays an answer beyond the short timeouts of a proxy, as a flood does on a busy machine.
+func (s *stage) checkSlow(i instance, e *program.Enforcer) error {
+	const delay = time.Second
+	e.Signal(syscall.SIGSTOP)
+	defer e.Signal(syscall.SIGCONT)
+	if err := s.Eventually(e.Name+" to hang", func() error { return hangs(e) }); err != nil {
+		return err
+	}
+	resume := time.AfterFunc(delay, func() { e.Signal(syscall.SIGCONT) })
+	defer resume.Stop()
+	if _, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/flood"}); err != nil {
+		return fmt.Errorf("with an answer that takes %v: %w", delay, err)
+	}
+	return nil
 }
 
 // send counts the answers by status, with 0 for no answer. It connects first, so that the requests arrive together.
