@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
@@ -22,7 +23,7 @@ var authentications = []struct {
 	{"auth_basic", "auth_basic staff;", ask{header: map[string]string{"Authorization": credentials}}},
 	{"satisfy-any", "satisfy any; allow " + client + "; deny all; auth_basic staff;", ask{from: client}},
 	{
-		"auth_request", `auth_request /sso; location = /sso { internal; if ($cookie_user != ann) { return 401; } return 200; }`,
+		"auth_request", "auth_request /sso;\nlocation = /sso { internal; if ($cookie_user != ann) { return 401; } return 200; }",
 		ask{header: map[string]string{"Cookie": "user=ann"}},
 	},
 }
@@ -46,30 +47,65 @@ func nginxWith(directives string) proxy {
 	}
 }
 
-// checkAuthentication checks that nginx-auth.conf keeps strangers out, and limits both strangers and
-// members. It does nothing if nginx is not checked.
+// nginxAlone returns the nginx of nginx.conf, with directives that authenticate after one of its lines.
+func nginxAlone(line, directives string) proxy {
+	p := nginxWith("")
+	p.files = p.files[:1]
+	directives, service, _ := strings.Cut(directives, "\n") // a named location cannot contain another one
+	p.place = func(at site) []string {
+		return append(at.EnforcerHTTP(), "listen 80;", "listen "+at.V4+";"+service, "listen [::]:80;", "", "app:8080", at.App,
+			line, line+directives+"auth_basic_user_file "+at.Dir+"/users;")
+	}
+	return p
+}
+
+// checkAuthentication checks that nginx keeps strangers out and limits members, wherever it authenticates.
+// It does nothing if nginx is not checked.
 func (s *stage) checkAuthentication(e *program.Enforcer) error {
 	path, err := s.programOf("nginx", "nginx")
 	if path == "" {
 		return err
 	}
-	stranger := ask{target: "/", from: "127.0.0.3", header: map[string]string{"Authorization": "Basic YW5uOndyb25n", "X-Forwarded-For": client}}
 	for _, a := range authentications {
-		i, err := s.startProxy(nginxWith(a.directives), path, "nginx-"+a.name, false, slices.Repeat(program.Pool{e}, poolSize))
-		if err != nil {
-			return err
+		for _, c := range []struct {
+			place           string
+			proxy           proxy
+			limitsStrangers bool
+		}{
+			{"inner", nginxWith(a.directives), true},
+			{"app", nginxAlone("location @app {", a.directives), true},
+			{"location", nginxAlone("location / {", a.directives), false},
+			{"server", nginxAlone("\nserver {", a.directives), false},
+		} {
+			i, err := s.startProxy(c.proxy, path, "nginx-"+a.name+"-"+c.place, false, slices.Repeat(program.Pool{e}, poolSize))
+			if err != nil {
+				return err
+			}
+			if err := s.checkAccess(i, a.member, c.limitsStrangers); err != nil {
+				return err
+			}
+			program.Stop(i.Program)
 		}
-		if err := s.Eventually(i.Name+" to answer", func() error { _, err := i.send(s.Context, stranger); return err }); err != nil {
-			return err
-		}
-		if err := i.expectUntilLimited(s.Context, http.StatusUnauthorized, stranger); err != nil {
-			return fmt.Errorf("%s: a stranger: %w", i.Name, err)
-		}
-		if err := i.expectUntilLimited(s.Context, http.StatusOK, a.member); err != nil {
-			return fmt.Errorf("%s: a member: %w", i.Name, err)
-		}
-		s.Say("%s: strangers stay out, and all clients are limited", i.Name)
 	}
+	return nil
+}
+
+func (s *stage) checkAccess(i instance, member ask, limitsStrangers bool) error {
+	stranger := ask{target: "/", from: "127.0.0.3", header: map[string]string{"Authorization": "Basic YW5uOndyb25n", "X-Forwarded-For": client}}
+	if err := s.Eventually(i.Name+" to answer", func() error { _, err := i.send(s.Context, stranger); return err }); err != nil {
+		return err
+	}
+	_, err := i.expect(s.Context, http.StatusUnauthorized, stranger)
+	if err == nil && limitsStrangers {
+		err = i.expectUntilLimited(s.Context, http.StatusUnauthorized, stranger)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: a stranger: %w", i.Name, err)
+	}
+	if err := i.expectUntilLimited(s.Context, http.StatusOK, member); err != nil {
+		return fmt.Errorf("%s: a member: %w", i.Name, err)
+	}
+	s.Say("%s: strangers stay out, and members are limited", i.Name)
 	return nil
 }
 
