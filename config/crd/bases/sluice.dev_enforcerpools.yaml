@@ -1614,8 +1614,9 @@ spec:
                 description: |-
                   DrainTime is how long a stopping enforcer waits for requests that have a
                   slot through Envoy's ext_proc filter, such as streams and WebSockets behind
-                  a Gateway. It exits as soon as the last one ends. After this time, Envoy
-                  cuts them, or lets them run without a slot if it fails open.
+                  a Gateway, and for uploads that a limit reads. It exits as soon as the last
+                  one ends. After this time, Envoy cuts them, or lets them continue unchecked
+                  if it fails open.
 
                   It is from 1s to 1h, and the default is 5m. The grace period of the pods
                   is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
