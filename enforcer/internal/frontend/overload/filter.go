@@ -78,10 +78,17 @@ func Tap(calls, extProc *Filter) tap.ServerInHandle {
 	}
 }
 
+// lastAttemptHeader marks a call after which the proxy fails open. It waits at the throttle like any other, but is never
+// too late: a refusal would let the flood through that has caused the overload.
+const lastAttemptHeader = "Sluice-Last-Attempt"
+
 // Handler refuses HTTP calls before next reads their bodies.
 func (f *Filter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+		var local net.Addr // without it, a call is not late
+		if r.Header.Get(lastAttemptHeader) == "" {
+			local, _ = r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+		}
 		if err := f.refusal(local); err != nil {
 			w.Header().Set("Retry-After", "1")
 			jsonhttp.Problem(w, http.StatusServiceUnavailable, status.Convert(err).Message())
