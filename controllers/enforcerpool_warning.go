@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,11 @@ func (f *poolFacts) setWarning(status *v1alpha1.EnforcerPoolStatus, now time.Tim
 	if f.pause != "" {
 		warning.Reason = v1alpha1.ReasonLimitsPaused
 		messages = append(messages, f.pause)
+	}
+	if slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return e.sidecarDenies }) {
+		warning.Reason = cmp.Or(warning.Reason, v1alpha1.ReasonDeniedByMesh)
+		messages = append(messages, "the Istio sidecars of the enforcers deny calls, so requests may fail or pass unchecked: "+
+			"let your AuthorizationPolicies allow all proxies to call the ports 8080 and 8081")
 	}
 	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
 		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {

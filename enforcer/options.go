@@ -141,9 +141,13 @@ type Options struct {
 	// OmitXRateLimit omits the X-RateLimit-* headers from the answers to Envoy.
 	OmitXRateLimit bool
 
-	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot. The default is
-	// v1alpha1.DefaultDrainTime.
+	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot, or an upload that a limit
+	// reads. The default is v1alpha1.DefaultDrainTime.
 	DrainTime time.Duration
+
+	// SidecarAdmin is the address of the admin port of the enforcer's Istio sidecar. With it, the enforcer warns if the sidecar
+	// denies calls.
+	SidecarAdmin string
 
 	// Journal is a folder for the last document and the last peers. With it, the enforcer can
 	// start while the API server is down. It needs PoolNamespace or PoliciesFromPeers.

@@ -38,7 +38,7 @@ func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
 		change func(*Pool)
 		want   string // the clusters in their order, or "" if there is only one
 	}{
-		"sidecars":    {func(*Pool) {}, outbound + `,"sluice-direct"`},
+		"sidecars":    {func(*Pool) {}, outbound + `,"sluice-mtls","sluice-direct"`},
 		"its own TLS": {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, `"sluice-direct","sluice-tunnel"`},
 		"undeclared sidecars": {func(p *Pool) {
 			p.Spec.ServiceMesh = ""
@@ -55,6 +55,36 @@ func TestIstiosHookReachesAPoolWithSidecarsThroughTheMesh(t *testing.T) {
 		tc.change(pool)
 		if spec := w.istioHook(); !strings.Contains(spec, tc.want) || strings.Contains(spec, outbound) != (tc.want != "") {
 			t.Errorf("%s: the hook is %s", name, spec)
+		}
+	}
+}
+
+func TestIstiosMTLSIsNotMistakenForThePoolsTLS(t *testing.T) {
+	w := newWorld(t)
+	pool := &w.Pools[0]
+	pool.Spec.ServiceMesh = v1alpha1.ServiceMeshIstio
+	before := w.istioHook()
+	pool.Spec.TLS = &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
+	pool.CA = "PEM"
+	if after := w.istioHook(); after != before {
+		t.Errorf("the old enforcers have no TLS yet, but the hook changes to %s", after)
+	}
+}
+
+func TestIstiosHookStaysWhileAPoolHasNoPods(t *testing.T) {
+	w := newWorld(t)
+	pool := &w.Pools[0]
+	for _, sidecars := range []bool{false, true, false} {
+		pool.HasPods = true
+		pool.HasIstioSidecars = sidecars
+		before := w.istioHook()
+		if strings.Contains(before, "sluice-mtls") != sidecars {
+			t.Errorf("sidecars %v: the hook is %s", sidecars, before)
+		}
+		pool.HasPods = false
+		pool.HasIstioSidecars = false
+		if w.istioHook() != before {
+			t.Errorf("sidecars %v: the hook changes when the last pod goes", sidecars)
 		}
 	}
 }
