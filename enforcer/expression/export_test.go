@@ -15,7 +15,7 @@ func (c *Compiler) ProperBool(source string) (*Bool, bool, error) {
 // ProperString is ProperBool for texts.
 func (c *Compiler) ProperString(source string) (*String, bool, error) {
 	e, native, err := proper(c, source, cel.StringType, nativeString)
-	return &String{e}, native, err
+	return &String{compiled: e}, native, err
 }
 
 // ProperInt is ProperBool for numbers.
