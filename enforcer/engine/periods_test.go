@@ -161,3 +161,19 @@ func TestARowMovesTheDayOfAClientWhoseNumberIsInItsRequests(t *testing.T) {
 		t.Errorf("the client gets %d more tokens after its old day, want 20", got)
 	}
 }
+
+func TestARaiseEndsTheDebtOfAQuietClient(t *testing.T) {
+	l := perOrganisation("Exact")
+	l.Charge = "Always"
+	l.Rate.From = policy.RateFrom{Requests: "int(row['quota'])", StartDay: "size(row['org'])"}
+	s := &subscriber{t: t, snapshot: compileAll(t, withTable("shop", l)), way: byRow, now: noon(time.January, 9)}
+	setCustomers(t, s.snapshot, [3]string{"a", "acme", "300"})
+	s.engine = newEngine(t, s.snapshot)
+	s.call(357)
+	s.change("1000", func() {})
+	before := s.balance().Used
+	s.wait(30, false)
+	if after := s.balance().Used; before != 357 || after != 0 {
+		t.Errorf("%d tokens are used after the raise, and %d in the next period; want 357 and 0", before, after)
+	}
+}

@@ -106,6 +106,8 @@ func (n *Node) outdatedRule(now limit.Instant, rs entries, next *Rule, changesNo
 		return nil
 	case old.rule.Params != next.Params && old.carriesLongerPeriod(now) && old.rule.SamePeriods(next):
 		return old.rule // the new quota takes that usage into the period of the change
+	case old.rule.Params != next.Params && old.rule.SamePeriods(next) && old.rule.isQuota() && (old.hasDebt(now) || rs.mayBeSettled()):
+		return old.rule // the new quota decides how much debt the next period inherits
 	case old.rule.SamePeriods(next) && changesNow:
 		return n.overtakenRule(now, rs, next)
 	case old.rule.SamePeriods(next):
@@ -181,6 +183,11 @@ func (l *level) carriesLongerPeriod(now limit.Instant) bool {
 	// Both periods may end together, as on the last day of a month. Usage of this window would have filled it first.
 	isUnfilled := p.Per() <= 7*limit.Day && p.Used(l.state, now) < p.Burst()
 	return outlastsWindow || isUnfilled
+}
+
+// hasDebt reports whether a level has more usage than its rule allows.
+func (l *level) hasDebt(now limit.Instant) bool {
+	return l.rule.Params.Used(l.state, now) > l.rule.Params.Burst()
 }
 
 // usedInPeriod returns the used tokens, and for a fixed window also what it has had under a higher quota.
