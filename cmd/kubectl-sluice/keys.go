@@ -13,16 +13,18 @@ var keysCommand = command{
 	summary:  "show how much a client has left of a limit, or reset it",
 	complete: completeKeys,
 	usage: `Shows the counter of one client of a limit, on every enforcer of the pool: how much is
-left, when it is full again, how much is used, and how much open reservations hold.
+left, when it is full again, how much is used, how much open reservations hold, and when
+a ban ends.
 
 Long limits and budgets have usage records, so all enforcers show the same balance. For
 other limits it is approximate: an enforcer that the client does not use knows its counter
 only roughly, and least of all far from the limit. With sharing Exact, one enforcer owns
 the count. Only that one is shown, with the tokens that it lent to others.
 
-keys reset resets the client's quota on all enforcers. With records, it also voids the
-client's open holds. Without them, requests at the same time may be refunded too, and usage
-that an enforcer has not reported yet may stay charged. Both are a small part of the quota.
+keys reset resets the client's quota on all enforcers, lifts its ban, and says what it has
+removed. With records, it also voids the client's open holds. Without them, requests at the
+same time may be refunded too, and usage that an enforcer has not reported yet may stay
+charged. Both are a small part of the quota.
 
 Usage:
   kubectl sluice keys POLICY LIMIT [--key VALUE]... [flags]
@@ -34,7 +36,7 @@ Examples:
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var k plugin.Keys
-		set.StringArrayVar(&k.Key, "key", nil, "`value` of the limit's key for the client; repeat it for each part of the key, in order; omit it for a limit without a key")
+		set.StringArrayVar(&k.Key, "key", nil, "the client's `value`, or its hash from top; repeat it for each part of the key, in order; omit it for a limit without a key")
 		return func(args []string) (plugin.Command, error) {
 			k.Reset = len(args) > 2 && args[0] == "reset"
 			if k.Reset {

@@ -22,6 +22,9 @@ other limits it shows the percentage of denied requests.
 A second table names the busiest clients of limits with keyVisibility: Plain. Their rates come
 from a sample of up to 20 seconds. The keys of other limits are never shown.
 
+The last table lists the most denied clients of the last five minutes, and the bans. Copy a
+hash with its quotes into keys reset, or into an override with deny: true.
+
 A terminal shows new figures until you press Ctrl-C. Elsewhere, as in a script, they are
 printed once; --once=false prints them again and again.
 
