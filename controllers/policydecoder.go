@@ -135,7 +135,7 @@ func (d *policyDecoder) hasRoomFor(name types.NamespacedName) bool {
 // limitsMemory estimates the bytes of some limits in the cache and in their wire form, which share their texts. The largest
 // limits that the API server stores stay below maxUnacceptedOfNamespace.
 func limitsMemory(limits []v1alpha1.Limit) int64 {
-	const limitBytes, overrideBytes, textBytes = 832, 448, 48
+	const limitBytes, overrideBytes, textBytes = 832, 512, 48
 	size := 0
 	for i := range limits {
 		l := &limits[i]
