@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -86,10 +87,15 @@ func (r *running) settle(hold string, cost int) {
 	})
 }
 
+var errNoBalance = errors.New("the balance is unavailable")
+
 // balance returns the balance of a client's only limit.
 func (r *running) balance(client string) (map[string]any, error) {
 	r.t.Helper()
 	code, answer := r.post("/v1/balance/web", fmt.Sprintf(`{"headers":{"x-api-key":%q}}`, client))
+	if code == http.StatusServiceUnavailable {
+		return nil, errNoBalance
+	}
 	limits, _ := answer["limits"].([]any)
 	if code != http.StatusOK || len(limits) != 1 {
 		return nil, fmt.Errorf("%d %v", code, answer)

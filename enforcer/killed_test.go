@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
@@ -19,7 +20,15 @@ func TestASettlementCountsAfterItsEnforcerWasKilled(t *testing.T) {
 		for client, hold := range holds {
 			others[0].settle(hold, 500)
 			others[1].settle(hold, 700)
-			agree(others, client, 500, 0)
+			for _, e := range others {
+				enforcertest.Soon(t, "a balance", func() error { // a young pool gives none until it has replaced the victim
+					err := e.checkBalance(client, 500, 0)
+					if err != nil && !errors.Is(err, errNoBalance) {
+						t.Fatal(err)
+					}
+					return err
+				})
+			}
 		}
 	})
 }
