@@ -112,6 +112,7 @@ type rowFollower struct {
 // move is a change of a client's periods.
 type move struct {
 	last, next *record.Rule // of its level; nil if only its bills move
+	returns    bool         // this node still has a cell from an earlier time under next
 
 	billsFrom, billsTo int // the start days of bills that no level counts; equal if they stay
 }
@@ -164,21 +165,35 @@ func (f *rowFollower) wholeRule() *record.Rule {
 
 func (f *rowFollower) findMove(key string, row table.Row) {
 	counter, ok := f.enter(key, row)
-	if !ok || !f.records.Keeps(counter) {
+	if !ok {
 		return
 	}
+	keeps := f.records.Keeps(counter)
 	var m move
 	if last := f.records.LatestRule(f.now, counter); last != nil {
-		if next := f.rule(last); f.records.MissesRule(f.now, counter, next, f.old != nil) {
-			m = move{last: last, next: next}
+		next := f.rule(last)
+		returns := f.old != nil && f.records.HasEarlierCell(f.now, counter, next) && f.hadOtherPeriods(key, row, next)
+		if returns || (keeps && f.records.MissesRule(f.now, counter, next, f.old != nil)) {
+			m = move{last: last, next: next, returns: returns}
 		}
 	}
-	if f.billsApart {
+	if keeps && f.billsApart {
 		m.billsFrom, m.billsTo = f.billDays(key, counter)
 	}
 	if m.next != nil || m.billsFrom != m.billsTo {
 		f.moves[counter] = m
 	}
+}
+
+// hadOtherPeriods reports whether the old version of the current row gave other periods than those of a rule.
+func (f *rowFollower) hadOtherPeriods(key string, row table.Row, rule *record.Rule) bool {
+	oldRow, existed := f.old.Find(key)
+	if !existed {
+		return false
+	}
+	f.in.SetRow(f.limit.Table.Table, oldRow)
+	defer f.in.SetRow(f.limit.Table.Table, row)
+	return !f.rule(rule).SamePeriods(rule)
 }
 
 // billDays returns the old and the new start day of a client whose bills do not follow its level. It changes the current row.
@@ -234,8 +249,11 @@ func (f *rowFollower) move() {
 		if next := f.rules.BillRuleOf(f.limit.ID, uint8(m.billsTo)); next != nil && m.billsFrom != m.billsTo {
 			f.records.MoveBills(f.now, counter, f.rules.BillRuleOf(f.limit.ID, uint8(m.billsFrom)), next)
 		}
-		if m.next != nil {
+		if m.next != nil && f.records.Keeps(counter) {
 			f.records.ChangeRule(f.now, counter, m.next, f.old != nil)
+		}
+		if m.returns {
+			f.records.ReturnTo(f.now, counter, m.next)
 		}
 	}
 }

@@ -18,6 +18,8 @@ const byRow, byHeader, byEdit = "row", "header", "edit"
 
 var planRates = map[string]policy.Rate{
 	"Day":   {Requests: 100, Per: "Day"},
+	"10s":   {Requests: 100, Per: "10s"},
+	"Week":  {Requests: 100, Per: "Week"},
 	"Month": {Requests: 1000, Per: "Month"},
 }
 
@@ -35,7 +37,9 @@ func newSubscriber(t *testing.T, way, sharing, plan string) *subscriber {
 	l := window(policy.FixedWindow, sharing, planRates[plan])
 	if source, ok := map[string]string{byRow: "row['quota']", byHeader: "request.headers['x-plan']"}[way]; ok {
 		l.Rate = planRates["Month"]
-		l.Overrides = []policy.Override{{When: []string{source + " == 'Day'"}, Rate: new(planRates["Day"])}}
+		for _, name := range []string{"Day", "10s"} {
+			l.Overrides = append(l.Overrides, policy.Override{When: []string{source + " == '" + name + "'"}, Rate: new(planRates[name])})
+		}
 	}
 	s := &subscriber{t: t, snapshot: compileAll(t, withTable("shop", l)), way: way, plan: plan, now: noon(time.January, 8)}
 	setCustomers(t, s.snapshot, [3]string{"a", "acme", plan})
@@ -175,5 +179,30 @@ func TestARaiseEndsTheDebtOfAQuietClient(t *testing.T) {
 	s.wait(30, false)
 	if after := s.balance().Used; before != 357 || after != 0 {
 		t.Errorf("%d tokens are used after the raise, and %d in the next period; want 357 and 0", before, after)
+	}
+}
+
+func TestACallAfterAReturnToAPlanRevivesNoUsage(t *testing.T) {
+	s := newSubscriber(t, byRow, "Gossip", "Month")
+	s.call(60)
+	s.change("10s", func() {})
+	s.now = s.now.Add(limit.Minute)
+	s.change("Month", func() {})
+	before := s.balance().Used
+	s.call(4)
+	s.change("Day", func() {}) // replays the record
+	if after := s.balance().Used; before != 0 || after != 4 {
+		t.Errorf("%d tokens are used before a call of 4, and %d after it", before, after)
+	}
+}
+
+func TestAShorterPeriodCanOutlastTheEditedOne(t *testing.T) {
+	s := newSubscriber(t, byEdit, "Exact", "Month")
+	s.now = noon(time.January, 31) // a Wednesday
+	s.call(60)
+	s.change("Week", nil)
+	s.wait(1, false)
+	if used := s.balance().Used; used != 60 {
+		t.Errorf("%d tokens are used on the first day of the next month, want the 60 of this week", used)
 	}
 }

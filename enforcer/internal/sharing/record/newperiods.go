@@ -98,6 +98,32 @@ func (n *Node) ChangeRule(now limit.Instant, key limit.Key, next *Rule, changesN
 	})
 }
 
+// HasEarlierCell reports whether this process may add a client's next tokens under a rule to a cell that began before now.
+func (n *Node) HasEarlierCell(now limit.Instant, key limit.Key, rule *Rule) (has bool) {
+	n.inspect(key, func(_ *shard, r *record) { has = r.entries.hasEarlierCell(now, rule) })
+	return has
+}
+
+func (rs entries) hasEarlierCell(now limit.Instant, rule *Rule) bool {
+	for i := len(rs) - 1; i >= 0 && rs[i].end > now; i-- {
+		if c := &rs[i]; c.own && c.rule.equal(rule) {
+			return c.since < now
+		}
+	}
+	return false
+}
+
+// ReturnTo starts a new cell for a client that returns to a rule after other periods. All tokens of a cell count from its last
+// request, so the old cell would revive usage that has expired meanwhile.
+func (n *Node) ReturnTo(now limit.Instant, key limit.Key, rule *Rule) {
+	n.with(key, func(sh *shard, r *record) {
+		if r.entries.hasEarlierCell(now, rule) {
+			n.mark(now, sh, r, rule)
+			r.cached.rule = nil
+		}
+	})
+}
+
 // outdatedRule returns the rule of a record if the change to next needs a mark, and otherwise nil.
 func (n *Node) outdatedRule(now limit.Instant, rs entries, next *Rule, changesNow bool) *Rule {
 	old := rs.read(now, limit.Never, n.own.Load()).level
@@ -116,8 +142,9 @@ func (n *Node) outdatedRule(now limit.Instant, rs entries, next *Rule, changesNo
 	changed := old
 	changed.convert(next, now)
 	affectsUsage := max(old.idleAt(), changed.idleAt()) > now || rs.mayBeSettled()
-	// A mark would split the client's invoice, although the edit may be a mistake. The level needs none.
-	editShortens := old.rule.Variant == next.Variant && next.Params.Per() < old.rule.Params.Per()
+	// A mark would split the client's invoice, although the edit may be a mistake. The level needs none, unless the new
+	// period ends later.
+	editShortens := old.rule.Variant == next.Variant && next.Params.Per() < old.rule.Params.Per() && changed.idleAt() <= old.idleAt()
 	if !affectsUsage || (editShortens && !rs.onlyMarks(old.rule)) {
 		return nil
 	}
