@@ -159,7 +159,7 @@ func (p *pool) restart() {
 type answer struct {
 	Remaining int64
 	Hold      string
-	Limits []struct{ Used int64 }
+	Limits    []struct{ Used int64 }
 }
 
 var errDenied = errors.New("denied")
