@@ -62,7 +62,7 @@ func (s *String) SpellPrefix(typed string) string {
 // keyForm is what an expression does to the value that it reads. Nil stands for an expression that may return any text.
 type keyForm struct {
 	kind         formKind
-	text         string // of a constant or a prefix
+	text         string // of a constant, a prefix or a separator
 	network      network
 	inner, other *keyForm // only a choice has both
 }
@@ -80,6 +80,8 @@ const (
 	upperForm
 	trimmedForm
 	hashedForm
+	joinedForm // several values, with the text between or after them
+	splitForm  // one of the pieces between the text
 )
 
 // keyFormBytes is the memory of one keyForm.
@@ -114,6 +116,14 @@ func keyFormOf(e ast.Expr) *keyForm {
 		if prefix, ok := literalString(args[0]); ok {
 			return &keyForm{kind: prefixedForm, text: prefix, inner: keyFormOf(args[1])}
 		}
+		if text, ok := literalString(args[1]); ok {
+			return &keyForm{kind: joinedForm, text: text}
+		}
+		if left := keyFormOf(args[0]); left != nil && (left.kind == joinedForm || left.kind == prefixedForm) {
+			return &keyForm{kind: joinedForm, text: left.text}
+		}
+	case operators.Index:
+		return pieceOf(args[0])
 	case networkFunction:
 		n, _ := networkOf(call)
 		return &keyForm{kind: networkForm, network: n, inner: keyFormOf(call.Target())}
@@ -127,6 +137,27 @@ func keyFormOf(e ast.Expr) *keyForm {
 		return &keyForm{kind: hashedForm, inner: keyFormOf(args[0])}
 	}
 	return nil
+}
+
+// pieceOf returns the form of an element of a list, if split has made that list.
+func pieceOf(list ast.Expr) *keyForm {
+	if list.Kind() != ast.CallKind {
+		return nil
+	}
+	call := list.AsCall()
+	if call.FunctionName() != "split" || len(call.Args()) != 1 {
+		return nil
+	}
+	if separator, _ := literalString(call.Args()[0]); separator != "" {
+		return &keyForm{kind: splitForm, text: separator, inner: keyFormOf(call.Target())}
+	}
+	return nil
+}
+
+// allowsCase reports whether a part of a key has the case that the expression returns.
+func (f *keyForm) allowsCase(part string) bool {
+	setsCase := f != nil && (f.kind == lowerForm || f.kind == upperForm)
+	return !setsCase || f.canReturn(part)
 }
 
 // canReturn reports whether some request may have a key. In doubt it says yes, so that a real key is never respelled.
@@ -149,8 +180,10 @@ func (f *keyForm) canReturn(key string) bool {
 		if _, isAddress := f.network.containing(key); !isAddress {
 			return f.inner.canReturn(key)
 		}
+	case splitForm:
+		return ok && f.inner.allowsCase(key)
 	case trimmedForm:
-		if f.inner != nil && (f.inner.kind == lowerForm || f.inner.kind == upperForm) && !f.inner.canReturn(key) {
+		if !f.inner.allowsCase(key) {
 			return false
 		}
 	default:
@@ -206,6 +239,10 @@ func (f *keyForm) apply(value string) (key string, ok bool) {
 		return strings.TrimSpace(value), true
 	case hashedForm:
 		return hashOf(value), true
+	case joinedForm:
+		return value, strings.Contains(value, f.text)
+	case splitForm:
+		return value, !strings.Contains(value, f.text)
 	case choiceForm:
 	}
 	return value, true

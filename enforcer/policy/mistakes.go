@@ -61,11 +61,20 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 		if rate := l.Overrides[i].Rate; rate != nil {
 			checkCalendar(fmt.Sprintf(".overrides[%d].rate", i), rate, &l.Rate, add)
 		}
+		if l.Overrides[i].raisesOnlyRate(l) {
+			add(fmt.Sprintf(".overrides[%d]", i), "the raise lowers the burst from %d to its rate.requests: add a burst above %[1]d", l.Burst)
+		}
 	}
 	if out.Table != nil && len(out.Table.Key.Lookups()) == 0 && out.Table.Key.Mistake() != nil {
 		add("", "spec.table.key: %v", out.Table.Key.Mistake())
 	}
 	return all
+}
+
+// raisesOnlyRate reports whether a temporary raise has a smaller burst than its limit, because it leaves that field out.
+func (o *Override) raisesOnlyRate(l *Limit) bool {
+	isRaise := o.Until != "" && o.Rate != nil && o.Rate.Per == l.Rate.Per && o.Rate.Requests > l.Rate.Requests
+	return isRaise && o.Burst == 0 && o.Rate.Requests < l.Burst
 }
 
 // warner adds a warning about a field of a limit.

@@ -108,3 +108,19 @@ func TestAnOverrideWithoutItsLimitsCalendarGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestARaiseThatLowersTheBurstGetsAWarning(t *testing.T) {
+	for burst, want := range map[int64]int{0: 1, 200: 0} {
+		p := plain()
+		p.Limits[0].Rate = policy.Rate{Requests: 2, Per: "1m"}
+		p.Limits[0].Burst = 40
+		p.Limits[0].Overrides = []policy.Override{{Key: []string{"bob"}, Rate: &policy.Rate{Requests: 10, Per: "1m"}, Burst: burst, Until: "2100-01-01T00:00:00Z"}}
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(s.Warnings()) != want {
+			t.Errorf("with a burst of %d, the warnings are %q", burst, s.Warnings())
+		}
+	}
+}
