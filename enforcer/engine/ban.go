@@ -25,6 +25,35 @@ func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 	}
 }
 
+// setBansLocked tells package record which bans may begin under the next rules. After a pause or an override, counters have
+// its usage for one more period, so that time earns no ban.
+func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
+	if next.Paused {
+		e.records.SetBans(nil)
+		return
+	}
+	old := e.meters.rules()
+	next.ResumedAt = old.ResumedAt
+	if old.Paused {
+		next.ResumedAt = now
+	}
+	pardons := record.Pardons{}
+	for i := range next.Snapshot.Meters {
+		m := &next.Snapshot.Meters[i]
+		if next.Bans[m.Limit] == nil {
+			continue
+		}
+		if m.Variant == 0 && next.ResumedAt > 0 {
+			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: next.ResumedAt.Add(m.Params.Period())})
+		}
+		if m.EndedAt > 0 {
+			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: m.EndedAt.Add(m.Params.Period()), Variant: m.Variant})
+		}
+	}
+	e.records.SetPardons(pardons)
+	e.records.SetBans(next.Bans)
+}
+
 // checkBan reports whether the client of a match is banned, and stores the ban's remaining time in r. Refunds are exempt from
 // bans. A banned client's counter is charged only for a cost that is already incurred.
 func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *matchResult) bool {

@@ -163,3 +163,40 @@ func TestAClientKeepsItsUsageWhenItsOverrideEnds(t *testing.T) {
 		}
 	}
 }
+
+// isBanned reports whether a client is denied for longer than its limit of two minutes explains.
+func (p *pool) isBanned(key string) bool {
+	return p.answerTo(0, client(key), 1).Verdict.RetryAfter > 2*limit.Minute
+}
+
+func TestUsageFromAPauseOrARaiseEarnsNoBan(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		for _, isRaise := range []bool{false, true} {
+			l := perClient("client", 5, "2m", 0)
+			l.Ban = "24h"
+			l.Sharing = sharing
+			end := start.Add(20 * limit.Second)
+			if isRaise {
+				l.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 100, Per: "2m"}, Until: end.Time().Format(time.RFC3339)}}
+			}
+			p := newQuotaPool(t, l)
+			p.setPaused(!isRaise)
+			p.passes(client("a"), 60)
+			p.Run(end.Sub(p.Now()))
+			for _, e := range p.nodes {
+				e.SetPolicy(end, p.snapshot.At(end))
+			}
+			p.Run(limit.Second)
+			p.passes(client("a"), 10)
+			p.passes(client("other"), 10)
+			if a, other := p.isBanned("a"), p.isBanned("other"); a || other != isRaise {
+				t.Errorf("%s, raise %t: the client is banned: %t, and another one: %t", sharing, isRaise, a, other)
+			}
+			p.Run(2 * limit.Minute)
+			p.passes(client("a"), 10)
+			if !p.isBanned("a") {
+				t.Errorf("%s, raise %t: a period later, the client still earns no ban", sharing, isRaise)
+			}
+		}
+	}
+}

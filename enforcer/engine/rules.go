@@ -28,14 +28,11 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.startedAt.CompareAndSwap(0, int64(now))
 	e.memory.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
-	if rules.Paused {
-		e.records.SetBans(nil)
-	} else {
-		e.records.SetBans(rules.Bans)
-	}
+	e.setBansLocked(now, rules)
 	e.records.SetOwnRules(rules.GlobalRules())
 	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
 	e.setRulesLocked(now, rules)
+	e.queues.table.WakeAll()
 	e.refunds.KeepOnly(snapshot)
 	e.gossip.Start(now)
 	e.updateViewLocked(now)
@@ -98,6 +95,7 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 		}
 	}
 	e.queues.table.SetRules(s.Queues)
+	e.holds.SetPaused(s.Document.Paused)
 	e.holds.SetQueues(now, atOwners)
 	if e.holds.NeedsTick() { // waiting requests may get new slots
 		e.requestTick()

@@ -94,7 +94,12 @@ type queues struct {
 	unanswered map[uint64]uint64         // see LeftUnanswered
 	buckets    Buckets
 	sweptAt    limit.Instant
+	paused     bool // see SetPaused
 }
+
+// SetPaused says whether the limits of the pool are paused. The owner then serves each Ask at a limit with a queue, because its
+// node may not know of the pause yet.
+func (n *Node) SetPaused(paused bool) { n.paused = paused }
 
 // SetQueues replaces the queue settings of all limits, keyed by limit ID. Call it after SetCapacities.
 func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
@@ -155,7 +160,8 @@ func (n *Node) concernsQueue(a *Ask) bool {
 	}
 	switch a.Op {
 	case Take:
-		return a.Wait > 0 || n.byHold[a.Hold] != nil
+		mayHaveBeenKept := n.paused && n.queueRules[a.Parts[0].Counter.Limit].UpTo > 0
+		return a.Wait > 0 || n.byHold[a.Hold] != nil || mayHaveBeenKept
 	case Keep:
 		return true
 	default:
@@ -186,6 +192,10 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 		return Waiting
 	case q != nil && !q.Shadow && q.hasSlots() == (a.Parts[0].Tokens == 0):
 		return n.advance(now, q, a, from)
+	case n.paused && a.Op == Keep:
+		return Done
+	case n.paused:
+		return n.grant(now, a, from)
 	case a.Op == Take: // the asker has another policy
 		return n.takeSlot(now, a, from)
 	}

@@ -214,7 +214,11 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
-			out.overrides.add(out.spelled(o), e, c.compilePlan(f, at, out, o, &e), c.hasEnded(f, at, o))
+			ended := c.hasEnded(f, at, o)
+			if ended && e.Meter > out.Meter {
+				c.snapshot.Meters[e.Meter].EndedAt, _ = o.End()
+			}
+			out.overrides.add(out.spelled(o), e, c.compilePlan(f, at, out, o, &e), ended)
 			out.dependsOnRequest = out.dependsOnRequest || len(o.When) > 0 || e.From != nil
 		}
 	}

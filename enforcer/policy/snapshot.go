@@ -111,6 +111,9 @@ type Meter struct {
 	// Ban is how long a client is denied after it has used up its quota, or 0.
 	Ban limit.Span
 
+	// EndedAt is 0 unless the meter belongs to an override whose time is over.
+	EndedAt limit.Instant
+
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
 

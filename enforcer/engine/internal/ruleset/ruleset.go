@@ -21,7 +21,8 @@ import (
 // Rules is what a decision reads at once: the policies, their meters in the store, and the seed of
 // the key hashes. It must not change once it is in force.
 type Rules struct {
-	Paused bool // as in the document
+	Paused    bool          // as in the document
+	ResumedAt limit.Instant // when this node has seen the last pause end, or 0
 
 	Snapshot  *policy.Snapshot // nil until the node has policies
 	Refs      []account.Ref    // by position in Snapshot.Meters

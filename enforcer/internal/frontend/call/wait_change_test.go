@@ -46,3 +46,42 @@ func TestARaiseOfSlotsDuringADenialIsNoOutage(t *testing.T) {
 		}
 	}
 }
+
+// The nodes get the switch one after another, so the owner may have it before or after the node at which a request waits.
+func TestAPauseAdmitsAllWaitingRequests(t *testing.T) {
+	slow := func(l policy.Limit) policy.Limit {
+		l.Rate = policy.Rate{Requests: 1, Per: "4s"}
+		l.Burst = 1
+		return l
+	}
+	for name, limits := range map[string][]policy.Limit{
+		"slots":            {slotsOfEach(1)},
+		"shared slots":     {capacity(1)},
+		"a bucket":         {slow(bucket("Gossip"))},
+		"an Exact bucket":  {slow(bucket("Exact"))},
+		"a shared rate":    {slow(sharedRate(1, 1))},
+		"a rate and slots": {slow(sharedRate(1, 1)), capacity(1)},
+		"two slots":        {slotsOfEach(1), capacity(1)},
+	} {
+		document := *compile(t, limits...).Document
+		document.Paused = true
+		paused, err := policy.Compile(&document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for run := range 9 {
+			c := waitingCrowd(t, limits...)
+			c.send("a", run%3, limit.Minute, nil)
+			c.Run(100 * ms)
+			v := c.send("a", run%3, ms, nil)
+			for i := range c.nodes {
+				c.Run(200 * ms)
+				c.nodes[(run/3+i)%3].SetPolicy(c.Now(), paused)
+			}
+			c.Run(200 * ms)
+			if !v.granted {
+				t.Errorf("%s, run %d: the request has not passed: %+v", name, run, v.Answer.Verdict)
+			}
+		}
+	}
+}

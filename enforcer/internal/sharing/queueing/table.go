@@ -263,6 +263,9 @@ func (t *Table) leaveLine(now limit.Instant, turn *Turn, end End) {
 	t.vacate(now, turn, &turn.inLine, end)
 }
 
+// WakeAll lets the oldest request of each line try again, because its limit may have changed.
+func (t *Table) WakeAll() { t.Tick(limit.Never) }
+
 // Tick wakes the requests whose tokens are due. It returns the time until the next one is.
 func (t *Table) Tick(now limit.Instant) limit.Span {
 	t.mu.Lock()

@@ -1,6 +1,8 @@
 package record
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -27,6 +29,32 @@ func banKey(counter limit.Key) limit.Key { return limit.Key{Hi: counter.Hi, Lo: 
 
 // SetBans replaces the ban rules of all limits.
 func (n *Node) SetBans(bans Bans) { n.bans.Store(&bans) }
+
+// Pardon is a time in which a used-up counter earns no ban, because its usage may be from when more was allowed.
+type Pardon struct {
+	Until   limit.Instant
+	Variant uint16 // of the override whose former clients it covers; 0 for all clients
+}
+
+// Pardons has those of each limit, by its ID. It is immutable.
+type Pardons map[uint64][]Pardon
+
+// SetPardons replaces those of all limits.
+func (n *Node) SetPardons(p Pardons) { n.pardons.Store(&p) }
+
+// isPardoned reports whether a Pardon may cover a client. Only the keepers of its record can rule that out.
+func (n *Node) isPardoned(now limit.Instant, sh *shard, counter limit.Key, ban *Rule) bool {
+	return slices.ContainsFunc((*n.pardons.Load())[BanID(ban.Limit)], func(p Pardon) bool {
+		switch {
+		case now >= p.Until:
+			return false
+		case p.Variant == 0, !n.Keeps(counter):
+			return true
+		}
+		r := sh.find(counter)
+		return r != nil && slices.ContainsFunc(r.entries, func(c entry) bool { return c.rule.Variant == p.Variant })
+	})
+}
 
 // Banned returns how much longer the client of a counter is banned, or 0. Shortening the limit's ban length also shortens a
 // running ban, but increasing the length does not extend one.
@@ -150,13 +178,17 @@ func (rs entries) lastUse() (last limit.Instant) {
 	return last
 }
 
-// beginBan starts a ban that runs from since, and sends it to all nodes. It does nothing if the client is already banned, a
-// ban was just lifted, or the new one would be over by now. It returns how much longer the client is banned, or 0.
+// beginBan starts a ban that runs from since, and sends it to all nodes. It does nothing if the client is already banned or
+// pardoned, a ban was just lifted, or the new one would be over by now.
+// It returns how much longer the client is banned, or 0.
 func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
 	r := sh.find(banKey(counter))
 	lifted := r != nil && now.Sub(r.entries.resetAt()) < liftedTime
 	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
 		return left
+	}
+	if n.isPardoned(now, sh, counter, ban) {
+		return 0
 	}
 	r = n.open(now, sh, banKey(counter), ban)
 	sh.activate(r)

@@ -50,6 +50,7 @@ type Node struct {
 	cellsFrom atomic.Int64 // see CloseCells
 	view      atomic.Pointer[view]
 	bans      atomic.Pointer[Bans]
+	pardons   atomic.Pointer[Pardons]
 	own       atomic.Pointer[OwnRules]
 	plans     atomic.Pointer[longestPlans]
 	stored    atomic.Pointer[Stored] // nil without a database
@@ -101,6 +102,7 @@ func New(o Options) *Node {
 	}
 	n.census.finishRound()
 	n.SetBans(nil)
+	n.SetPardons(nil)
 	n.SetPlans(nil)
 	n.dueAt.Store(int64(limit.Never))
 	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
