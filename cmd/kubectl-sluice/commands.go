@@ -118,7 +118,12 @@ func checkCommand(root *cobra.Command, first string) error {
 		return errors.New("the command must come first: write kubectl sluice COMMAND [flags]")
 	}
 	advice := "kubectl sluice --help lists the commands"
-	if similar := root.SuggestionsFor(first); first != "" && len(similar) > 0 {
+	switch similar := root.SuggestionsFor(first); {
+	case first == "reset", first == "unban":
+		advice += "\nDid you mean keys reset?"
+	case first == "block", first == "ban", first == "pause":
+		advice += "\nThat task needs only kubectl: see docs/runbook.md."
+	case first != "" && len(similar) > 0:
 		advice += "\nDid you mean " + strings.Join(similar, " or ") + "?"
 	}
 	return fmt.Errorf("unknown command %q: %s", first, advice)

@@ -43,6 +43,7 @@ func TestCommandLinesKeepTheirExitCodesAndStreams(t *testing.T) {
 		{"-n shop top", 2, "must come first"},
 		{"--strict explain test", 2, "must come first"},
 		{"completion bash", 2, "unknown command"},
+		{"reset web", 2, "Did you mean keys reset?"},
 		{"exlpain --help", 2, "Did you mean explain?"},
 		{"key web logins", 2, "Did you mean keys"},
 		{"TOP", 2, "Did you mean top"},
