@@ -53,6 +53,7 @@ func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
 	if len(edited) == 0 {
 		return
 	}
+	e.records.CloseCells(now) // the edit may be a revert, see ReturnTo
 	for _, name := range next.Snapshot.Document.TableNames() {
 		for _, l := range next.Snapshot.TableReaders(name) {
 			if rows := next.Snapshot.Tables.Of(name).Load(); rows != nil && edited[l.ID] {
