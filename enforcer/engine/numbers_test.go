@@ -175,6 +175,20 @@ func TestPeriodsBeginOnTheDayOfTheClient(t *testing.T) {
 	}
 }
 
+func TestATopUpEndsOnItsDateWhateverTheBillingDay(t *testing.T) {
+	l := ownNumbers("Exact")
+	l.Rate.TimeZone = "Europe/Berlin"
+	l.Rate.From.Requests += " + (period.today < '2024-01-15' ? 50 : 0)"
+	midnight := noon(time.January, 14).Add(11 * limit.Hour)
+	for _, day := range []int{1, 15, 20} {
+		e := newEngine(t, compile(t, l))
+		before := ask(e, midnight-1, withTerms("a", 200, day)).Verdict.Quota.Requests
+		if after := ask(e, midnight, withTerms("a", 200, day)).Verdict.Quota.Requests; before != 250 || after != 200 {
+			t.Errorf("day %d: the quota changes from %d to %d, want from 250 to 200", day, before, after)
+		}
+	}
+}
+
 func TestAUnixTimeGivesABillingDay(t *testing.T) {
 	l := ownNumbers("Exact")
 	l.Rate.TimeZone = "Europe/Berlin"

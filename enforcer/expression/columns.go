@@ -29,7 +29,7 @@ func columnsOf(root ast.Expr) *table.Reads {
 		case overloads.TypeConvertInt:
 			all.Numbers = appendColumn(all.Numbers, args[0])
 		case operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
-			if slices.ContainsFunc(args, isPeriodStart) {
+			if slices.ContainsFunc(args, isDate) {
 				all.Dates = appendColumn(appendColumn(all.Dates, args[0]), args[1])
 			}
 		}
@@ -45,6 +45,6 @@ func appendColumn(names []string, e ast.Expr) []string {
 	return names
 }
 
-func isPeriodStart(e ast.Expr) bool {
-	return e.Kind() == ast.IdentKind && placeOf(e.AsIdent()) == PeriodStart
+func isDate(e ast.Expr) bool {
+	return e.Kind() == ast.IdentKind && placeOf(e.AsIdent()).isDate()
 }

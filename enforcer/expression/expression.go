@@ -34,6 +34,9 @@ type Input struct {
 	// PeriodStart is the value of period.start, or "" if it is unknown.
 	PeriodStart string
 
+	// Today is the value of period.today. It is known together with PeriodStart.
+	Today string
+
 	query canonical.Query // the last one from a descriptor
 
 	table    *Table // of the last expression that read a row
@@ -83,7 +86,7 @@ type Reads struct {
 	// JSON: it reads request.json. Without the body a field is "", and a condition that reads one is true.
 	JSON bool
 
-	// Row and Period: it reads row, or period.start. With Row, the other fields include what the key of the table reads.
+	// Row and Period: it reads row, or period.*. With Row, the other fields include what the key of the table reads.
 	Row, Period bool
 }
 

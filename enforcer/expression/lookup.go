@@ -35,9 +35,12 @@ func (l Lookup) Get(in *Input) string {
 		return l.ofResponse(in)
 	case l.From == Row:
 		return in.column(l.Name)
-	case l.From == PeriodStart:
+	case l.From.isDate():
 		if in.PeriodStart == "" {
 			in.fail(errNoPeriod)
+		}
+		if l.From == PeriodToday {
+			return in.Today
 		}
 		return in.PeriodStart
 	case in.HTTP == nil:

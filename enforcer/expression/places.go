@@ -47,7 +47,9 @@ const (
 	SourceNamespace      // source.namespace
 	SourceServiceAccount // source.serviceAccount
 
-	lastPlace = SourceServiceAccount
+	PeriodToday // period.today
+
+	lastPlace = PeriodToday
 )
 
 // variables lists the variables for error messages.
@@ -63,7 +65,8 @@ const variables = "request.method, request.path, request.rawPath, request.host, 
 var variableNames = [...]string{
 	Method: "request.method", Path: "request.path", RawPath: "request.rawPath", Host: "request.host",
 	Header: "request.headers", Query: "request.query", Cookie: "request.cookies", JSON: "request.json",
-	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt", Row: "row", PeriodStart: "period.start",
+	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt", Row: "row",
+	PeriodStart: "period.start", PeriodToday: "period.today",
 	SourcePrincipal: "source.principal", SourceNamespace: "source.namespace", SourceServiceAccount: "source.serviceAccount",
 	RouteName: "route.name", RouteNamespace: "route.namespace", RouteRule: "route.rule",
 	ResponseStatus: "response.status", ResponseHeader: "response.headers", ResponseTrailer: "response.trailers",
@@ -78,6 +81,8 @@ func placeOf(variable string) Place { return Place(max(0, slices.Index(variableN
 func (p Place) named() bool {
 	return p == Query || p == DescriptorEntry || p == Cookie || p == Claim || p == JSON || p == Row || p.hasHeaders()
 }
+
+func (p Place) isDate() bool { return p == PeriodStart || p == PeriodToday }
 
 func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || p == ResponseTrailer }
 

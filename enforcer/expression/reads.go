@@ -19,8 +19,8 @@ func readsOf(tree *ast.AST, isCost bool) (Reads, error) {
 			return Reads{}, errorAt(tree, e, "%s is known only after the request, so only a cost can read it: "+
 				"write a cost such as \"response.status == 401 ? 1 : 0\" or \"usage.output\"", e.AsIdent())
 		}
-		if place == PeriodStart && !isCost {
-			return Reads{}, errorAt(tree, e, "only rate.from.requests can read period.start: move the comparison there")
+		if place.isDate() && !isCost {
+			return Reads{}, errorAt(tree, e, "only rate.from.requests can read %s: move the comparison there", e.AsIdent())
 		}
 		reads.add(place)
 		if !place.named() {
@@ -54,7 +54,7 @@ func (r *Reads) add(p Place) {
 		r.Identity = true
 	case Row:
 		r.Row = true
-	case PeriodStart:
+	case PeriodStart, PeriodToday:
 		r.Period = true
 	case RouteName, RouteNamespace, RouteRule:
 		r.HTTP = true

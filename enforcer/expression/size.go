@@ -37,6 +37,9 @@ type Size struct {
 	// Identity means that the expression reads source.principal or one of its parts, which came with version 15.
 	Identity bool
 
+	// Today means that it reads period.today, which came with the same version.
+	Today bool
+
 	// JSON means that the expression reads request.json, which came with version 11.
 	JSON bool
 
@@ -80,6 +83,7 @@ func sizeOf(tree *cel.Ast) Size {
 			s.Extended = s.Extended || place == RawPath
 			s.NewVariables = s.NewVariables || place >= Cookie
 			s.Identity = s.Identity || place.IsIdentity()
+			s.Today = s.Today || place == PeriodToday
 			s.JSON = s.JSON || place == JSON
 			if place == Cookie {
 				s.Typical += typicalCookies

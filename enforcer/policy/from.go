@@ -47,10 +47,10 @@ type recentTerms [1024]struct {
 	terms atomic.Pointer[Terms]
 }
 
-// period is the current period of the clients with one start day.
+// period has the values of period.start and period.today between two instants.
 type period struct {
-	start, end limit.Instant
-	date       string // of the start, in the limit's time zone
+	start, end  limit.Instant
+	date, today string
 }
 
 // Failure is an expression that has no valid value for a request.
@@ -72,7 +72,7 @@ func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) 
 		failures = append(failures, Failure{f.StartDay.Source(), err})
 	}
 	if f.Requests != nil {
-		in.PeriodStart = f.periodStart(now, day)
+		in.PeriodStart, in.Today = f.dates(now, day)
 		n, err := f.Requests.Eval(in)
 		if err == nil && (n < 0 || n > int64(decide.MaxFixedRequests)) {
 			err = fmt.Errorf("the number is %d: use 0 to %d", n, decide.MaxFixedRequests)
@@ -131,20 +131,26 @@ func (f *From) Terms(requests limit.Amount, startDay int) *Terms {
 	return t
 }
 
-// periodStart returns the value of period.start, or "" if it is unknown or not needed.
-func (f *From) periodStart(now limit.Instant, startDay int) string {
+// dates returns the values of period.start and period.today, or "" if they are unknown or not needed.
+func (f *From) dates(now limit.Instant, startDay int) (start, today string) {
 	if f.periods == nil || now == 0 {
-		return ""
+		return "", ""
 	}
 	known := &f.periods[startDay-1]
 	if p := known.Load(); p != nil && p.start <= now && now < p.end {
-		return p.date
+		return p.date, p.today
 	}
 	params := f.Rule.Params.With(1, startDay)
-	p := &period{start: params.WindowStart(now), end: params.WindowEnd(now)}
-	p.date = time.Unix(0, int64(params.Zone().Local(p.start))).UTC().Format(time.DateOnly)
+	dateOf := func(at limit.Instant) string {
+		return time.Unix(0, int64(params.Zone().Local(at))).UTC().Format(time.DateOnly)
+	}
+	second := now.Add(-limit.Span(now) % limit.Second) // no date changes within it
+	p := &period{
+		start: max(second, params.WindowStart(now)), end: min(second.Add(limit.Second), params.WindowEnd(now)),
+		date: dateOf(params.WindowStart(now)), today: dateOf(now),
+	}
 	known.Store(p)
-	return p.date
+	return p.date, p.today
 }
 
 // compileFrom compiles the From of the rate of a meter. It returns nil if the rate has none.

@@ -82,7 +82,7 @@ type Size struct {
 	EveryCall, SomeCalls int64
 
 	// These are true if they are for an expression, see expression.Size.
-	Extended, NewVariables, InNetwork, EntryQuery, Identity, JSON, SHA256, OpenSubstring bool
+	Extended, NewVariables, InNetwork, EntryQuery, Identity, Today, JSON, SHA256, OpenSubstring bool
 
 	// WaitsForResponseCost means that a limit has wait and a cost from the response.
 	WaitsForResponseCost bool
@@ -189,6 +189,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.InNetwork = s.InNetwork || size.InNetwork
 		s.EntryQuery = s.EntryQuery || size.EntryQuery
 		s.Identity = s.Identity || size.Identity
+		s.Today = s.Today || size.Today
 		s.JSON = s.JSON || size.JSON
 		s.SHA256 = s.SHA256 || size.SHA256
 		s.OpenSubstring = s.OpenSubstring || size.OpenSubstring

@@ -114,6 +114,9 @@ func (p *Policy) Needs(size Size) (version int, part string) {
 	if size.Identity && f.version < sharesVersion {
 		return sharesVersion, "source.principal, source.namespace or source.serviceAccount"
 	}
+	if size.Today && f.version < sharesVersion {
+		return sharesVersion, "period.today"
+	}
 	if size.EntryQuery && f.version < sharesVersion {
 		return sharesVersion, "descriptor.query()"
 	}

@@ -128,7 +128,7 @@ func has(v *accesslog.Values, l expression.Lookup) bool {
 		return v.Route
 	case expression.ResponseStatus:
 		return v.Status
-	case expression.Row, expression.PeriodStart: // the key of the row has lookups of its own
+	case expression.Row, expression.PeriodStart, expression.PeriodToday: // the key of the row has lookups of its own
 		return true
 	}
 	return false
