@@ -96,6 +96,9 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 		Previous: s.memory.document(), Cache: s.memory.compiled, Database: database && !apart, Paused: s.pool.Spec.LimitsPaused,
 		Tables: &assemble.Tables{Database: database, Guests: hasGuests(s.pool, observed), Budgets: s.pool.Spec.Tables, AnyNamespace: !s.pool.BuiltByOperator()},
 	})
+	if !ignoresPauses(observed) { // its digest would differ
+		result.Document.ResumedAt = resumedAt(s.memory.document(), result.Document, r.now())
+	}
 	if apart {
 		pointToThePool(result.Outcomes, s.pool.Name)
 	}

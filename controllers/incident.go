@@ -20,10 +20,26 @@ func describePause(pool *v1alpha1.EnforcerPool, published *policy.Document, obse
 		return ""
 	}
 	text := fmt.Sprintf("EnforcerPool %s has spec.limitsPaused, so its limits only count, and only overrides with deny still deny: remove that field to resume", pool.Name)
-	if observed != nil && observed.oldest.maxVersion != 0 && observed.oldest.maxVersion < policy.PauseVersion {
+	if ignoresPauses(observed) {
 		text += fmt.Sprintf("; but enforcers or guests of version %s do not know the field, and go on limiting: upgrade them", observed.oldest.release)
 	}
 	return text
+}
+
+// ignoresPauses reports whether a pool has a node of a release without the switch.
+func ignoresPauses(observed *observation) bool {
+	return observed != nil && observed.oldest.maxVersion != 0 && observed.oldest.maxVersion < policy.PauseVersion
+}
+
+// resumedAt returns Document.ResumedAt for the successor of a document, which may be nil.
+func resumedAt(last, next *policy.Document, now time.Time) int64 {
+	switch {
+	case last == nil, next.Paused:
+		return 0
+	case last.Paused:
+		return now.Unix()
+	}
+	return last.ResumedAt
 }
 
 // noteIncident adds these warnings to the results of the published policies, and to the facts of their pool.

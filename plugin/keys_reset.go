@@ -97,10 +97,17 @@ func outcomeOfReset(before []*inspect.Counter, complete bool) string {
 	switch {
 	case removed != nil:
 		return "The reset removed " + strings.Join(removed, " and ") + "."
+	case slices.ContainsFunc(before, sharesSlots):
+		return "The reset returned any slots that this client held, although their requests may still be running."
 	case !complete || slices.ContainsFunc(before, hidesUsage):
 		return "The client is reset, but its earlier usage is unknown."
 	}
 	return "Nothing to reset: this client had no usage and no ban. kubectl sluice top lists the denied clients."
+}
+
+// sharesSlots reports whether a counter is a share of slots, whose balance does not show how many its client has.
+func sharesSlots(c *inspect.Counter) bool {
+	return c.Rate != nil && c.Rate.FairShare && c.Rate.InFlight
 }
 
 func utcText(t time.Time) string { return t.UTC().Format(time.DateTime + " MST") }

@@ -33,7 +33,7 @@ func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
 		return
 	}
 	old := e.meters.rules()
-	next.ResumedAt = old.ResumedAt
+	next.ResumedAt = max(old.ResumedAt, limit.Instant(limit.Span(next.Snapshot.Document.ResumedAt)*limit.Second))
 	if old.Paused {
 		next.ResumedAt = now
 	}

@@ -200,3 +200,14 @@ func TestUsageFromAPauseOrARaiseEarnsNoBan(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatStartsAfterAPauseBeginsNoBan(t *testing.T) {
+	l := perClient("client", 5, "2m", 0)
+	l.Ban = "24h"
+	snapshot := compile(t, l)
+	snapshot.Document.ResumedAt = start.Time().Unix()
+	p := newPool(t, 1, 1, steadyLink, snapshot)
+	if passed := p.passes(client("a"), 10); passed != 5 || p.isBanned("a") {
+		t.Errorf("%d requests pass, want 5 and no ban", passed)
+	}
+}

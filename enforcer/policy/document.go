@@ -58,6 +58,9 @@ type Document struct {
 
 	// Paused stops all limiting, see pause.go. It has no version of its own: earlier enforcers go on limiting in any case.
 	Paused bool `json:"paused,omitempty"`
+
+	// ResumedAt is when the last pause has ended, in seconds since 1970, or 0. Nodes that start later need it for their bans.
+	ResumedAt int64 `json:"resumedAt,omitempty"`
 }
 
 // Policy is a RateLimitPolicy with its defaults and its domain.

@@ -47,7 +47,7 @@ func followRunbook(t *testing.T, w *world) {
 	page, err := os.ReadFile(root + "/docs/runbook.md")
 	must(t, err)
 	in := &incident{world: w, t: t, runbook: string(page), plugin: w.build(t, "kubectl-sluice")}
-	in.apply()
+	in.apply("{key: [partner], unlimited: true}")
 	for _, user := range []string{"alice@example.com", "bob@example.com"} {
 		in.useUp(user)
 	}

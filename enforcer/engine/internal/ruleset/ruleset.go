@@ -22,7 +22,7 @@ import (
 // the key hashes. It must not change once it is in force.
 type Rules struct {
 	Paused    bool          // as in the document
-	ResumedAt limit.Instant // when this node has seen the last pause end, or 0
+	ResumedAt limit.Instant // when the last pause has ended, or 0
 
 	Snapshot  *policy.Snapshot // nil until the node has policies
 	Refs      []account.Ref    // by position in Snapshot.Meters
