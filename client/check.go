@@ -64,6 +64,7 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 		defer cancel()
 	}
 	answer, err := c.enforcer.Check(limited, q.Request)
+	err = markCertificate(err)
 	if err != nil || ctx.Err() != nil {
 		c.discard(answer) // an enforcer in this process may decide just after the timeout
 	}

@@ -58,7 +58,7 @@ func connect(o *Options, b *backlog) (*pool, error) {
 func dialOptions(o *Options) ([]grpc.DialOption, error) {
 	security := insecure.NewCredentials()
 	if o.TLS != nil {
-		security = credentials.NewTLS(o.TLS)
+		security = alerting{credentials.NewTLS(o.TLS)}
 	}
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(security),

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -49,6 +50,33 @@ func TestTLSVerifiesTheNameOfTheTarget(t *testing.T) {
 		if err := connect(t, client.Options{Target: c.target, TLS: ca.Client(c.serverName)}).Ready(ctx); err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+func TestARefusedCertificateIsNoOutage(t *testing.T) {
+	t.Parallel()
+	ca := certtest.New(t)
+	pair := ca.Issue("pool")
+	e := startWith(t, enforcer.Options{
+		TLSCertFile: fileWith(t, string(pair.Certificate)), TLSPrivateKeyFile: fileWith(t, string(pair.Key)),
+		TLSClientCAFiles: []string{fileWith(t, string(ca.PEM))},
+	}, policies)
+	for name, config := range map[string]*tls.Config{
+		"valid":         ca.Client("pool", pair),
+		"missing":       ca.Client("pool"),
+		"expired":       ca.Client("pool", ca.IssueUntil(time.Now().Add(-time.Minute), "app")),
+		"an unknown CA": certtest.New(t).Client("pool", pair),
+	} {
+		c := connect(t, client.Options{Target: e.Addresses().RLS, TLS: config})
+		wait.For(t, name, func() error { // on a busy machine, the first connection can time out
+			d, allow := c.Allow(t.Context(), user("web", name))
+			_, reserve := c.Reserve(t.Context(), user("web", name), 0)
+			isRefused := errors.Is(allow, client.ErrRefused) && errors.Is(reserve, client.ErrRefused)
+			if d.Alone || isRefused == (name == "valid") {
+				return errors.Join(errors.New("the result is wrong"), allow, reserve)
+			}
+			return nil
+		})
 	}
 }
 

@@ -96,6 +96,7 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	defer cancel()
 	in := &limitsv1.ReserveRequest{Request: q.Request, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate}
 	answer, err := c.enforcer.Reserve(limited, in)
+	err = markCertificate(err)
 	hold := &Hold{client: c, request: q.Request, estimate: cost}
 	switch {
 	case ctx.Err() != nil:
