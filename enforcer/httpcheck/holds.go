@@ -132,21 +132,29 @@ func (h *handler) hold(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	if err := h.endOrRenew(r, hold, settles); err != nil {
+	var c holdUpdate
+	if err := h.endOrRenew(r, hold, &c, settles); err != nil {
 		writeError(w, err)
 		h.observe("invalid", began)
 		return
 	}
-	jsonhttp.WriteText(w, http.StatusOK, jsonhttp.Type, []byte(`{"outcome":"done"}`))
+	answer := `{"outcome":"done"}`
+	if reader, ok := h.options.Holder.(usageReader); ok && c.Usage != nil && !reader.ReadsUsage(hold) {
+		answer = `{"outcome":"done","warning":"` + unreadUsage + `"}`
+	}
+	jsonhttp.WriteText(w, http.StatusOK, jsonhttp.Type, []byte(answer))
 	h.observe("admitted", began)
 }
 
-func (h *handler) endOrRenew(r *http.Request, hold string, settles bool) error {
-	var c struct {
-		Settlement
-		Timeout string `json:"timeout,omitempty"`
-	}
-	if err := requestjson.Decode(http.MaxBytesReader(nil, r.Body, maxBody), &c); err != nil {
+// holdUpdate is the body of a settlement or a renewal.
+type holdUpdate struct {
+	Settlement
+	Timeout string `json:"timeout,omitempty"`
+}
+
+// endOrRenew reads the body into c, and performs it.
+func (h *handler) endOrRenew(r *http.Request, hold string, c *holdUpdate, settles bool) error {
+	if err := requestjson.Decode(http.MaxBytesReader(nil, r.Body, maxBody), c); err != nil {
 		return fmt.Errorf("the body is not valid: %w", err)
 	}
 	switch {

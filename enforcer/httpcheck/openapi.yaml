@@ -502,6 +502,7 @@ components:
       required: [outcome]
       properties:
         outcome: {type: string, enum: [done]}
+        warning: {type: string, description: Present if the settlement has usage that no limit reads.}
     Problem:
       type: object
       description: An error according to RFC 9457. A denial also has the fields of a Decision.

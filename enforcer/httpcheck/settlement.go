@@ -16,6 +16,13 @@ type ItemizedHolder interface {
 	SettleItemized(ctx context.Context, hold string, s *request.Settlement) error
 }
 
+// usageReader is a Holder that knows whether any limit of a hold reads usage.
+type usageReader interface {
+	ReadsUsage(hold string) bool
+}
+
+const unreadUsage = "no limit of this hold reads usage, so it does not count: report a cost, or give the limit cost: usage.total"
+
 // Settlement is a request.Settlement as callers send it.
 type Settlement struct {
 	Cost     *int64               `json:"cost,omitempty"`

@@ -57,6 +57,11 @@ func (f *Frontend) ResponseLimits(handle string) (limits []*policy.CompiledLimit
 	return limits
 }
 
+// ReadsUsage reports whether a handle has a hold whose cost reads usage.
+func (f *Frontend) ReadsUsage(handle string) bool {
+	return slices.ContainsFunc(f.ResponseLimits(handle), func(l *policy.CompiledLimit) bool { return l.Reads.Usage })
+}
+
 // itemizer finds the cost of each hold of a settlement.
 type itemizer struct {
 	*request.Settlement
