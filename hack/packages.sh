@@ -24,8 +24,8 @@ build() {
 
 lint() {
   "$work/venv/bin/pip" install -q -r test/packages/testdata/requirements.txt
-  cp test/packages/testdata/driver.py "$work/python/src"
-  cp test/packages/testdata/driver.ts "$work/typescript" # the tests compile it against the installed package
+  cp test/packages/testdata/*.py "$work/python/src"
+  cp test/packages/testdata/*.ts "$work/typescript" # the tests compile them against the installed package
   cd "$work/python"
   ../venv/bin/ruff check --no-respect-gitignore src
   ../venv/bin/ruff format --no-respect-gitignore --diff src

@@ -26,11 +26,13 @@ type pool struct {
 	unready   atomic.Pointer[program.Enforcer]
 }
 
-func startPool(t *testing.T) *pool {
+func startPool(t *testing.T) *pool { return startPoolWith(t, root+"/config/cookbook/vendor.yaml") }
+
+func startPoolWith(t *testing.T, vendorPolicy string) *pool {
 	t.Helper()
 	dir := t.TempDir()
 	policies := t.TempDir()
-	for _, path := range []string{"testdata/policies.yaml", root + "/config/samples/per-client.yaml", root + "/config/cookbook/vendor.yaml"} {
+	for _, path := range []string{"testdata/policies.yaml", root + "/config/samples/per-client.yaml", vendorPolicy} {
 		check(t, os.WriteFile(filepath.Join(policies, filepath.Base(path)), must(os.ReadFile(path)), 0o600))
 	}
 	binary, err := program.BuildEnforcer(t.Context(), root, dir)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
@@ -43,19 +44,23 @@ func newProject(t *testing.T) project {
 	t.Helper()
 	p := project(t.TempDir())
 	check(t, os.CopyFS(string(p), os.DirFS("testdata")))
-	p.extract(t, "packages/python/README.md", "python", "check.py", "hold.py", "app.py")
-	p.extract(t, "packages/typescript/README.md", "typescript", "check.ts", "hold.ts", "app.ts")
-	p.extract(t, "docs/outgoing.md", "python", "vendor.py")
-	p.extract(t, "docs/outgoing.md", "typescript", "vendor.ts")
+	p.extract(t, "packages/python/README.md", "python", "check.py", "hold.py", "app.py", "fake.py")
+	p.extract(t, "packages/typescript/README.md", "typescript", "check.ts", "hold.ts", "app.ts", "fake.ts")
+	p.extract(t, "docs/outgoing.md", "python", "vendor.py", "model.py", "stop.py")
+	p.extract(t, "docs/outgoing.md", "typescript", "vendor.ts", "model.ts")
 
 	p.run(t, root+"/hack/packages.sh", "build")
 	built := func(pattern string) string { return must(filepath.Glob(root + "/bin/packages/dist/" + pattern))[0] }
 	p.run(t, "python3", "-m", "venv", "venv")
 	p.run(t, pip, "install", built("*.whl"))
 	p.run(t, "npm", "install", "--no-audit", "--ignore-scripts", built("*.tgz"))
-	p.run(t, strings.Fields("node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --lib es2022 "+
-		"driver.ts check.ts hold.ts app.ts vendor.ts")...)
+	p.compile(t, "driver.ts habits.ts check.ts hold.ts app.ts fake.ts vendor.ts")
 	return p
+}
+
+func (p project) compile(t *testing.T, files string) {
+	t.Helper()
+	p.run(t, strings.Fields("node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --lib es2022 "+files)...)
 }
 
 // extract writes the blocks of one language in a page to files.
@@ -87,13 +92,18 @@ func (p project) run(t *testing.T, words ...string) {
 // tryExamples runs the examples of the docs as they are written.
 func (p project) tryExamples(t *testing.T, url string) {
 	p.run(t, pip, "install", "--no-compile", "-r", "requirements.txt")
-	p.run(t, "venv/bin/mypy", "--strict", "check.py", "hold.py", "app.py", "vendor.py")
+	p.run(t, "venv/bin/mypy", "--strict", "check.py", "hold.py", "app.py", "fake.py", "vendor.py", "stop.py")
 	vendor := serve(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "prices") })
 	env := []string{"SLUICE_URL=" + url, "VENDOR_URL=" + vendor, "NO_PROXY=127.0.0.1"}
 	for name, want := range map[string]string{"check": "admitted", "hold": "admitted", "vendor": "prices"} {
 		p.start(t, env, python, name+".py").prints(want)
 		p.start(t, env, "node", name+".js").prints(want)
 	}
+	p.start(t, env, python, "fake.py").succeeds()
+	p.start(t, env, "node", "fake.js").succeeds()
+	stopping := p.start(t, env, python, "-u", "stop.py").prints("working")
+	stopping.signal(syscall.SIGTERM)
+	stopping.succeeds()
 	p.tryServer(t, url, "venv/bin/uvicorn", "--no-access-log", "app:app")
 	p.tryServer(t, url, "node", "app.js")
 

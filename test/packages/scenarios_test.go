@@ -2,6 +2,7 @@ package packages
 
 import (
 	"cmp"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,10 +14,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
@@ -39,6 +43,10 @@ var scenarios = []struct {
 	{"waiting", (*scene).waiting},
 	{"a cancelled wait", (*scene).cancelledWait},
 	{"cancelled work", (*scene).cancelledWork},
+	{"a cancellation at the turn", (*scene).cancelledTurn},
+	{"a frozen worker", (*scene).frozenWorker},
+	{"unread usage", (*scene).unreadUsage},
+	{"certificates", (*scene).certificates},
 	{"settlement", (*scene).settlement},
 	{"renewal", (*scene).renewal},
 	{"a crashed worker", (*scene).crashedWorker},
@@ -64,6 +72,7 @@ func TestPackages(t *testing.T) {
 	t.Run("examples", func(t *testing.T) {
 		alone := enforcertest.Start(t, enforcer.Options{Node: "alone", Policies: pool.policies})
 		project.tryExamples(t, "http://"+alone.Addresses().HTTP)
+		project.tryHabits(t, "http://"+alone.Addresses().HTTP)
 	})
 }
 
@@ -149,6 +158,103 @@ func (s *scene) cancelledWork() {
 	if last := fmt.Sprint(settlement.Load()); strings.Contains(last, `"aborted"`) == slices.Contains(s.form.driver, "blocking") {
 		s.t.Errorf("the settlement is %s", last)
 	}
+}
+
+// The turn is confirmed, so only its caller can return it in time.
+func (s *scene) cancelledTurn() {
+	var confirmed atomic.Bool
+	next := job{Domain: "slot", Wait: long, Work: reports(s.t, "{}")}
+	first := next
+	first.url = s.through(func(path string, _ int) bool {
+		if strings.HasPrefix(path, "/v1/renew/") {
+			confirmed.Store(true)
+			<-s.t.Context().Done()
+		}
+		return false
+	})
+	w := s.start(first)
+	wait.Until(s.t, "the turn", confirmed.Load)
+	w.signal(os.Interrupt)
+	w.prints("cancelled")
+	s.start(next).prints("admitted")
+	s.pool.awaitUsage(s.t, "slot", 1)
+}
+
+// Its turn goes to the next worker. When it wakes, it must wait again.
+func (s *scene) frozenWorker() {
+	_, work := s.occupy(job{})
+	frozen := s.start(job{Domain: "slot", Wait: 2 * long, Work: reports(s.t, "{}")})
+	s.pool.awaitWaiting(s.t, 1)
+	frozen.signal(syscall.SIGSTOP)
+	work.end()
+	s.pool.awaitWaiting(s.t, 0)
+	_, work = s.occupy(job{})
+	frozen.signal(syscall.SIGCONT)
+	s.pool.awaitWaiting(s.t, 1)
+	work.end()
+	frozen.prints("admitted")
+	s.pool.awaitUsage(s.t, "slot", 3)
+}
+
+func (s *scene) unreadUsage() {
+	j := job{Domain: "quota", Wait: long, Work: reports(s.t, `{"usage":{"input":1,"output":2}}`)}
+	s.start(j).prints("admitted").logsOnce("reads usage")
+	j.Domain = "model"
+	if log := s.start(j).prints("admitted").succeeds().log.String(); strings.Contains(log, "reads usage") {
+		s.t.Error("usage that counts gets a warning")
+	}
+}
+
+func (s *scene) certificates() {
+	ca := certtest.New(s.t)
+	file := func(p certtest.Pair) string { return s.file(string(p.Certificate) + string(p.Key)) }
+	server := file(ca.Issue("127.0.0.1"))
+	expired := file(ca.IssueUntil(time.Now().Add(-time.Minute), "app"))
+	j := job{Domain: "quota", CA: s.file(string(ca.PEM)), Repeat: 20}
+	e := enforcertest.Start(s.t, enforcer.Options{
+		Node: "mutual", Policies: s.pool.policies, TLSCertFile: server, TLSPrivateKeyFile: server, TLSClientCAFiles: []string{j.CA},
+	})
+	j.url = "https://" + e.Addresses().HTTP
+	for _, files := range [][2]string{{j.CA, ""}, {j.CA, expired}, {"", server}} {
+		refused := j
+		refused.CA = files[0]
+		refused.Certificate = files[1]
+		s.start(refused).prints(slices.Repeat([]string{"RejectedError"}, j.Repeat)...)
+	}
+	s.start(job{Domain: "quota", url: "https://" + enforcertest.FreeAddress(s.t)}).prints("failed_open")
+
+	// The enforcer sees another certificate once the work has replaced the file.
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.pool.url)))
+	var lastName atomic.Value
+	front := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/reserve/") {
+			lastName.Store(r.TLS.PeerCertificates[0].DNSNames[0])
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	front.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Issue("127.0.0.1").TLS(s.t)}, ClientAuth: tls.RequireAnyClientCert}
+	front.StartTLS()
+	s.t.Cleanup(front.Close)
+	j.Certificate = file(ca.Issue("old"))
+	j.Wait = long
+	j.Repeat = 2
+	s.start(j).prints("admitted", "admitted")
+	renewed := file(ca.Issue("new"))
+	j.url = front.URL
+	j.Work = serve(s.t, func(w http.ResponseWriter, _ *http.Request) {
+		_ = os.Rename(renewed, j.Certificate) // only the first call can
+		fmt.Fprint(w, "{}")
+	})
+	s.start(j).prints("admitted", "admitted")
+	if name := lastName.Load(); name != "new" {
+		s.t.Errorf("the last call has the certificate %v", name)
+	}
+}
+
+func (s *scene) file(text string) string {
+	path := filepath.Join(s.t.TempDir(), "file")
+	check(s.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
 }
 
 func (s *scene) settlement() {
@@ -251,19 +357,14 @@ func (s *scene) mistakes() {
 }
 
 func (s *scene) credentials() {
-	file := func(text string) string {
-		path := filepath.Join(s.t.TempDir(), "file")
-		check(s.t, os.WriteFile(path, []byte(text), 0o600))
-		return path
-	}
 	issuer := tokentest.New()
 	e := enforcertest.Start(s.t, enforcer.Options{
 		Node: "restricted", Policies: s.pool.policies, Protection: v1alpha1.ProtectionRestricted,
-		Kubeconfig: file(tokentest.Kubeconfig(serve(s.t, issuer.ServeHTTP))),
+		Kubeconfig: s.file(tokentest.Kubeconfig(serve(s.t, issuer.ServeHTTP))),
 	})
 	j := job{Domain: "quota", Wait: long, url: "http://" + e.Addresses().HTTP}
 	s.start(j).prints("RejectedError")
-	j.tokenFile = file(issuer.Token("shop", "web") + "\n")
+	j.tokenFile = s.file(issuer.Token("shop", "web") + "\n")
 	s.start(j).prints("admitted")
 
 	j.Work = serve(s.t, func(w http.ResponseWriter, _ *http.Request) {

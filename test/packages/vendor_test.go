@@ -39,10 +39,14 @@ type vendorCounts struct {
 
 func (v *vendor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	time.Sleep(v.takes(v.arrive(must(strconv.Atoi(r.URL.Path[1:])))))
-	v.mu.Lock()
-	v.running--
-	v.mu.Unlock()
+	v.leave()
 	fmt.Fprint(w, "{}")
+}
+
+func (v *vendor) leave() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.running--
 }
 
 func (v *vendor) arrive(worker int) (call int) {
@@ -83,6 +87,11 @@ func TestPackagesInRealTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { shareVendor(t, p, &vendor{takes: takes}) })
 	}
+	t.Run("the SDKs share a model", func(t *testing.T) { shareModel(t, p) })
+	t.Run("threads do not fail open", func(t *testing.T) {
+		env := []string{"SLUICE_URL=" + startPool(t).url, "VENDOR_URL=", "CHECKS=20000"}
+		p.start(t, env, python, "habits.py", "-k", "threads").succeeds()
+	})
 	t.Run("a flood does not fail open", func(t *testing.T) { flood(t, p) })
 	t.Run("a busy event loop gets its answers", func(t *testing.T) { busyLoop(t, p) })
 }

@@ -47,6 +47,8 @@ type job struct {
 	NoFiles bool
 	Block   float64
 
+	CA, Certificate string // paths; the certificate's file has its key too
+
 	url, tokenFile string
 }
 
@@ -96,10 +98,21 @@ func (w *worker) prints(lines ...string) *worker {
 	return w
 }
 
+// succeeds waits for the end of the worker, and checks its exit status.
+func (w *worker) succeeds() *worker {
+	w.t.Helper()
+	defer time.AfterFunc(2*wait.Patience, func() { w.signal(os.Kill) }).Stop()
+	for w.lines.Scan() {
+		w.t.Log(w.lines.Text())
+	}
+	check(w.t, w.cmd.Wait())
+	return w
+}
+
 // logsOnce waits for the end of the worker, and checks its log.
 func (w *worker) logsOnce(text string) {
 	w.t.Helper()
-	check(w.t, w.cmd.Wait())
+	w.succeeds()
 	if count := strings.Count(w.log.String(), text); count != 1 {
 		w.t.Errorf("the log has %q %d times, want once", text, count)
 	}

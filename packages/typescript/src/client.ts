@@ -1,8 +1,22 @@
+import { readBalance } from "./balance.js";
 import { Decide } from "./decide.js";
+import { limitedFetch } from "./fetch.js";
 import { Reservation } from "./hold.js";
 import { Pool } from "./pool.js";
 import { formatDuration } from "./time.js";
-import type { CheckOptions, ClientOptions, Decision, Hold, HoldOptions } from "./types.js";
+import type {
+  Balance,
+  CheckOptions,
+  ClientOptions,
+  Decision,
+  FetchOptions,
+  Hold,
+  HoldOptions,
+  Request,
+} from "./types.js";
+
+/** A turn after a wait lasts only this long until it is confirmed, because its caller may have gone. */
+const firstLeaseMs = 5000;
 
 /** Asks a pool of enforcers. Make one for your process. Its idle connections close by themselves. */
 export class Client {
@@ -20,10 +34,27 @@ export class Client {
   /** Keeps slots and an estimated cost while some work runs, or throws a SluiceError before it. */
   async hold<T>(domain: string, options: HoldOptions, work: (hold: Hold) => T | Promise<T>): Promise<T> {
     const { expiresAfterMs = 30_000, ...checkOptions } = options;
-    const timeout = formatDuration(expiresAfterMs);
     const call = new Decide(this.#pool, domain, checkOptions);
-    // The estimate stays because the work may have been done, although its worker has crashed.
-    const decision = await call.run("reserve", { timeout, keepEstimate: true });
-    return new Reservation(call, decision, timeout).around(work);
+    const leaseMs = call.waits ? Math.min(expiresAfterMs, firstLeaseMs) : expiresAfterMs;
+    for (;;) {
+      // The estimate stays because the work may have been done, although its worker has crashed.
+      const decision = await call.run("reserve", { timeout: formatDuration(leaseMs), keepEstimate: true });
+      const reservation = new Reservation(call, decision, leaseMs, expiresAfterMs);
+      const isValid = leaseMs === expiresAfterMs || (await reservation.confirm(options.signal));
+      if (isValid && !options.signal?.aborted) return reservation.around(work);
+      await reservation.cancel();
+      options.signal?.throwIfAborted();
+      call.beginAgain();
+    }
+  }
+
+  /** Returns what the client of a request has left of each limit. It charges nothing. */
+  async balance(domain: string, request: Request = {}): Promise<Balance[]> {
+    return readBalance(this.#pool, domain, request);
+  }
+
+  /** Returns a fetch for an SDK. It holds a turn around each attempt, until its body has ended. */
+  fetch(domain: string, options: FetchOptions): typeof fetch {
+    return limitedFetch(this, domain, options);
   }
 }

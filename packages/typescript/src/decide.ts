@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import { inspect } from "node:util";
 import { DeniedError, RejectedError, UnavailableError, UnknownDomainError } from "./errors.js";
 import type { Answer, Pool, Result } from "./pool.js";
+import { withPlainHeaders } from "./request.js";
 import { Backoff, formatDuration, longestTimerMs, parseDuration } from "./time.js";
 import type { CheckOptions, Decision, Request } from "./types.js";
 
@@ -33,7 +34,7 @@ export class Decide {
     }
     this.pool = pool;
     this.domain = domain;
-    this.request = request;
+    this.request = withPlainHeaders(request);
     this.cost = cost;
     this.waits = waitMs > 0;
     this.#failsOpen = failOpen ?? (!this.waits && cost >= 0);
@@ -60,6 +61,14 @@ export class Decide {
     });
   }
 
+  /** Forgets a turn that has expired before it was confirmed. */
+  beginAgain(): void {
+    this.answer = {};
+    if (this.#backoff.leftMs === 0) {
+      throw new UnavailableError("this process was stalled during its turn", 503, { "retry-after": "1" });
+    }
+  }
+
   async #ask(action: string, fields: object): Promise<Decision> {
     for (;;) {
       const waitMs = this.waits ? Math.min(this.#backoff.leftMs, longestWaitMs) : 0;
@@ -70,7 +79,8 @@ export class Decide {
       if (answer.outcome === "admitted" || answer.outcome === "not_limited") {
         return this.#admit(answer.outcome, result);
       }
-      if (result.failure) {
+      this.#signal?.throwIfAborted();
+      if (result.failure && result.failure !== "refused") {
         const repeats = await this.#pauseAfterFailure(result);
         if (!repeats) return this.#giveUp(description);
       } else if (answer.outcome === "denied" && (status === 429 || status === 503)) {
@@ -114,7 +124,7 @@ export class Decide {
   /** Returns whether to ask again. */
   async #pauseAfterFailure({ failure, isOwnFault, description }: Result): Promise<boolean> {
     if (isOwnFault) {
-      const problem = "this process is stalled, or has too many open files";
+      const problem = "this process is stalled, has too many open files, or cannot use its connection";
       const repeats = this.waits && failure === "not charged" && (await this.#backoff.pause());
       if (!repeats) throw new UnavailableError(`${problem}: ${description}`, 503, { "retry-after": "1" });
       this.pool.warnRarely(problem, description);

@@ -1,12 +1,24 @@
 import { setTimeout } from "node:timers/promises";
 import type { Decide } from "./decide.js";
 import type { Result } from "./pool.js";
-import { Backoff, parseDuration } from "./time.js";
+import { Backoff, formatDuration, parseDuration } from "./time.js";
 import type { Decision, Hold, Report, Request } from "./types.js";
 
 const renewalsPerLifetime = 3; // so that there is time for retries
 const settlePatienceMs = 10_000; // a pool replaces a crashed enforcer sooner
 const usageFields = ["input", "cachedInput", "cacheWrite", "output", "model"];
+
+/** Throws if a report is invalid, or too late. */
+export function checkReport(report: Report, isSettled: boolean): void {
+  if (isSettled) throw new Error("the hold is settled: call report before the work ends");
+  if (typeof report !== "object") throw new TypeError("pass an object to report, such as { cost: 1234 }");
+  const cost = report.cost ?? 0;
+  if (!Number.isSafeInteger(cost) || cost < 0) {
+    throw new RangeError(`cost is ${cost}: pass a whole number from 0`);
+  }
+  const unknown = Object.keys(report.usage ?? {}).find((name) => !usageFields.includes(name));
+  if (unknown) throw new TypeError(`usage has the field ${unknown}: use ${usageFields.join(", ")}`);
+}
 
 /** A hold, with its renewals and its settlement. The work has begun, so failures are logged, not thrown. */
 export class Reservation implements Hold {
@@ -18,16 +30,19 @@ export class Reservation implements Hold {
   readonly #lifetimeMs: number;
   readonly #ended = new AbortController();
   #expiresAt: number;
+  #intervalMs: number;
   #lapsed = false;
   #settlement: Report & { request?: Request };
 
-  constructor(call: Decide, decision: Decision, timeout: string) {
+  constructor(call: Decide, decision: Decision, leaseMs: number, expiresAfterMs: number) {
     this.decision = decision;
     this.#call = call;
     this.#id = call.answer.hold ?? "";
-    this.#timeout = timeout;
-    this.#lifetimeMs = parseDuration(call.answer.slotTimeout ?? timeout);
-    this.#expiresAt = performance.now() + this.#lifetimeMs;
+    this.#timeout = formatDuration(expiresAfterMs);
+    const firstMs = call.answer.slotTimeout ? parseDuration(call.answer.slotTimeout) : leaseMs;
+    this.#lifetimeMs = firstMs < leaseMs ? firstMs : expiresAfterMs;
+    this.#intervalMs = firstMs / renewalsPerLifetime;
+    this.#expiresAt = performance.now() + firstMs;
     this.#settlement = { cost: call.cost };
   }
 
@@ -37,17 +52,31 @@ export class Reservation implements Hold {
   }
 
   report(report: Report): void {
-    if (this.#ended.signal.aborted) throw new Error("the hold is settled: call report before the work ends");
-    if (typeof report !== "object") throw new TypeError("pass an object to report, such as { cost: 1234 }");
-    const cost = report.cost ?? this.#settlement.cost ?? 0;
-    if (!Number.isSafeInteger(cost) || cost < 0) {
-      throw new RangeError(`cost is ${cost}: pass a whole number from 0`);
-    }
-    const unknown = Object.keys(report.usage ?? {}).find((name) => !usageFields.includes(name));
-    if (unknown) throw new TypeError(`usage has the field ${unknown}: use ${usageFields.join(", ")}`);
+    checkReport(report, this.#ended.signal.aborted);
+    const cost = report.cost ?? this.#settlement.cost;
     this.#settlement = { ...this.#settlement, ...report, cost };
     // A cost expression may read the request too.
     if (report.usage || report.response) this.#settlement.request = this.#call.request;
+  }
+
+  /** The first renewal, which returns whether the work may begin. Later ones make up for a lost answer. */
+  async confirm(signal?: AbortSignal): Promise<boolean> {
+    if (!this.#id) return true;
+    const sentAt = performance.now();
+    const renewal = this.#call.pool.send("renew", this.#id, { timeout: this.#timeout }, 0, signal);
+    const { status } = await renewal.catch(() => ({ status: 0 })); // the caller checks its signal
+    if (status === 200) this.#extend(sentAt);
+    return status !== 410 && !this.lost;
+  }
+
+  /** Returns the slots and tokens of a turn that no work has used. If that fails, its lease ends soon. */
+  async cancel(): Promise<void> {
+    if (this.#id) await this.#call.pool.send("settle", this.#id, { cost: 0, cancel: true });
+  }
+
+  #extend(since: number): void {
+    this.#expiresAt = since + this.#lifetimeMs;
+    this.#intervalMs = this.#lifetimeMs / renewalsPerLifetime;
   }
 
   async around<T>(work: (hold: Hold) => T | Promise<T>): Promise<T> {
@@ -80,7 +109,7 @@ export class Reservation implements Hold {
   async #renew(): Promise<never> {
     const { signal } = this.#ended;
     for (;;) {
-      await setTimeout(this.#lifetimeMs / renewalsPerLifetime, undefined, { signal, ref: false });
+      await setTimeout(this.#intervalMs, undefined, { signal, ref: false });
       const patience = new Backoff(this.#expiresAt - performance.now(), signal);
       const result = await this.#update("renew", { timeout: this.#timeout }, patience);
       signal.throwIfAborted();
@@ -88,7 +117,7 @@ export class Reservation implements Hold {
         this.#call.pool.warnRarely("cannot renew a hold", result.description);
         this.#lapsed = true;
       } else if (!this.lost) {
-        this.#expiresAt = result.sentAt + this.#lifetimeMs;
+        this.#extend(result.sentAt);
       }
     }
   }
@@ -105,6 +134,8 @@ export class Reservation implements Hold {
       this.#warn(`has an invalid report, so only the cost counts: ${result.description}`);
       result = await this.#update("settle", onlyCost, patience); // the slots must return
     }
+    const warning = "answer" in result && result.answer.warning;
+    if (warning) this.#call.pool.warnRarely(`a report for ${JSON.stringify(this.#call.domain)}`, warning);
     if (result.status !== 200) this.#warn(`cannot be settled, so its estimate counts: ${result.description}`);
   }
 

@@ -1,3 +1,15 @@
 export { Client } from "./client.js";
 export { DeniedError, RejectedError, SluiceError, UnavailableError, UnknownDomainError } from "./errors.js";
-export type { CheckOptions, ClientOptions, Decision, Hold, HoldOptions, Report, Request } from "./types.js";
+export { type FakeCall, FakeClient } from "./fake.js";
+export type {
+  Balance,
+  CheckOptions,
+  ClientOptions,
+  Decision,
+  FetchOptions,
+  Hold,
+  HoldOptions,
+  Report,
+  Request,
+  TlsOptions,
+} from "./types.js";

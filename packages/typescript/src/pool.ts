@@ -1,10 +1,11 @@
-import { closeSync, openSync, readFileSync } from "node:fs";
-import { devNull } from "node:os";
-import { Agent, buildConnector, request } from "undici";
+import { readFileSync } from "node:fs";
+import { Agent, request } from "undici";
+import { Connector } from "./connect.js";
 import { type DeniedError, RejectedError } from "./errors.js";
+import { ConnectError, isOutage } from "./failures.js";
 import { Line } from "./line.js";
-import { longestTimerMs, unlessStuck } from "./time.js";
-import type { ClientOptions } from "./types.js";
+import { afterLastLook, longestTimerMs, unlessStuck } from "./time.js";
+import type { Balance, ClientOptions } from "./types.js";
 
 const maxBody = 64 * 1024; // bytes that an enforcer accepts
 const warningIntervalMs = 10_000;
@@ -33,6 +34,8 @@ export interface Answer {
   onDeny?: DeniedError["onDeny"];
   hold?: string;
   slotTimeout?: string;
+  warning?: string;
+  limits?: (Omit<Balance, "resetAt"> & { resetAt?: string })[];
 }
 
 /** The result of one attempt. */
@@ -42,16 +45,14 @@ export interface Result {
   headers: Record<string, string | string[] | undefined>;
   answer: Answer;
   description: string;
-  /** Set if no enforcer has decided the attempt. */
-  failure?: "not charged" | "maybe charged";
+  /** Set if no enforcer has decided the attempt. It is "refused" if TLS has failed. */
+  failure?: "not charged" | "maybe charged" | "refused";
   /**
-   * Whether the attempt has failed because this process is overloaded. That is no outage, and the clients of
+   * Whether the attempt has failed for a reason in this process. That is no outage, and the clients of
    * this process can cause it. So it never fails open.
    */
   isOwnFault?: boolean;
 }
-
-class ConnectError extends Error {}
 
 /** The connections to the enforcers. */
 export class Pool {
@@ -59,6 +60,7 @@ export class Pool {
   readonly warn: (message: string) => void;
   readonly #url: string;
   readonly #tokenFile?: string;
+  readonly #connector: Connector;
   readonly #reused: Agent;
   readonly #unshared: Agent;
   readonly #warnedAt = new Map<string, number>();
@@ -80,12 +82,8 @@ export class Pool {
     this.#tokenFile = options.tokenFile ?? process.env.SLUICE_TOKEN_FILE;
     if (this.#tokenFile) this.#token = readFileSync(this.#tokenFile, "utf8").trim();
     this.warn = options.warn ?? ((message) => console.warn(`sluice: ${message}`));
-    const connector = buildConnector({ ...options.tls, timeout: this.timeoutMs });
-    const connect: buildConnector.connector = (target, done) =>
-      connector(target, (error, socket) => {
-        if (error) done(new ConnectError(error.message || String(error), { cause: error }), null);
-        else done(null, socket);
-      });
+    this.#connector = new Connector(options.tls ?? {}, this.timeoutMs, this.warnRarely.bind(this));
+    const { connect } = this.#connector;
     this.#reused = new Agent({ connect, keepAliveTimeout: keepAliveMs, keepAliveMaxTimeout: keepAliveMs });
     // A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is
     // sent, and the client could not tell whether it was charged.
@@ -142,13 +140,14 @@ export class Pool {
     if (this.#tokenFile) headers["sluice-token"] = this.#currentToken(this.#tokenFile);
     signal?.throwIfAborted();
     const sentAt = performance.now();
+    const late = afterLastLook(signal);
     let result: Result;
     try {
       const sending = request(url, {
         method: "POST",
         headers,
         body,
-        signal,
+        signal: action === "reserve" ? late.signal : signal,
         dispatcher: waitMs > 0 ? this.#unshared : this.#reused,
         headersTimeout: Math.ceil(this.timeoutMs + waitMs),
         bodyTimeout: this.timeoutMs,
@@ -157,15 +156,27 @@ export class Pool {
       result = resultOf(response.statusCode, response.headers, await response.body.text());
     } catch (error) {
       signal?.throwIfAborted();
-      const failure = error instanceof ConnectError ? "not charged" : "maybe charged";
-      // Only a stalled process overlooks both timeouts. The enforcer has then hung up on it.
-      const wasStalled =
-        !/Timeout/.test(String(error)) && performance.now() - sentAt > 2 * this.timeoutMs + waitMs;
-      const isOwnFault = error instanceof ConnectError ? lacksSockets(error.cause) : wasStalled;
-      result = { status: 0, headers: {}, answer: {}, description: String(error), failure, isOwnFault };
+      result = await this.#failureOf(error, performance.now() - sentAt - waitMs);
+    } finally {
+      late.release();
     }
     this.#failuresInARow = result.failure && !result.isOwnFault ? this.#failuresInARow + 1 : 0;
     return result;
+  }
+
+  /** Describes an attempt without an answer, which has taken some time beyond its wait. */
+  async #failureOf(error: unknown, tookMs: number): Promise<Result> {
+    const result = { status: 0, headers: {}, answer: {}, description: String(error) };
+    const refusal = await this.#connector.findRefusal(error);
+    if (refusal) {
+      const description = `TLS with the pool has failed: check the CA and the certificate in tls: ${refusal}`;
+      return { ...result, description, failure: "refused", isOwnFault: true };
+    }
+    if (error instanceof ConnectError)
+      return { ...result, failure: "not charged", isOwnFault: !isOutage(error) };
+    // Only a stalled process overlooks both timeouts. The enforcer has then hung up on it.
+    const wasStalled = !/Timeout/.test(String(error)) && tookMs > 2 * this.timeoutMs;
+    return { ...result, failure: "maybe charged", isOwnFault: wasStalled || !isOutage(error) };
   }
 
   /** Reads the file again, because the kubelet replaces it. */
@@ -184,17 +195,6 @@ export class Pool {
     this.#warnedAt.set(message, now);
     this.warn(`${message}: ${detail}`);
   }
-}
-
-/** Whether an attempt has failed because this process can open no more connections. */
-function lacksSockets(cause: unknown): boolean {
-  const causes = cause instanceof AggregateError ? [...cause.errors] : [cause];
-  try {
-    closeSync(openSync(devNull, "r")); // a failed lookup of a name does not tell its cause
-  } catch (error) {
-    causes.push(error);
-  }
-  return causes.some((error) => ["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"].includes(error?.code));
 }
 
 function encode(fields: object): string {

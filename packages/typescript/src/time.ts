@@ -50,6 +50,17 @@ export function unlessStuck<T>(request: Promise<T>, timeoutsMs: number): Promise
   });
 }
 
+/** How long a cancelled reservation goes on. Its answer may have arrived, with a hold to return. */
+const lastLookMs = 50;
+
+/** Returns a signal that follows another one after that time, until it is released. */
+export function afterLastLook(first?: AbortSignal): { signal?: AbortSignal; release: () => void } {
+  const later = first && new AbortController();
+  const follow = () => globalThis.setTimeout(() => later?.abort(), lastLookMs);
+  first?.addEventListener("abort", follow);
+  return { signal: later?.signal, release: () => first?.removeEventListener("abort", follow) };
+}
+
 const unitsMs: Record<string, number> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, µs: 1e-3, ns: 1e-6 };
 
 /** Returns the milliseconds of a duration such as 1m2.5s. */

@@ -5,10 +5,20 @@ export interface ClientOptions {
   tokenFile?: string;
   /** How long an enforcer may take to answer, beyond any wait. The default is 1500. */
   timeoutMs?: number;
-  /** The CA and the client certificate in PEM, for a pool with TLS. */
-  tls?: { ca?: string; cert?: string; key?: string };
+  /** The CA and the client certificate, for a pool with TLS. */
+  tls?: TlsOptions;
   /** Gets the problems that are not thrown. The default is console.warn. */
   warn?: (message: string) => void;
+}
+
+/** Each part is in PEM, as a text or as the path of a file. A file is read again for each new connection. */
+export interface TlsOptions {
+  ca?: string | Uint8Array;
+  cert?: string | Uint8Array;
+  key?: string | Uint8Array;
+  caFile?: string;
+  certFile?: string;
+  keyFile?: string;
 }
 
 /** A request to limit, as in the HTTP API. Set the fields that the limits of its domain read. */
@@ -17,7 +27,7 @@ export interface Request {
   host?: string;
   path?: string;
   query?: Record<string, string>;
-  headers?: Record<string, string>;
+  headers?: Record<string, string | string[] | undefined> | Iterable<[string, string]>;
   source?: { address?: string; principal?: string };
   jwt?: Record<string, unknown>;
   json?: Record<string, unknown>;
@@ -42,6 +52,35 @@ export interface CheckOptions extends Request {
 export interface HoldOptions extends CheckOptions {
   /** When the slots return if this process dies. The default is 30,000. */
   expiresAfterMs?: number;
+}
+
+export interface FetchOptions extends Omit<HoldOptions, "cost" | "signal"> {
+  waitMs: number;
+  /**
+   * Returns the tokens to reserve for the body of a request, which is empty for a form or a stream. The usage
+   * in the response of the model then replaces them. Without it, each attempt costs 1.
+   */
+  estimate?: (body: string) => number;
+  /** The fetch that sends the requests. The default is the global one. */
+  base?: typeof fetch;
+}
+
+/** What a client has of one limit. The numbers are missing if an override denies or admits all its requests. */
+export interface Balance {
+  /** The name of the limit, as POLICY/LIMIT. */
+  limit: string;
+  quota?: number;
+  used?: number;
+  held?: number;
+  left?: number;
+  /** When the client has its whole quota again. */
+  resetAt?: Date;
+  /** Whether this is only what one enforcer knows. */
+  approximate?: boolean;
+  deny?: boolean;
+  unlimited?: boolean;
+  shadow?: boolean;
+  descriptor?: number;
 }
 
 /** The answer for a request that may go on. */

@@ -12,10 +12,11 @@ from typing import Any
 
 import httpx
 
-from sluice_client import AsyncClient, Client, DeniedError, Hold, Request, SluiceError
+from sluice_client import AsyncClient, Client, DeniedError, Hold, Request, SluiceError, TLSFiles
 
 job = json.loads(sys.argv[2])
 request: Request = {"headers": {"x-work": job["Key"]}}
+tls = TLSFiles(ca=job["CA"] or None, cert=job["Certificate"] or None)
 options: dict[str, Any] = {"cost": job["Cost"], "wait": job["Wait"], "fail_open": job["FailOpen"]}
 
 
@@ -46,7 +47,7 @@ def finish(hold: Hold, response: httpx.Response) -> None:
 
 
 def run_blocking() -> None:
-    limits = Client(timeout=job["Timeout"])
+    limits = Client(timeout=job["Timeout"], tls=tls)
     web = httpx.Client(trust_env=False, timeout=None)
     if job["NoFiles"]:
         limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs
@@ -73,7 +74,7 @@ async def call(limits: AsyncClient, web: httpx.AsyncClient) -> None:
 
 async def run_async() -> None:
     web = httpx.AsyncClient(trust_env=False, timeout=None)
-    async with AsyncClient(timeout=job["Timeout"]) as limits:
+    async with AsyncClient(timeout=job["Timeout"], tls=tls) as limits:
         if job["NoFiles"]:
             await limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs
             use_up_files()

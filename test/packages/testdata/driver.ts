@@ -5,7 +5,8 @@ import { setImmediate, setTimeout } from "node:timers/promises";
 import { Client, DeniedError, type Hold, type Report, SluiceError } from "@sluice-dev/client";
 
 const job = JSON.parse(process.argv[2] ?? "");
-const limits = new Client({ timeoutMs: job.Timeout * 1000 });
+const tls = { caFile: job.CA, certFile: job.Certificate, keyFile: job.Certificate };
+const limits = new Client({ timeoutMs: job.Timeout * 1000, tls });
 const cancel = new AbortController();
 process.on("SIGINT", () => cancel.abort());
 

@@ -31,3 +31,12 @@ spec:
   domain: brief
   limits:
   - {name: slot, key: ["request.headers['x-work']"], inFlight: {requests: 1, timeout: 1s}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: model, namespace: shop}
+spec:
+  domain: model
+  usage: {format: OpenAI}
+  limits:
+  - {name: yearly, key: ["request.headers['x-work']"], rate: {requests: 10, per: 8760h}, cost: usage.total}

@@ -5,26 +5,29 @@ import ssl
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
-from weakref import WeakValueDictionary
+from typing import Any
 
 import httpx
 
 from ._attempt import attempt
-from ._call import REUSED, Call, Pool, Result
+from ._balance import ReadBalance
+from ._call import Call, Pool, Result
 from ._decide import Decide
-from ._hold import Hold, Renew, Reservation, Settle
-from ._types import Decision, Request
-
-# The calls without a wait that run at once. Otherwise a flood would overload this process, and its calls
-# would time out and fail open.
-MAX_PARALLEL = 16
+from ._hold import Cancel, Confirm, Hold, Renew, Reservation, Settle
+from ._loop import MAX_PARALLEL, Loops
+from ._tls import Certificates, TLSFiles
+from ._transport import AsyncTransport, Estimate
+from ._types import Balance, Decision, Request
 
 # The equal calls that wait at the pool, each on a connection. Further ones wait in this process.
 MAX_WAITING = 32
 
 
 class AsyncClient:
-    """Client for the tasks of one event loop, with the same arguments. Cancel a task to end its wait."""
+    """Client for asyncio, with the same arguments. Event loops can share it.
+
+    Cancel a task to end its wait.
+    """
 
     def __init__(
         self,
@@ -32,14 +35,11 @@ class AsyncClient:
         *,
         token_file: str | Path | None = None,
         timeout: float = 1.5,
-        tls: ssl.SSLContext | None = None,
+        tls: ssl.SSLContext | TLSFiles | None = None,
     ) -> None:
         self._pool = Pool(url, token_file, timeout)
-        self._tls = tls or ssl.create_default_context()
-        self._reused = httpx.AsyncHTTPTransport(verify=self._tls, limits=REUSED)
-        self._places = asyncio.Semaphore(MAX_PARALLEL)
-        self._lines: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
-        self._settlements: set[asyncio.Task[None]] = set()
+        self._tls = Certificates(self._pool, tls)
+        self._loops = Loops()
 
     async def check(
         self,
@@ -68,8 +68,7 @@ class AsyncClient:
     ) -> AsyncIterator[Hold]:
         """See Client.hold. The renewals need the event loop, so do not block it."""
         call = Decide(self._pool, domain, request, cost, wait, fail_open, expires_after)
-        await self._decide(call)
-        reservation = Reservation(call, expires_after)
+        reservation = await self._reserve(call, expires_after)
         if not reservation.id:
             yield Hold(reservation)
             return
@@ -83,21 +82,65 @@ class AsyncClient:
         finally:
             reservation.end()
             renewals.cancel()
-            settlement = asyncio.create_task(self._run(Settle(reservation)))
-            self._settlements.add(settlement)
-            settlement.add_done_callback(self._settlements.discard)
-            await asyncio.shield(settlement)  # the slots must return even if this task is cancelled
+            await self._settle(Settle(reservation))
+
+    async def balance(self, domain: str, request: Request | None = None) -> list[Balance]:
+        """See Client.balance."""
+        call = ReadBalance(self._pool, domain, request)
+        await self._run(call)
+        return call.balances
+
+    def transport(
+        self,
+        domain: str,
+        request: Request | None = None,
+        *,
+        wait: float,
+        estimate: Estimate | None = None,
+        fail_open: bool | None = None,
+        base: Any = None,
+    ) -> Any:
+        """See Client.transport."""
+        return AsyncTransport(
+            lambda cost: self.hold(domain, request, cost=cost, wait=wait, fail_open=fail_open), estimate, base
+        )
 
     async def aclose(self) -> None:
-        """Waits for the last settlements, and closes the connections."""
-        await asyncio.gather(*self._settlements, return_exceptions=True)
-        await self._reused.aclose()
+        """Waits for the last settlements of this event loop, and closes its connections."""
+        here = await self._loops.current()
+        await here.aclose()
 
     async def __aenter__(self) -> "AsyncClient":
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
+
+    async def _reserve(self, call: Decide, expires_after: float) -> Reservation:
+        """Waits for a turn, and confirms it."""
+        try:
+            while True:
+                await self._decide(call)
+                reservation = Reservation(call, expires_after)
+                if not reservation.needs_confirmation:
+                    return reservation
+                await self._run(Confirm(reservation))
+                if not reservation.is_lost():
+                    return reservation
+                await self._run(Cancel(call))
+                call.begin_again()
+        except asyncio.CancelledError:
+            call.take_unused_answer()
+            if call.answer.get("hold"):
+                await self._settle(Cancel(call))
+            raise
+
+    async def _settle(self, call: Call) -> None:
+        here = await self._loops.current()
+        settlement = asyncio.create_task(self._run(call))
+        here.settlements.add(settlement)
+        settlement.add_done_callback(here.settlements.discard)
+        await asyncio.shield(settlement)  # the slots must return even if this task is cancelled
 
     async def _decide(self, call: Decide) -> None:
         if call.waits:
@@ -106,19 +149,24 @@ class AsyncClient:
             await self._decide_soon(call)
 
     async def _decide_in_line(self, call: Decide) -> None:
-        line = self._lines.setdefault(call.identity(), asyncio.Semaphore(MAX_WAITING))
+        here = await self._loops.current()
+        line = here.lines.setdefault(call.identity(), asyncio.Semaphore(MAX_WAITING))
+        place = asyncio.create_task(line.acquire())
         try:
-            await asyncio.wait_for(line.acquire(), call.time_left())
-        except asyncio.TimeoutError:
-            await self._decide_soon(call)  # the pool knows which limit is to blame
-            return
-        try:
-            await self._run(call)
+            # Before Python 3.12, wait_for can swallow a cancellation.
+            await asyncio.wait([place], timeout=call.time_left())
+            if place.done():
+                await self._run(call)
+                return
         finally:
-            line.release()
+            if place.done() and not place.cancelled():
+                line.release()
+            place.cancel()
+        await self._decide_soon(call)  # the pool knows which limit is to blame
 
     async def _decide_soon(self, call: Decide) -> None:
-        async with self._places:
+        here = await self._loops.current()
+        async with here.places:
             is_outage = self._pool.failures_in_a_row > MAX_PARALLEL
             if is_outage and call.time_left() == 0:  # otherwise the queue would only grow
                 call.give_up("the calls before this one have failed")
@@ -139,8 +187,17 @@ class AsyncClient:
             await asyncio.sleep(pause)
 
     async def _send(self, call: Call) -> Result:
-        if not call.waits:
-            return await attempt(self._reused, call)
-        # Each call of a shared transport takes time in proportion to the open connections.
-        async with httpx.AsyncHTTPTransport(verify=self._tls) as own:
-            return await attempt(own, call)
+        here = await self._loops.current()
+        tls = self._tls.context()
+        transport = here.idle.take(tls, reuse=not call.waits)
+        reuse = False
+        try:
+            result = await attempt(transport, call)
+            call.unclaimed = result  # in case a cancellation comes while the connection closes
+            reuse = isinstance(result, httpx.Response) and not call.waits
+        finally:
+            here.idle.put(transport, tls, reuse=reuse)
+            await here.close_outdated()
+        if self._tls.may_explain(result):
+            return await asyncio.to_thread(self._tls.explain, result)
+        return result

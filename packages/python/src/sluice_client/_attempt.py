@@ -10,6 +10,9 @@ from ._call import Call, Result
 # With one timer, slow code of the application would look like an outage, and calls would fail open.
 STEPS = 50
 
+# How long a cancelled attempt goes on, in seconds. Its answer may have arrived, with a hold to return.
+LAST_LOOK = 0.05
+
 
 async def attempt(transport: httpx.AsyncHTTPTransport, call: Call) -> Result:
     """Sends the next request of a call."""
@@ -27,6 +30,12 @@ async def attempt(transport: httpx.AsyncHTTPTransport, call: Call) -> Result:
         if sent.is_set() and call.attempt_wait > 0:
             await asyncio.wait([exchange], timeout=call.attempt_wait)
             await _wait_in_steps(exchange, call.pool.timeout)
+    except asyncio.CancelledError:
+        if sent.is_set():
+            await asyncio.wait([exchange], timeout=LAST_LOOK)
+        if exchange.done() and not exchange.cancelled():
+            call.unclaimed = exchange.result()
+        raise
     finally:
         while exchange.cancel():  # anyio can swallow a cancellation while it connects
             await asyncio.wait([exchange], timeout=call.pool.timeout / STEPS)
@@ -50,4 +59,8 @@ async def _exchange(transport: httpx.AsyncHTTPTransport, request: httpx.Request)
         await response.aread()
     except httpx.TransportError as error:
         return error
+    except OSError as error:  # httpx passes some errors of TLS on
+        wrapped = httpx.ReadError(str(error))
+        wrapped.__cause__ = error
+        return wrapped
     return response

@@ -4,16 +4,22 @@ import os
 import ssl
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
+from typing import Any
 
 import httpx
 
-from ._call import REUSED, UNSHARED, Call, Pool, Result
+from ._balance import ReadBalance
+from ._call import Call, Pool, Result
 from ._decide import Decide
-from ._hold import Hold, Renew, Reservation, Settle
-from ._types import Decision, Request
+from ._decorator import Holding
+from ._hold import Cancel, Confirm, Hold, Renew, Reservation, Settle
+from ._idle import Idle
+from ._tls import Certificates, TLSFiles
+from ._transport import Estimate, Transport
+from ._types import Balance, Decision, Request
 
 
 class Client:
@@ -32,10 +38,10 @@ class Client:
         *,
         token_file: str | Path | None = None,
         timeout: float = 1.5,
-        tls: ssl.SSLContext | None = None,
+        tls: ssl.SSLContext | TLSFiles | None = None,
     ) -> None:
         self._pool = Pool(url, token_file, timeout)
-        self._tls = tls or ssl.create_default_context()
+        self._tls = Certificates(self._pool, tls)
         self._open()
 
     def check(
@@ -61,7 +67,6 @@ class Client:
         self._run(call)
         return call.decision
 
-    @contextmanager
     def hold(
         self,
         domain: str,
@@ -71,14 +76,71 @@ class Client:
         wait: float = 0,
         fail_open: bool | None = None,
         expires_after: float = 30,
-    ) -> Iterator[Hold]:
+    ) -> Holding:
         """Keeps slots and an estimated cost while a block runs, or raises a SluiceError before it.
 
         The arguments are those of check. If this process dies, the slots return after expires_after seconds.
+        As a decorator, it makes a hold for each call of a function.
         """
-        call = Decide(self._pool, domain, request, cost, wait, fail_open, expires_after)
+
+        def make() -> AbstractContextManager[Hold]:
+            return self._hold(
+                lambda: Decide(self._pool, domain, request, cost, wait, fail_open, expires_after),
+                expires_after,
+            )
+
+        return Holding(make)
+
+    def balance(self, domain: str, request: Request | None = None) -> list[Balance]:
+        """Returns what the client of a request has left of each limit. It charges nothing."""
+        call = ReadBalance(self._pool, domain, request)
         self._run(call)
-        reservation = Reservation(call, expires_after)
+        return call.balances
+
+    def transport(
+        self,
+        domain: str,
+        request: Request | None = None,
+        *,
+        wait: float,
+        estimate: Estimate | None = None,
+        fail_open: bool | None = None,
+        base: Any = None,
+    ) -> Any:
+        """Returns a transport for httpx or httpx2 that holds a turn for each attempt, until its body ends.
+
+        Args:
+            estimate: Returns the tokens to reserve for the body of a request. The usage in the response of
+                the model then replaces them. Without it, each attempt costs 1.
+            base: The transport that sends the requests, if they need a proxy or other settings.
+
+        The other arguments are those of check.
+        """
+        return Transport(
+            lambda cost: self.hold(domain, request, cost=cost, wait=wait, fail_open=fail_open), estimate, base
+        )
+
+    def _reserve(self, call: Decide, expires_after: float) -> Reservation:
+        """Waits for a turn, and confirms it."""
+        try:
+            while True:
+                self._run(call)
+                reservation = Reservation(call, expires_after)
+                if not reservation.needs_confirmation:
+                    return reservation
+                self._run(Confirm(reservation))
+                if not reservation.is_lost():
+                    return reservation
+                self._run(Cancel(call))
+                call.begin_again()
+        except BaseException:
+            if call.answer.get("hold"):
+                self._run(Cancel(call))
+            raise
+
+    @contextmanager
+    def _hold(self, make_call: Callable[[], Decide], expires_after: float) -> Iterator[Hold]:
+        reservation = self._reserve(make_call(), expires_after)
         if not reservation.id:
             yield Hold(reservation)
             return
@@ -93,8 +155,8 @@ class Client:
 
     def close(self) -> None:
         """Closes the connections. Call it after all holds have ended."""
-        self._reused.close()
-        self._unshared.close()
+        self._idle.discard_all()
+        self._close_outdated()
 
     def __enter__(self) -> "Client":
         return self
@@ -103,9 +165,7 @@ class Client:
         self.close()
 
     def _open(self) -> None:
-        # A proxy in the environment is meant for traffic that leaves the cluster.
-        self._reused = httpx.Client(verify=self._tls, trust_env=False, limits=REUSED)
-        self._unshared = httpx.Client(verify=self._tls, trust_env=False, limits=UNSHARED)
+        self._idle = Idle(httpx.HTTPTransport)
         self._process = os.getpid()
 
     def _renew(self, reservation: Reservation, done: threading.Event) -> None:
@@ -119,8 +179,21 @@ class Client:
     def _send(self, call: Call) -> Result:
         if self._process != os.getpid():  # after a fork, two processes would read each other's answers
             self._open()
-        http = self._unshared if call.waits else self._reused
+        request = call.request()
+        tls = self._tls.context()
+        transport = self._idle.take(tls, reuse=not call.waits)
+        reuse = False
         try:
-            return http.send(call.request())
+            response = transport.handle_request(request)
+            response.read()
+            reuse = not call.waits
+            return response
         except httpx.TransportError as error:
-            return error
+            return self._tls.explain(error) if self._tls.may_explain(error) else error
+        finally:
+            self._idle.put(transport, tls, reuse=reuse)
+            self._close_outdated()
+
+    def _close_outdated(self) -> None:
+        while transport := self._idle.next_to_close():
+            transport.close()

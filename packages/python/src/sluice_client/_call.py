@@ -1,13 +1,11 @@
 """What all calls share. A call does no network I/O, so that both clients can run it."""
 
-import errno
 import json
 import logging
 import math
 import os
 import random
 import re
-import socket
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -18,6 +16,7 @@ from urllib.parse import quote
 import httpx
 
 from ._errors import RejectedError
+from ._failures import TLSRefusedError
 
 log = logging.getLogger("sluice_client")
 
@@ -25,15 +24,6 @@ MAX_BODY = 64 * 1024  # bytes that an enforcer accepts
 FIRST_PAUSE = 0.05  # seconds
 LONGEST_PAUSE = 1.0
 WARNING_INTERVAL = 10.0
-
-# A stopping enforcer closes its idle connections after a second. A call on one of them would be lost.
-REUSED = httpx.Limits(max_connections=None, max_keepalive_connections=32, keepalive_expiry=0.5)
-
-# A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is sent,
-# and the client could not tell whether it was charged.
-UNSHARED = httpx.Limits(max_connections=None, max_keepalive_connections=0)
-
-SHORTAGES = {errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM}
 
 Result = httpx.Response | httpx.TransportError
 
@@ -82,9 +72,9 @@ class Pool:
             log.warning("%s: %s", message, detail)
 
 
-def plain_mapping(value: object) -> dict[Any, Any]:
+def plain_mapping(value: Any) -> dict[Any, Any]:
     """Lets callers pass the headers of their web framework."""
-    if not isinstance(value, Mapping):
+    if not hasattr(value, "keys"):
         raise TypeError(f"the request has a value of type {type(value).__name__}: convert it to a string")
     return dict(value)
 
@@ -94,6 +84,7 @@ class Call(ABC):
 
     waits = False
     attempt_wait = 0.0  # seconds that the latest attempt may spend in a queue
+    unclaimed: Result | None = None  # what the latest attempt has got, for a call that is then cancelled
 
     def __init__(self, pool: Pool, patience: float) -> None:
         self.pool = pool
@@ -130,22 +121,11 @@ def body_of(response: httpx.Response) -> dict[str, Any]:
     return body if isinstance(body, dict) else {}
 
 
-def lacks_sockets(error: BaseException) -> bool:
-    """Reports whether an attempt has failed because this process can open no more connections."""
-    try:
-        socket.socket().close()  # a failed lookup of a name does not tell its cause
-    except OSError as own:
-        error = own
-    return _is_shortage(error)
-
-
-def _is_shortage(error: BaseException | None) -> bool:
-    if error is None:
-        return False
-    if isinstance(error, OSError) and error.errno in SHORTAGES:
-        return True
-    causes = getattr(error, "exceptions", [error.__cause__ or error.__context__])
-    return any(_is_shortage(cause) for cause in causes)
+def raise_refusal(result: Result) -> None:
+    if isinstance(result, TLSRefusedError):
+        raise RejectedError(
+            f"TLS with the pool has failed: check the CA and the certificate in tls: {result}"
+        )
 
 
 def describe(result: Result) -> str:

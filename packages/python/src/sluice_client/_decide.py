@@ -9,12 +9,16 @@ from typing import Any
 
 import httpx
 
-from ._call import Call, Pool, Result, body_of, describe, lacks_sockets, parse_duration, plain_mapping
+from ._call import Call, Pool, Result, body_of, describe, parse_duration, plain_mapping, raise_refusal
 from ._errors import DeniedError, RejectedError, UnavailableError, UnknownDomainError
+from ._failures import is_outage
 from ._types import Decision, Request
 
 LONGEST_WAIT = 60.0  # seconds of one attempt; no limit allows more
 MAX_FAILURES = 3  # of a call that does not wait
+
+# A turn after a wait lasts only this many seconds until it is confirmed, because its caller may have gone.
+FIRST_LEASE = 5.0
 
 QUOTA_HEADER = re.compile("ratelimit|^retry-after|^x-should-retry$")
 
@@ -47,13 +51,15 @@ class Decide(Call):
         self.waits = wait > 0
         self.answer: Mapping[str, Any] = {}
         self._fails_open = (not self.waits and cost >= 0) if fail_open is None else fail_open
-        self._expires_after = expires_after
+        self.lease = expires_after  # None for a check
+        if expires_after is not None and self.waits:
+            self.lease = min(expires_after, FIRST_LEASE)
         self._failures = 0
         self._sent_at = 0.0
 
     def identity(self) -> str:
         """Returns a text that is the same for calls which certainly wait in the same queues."""
-        return json.dumps([self.domain, self.fields, self._expires_after], default=plain_mapping)
+        return json.dumps([self.domain, self.fields, self.lease], default=plain_mapping)
 
     def request(self) -> httpx.Request:
         self._sent_at = time.monotonic()
@@ -61,25 +67,26 @@ class Decide(Call):
         if self.waits:
             self.attempt_wait = min(self.time_left(), LONGEST_WAIT)
             body["wait"] = f"{self.attempt_wait:.3f}s"
-        if self._expires_after is None:
+        if self.lease is None:
             return self.pool.request("check", self.domain, body, self.attempt_wait)
-        body["timeout"] = f"{self._expires_after:.3f}s"
+        body["timeout"] = f"{self.lease:.3f}s"
         body["keepEstimate"] = True  # the work may have been done, although its worker has crashed
         return self.pool.request("reserve", self.domain, body, self.attempt_wait)
 
     def _is_own_fault(self, result: Result) -> bool:
-        """Reports whether the latest attempt has failed because this process is overloaded.
+        """Reports whether the latest attempt has failed for a reason in this process, such as an overload.
 
         That is no outage, and the clients of this process can cause it. So it never fails open.
         """
-        if isinstance(result, httpx.ConnectError | httpx.ConnectTimeout):
-            return lacks_sockets(result)
-        if isinstance(result, httpx.Response | httpx.TimeoutException):
+        if isinstance(result, httpx.TransportError) and not is_outage(result):
+            return True
+        if isinstance(result, httpx.Response | httpx.TimeoutException | httpx.ConnectError):
             return False
         # Only a stalled process overlooks both timeouts. The enforcer has then hung up on it.
         return time.monotonic() - self._sent_at > 2 * self.pool.timeout + self.attempt_wait
 
     def read(self, result: Result) -> float | None:
+        raise_refusal(result)
         if isinstance(result, httpx.TransportError):
             was_sent = not isinstance(result, httpx.ConnectError | httpx.ConnectTimeout)
             return self._failed(result, may_be_charged=was_sent)
@@ -95,6 +102,17 @@ class Decide(Call):
         if status >= 500:  # a proxy on the way may have lost an enforcer's answer
             return self._failed(result, may_be_charged=answer.get("status") != 503)
         raise RejectedError(f"domain {self.domain!r}: {describe(result)}", 400 if status == 400 else 500)
+
+    def take_unused_answer(self) -> None:
+        """Accepts the answer that a cancelled attempt has got, so that its hold can be returned."""
+        if isinstance(self.unclaimed, httpx.Response):
+            self.answer = body_of(self.unclaimed)
+
+    def begin_again(self) -> None:
+        """Forgets a turn that has expired before it was confirmed."""
+        self.answer = {}
+        if self.time_left() == 0:
+            raise UnavailableError("this process was stalled during its turn", 503, {"retry-after": "1"})
 
     def give_up(self, reason: str) -> None:
         """Ends a call that no enforcer has decided."""
@@ -135,7 +153,7 @@ class Decide(Call):
         may_repeat = not may_be_charged and (self.waits or self._failures < MAX_FAILURES)
         pause = self.backoff() if may_repeat else None
         if self._is_own_fault(result):
-            problem = "this process is stalled, or has too many open files"
+            problem = "this process is stalled, has too many open files, or cannot use its connection"
             if pause is None or not self.waits:
                 raise UnavailableError(f"{problem}: {describe(result)}", 503, {"retry-after": "1"})
             self.pool.warn_rarely(problem, describe(result))

@@ -6,7 +6,7 @@ from typing import Any
 
 import httpx
 
-from ._call import Call, Result, describe, log, parse_duration
+from ._call import Call, Result, body_of, describe, log, parse_duration
 from ._decide import Decide
 from ._errors import RejectedError
 
@@ -23,9 +23,12 @@ class Reservation:
         self.call = call
         self.id: str = call.answer.get("hold", "")
         self.timeout = f"{expires_after:.3f}s"
-        self.lifetime = parse_duration(call.answer.get("slotTimeout", self.timeout))
-        self.renewal_interval = self.lifetime / RENEWALS_PER_LIFETIME
-        self.expires_at = time.monotonic() + self.lifetime
+        lease = call.lease or expires_after
+        first = parse_duration(call.answer.get("slotTimeout", f"{lease:.3f}s"))
+        self.needs_confirmation = bool(self.id) and lease < expires_after
+        self.lifetime = first if first < lease else expires_after
+        self.renewal_interval = first / RENEWALS_PER_LIFETIME
+        self.expires_at = time.monotonic() + first
         self.lapsed = False
         self.ended = False
         self.settlement: dict[str, Any] = {"cost": call.cost}
@@ -34,6 +37,10 @@ class Reservation:
         if self.id and not self.ended and time.monotonic() > self.expires_at:
             self.lapsed = True
         return self.lapsed
+
+    def extend(self, since: float) -> None:
+        self.expires_at = since + self.lifetime
+        self.renewal_interval = self.lifetime / RENEWALS_PER_LIFETIME
 
     def abandon(self) -> None:
         """Tells the queue that the work was wasted, so that it can detect an overload."""
@@ -106,7 +113,33 @@ class Renew(Call):
             self.pool.warn_rarely("cannot renew a hold", describe(result))
             reservation.lapsed = True
         elif not reservation.is_lost():
-            reservation.expires_at = self._sent_at + reservation.lifetime
+            reservation.extend(self._sent_at)
+        return None
+
+
+class Confirm(Renew):
+    """The first renewal, before the work begins. If it gets no answer, later renewals make up for it."""
+
+    def read(self, result: Result) -> float | None:
+        status = 503 if isinstance(result, httpx.TransportError) else result.status_code
+        if status == 200:
+            self._reservation.extend(self._sent_at)
+        elif status == 410:
+            self._reservation.lapsed = True
+        return None
+
+
+class Cancel(Call):
+    """Returns the slots and tokens of a turn that no work has used. If that fails, its lease ends soon."""
+
+    def __init__(self, call: Decide) -> None:
+        super().__init__(call.pool, 0)
+        self._hold: str = call.answer["hold"]
+
+    def request(self) -> httpx.Request:
+        return self.pool.request("settle", self._hold, {"cost": 0, "cancel": True})
+
+    def read(self, result: Result) -> float | None:
         return None
 
 
@@ -141,6 +174,8 @@ class Settle(Call):
         domain = self._reservation.call.domain
         status = 503 if isinstance(result, httpx.TransportError) else result.status_code
         pause = self.backoff() if status >= 500 else None
+        if isinstance(result, httpx.Response) and (warning := body_of(result).get("warning")):
+            self.pool.warn_rarely(f"a report for {domain!r}", warning)
         if status == 200 or pause is not None:
             return pause
         if status == 400 and self._body != self._cost:

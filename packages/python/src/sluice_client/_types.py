@@ -1,8 +1,17 @@
 """What a caller sends and gets."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypedDict
+from datetime import datetime
+from typing import Any, Literal, Protocol, TypedDict
+
+
+class Headers(Protocol):
+    """Headers that are no Mapping, such as Flask's."""
+
+    def keys(self) -> Iterable[str]: ...
+
+    def __getitem__(self, name: str, /) -> str | None: ...
 
 
 class Request(TypedDict, total=False):
@@ -12,7 +21,7 @@ class Request(TypedDict, total=False):
     host: str
     path: str
     query: Mapping[str, str]
-    headers: Mapping[str, str]
+    headers: Mapping[str, str] | Headers
     source: Mapping[str, str]
     jwt: Mapping[str, Any]
     json: Mapping[str, Any]
@@ -34,3 +43,27 @@ class Decision:
 
     headers: Mapping[str, str] = field(default_factory=dict)
     """RateLimit and similar headers, which you can pass on to your caller."""
+
+
+@dataclass(frozen=True)
+class Balance:
+    """What a client has of one limit. The numbers are None if it is denied or unlimited."""
+
+    limit: str
+    """The name of the limit, as POLICY/LIMIT."""
+
+    quota: int | None = None
+    used: int | None = None
+    held: int | None = None
+    left: int | None = None
+
+    reset_at: datetime | None = None
+    """When the client has its whole quota again."""
+
+    approximate: bool = False
+    """Whether this is only what one enforcer knows."""
+
+    deny: bool = False
+    unlimited: bool = False
+    shadow: bool = False
+    descriptor: int | None = None

@@ -1,0 +1,62 @@
+import type { Client } from "./client.js";
+import { Tokens } from "./tokens.js";
+import type { FetchOptions, Hold } from "./types.js";
+
+/** How much of a body is read ahead of the caller. So a response that nobody reads returns its slot too. */
+const readAheadBytes = 16 * 1024 * 1024;
+
+/** Returns a fetch that holds a turn around each attempt, until its body has ended. */
+export function limitedFetch(client: Client, domain: string, options: FetchOptions): typeof fetch {
+  const { estimate, base = globalThis.fetch, ...holdOptions } = options;
+  return async (input, init) => {
+    // SDKs fetch such a URL to find out what their fetch supports.
+    if (String(input).startsWith("data:")) return base(input, init);
+    const request = input instanceof Request ? input : undefined;
+    const signal = init?.signal ?? request?.signal;
+    const cost = estimate ? Math.ceil(estimate(await textOf(request, init))) : 1;
+    return new Promise((resolve, reject) => {
+      const attempt = async (hold: Hold) => {
+        const tokens = estimate && new Tokens(cost);
+        const isComplete = await pass(await base(input, init), resolve, tokens);
+        if (tokens) hold.report({ cost: tokens.cost(isComplete) });
+      };
+      client.hold(domain, { ...holdOptions, cost, signal }, attempt).catch(reject);
+    });
+  };
+}
+
+async function textOf(request?: Request, init?: RequestInit): Promise<string> {
+  if (typeof init?.body === "string") return init.body;
+  if (init?.body instanceof Uint8Array) return Buffer.from(init.body).toString();
+  return request ? request.clone().text() : "";
+}
+
+/** Gives the caller a response, and returns at the end of its body. It returns whether all of that has arrived. */
+async function pass(
+  response: Response,
+  give: (response: Response) => void,
+  tokens?: Tokens,
+): Promise<boolean> {
+  if (!response.body) {
+    give(response);
+    return true;
+  }
+  const pipe = new TransformStream<Uint8Array, Uint8Array>(
+    {
+      transform(chunk, out) {
+        tokens?.read(chunk);
+        out.enqueue(chunk);
+      },
+    },
+    undefined,
+    new ByteLengthQueuingStrategy({ highWaterMark: readAheadBytes }),
+  );
+  const origin = { url: { value: response.url }, redirected: { value: response.redirected } };
+  give(Object.defineProperties(new Response(pipe.readable, response), origin));
+  try {
+    await response.body.pipeTo(pipe.writable);
+    return true;
+  } catch {
+    return false; // the caller has cancelled the body, or gets the error from it
+  }
+}

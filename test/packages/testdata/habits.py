@@ -1,0 +1,123 @@
+"""Uses the package as applications do. It needs SLUICE_URL, and the mock of model_test.go at VENDOR_URL."""
+
+import asyncio
+import os
+import unittest
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import httpx
+
+from sluice_client import (
+    AsyncClient,
+    Client,
+    DeniedError,
+    FakeAsyncClient,
+    FakeCall,
+    FakeClient,
+    Request,
+    UnknownDomainError,
+)
+
+PATIENCE = 60
+VENDOR = os.environ["VENDOR_URL"]
+
+
+class FlaskHeaders:
+    def keys(self) -> list[str]:
+        return ["X-Work"]
+
+    def __getitem__(self, name: str) -> str:
+        return "flask"
+
+
+class Habits(unittest.TestCase):
+    def setUp(self) -> None:
+        self.request: Request = {"headers": {"x-work": self.id()}}
+        self.limits = Client(timeout=PATIENCE)
+        self.addCleanup(self.limits.close)
+
+    def used(self, domain: str) -> list[int | None]:
+        return [balance.used for balance in self.limits.balance(domain, self.request)]
+
+    def test_threads_share_a_client(self) -> None:
+        self.limits.check("quota", self.request, cost=10, wait=PATIENCE)
+
+        def check(_: int) -> None:
+            self.assertRaises(DeniedError, self.limits.check, "quota", self.request)
+
+        with ThreadPoolExecutor(200) as threads:
+            list(threads.map(check, range(int(os.environ.get("CHECKS", "400")))))
+
+    def test_event_loops_share_a_client(self) -> None:
+        limits = AsyncClient(timeout=PATIENCE)
+        for _ in range(3):
+            asyncio.run(limits.check("quota", self.request))
+        self.assertEqual(asyncio.run(limits.balance("quota", self.request))[0].left, 7)
+
+    def test_a_cancelled_task_does_no_work(self) -> None:
+        limits = AsyncClient(timeout=PATIENCE)
+
+        @limits.hold("slot", self.request, wait=PATIENCE)
+        async def work() -> None:
+            self.fail("the work has begun")
+
+        async def cancel_after(turns: int) -> None:
+            task = asyncio.create_task(work())
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            task.cancel()
+            await task
+
+        with self.limits.hold("slot", self.request, wait=PATIENCE):
+            for turns in range(10):
+                self.assertRaises(asyncio.CancelledError, asyncio.run, cancel_after(turns))
+
+    def test_the_decorator(self) -> None:
+        fake = FakeClient()
+
+        @fake.hold("slot")
+        def has_ended() -> Iterator[bool]:
+            yield bool(fake.calls[-1].report)
+
+        self.assertEqual([*has_ended(), *has_ended()], [False, False])
+        self.assertRaises(TypeError, fake.hold("slot"), asyncio.sleep)
+
+    def test_the_balance_of_an_unknown_domain(self) -> None:
+        self.assertRaises(UnknownDomainError, self.limits.balance, "misspelled")
+
+    def test_the_fake(self) -> None:
+        fake = FakeClient()
+        fake.deny("other")
+        with fake.hold("vendor", {"headers": FlaskHeaders()}, cost=5, wait=600) as hold:
+            hold.report(cost=3)
+        self.assertEqual(
+            fake.calls, [FakeCall("hold", "vendor", {"headers": {"X-Work": "flask"}}, 5, {"cost": 3})]
+        )
+        self.assertRaises(DeniedError, fake.check, "other", wait=600)
+        fake.allow()
+        self.assertEqual(fake.check("other").outcome, "admitted")
+
+    def test_a_transport_holds_its_turn_until_the_body_has_ended(self) -> None:
+        transport = self.limits.transport("slot", self.request, wait=PATIENCE, estimate=len)
+        with httpx.Client(transport=transport, timeout=PATIENCE) as vendor:
+            with vendor.stream("POST", VENDOR, content="{   }") as response:
+                self.assertEqual(self.used("slot"), [1, 0])
+                response.read()
+            self.assertEqual(self.used("slot"), [0, response.json()["usage"]["total_tokens"]])
+
+    def test_a_transport_keeps_the_estimate_of_an_unread_body(self) -> None:
+        fake = FakeAsyncClient()
+
+        async def call() -> None:
+            transport = fake.transport("slot", wait=PATIENCE, estimate=lambda _: 100)
+            async with httpx.AsyncClient(transport=transport, timeout=PATIENCE) as vendor:
+                await vendor.post(VENDOR, json={"stream": True})
+                async with vendor.stream("POST", VENDOR, json={"stream": True}):
+                    pass
+
+        asyncio.run(call())
+        self.assertEqual([call.report for call in fake.calls], [{"cost": 7}, {"cost": 100}])
+
+
+unittest.main()

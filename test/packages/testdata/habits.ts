@@ -1,0 +1,54 @@
+// Uses the package as applications do. It needs SLUICE_URL, and the mock of model_test.go at VENDOR_URL.
+
+import assert from "node:assert/strict";
+import type { IncomingHttpHeaders } from "node:http";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { Client, DeniedError, FakeClient, UnknownDomainError } from "@sluice-dev/client";
+
+const patienceMs = 60_000;
+const vendor = process.env.VENDOR_URL ?? "";
+const limits = new Client({ timeoutMs: patienceMs });
+
+test("the headers of frameworks, and the balance", async () => {
+  const headers: IncomingHttpHeaders = { "x-work": "node", "set-cookie": ["a", "b"], host: undefined };
+  await limits.check("quota", { headers });
+  const [balance] = await limits.balance("quota", { headers: new Headers({ "X-Work": "node" }) });
+  assert.equal(balance?.left, 9);
+  assert.ok(balance?.resetAt instanceof Date);
+  await assert.rejects(limits.balance("misspelled"), UnknownDomainError);
+});
+
+test("the fake", async () => {
+  const fake = new FakeClient();
+  fake.deny("other");
+  await fake.hold("vendor", { path: "/", cost: 5, waitMs: patienceMs }, (hold) => hold.report({ cost: 3 }));
+  assert.deepEqual(fake.calls, [
+    { method: "hold", domain: "vendor", request: { path: "/" }, cost: 5, report: { cost: 3 } },
+  ]);
+  await assert.rejects(fake.fetch("other", { waitMs: patienceMs })(vendor), DeniedError);
+  fake.allow();
+  assert.equal((await fake.check("other")).outcome, "admitted");
+});
+
+test("a fetch reports the tokens and returns the slot of a body that nobody reads", async () => {
+  const options = { headers: { "x-work": "fetch" }, waitMs: patienceMs };
+  await limits.fetch("slot", { ...options, estimate: (body) => body.length })(vendor, {
+    method: "POST",
+    body: "{}",
+  });
+  for (let used = ""; used !== "0,7"; ) {
+    used = (await limits.balance("slot", { headers: options.headers })).map((b) => b.used).join();
+  }
+});
+
+test("a fetch holds its turn until the body has ended", async () => {
+  const fake = new FakeClient();
+  const base = async () => new Response(new ReadableStream());
+  const response = await fake.fetch("slot", { waitMs: patienceMs, estimate: () => 100, base })(vendor);
+  await setImmediate();
+  assert.equal(fake.calls.filter((call) => call.report).length, 0);
+  await response.body?.cancel();
+  await setImmediate();
+  assert.deepEqual(fake.calls[0]?.report, { cost: 100 });
+});
