@@ -13,12 +13,15 @@ export function limitedFetch(client: Client, domain: string, options: FetchOptio
     if (String(input).startsWith("data:")) return base(input, init);
     const request = input instanceof Request ? input : undefined;
     const signal = init?.signal ?? request?.signal;
-    const cost = estimate ? Math.ceil(estimate(await textOf(request, init))) : 1;
+    // Other methods only read the usage of an earlier call.
+    const isPost = (init?.method ?? request?.method)?.toUpperCase() === "POST";
+    const cost = estimate && isPost ? Math.ceil(estimate(await textOf(request, init))) : undefined;
     return new Promise((resolve, reject) => {
       const attempt = async (hold: Hold) => {
-        const tokens = estimate && new Tokens(cost);
-        const isComplete = await pass(await base(input, init), resolve, tokens);
-        if (tokens) hold.report({ cost: tokens.cost(isComplete) });
+        const tokens = isPost ? new Tokens(cost) : undefined;
+        const response = await base(input, init);
+        const isComplete = await pass(response, resolve, tokens);
+        if (tokens) hold.report(tokens.report(response.status, isComplete));
       };
       client.hold(domain, { ...holdOptions, cost, signal }, attempt).catch(reject);
     });

@@ -32,6 +32,7 @@ export class Reservation implements Hold {
   #expiresAt: number;
   #intervalMs: number;
   #lapsed = false;
+  #hasRealCost = false;
   #settlement: Report & { request?: Request };
 
   constructor(call: Decide, decision: Decision, leaseMs: number, expiresAfterMs: number) {
@@ -53,6 +54,7 @@ export class Reservation implements Hold {
 
   report(report: Report): void {
     checkReport(report, this.#ended.signal.aborted);
+    this.#hasRealCost ||= report.cost !== undefined;
     const cost = report.cost ?? this.#settlement.cost;
     this.#settlement = { ...this.#settlement, ...report, cost };
     // A cost expression may read the request too.
@@ -134,7 +136,7 @@ export class Reservation implements Hold {
       this.#warn(`has an invalid report, so only the cost counts: ${result.description}`);
       result = await this.#update("settle", onlyCost, patience); // the slots must return
     }
-    const warning = "answer" in result && result.answer.warning;
+    const warning = !this.#hasRealCost && "answer" in result && result.answer.warning;
     if (warning) this.#call.pool.warnRarely(`a report for ${JSON.stringify(this.#call.domain)}`, warning);
     if (result.status !== 200) this.#warn(`cannot be settled, so its estimate counts: ${result.description}`);
   }

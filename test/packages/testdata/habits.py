@@ -3,7 +3,7 @@
 import asyncio
 import os
 import unittest
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import httpx
@@ -83,6 +83,20 @@ class Habits(unittest.TestCase):
         self.assertEqual([*has_ended(), *has_ended()], [False, False])
         self.assertRaises(TypeError, fake.hold("slot"), asyncio.sleep)
 
+        async def count() -> AsyncIterator[int]:
+            yield 1
+
+        async def read() -> list[int]:
+            return [n async for n in FakeAsyncClient().hold("slot")(count)()]
+
+        self.assertRaises(TypeError, fake.hold("slot")(lambda: count()))
+        self.assertEqual(asyncio.run(read()), [1])
+
+    def test_a_transport_reports_usage_without_an_estimate(self) -> None:
+        transport = self.limits.transport("model", self.request, wait=PATIENCE)
+        httpx.Client(transport=transport, timeout=PATIENCE).post(VENDOR)
+        self.assertEqual(self.used("model"), [7])
+
     def test_the_balance_of_an_unknown_domain(self) -> None:
         self.assertRaises(UnknownDomainError, self.limits.balance, "misspelled")
 
@@ -99,12 +113,30 @@ class Habits(unittest.TestCase):
         self.assertEqual(fake.check("other").outcome, "admitted")
 
     def test_a_transport_holds_its_turn_until_the_body_has_ended(self) -> None:
-        transport = self.limits.transport("slot", self.request, wait=PATIENCE, estimate=len)
-        with httpx.Client(transport=transport, timeout=PATIENCE) as vendor:
-            with vendor.stream("POST", VENDOR, content="{   }") as response:
-                self.assertEqual(self.used("slot"), [1, 0])
-                response.read()
-            self.assertEqual(self.used("slot"), [0, response.json()["usage"]["total_tokens"]])
+        slots = []
+
+        def body() -> Iterator[bytes]:
+            yield b'{"usage": {"input_tokens": 3, "output_to'
+            slots.append(self.used("slot")[0])
+            yield b'kens": 4}}'
+
+        base = httpx.MockTransport(lambda _: httpx.Response(200, content=body()))
+        transport = self.limits.transport("slot", self.request, wait=PATIENCE, estimate=len, base=base)
+        httpx.Client(transport=transport).post(VENDOR, content="{}")
+        self.assertEqual((slots, self.used("slot")), ([1], [0, 7]))
+
+    def test_a_stream_that_nobody_closes_returns_its_slot(self) -> None:
+        request = httpx.Request("POST", VENDOR, json={"stream": True})
+        transport = self.limits.transport("slot", self.request, wait=PATIENCE)
+        left = [transport.handle_request(request) for _ in range(2)]
+        self.assertTrue(all(b"[DONE]" in response.read() for response in left))
+
+        async def call() -> None:
+            transport = AsyncClient(timeout=PATIENCE).transport("slot", self.request, wait=PATIENCE)
+            for response in [await transport.handle_async_request(request) for _ in range(2)]:
+                self.assertIn(b"[DONE]", await response.aread())
+
+        asyncio.run(call())
 
     def test_a_transport_keeps_the_estimate_of_an_unread_body(self) -> None:
         fake = FakeAsyncClient()
@@ -112,12 +144,12 @@ class Habits(unittest.TestCase):
         async def call() -> None:
             transport = fake.transport("slot", wait=PATIENCE, estimate=lambda _: 100)
             async with httpx.AsyncClient(transport=transport, timeout=PATIENCE) as vendor:
-                await vendor.post(VENDOR, json={"stream": True})
+                await vendor.post(VENDOR)
                 async with vendor.stream("POST", VENDOR, json={"stream": True}):
                     pass
 
         asyncio.run(call())
-        self.assertEqual([call.report for call in fake.calls], [{"cost": 7}, {"cost": 100}])
+        self.assertEqual([call.report["cost"] for call in fake.calls], [7, 100])
 
 
 unittest.main()

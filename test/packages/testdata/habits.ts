@@ -45,10 +45,28 @@ test("a fetch reports the tokens and returns the slot of a body that nobody read
 test("a fetch holds its turn until the body has ended", async () => {
   const fake = new FakeClient();
   const base = async () => new Response(new ReadableStream());
-  const response = await fake.fetch("slot", { waitMs: patienceMs, estimate: () => 100, base })(vendor);
+  const response = await fake.fetch("slot", { waitMs: patienceMs, estimate: () => 100, base })(vendor, {
+    method: "POST",
+  });
   await setImmediate();
   assert.equal(fake.calls.filter((call) => call.report).length, 0);
   await response.body?.cancel();
   await setImmediate();
   assert.deepEqual(fake.calls[0]?.report, { cost: 100 });
+});
+
+test("a fetch reports the usage without an estimate", async () => {
+  const fake = new FakeClient();
+  const usage = { prompt_tokens: 10, completion_tokens: 4, prompt_tokens_details: { cached_tokens: 7 } };
+  const base = async () => Response.json({ model: "large", usage });
+  await (await fake.fetch("model", { waitMs: patienceMs, base })(vendor, { method: "POST" })).text();
+  await setImmediate();
+  assert.equal(fake.calls[0]?.report?.cost, 1);
+  assert.deepEqual(fake.calls[0]?.report?.usage, {
+    input: 3,
+    cachedInput: 7,
+    cacheWrite: 0,
+    output: 4,
+    model: "large",
+  });
 });

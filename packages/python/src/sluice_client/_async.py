@@ -2,8 +2,9 @@
 
 import asyncio
 import ssl
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from ._attempt import attempt
 from ._balance import ReadBalance
 from ._call import Call, Pool, Result
 from ._decide import Decide
+from ._decorator import AsyncHolding
 from ._hold import Cancel, Confirm, Hold, Renew, Reservation, Settle
 from ._loop import MAX_PARALLEL, Loops
 from ._tls import Certificates, TLSFiles
@@ -55,8 +57,7 @@ class AsyncClient:
         await self._decide(call)
         return call.decision
 
-    @asynccontextmanager
-    async def hold(
+    def hold(
         self,
         domain: str,
         request: Request | None = None,
@@ -65,9 +66,14 @@ class AsyncClient:
         wait: float = 0,
         fail_open: bool | None = None,
         expires_after: float = 30,
-    ) -> AsyncIterator[Hold]:
+    ) -> AsyncHolding:
         """See Client.hold. The renewals need the event loop, so do not block it."""
-        call = Decide(self._pool, domain, request, cost, wait, fail_open, expires_after)
+        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after)
+        return AsyncHolding(lambda: self._hold(make_call, expires_after))
+
+    @asynccontextmanager
+    async def _hold(self, make_call: Callable[[], Decide], expires_after: float) -> AsyncIterator[Hold]:
+        call = make_call()
         reservation = await self._reserve(call, expires_after)
         if not reservation.id:
             yield Hold(reservation)
@@ -76,7 +82,7 @@ class AsyncClient:
         try:
             yield Hold(reservation)
         except (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError):
-            if wait > 0:
+            if call.waits:
                 reservation.abandon()
             raise
         finally:

@@ -5,7 +5,8 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -82,14 +83,8 @@ class Client:
         The arguments are those of check. If this process dies, the slots return after expires_after seconds.
         As a decorator, it makes a hold for each call of a function.
         """
-
-        def make() -> AbstractContextManager[Hold]:
-            return self._hold(
-                lambda: Decide(self._pool, domain, request, cost, wait, fail_open, expires_after),
-                expires_after,
-            )
-
-        return Holding(make)
+        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after)
+        return Holding(lambda: self._hold(make_call, expires_after))
 
     def balance(self, domain: str, request: Request | None = None) -> list[Balance]:
         """Returns what the client of a request has left of each limit. It charges nothing."""

@@ -31,6 +31,7 @@ class Reservation:
         self.expires_at = time.monotonic() + first
         self.lapsed = False
         self.ended = False
+        self.has_real_cost = False
         self.settlement: dict[str, Any] = {"cost": call.cost}
 
     def is_lost(self) -> bool:
@@ -85,6 +86,7 @@ class Hold:
             raise ValueError(f"cost is {cost!r}: pass an int from 0")
         for name in (usage or {}).keys() - USAGE_FIELDS:
             raise ValueError(f"usage has the field {name!r}: use {', '.join(USAGE_FIELDS)}")
+        reservation.has_real_cost |= cost is not None
         fields = {"cost": cost, "costs": costs, "usage": usage, "response": response}
         if usage is not None or response is not None:  # a cost expression may read the request too
             fields["request"] = reservation.call.fields
@@ -174,7 +176,8 @@ class Settle(Call):
         domain = self._reservation.call.domain
         status = 503 if isinstance(result, httpx.TransportError) else result.status_code
         pause = self.backoff() if status >= 500 else None
-        if isinstance(result, httpx.Response) and (warning := body_of(result).get("warning")):
+        warning = isinstance(result, httpx.Response) and body_of(result).get("warning")
+        if warning and not self._reservation.has_real_cost:
             self.pool.warn_rarely(f"a report for {domain!r}", warning)
         if status == 200 or pause is not None:
             return pause
