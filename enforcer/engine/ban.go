@@ -46,8 +46,8 @@ func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
 		if m.Variant == 0 && next.ResumedAt > 0 {
 			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: next.ResumedAt.Add(m.Params.Period())})
 		}
-		if m.EndedAt > 0 {
-			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: m.EndedAt.Add(m.Params.Period()), Variant: m.Variant})
+		if end := next.Snapshot.EndedAt(i); end > 0 {
+			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: end.Add(m.Params.Period()), Variant: m.Variant})
 		}
 	}
 	e.records.SetPardons(pardons)

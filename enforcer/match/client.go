@@ -11,7 +11,7 @@ import (
 // ForClient returns the charge of a limit for one client, given by the values of the limit's
 // key. Its cost is 0. It does not check whether the limit applies.
 func ForClient(l *policy.CompiledLimit, seed Seed, parts []string) Charge {
-	c := Charge{Quota: cmp.Or(l.PausedQuota, l.Quota), Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID}
+	c := Charge{Quota: cmp.Or(l.PausedQuota(), l.Quota), Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID}
 	if e, ok := l.Override(parts); ok {
 		c.apply(&e)
 	}
@@ -24,7 +24,7 @@ func ForClient(l *policy.CompiledLimit, seed Seed, parts []string) Charge {
 
 // ForCounter is ForClient for a client of which only the counter's key and the index of its override are known, or -1.
 func ForCounter(l *policy.CompiledLimit, key limit.Key, override int) Charge {
-	c := Charge{Quota: cmp.Or(l.PausedQuota, l.Quota), Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID, Key: key}
+	c := Charge{Quota: cmp.Or(l.PausedQuota(), l.Quota), Meter: l.Meter, Descriptor: AllDescriptors, Limit: l.ID, Key: key}
 	if override >= 0 {
 		c.apply(l.Exception(override))
 	}

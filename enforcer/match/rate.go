@@ -18,8 +18,8 @@ func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
 // selectRate gives a charge the rate of its client: that of an override, and the numbers of rate.from.
 func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 	from := l.From
-	if l.PausedQuota != nil {
-		c.Quota = l.PausedQuota
+	if l.PausedQuota() != nil {
+		c.Quota = l.PausedQuota()
 	}
 	m.override, m.failures = l.Select(m.parts, &m.in, m.failures[:0])
 	if m.override >= 0 {

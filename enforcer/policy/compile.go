@@ -216,7 +216,7 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
 			ended := c.hasEnded(f, at, o)
 			if ended && e.Meter > out.Meter {
-				c.snapshot.Meters[e.Meter].EndedAt, _ = o.End()
+				c.snapshot.noteEnd(e.Meter, o)
 			}
 			out.overrides.add(out.spelled(o), e, c.compilePlan(f, at, out, o, &e), ended)
 			out.dependsOnRequest = out.dependsOnRequest || len(o.When) > 0 || e.From != nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
@@ -23,6 +24,8 @@ type overrides struct {
 	addressParts [MaxKey]bool // parts of the key that some override compares with a network
 	hashedPlans  bool         // an override has a hash and conditions
 	respelled    bool         // see CompiledLimit.spelled
+
+	pausedQuota *request.Quota // of a paused limit, if one of these denies
 }
 
 type override struct {

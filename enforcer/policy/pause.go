@@ -3,6 +3,8 @@ package policy
 import (
 	"cmp"
 	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // In a paused Document, each enforced limit counts as in mode Shadow, and its quotas have Paused. But an override with deny is
@@ -41,12 +43,23 @@ func (c *compiler) pausedLimit(f *faults, field string, p *Policy, l *Limit) *Co
 	if out.Table != nil {
 		out.Table.Unlimited.Paused = true
 	}
-	out.PausedQuota = out.Quota
 	if slices.ContainsFunc(out.overrides.list(), func(o override) bool { return o.exception.Deny && !o.ended }) {
+		out.overrides.pausedQuota = out.Quota
 		out.Quota = out.Quota.Enforced()
 	}
 	return out
 }
 
+// PausedQuota returns nil unless the limit is paused. It then describes its own rate, and Quota only its refusals.
+func (l *CompiledLimit) PausedQuota() *request.Quota {
+	switch {
+	case l.Quota.Paused:
+		return l.Quota
+	case l.overrides != nil:
+		return l.overrides.pausedQuota
+	}
+	return nil
+}
+
 // OnlyCounts reports whether the limit admits a client that has used up its quota: it is in mode Shadow, or paused.
-func (l *CompiledLimit) OnlyCounts() bool { return l.Shadow() || l.PausedQuota != nil }
+func (l *CompiledLimit) OnlyCounts() bool { return l.Shadow() || l.PausedQuota() != nil }

@@ -43,6 +43,8 @@ type Snapshot struct {
 	warned   []*CompiledLimit // those with Warnings
 
 	tableReaders map[table.Name][]*CompiledLimit
+
+	endedAt map[int]limit.Instant // see EndedAt
 }
 
 // Domain returns the limits of a domain, or nil if no policy has the domain. For the domain of a request.Route, it returns
@@ -110,9 +112,6 @@ type Meter struct {
 
 	// Ban is how long a client is denied after it has used up its quota, or 0.
 	Ban limit.Span
-
-	// EndedAt is 0 unless the meter belongs to an override whose time is over.
-	EndedAt limit.Instant
 
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
@@ -223,9 +222,6 @@ type CompiledLimit struct {
 	Meter int    // index of its own rate in Snapshot.Meters
 	Quota *request.Quota
 
-	// PausedQuota is nil unless the limit is paused. It then describes its own rate, and Quota only its refusals.
-	PausedQuota *request.Quota
-
 	// Group is a number for the limits of the same policy and mode, from 1. Each group counts its
 	// calls.
 	Group int32
@@ -235,6 +231,9 @@ type CompiledLimit struct {
 
 	// DeniesInvalidCost is that of the Limit.
 	DeniesInvalidCost bool
+
+	// AddsStreamOptions means that a stream of completions is asked for the usage that ResponseCost reads.
+	AddsStreamOptions bool
 
 	oneRate, dependsOnRequest, hasWait bool
 	features                           capability.Feature
@@ -258,9 +257,6 @@ type CompiledLimit struct {
 
 	// Parameters has the names of the query parameters that its expressions read, or is nil.
 	Parameters []string
-
-	// AddsStreamOptions means that a stream of completions is asked for the usage that ResponseCost reads.
-	AddsStreamOptions bool
 
 	// Reads is what all its expressions read, except Slot. See also addRateReads.
 	Reads expression.Reads

@@ -39,6 +39,16 @@ func (c *compiler) hasEnded(f *faults, field string, o *Override) bool {
 	return end <= s.Time
 }
 
+func (s *Snapshot) noteEnd(meter int, o *Override) {
+	if s.endedAt == nil {
+		s.endedAt = map[int]limit.Instant{}
+	}
+	s.endedAt[meter], _ = o.End() // hasEnded has reported any error
+}
+
+// EndedAt returns 0, unless a meter belongs to an override whose time is over.
+func (s *Snapshot) EndedAt(meter int) limit.Instant { return s.endedAt[meter] }
+
 // At returns the snapshot for a later time. That is s itself, unless an override has ended by then.
 func (s *Snapshot) At(now limit.Instant) *Snapshot {
 	if now < s.NextEnd {
