@@ -324,6 +324,15 @@ func (s *scene) noEnforcer() {
 	})
 	s.start(job{Domain: "slot", url: silent, Timeout: .05}).prints("failed_open")
 
+	overloaded := serve(s.t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Sluice-Last-Attempt") == "" {
+			http.Error(w, `{"status":503}`, http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprint(w, `{"outcome":"admitted"}`)
+	})
+	s.start(job{Domain: "slot", url: overloaded}).prints("admitted")
+
 	inMinority := serve(s.t, func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		fmt.Fprint(w, `{"status":503,"outcome":"denied","unavailable":true,"detail":"the limit cannot be checked"}`)

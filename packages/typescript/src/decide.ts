@@ -74,7 +74,8 @@ export class Decide {
       const waitMs = this.waits ? Math.min(this.#backoff.leftMs, longestWaitMs) : 0;
       const wait = waitMs > 0 ? formatDuration(waitMs) : undefined;
       const body = { ...this.request, ...fields, cost: this.cost, wait };
-      const result = await this.pool.send(action, this.domain, body, waitMs, this.#signal);
+      const isLastAttempt = this.#failures > 0 && this.#failsOpen;
+      const result = await this.pool.send(action, this.domain, body, waitMs, this.#signal, isLastAttempt);
       const { status, answer, description } = result;
       if (answer.outcome === "admitted" || answer.outcome === "not_limited") {
         return this.#admit(answer.outcome, result);

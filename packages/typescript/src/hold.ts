@@ -64,16 +64,17 @@ export class Reservation implements Hold {
   /** The first renewal, which returns whether the work may begin. Later ones make up for a lost answer. */
   async confirm(signal?: AbortSignal): Promise<boolean> {
     if (!this.#id) return true;
-    const sentAt = performance.now();
-    const renewal = this.#call.pool.send("renew", this.#id, { timeout: this.#timeout }, 0, signal);
-    const { status } = await renewal.catch(() => ({ status: 0 })); // the caller checks its signal
+    const patience = new Backoff(this.#call.pool.timeoutMs, signal);
+    const renewal = this.#update("renew", { timeout: this.#timeout }, patience, signal);
+    const { status, sentAt } = await renewal.catch(() => ({ status: 0, sentAt: 0 })); // the caller checks its signal
     if (status === 200) this.#extend(sentAt);
     return status !== 410 && !this.lost;
   }
 
   /** Returns the slots and tokens of a turn that no work has used. If that fails, its lease ends soon. */
   async cancel(): Promise<void> {
-    if (this.#id) await this.#call.pool.send("settle", this.#id, { cost: 0, cancel: true });
+    if (this.#id)
+      await this.#update("settle", { cost: 0, cancel: true }, new Backoff(this.#call.pool.timeoutMs));
   }
 
   #extend(since: number): void {
@@ -142,10 +143,15 @@ export class Reservation implements Hold {
   }
 
   /** Renews or settles. Both are safe to repeat. */
-  async #update(action: string, body: object, patience: Backoff): Promise<Result & { sentAt: number }> {
+  async #update(
+    action: string,
+    body: object,
+    patience: Backoff,
+    signal?: AbortSignal,
+  ): Promise<Result & { sentAt: number }> {
     for (;;) {
       const sentAt = performance.now();
-      const result = await this.#call.pool.send(action, this.#id, body);
+      const result = await this.#call.pool.send(action, this.#id, body, 0, signal);
       const repeats = result.failure && (await patience.pause());
       if (!repeats) return { ...result, sentAt };
     }

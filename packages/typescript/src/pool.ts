@@ -133,10 +133,13 @@ export class Pool {
     fields: object,
     waitMs = 0,
     signal?: AbortSignal,
+    isLastAttempt = false,
   ): Promise<Result> {
     const url = `${this.#url}/v1/${action}/${encodeURIComponent(subject)}`;
     const body = encode(fields);
     const headers: Record<string, string> = { "content-type": "application/json" };
+    // An overloaded enforcer then decides instead of refusing.
+    if (isLastAttempt) headers["sluice-last-attempt"] = "1";
     if (this.#tokenFile) headers["sluice-token"] = this.#currentToken(this.#tokenFile);
     signal?.throwIfAborted();
     const sentAt = performance.now();

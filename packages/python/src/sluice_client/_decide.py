@@ -62,6 +62,12 @@ class Decide(Call):
         return json.dumps([self.domain, self.fields, self.lease], default=plain_mapping)
 
     def request(self) -> httpx.Request:
+        request = self._new_request()
+        if self._failures > 0 and self._fails_open:  # an overloaded enforcer then decides instead of refusing
+            request.headers["Sluice-Last-Attempt"] = "1"
+        return request
+
+    def _new_request(self) -> httpx.Request:
         self._sent_at = time.monotonic()
         body = {**self.fields, "cost": self.cost}
         if self.waits:

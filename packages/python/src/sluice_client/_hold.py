@@ -122,27 +122,32 @@ class Renew(Call):
 class Confirm(Renew):
     """The first renewal, before the work begins. If it gets no answer, later renewals make up for it."""
 
+    def __init__(self, reservation: Reservation) -> None:
+        super().__init__(reservation)
+        self._deadline = time.monotonic() + self.pool.timeout
+
     def read(self, result: Result) -> float | None:
         status = 503 if isinstance(result, httpx.TransportError) else result.status_code
         if status == 200:
             self._reservation.extend(self._sent_at)
         elif status == 410:
             self._reservation.lapsed = True
-        return None
+        return self.backoff() if status >= 500 else None
 
 
 class Cancel(Call):
     """Returns the slots and tokens of a turn that no work has used. If that fails, its lease ends soon."""
 
     def __init__(self, call: Decide) -> None:
-        super().__init__(call.pool, 0)
+        super().__init__(call.pool, call.pool.timeout)
         self._hold: str = call.answer["hold"]
 
     def request(self) -> httpx.Request:
         return self.pool.request("settle", self._hold, {"cost": 0, "cancel": True})
 
     def read(self, result: Result) -> float | None:
-        return None
+        has_failed = isinstance(result, httpx.TransportError) or result.status_code >= 500
+        return self.backoff() if has_failed else None
 
 
 class Settle(Call):
