@@ -2,10 +2,14 @@ import { RejectedError, UnavailableError, UnknownDomainError } from "./errors.js
 import type { Pool } from "./pool.js";
 import { withPlainHeaders } from "./request.js";
 import { Backoff } from "./time.js";
-import type { Balance, Request } from "./types.js";
+import type { AnyHeaders, Balance, Request } from "./types.js";
 
 /** It charges nothing, so it is safe to repeat. */
-export async function readBalance(pool: Pool, domain: string, request: Request): Promise<Balance[]> {
+export async function readBalance(
+  pool: Pool,
+  domain: string,
+  request: AnyHeaders<Request>,
+): Promise<Balance[]> {
   const patience = new Backoff(pool.timeoutMs);
   for (;;) {
     const { status, answer, failure, description } = await pool.send(

@@ -5,6 +5,7 @@ import { Reservation } from "./hold.js";
 import { Pool } from "./pool.js";
 import { formatDuration } from "./time.js";
 import type {
+  AnyHeaders,
   Balance,
   CheckOptions,
   ClientOptions,
@@ -27,12 +28,16 @@ export class Client {
   }
 
   /** Charges a request, or throws a SluiceError. It takes no slot: use hold for that. */
-  async check(domain: string, options: CheckOptions = {}): Promise<Decision> {
+  async check(domain: string, options: AnyHeaders<CheckOptions> = {}): Promise<Decision> {
     return new Decide(this.#pool, domain, options).run("check");
   }
 
   /** Keeps slots and an estimated cost while some work runs, or throws a SluiceError before it. */
-  async hold<T>(domain: string, options: HoldOptions, work: (hold: Hold) => T | Promise<T>): Promise<T> {
+  async hold<T>(
+    domain: string,
+    options: AnyHeaders<HoldOptions>,
+    work: (hold: Hold) => T | Promise<T>,
+  ): Promise<T> {
     const { expiresAfterMs = 30_000, ...checkOptions } = options;
     const call = new Decide(this.#pool, domain, checkOptions);
     const leaseMs = call.waits ? Math.min(expiresAfterMs, firstLeaseMs) : expiresAfterMs;
@@ -49,12 +54,12 @@ export class Client {
   }
 
   /** Returns what the client of a request has left of each limit. It charges nothing. */
-  async balance(domain: string, request: Request = {}): Promise<Balance[]> {
+  async balance(domain: string, request: AnyHeaders<Request> = {}): Promise<Balance[]> {
     return readBalance(this.#pool, domain, request);
   }
 
   /** Returns a fetch for an SDK. It holds a turn around each attempt, until its body has ended. */
-  fetch(domain: string, options: FetchOptions): typeof fetch {
+  fetch(domain: string, options: AnyHeaders<FetchOptions>): typeof fetch {
     return limitedFetch(this, domain, options);
   }
 }

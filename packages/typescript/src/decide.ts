@@ -4,7 +4,7 @@ import { DeniedError, RejectedError, UnavailableError, UnknownDomainError } from
 import type { Answer, Pool, Result } from "./pool.js";
 import { withPlainHeaders } from "./request.js";
 import { Backoff, formatDuration, longestTimerMs, parseDuration } from "./time.js";
-import type { CheckOptions, Decision, Request } from "./types.js";
+import type { AnyHeaders, CheckOptions, Decision, Request } from "./types.js";
 
 const longestWaitMs = 60_000; // of one attempt; no limit allows more
 const maxFailures = 3; // of a call that does not wait
@@ -23,7 +23,7 @@ export class Decide {
   readonly #backoff: Backoff;
   #failures = 0;
 
-  constructor(pool: Pool, domain: string, options: CheckOptions) {
+  constructor(pool: Pool, domain: string, options: AnyHeaders<CheckOptions>) {
     const { cost = 1, waitMs = 0, failOpen, signal, ...request } = options;
     if (typeof waitMs !== "number" || !(waitMs >= 0 && waitMs <= longestTimerMs)) {
       throw new RangeError(`waitMs is ${inspect(waitMs)}: pass a number of milliseconds, up to 24 days`);

@@ -2,7 +2,16 @@ import { Client } from "./client.js";
 import { DeniedError, type SluiceError } from "./errors.js";
 import { checkReport } from "./hold.js";
 import { withPlainHeaders } from "./request.js";
-import type { Balance, CheckOptions, Decision, Hold, HoldOptions, Report, Request } from "./types.js";
+import type {
+  AnyHeaders,
+  Balance,
+  CheckOptions,
+  Decision,
+  Hold,
+  HoldOptions,
+  Report,
+  Request,
+} from "./types.js";
 
 /** A call that a fake has got. */
 export interface FakeCall {
@@ -44,14 +53,14 @@ export class FakeClient extends Client {
     this.#errors.clear();
   }
 
-  override async check(domain: string, options: CheckOptions = {}): Promise<Decision> {
+  override async check(domain: string, options: AnyHeaders<CheckOptions> = {}): Promise<Decision> {
     this.#admit("check", domain, options);
     return { outcome: "admitted", headers: {} };
   }
 
   override async hold<T>(
     domain: string,
-    options: HoldOptions,
+    options: AnyHeaders<HoldOptions>,
     work: (hold: Hold) => T | Promise<T>,
   ): Promise<T> {
     const call = this.#admit("hold", domain, options);
@@ -67,12 +76,12 @@ export class FakeClient extends Client {
     }
   }
 
-  override async balance(domain: string, request: Request = {}): Promise<Balance[]> {
+  override async balance(domain: string, request: AnyHeaders<Request> = {}): Promise<Balance[]> {
     this.calls.push({ method: "balance", domain, request: withPlainHeaders(request), cost: 0 });
     return [...this.balances];
   }
 
-  #admit(method: FakeCall["method"], domain: string, options: HoldOptions): FakeCall {
+  #admit(method: FakeCall["method"], domain: string, options: AnyHeaders<HoldOptions>): FakeCall {
     const { cost = 1, waitMs, failOpen, signal, expiresAfterMs, ...request } = options;
     signal?.throwIfAborted();
     if (!Number.isSafeInteger(cost)) throw new RangeError(`cost is ${cost}: pass a whole number`);

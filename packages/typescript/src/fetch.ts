@@ -1,12 +1,16 @@
 import type { Client } from "./client.js";
 import { Tokens } from "./tokens.js";
-import type { FetchOptions, Hold } from "./types.js";
+import type { AnyHeaders, FetchOptions, Hold } from "./types.js";
 
 /** How much of a body is read ahead of the caller. So a response that nobody reads returns its slot too. */
 const readAheadBytes = 16 * 1024 * 1024;
 
 /** Returns a fetch that holds a turn around each attempt, until its body has ended. */
-export function limitedFetch(client: Client, domain: string, options: FetchOptions): typeof fetch {
+export function limitedFetch(
+  client: Client,
+  domain: string,
+  options: AnyHeaders<FetchOptions>,
+): typeof fetch {
   const { estimate, base = globalThis.fetch, ...holdOptions } = options;
   return async (input, init) => {
     // SDKs fetch such a URL to find out what their fetch supports.

@@ -27,13 +27,18 @@ export interface Request {
   host?: string;
   path?: string;
   query?: Record<string, string>;
-  headers?: Record<string, string | string[] | undefined> | Iterable<[string, string]>;
+  headers?: Record<string, string>;
   source?: { address?: string; principal?: string };
   jwt?: Record<string, unknown>;
   json?: Record<string, unknown>;
   route?: { namespace?: string; name?: string; rule?: string };
   descriptors?: { entries: { key: string; value: string }[]; cost?: number }[];
 }
+
+/** A request or options whose headers may be those of a web framework. */
+export type AnyHeaders<T extends Request> = Omit<T, "headers"> & {
+  headers?: Record<string, string | string[] | undefined> | Iterable<[string, string]>;
+};
 
 export interface CheckOptions extends Request {
   /** In tokens. The default is 1, and a negative cost is a refund. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { IncomingHttpHeaders } from "node:http";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Client, DeniedError, FakeClient, UnknownDomainError } from "@sluice-dev/client";
+import { type CheckOptions, Client, DeniedError, FakeClient, UnknownDomainError } from "@sluice-dev/client";
 
 const patienceMs = 60_000;
 const vendor = process.env.VENDOR_URL ?? "";
@@ -69,4 +69,9 @@ test("a fetch reports the usage without an estimate", async () => {
     output: 4,
     model: "large",
   });
+});
+
+test("a program for release 0.5 can read the headers of its options", () => {
+  const options: CheckOptions = { headers: { "x-work": "Old" } };
+  assert.equal(options.headers?.["x-work"]?.toLowerCase(), "old");
 });
