@@ -114,6 +114,11 @@ func itemized(c *checker, url string) {
 	if !strings.Contains(balances, "used:3]") || !strings.Contains(balances, "used:105]") {
 		c.t.Errorf("the balances are %s, want 3 and 105 used", balances)
 	}
+
+	unread := call{route: "POST /v1/settle/" + c.reserve(url, "misspelled", ""), body: `{"usage":{"output":1}}`}
+	if answer := c.send(url, 200, unread); answer["warning"] == nil {
+		c.t.Errorf("usage that no limit reads gets the answer %v", answer)
+	}
 }
 
 const cartRoute = "GET /v1/route/httproute/shop/cart?gateway=shop/public"
