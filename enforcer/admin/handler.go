@@ -41,7 +41,7 @@ type Options struct {
 	// Shares returns the clients of limits with algorithm FairShare or keyVisibility: Plain. Optional.
 	Shares func() *inspect.Shares
 
-	// Recent returns the clients that were lately denied or shown. Optional, and it may return nil.
+	// Recent returns the clients that were recently denied or shown. Optional, and it may return nil.
 	Recent func() *inspect.Recent
 
 	// Inspect answers questions about policies and counters.

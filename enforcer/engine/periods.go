@@ -134,7 +134,7 @@ func (f *rowFollower) day(variant uint16) int {
 	return day
 }
 
-// rule returns the rule for the current row. What the row does not tell stays as in last, the client's last rule.
+// rule returns the rule for the current row. Values that the row lacks come from last, the client's last rule.
 func (f *rowFollower) rule(last *record.Rule) *record.Rule {
 	if rule := f.wholeRule(); rule != nil {
 		return rule

@@ -10,7 +10,7 @@ import (
 // DeniedMinutes is the time over which RecentClient.Denied counts. It includes the current minute.
 const DeniedMinutes = 5
 
-// Recent has the clients that an enforcer has lately denied, banned, or shown among the busiest.
+// Recent has the clients that an enforcer has recently denied, banned, or shown among the busiest.
 type Recent struct {
 	Clients []RecentClient `json:"clients"`
 	Bans    []BanCount     `json:"bans,omitempty"`

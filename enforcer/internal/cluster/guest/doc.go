@@ -9,7 +9,7 @@
 // Usage is sent at most once: a guest repeats it only if it is sure that no host has counted it. So
 // it never counts twice, and a host that crashes loses it along with its own figures. On the host's
 // request, the Question also has the sums of denials, which follow the same rule, and a sample of the guest's busiest clients.
-// Every few seconds, it lists the clients that the guest has lately denied.
+// Every few seconds, it lists the clients that the guest has recently denied.
 //
 // A host with a database also asks for the names of the guest's clients, see package names. They go in batches. A guest
 // repeats a batch until a host confirms it, and sends all its names again to a new host.
