@@ -62,8 +62,7 @@ type Charge struct {
 	Unavailable bool
 
 	chargedTo  chargedTo
-	generation uint32       // of the lease, if chargedTo is toLease
-	long       bool         // that lease is a long one
+	generation uint32       // of the lease, or the serial of the allowance
 	prepared   bool         // a refund has the owner's copy of the record
 	recorded   limit.Amount // tokens added to the record
 	onlyBilled limit.Amount // the part of a refund that the record could not take
@@ -80,6 +79,8 @@ const (
 	toLedger
 	toLease
 	toStandalone
+	toRecord // at the owner, without its ledger
+	toAllowance
 )
 
 // Take charges one counter. If only the owner can decide, the outcome is Pending, and w is
@@ -97,7 +98,6 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	c.Unavailable = false
 	c.recorded = 0
 	c.onlyBilled = 0
-	c.long = false
 	c.prepared = false
 	c.deferred = 0
 	n.takeLocked(now, sh, c, w)
@@ -110,8 +110,14 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	v := n.view.Load()
 	p := ring.Partition(c.ID.Key)
 	lacks := n.lacksRecord(c.Rule)
+	suitsAllowance := !lacks && n.suitsAllowance(c)
 	if v.owned.Has(p) && !lacks && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
-		n.takeFromLedger(now, sh, c, w)
+		if !suitsAllowance || !n.takeOwned(now, sh, c) {
+			n.takeFromLedger(now, sh, c, w)
+		}
+		return
+	}
+	if suitsAllowance && n.takeAllowed(now, sh, c) {
 		return
 	}
 	h := n.holder(now, sh, c)
@@ -131,7 +137,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 		}
 		return
 	}
-	if h.retries > 0 && (w == nil || w == Waiter(GivesUp{})) {
+	if h.retries > 0 && !canWait(w) {
 		h.giveUp(c.Cost)
 	}
 	withoutOwner := (unreachable || lacks || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
@@ -151,6 +157,9 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if h.shouldAsk(now, v.poolSize) || h.reportDue(v.poolSize) || h.hasUnreported() {
 		n.queueAsk(sh, h)
 	}
+	if c.Outcome == Pending && !suitsAllowance {
+		h.needsLease = true
+	}
 	if c.Outcome == Pending || c.prepared {
 		n.queueUrgentAsk(sh, h)
 	}
@@ -166,7 +175,6 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 		d.Leased++
 		c.chargedTo = toLease
 		c.generation = h.generation
-		c.long = h.long
 	case c.Outcome == Denied && h.ownerFull:
 		d.Full++
 		c.Unavailable = true
@@ -241,7 +249,7 @@ func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amo
 	return left, known
 }
 
-// takeFromLedger decides and charges a request for a counter that this node owns, so no lease is needed. If long leases have
+// takeFromLedger decides and charges a request for a counter that this node owns, so no lease is needed. If allowances have
 // to be recalled first, the outcome is Pending, and w is woken later.
 func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	l := n.ledger(now, sh, c.ID, c.Params, c.Rule)
@@ -250,7 +258,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 		return
 	}
 	l.activate(now)
-	if l.rule != nil && n.awaitRecall(now, sh, l, c, w) {
+	if l.lent > 0 && n.awaitRecall(now, sh, l, c, w) {
 		return
 	}
 	sh.decided.Here++
@@ -285,12 +293,12 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 	switch {
 	case l != nil && (c.Rule == nil || !l.isCopy):
 		l = n.ledger(now, sh, c.ID, c.Params, c.Rule)
-		left = l.left(now)
+		left = l.visibleLeft(now)
 		visible = l.visibleState(now)
 	default:
 		l = nil
 		if c.Rule != nil {
-			visible = n.records.Look(now, c.ID.Key, c.Rule)
+			visible = n.records.LookAllowed(now, c.ID.Key, c.Rule)
 			left = left.Sub(c.Params.Used(visible, now))
 		}
 		if h != nil && now < h.resetAt {
@@ -358,6 +366,9 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 		n.records.Release(now, c.Hold, 0)
 	} else if c.chargedTo != notCharged && c.recorded != 0 {
 		n.records.Revert(now, c.ID.Key, c.Rule, c.recorded)
+	}
+	if c.chargedTo == toAllowance {
+		n.records.UndoAllowed(c.ID.Key, c.generation, c.recorded)
 	}
 	if c.onlyBilled != 0 {
 		n.records.Bill(now, c.ID.Key, c.Rule, -c.onlyBilled)

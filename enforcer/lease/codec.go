@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -21,8 +22,10 @@ import (
 //
 //	Ask:      kind 1 | key 16 | limit 8 | variant | generation, carried, granted, settled, returned,
 //	          refunded, owed, want, least | demand 4 | stamp 4
+//	          with a record: size of the cells, cells; for an allowance also: serial 4 | hash of the rule 4
 //	Terms:    kind 1 | number | start day 1; an Ask follows
 //	Grant:    kind 1 | key 16 | generation, granted, gone | stamp 4 | term, deny, retry | left | reset
+//	          with an allowance: serial 4 | tokens, used | end in seconds since 1970, 4
 //	Copy:     kind 1 | key 16 | limit 8 | variant | used, leased | time left in the sub-window;
 //	          unless that is 0, the tokens that expire in it and in the next two
 //	Handover: as Copy
@@ -37,15 +40,16 @@ const (
 	// 128.
 	Version = 129
 
-	seqOffset    = 1 + 8 + 4 // of the number of the frame
-	headerSize   = seqOffset + 4 + 1
-	maxEntrySize = 1 + wire.KeySize + 8 + 3 + 9*binary.MaxVarintLen64 + 8
-	maxTermsSize = 1 + binary.MaxVarintLen64 + 1
-	maxAcks      = 32
-	maxClaimed   = 48      // partitions of a Claim, which is then no larger than maxEntrySize
-	maxCount     = 1 << 53 // tokens; larger numbers are not exact in a float64
-	maxDemand    = 1e15    // tokens per second
-	maxMicros    = uint64(decide.MaxFill / microsecond)
+	seqOffset          = 1 + 8 + 4 // of the number of the frame
+	headerSize         = seqOffset + 4 + 1
+	maxEntrySize       = 1 + wire.KeySize + 8 + 3 + 9*binary.MaxVarintLen64 + 8
+	maxTermsSize       = 1 + binary.MaxVarintLen64 + 1
+	maxApplicationSize = 4 + 4
+	maxAcks            = 32
+	maxClaimed         = 48      // partitions of a Claim, which is then no larger than maxEntrySize
+	maxCount           = 1 << 53 // tokens; larger numbers are not exact in a float64
+	maxDemand          = 1e15    // tokens per second
+	maxMicros          = uint64(decide.MaxFill / microsecond)
 )
 
 // kind is the type of an entry.
@@ -59,9 +63,11 @@ const (
 	kindConfirm                     // the sender does not decide on the partitions of a Claim
 	kindClaim                       // the sender takes partitions over
 	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
-	kindLongAsk                     // the same with Ask.wantsLong; since recallRevision
-	kindRecall                      // the owner needs a long lease back; since recallRevision
+	kindLongAsk                     // from revisions 7 to 12, which want a long lease of a counter with a record; read as kindRecordedAsk
+	kindRecall                      // from the same revisions, which want such a lease back; ignored
 	kindTerms                       // a client's own rate and start day, for the Ask that follows; since termsRevision
+	kindApplication                 // kindRecordedAsk, and an Application for an allowance
+	kindOffer                       // a Grant, and the Offer of an allowance
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -139,25 +145,33 @@ func (r *reader) entry() (e entry) {
 		requests = r.amount()
 		startDay = r.Byte()
 		e.kind = kind(r.Byte())
-		r.Require(requests > 0 && (e.kind == kindRecordedAsk || e.kind == kindLongAsk))
+		r.Require(requests > 0 && (e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindApplication))
 	}
 	switch e.kind {
 	case kindAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-	case kindRecordedAsk, kindLongAsk:
+	case kindRecordedAsk, kindLongAsk, kindApplication:
 		e.id = r.id()
 		e.ask = r.ask()
 		e.ask.Recorded = true
 		e.cells = r.Bytes(int(r.Uvarint(maxAskCells)))
-		e.ask.wantsLong = e.kind == kindLongAsk
+		if e.kind == kindApplication {
+			e.ask.application = record.Application{Serial: r.Uint32(), RuleHash: r.Uint32()}
+			r.Require(e.ask.application.Serial != 0)
+		}
+		e.kind = kindRecordedAsk
 		e.ask.requests = requests
 		e.ask.startDay = startDay
 	case kindRecall:
 		e.id = r.id()
-	case kindGrant:
+	case kindGrant, kindOffer:
 		e.id.Key = r.Key()
 		e.grant = r.grant()
+		if e.kind == kindOffer {
+			e.grant.offer = r.offer()
+		}
+		e.kind = kindGrant
 	case kindCopy, kindHandover:
 		e.id = r.id()
 		e.summary = r.summary()
@@ -213,6 +227,12 @@ func (r *reader) grant() Grant {
 	}
 	r.Require(g.Gone <= g.Granted)
 	return g
+}
+
+func (r *reader) offer() record.Offer {
+	o := record.Offer{Serial: r.Uint32(), Tokens: r.amount(), Used: r.amount(), Until: limit.Instant(limit.Span(r.Uint32()) * limit.Second)}
+	r.Require(o.Tokens > 0 && o.Until > 0)
+	return o
 }
 
 // writer builds one frame at a time and reuses its buffer.
@@ -274,18 +294,27 @@ func (w *writer) recordedAsk(id estimate.ID, a *Ask, cells []byte) {
 	start := len(w.buf)
 	w.ask(id, a)
 	w.buf[start] = byte(kindRecordedAsk)
-	if a.wantsLong {
-		w.buf[start] = byte(kindLongAsk)
-	}
 	w.uvarints(uint64(len(cells)))
 	w.buf = append(w.buf, cells...)
+	if a.application.Serial != 0 {
+		w.buf[start] = byte(kindApplication)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, a.application.Serial)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, a.application.RuleHash)
+	}
 }
 
 func (w *writer) grant(key limit.Key, g *Grant) {
+	start := len(w.buf)
 	w.beginEntry(kindGrant, key)
 	w.uvarints(uint64(g.Life), g.Granted, g.Gone)
 	w.buf = binary.BigEndian.AppendUint32(w.buf, g.Stamp)
 	w.uvarints(micros(g.Term), micros(g.Deny), micros(g.Retry), amount(g.Left), micros(g.Reset))
+	if o := &g.offer; o.Tokens > 0 {
+		w.buf[start] = byte(kindOffer)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, o.Serial)
+		w.uvarints(amount(o.Tokens), amount(o.Used))
+		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(limit.Span(o.Until)/limit.Second))
+	}
 }
 
 func (w *writer) ledger(k kind, id estimate.ID, s summary) {

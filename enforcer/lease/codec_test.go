@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -21,6 +22,9 @@ var (
 	wireID    = estimate.ID{Key: limit.Key{Hi: 0x3132333435363738, Lo: 0x4142434445464748}, Limit: 0x5152535455565758, Variant: 300}
 	wireAsk   = Ask{Life: 1, Carried: 2, Granted: 300, Settled: 4, Returned: 5, Refunded: 6, Owed: 8, Want: 7, Least: 1, Demand: 1000, Stamp: 0x61626364}
 	wireGrant = Grant{Life: 1, Granted: 300, Gone: 9, Stamp: 0x61626364, Term: Term, Deny: limit.Millisecond, Retry: 2 * limit.Millisecond, Left: 10, Reset: 3 * limit.Millisecond}
+
+	wireApplication = Ask{Life: 1, application: record.Application{Serial: 2, RuleHash: 3}}
+	wireOffer       = Grant{Life: 1, offer: record.Offer{Serial: 2, Tokens: 3, Used: 4, Until: limit.Instant(5 * limit.Second)}}
 )
 
 // frameOf builds a frame of entries.
@@ -33,7 +37,7 @@ func frameOf(acks []uint32, entries ...entry) []byte {
 			w.ask(e.id, &e.ask)
 		case kindRecall:
 			w.beginNamed(kindRecall, e.id)
-		case kindRecordedAsk, kindLongAsk:
+		case kindRecordedAsk:
 			w.recordedAsk(e.id, &e.ask, e.cells)
 		case kindGrant:
 			w.grant(e.id.Key, &e.grant)
@@ -64,7 +68,8 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		{"only acknowledgements", frameOf([]uint32{1, 2}), head + "02" + "00000001" + "00000002"},
 		{"an Ask", frameOf(nil, entry{kind: kindAsk, id: wireID, ask: wireAsk}), head + "00" + "01" + name + "0102ac020405060807" + "01" + "447a0000" + "61626364"},
 		{"an Ask with the terms of a client", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}), head + "00" + "0a" + "ac02" + "0f" + "07" + name + "010000000000000000" + "00000000" + "00000000" + "00"},
-		{"an Ask for a long lease", frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}, cells: []byte{9}}), head + "00" + "08" + name + "010000000000000000" + "00000000" + "00000000" + "0109"},
+		{"an Application", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireApplication, cells: []byte{9}}), head + "00" + "0b" + name + "010000000000000000" + "00000000" + "00000000" + "0109" + "00000002" + "00000003"},
+		{"an Offer", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireOffer}), head + "00" + "0c" + key + "010000" + "00000000" + "0000000000" + "00000002" + "0304" + "00000005"},
 		{"a Recall", frameOf(nil, entry{kind: kindRecall, id: wireID}), head + "00" + "09" + name},
 		{"a Grant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireGrant}), head + "00" + "02" + key + "01ac0209" + "61626364" + "c0843d" + "e807" + "d00f" + "0a" + "b817"},
 		{"a Copy", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}), head + "00" + "03" + name + "05ac0200"},
@@ -134,7 +139,7 @@ func TestFramesArriveUnchanged(t *testing.T) {
 		if f.incarnation != 0x0102030405060708 || f.seedTag != 0x21222324 || f.seq != 0x11121314 {
 			t.Fatalf("the header is %x %x %x", f.incarnation, f.seedTag, f.seq)
 		}
-		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(Ask{}, entry{}, summary{}, windowState{})); diff != "" {
+		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(Ask{}, Grant{}, entry{}, summary{}, windowState{})); diff != "" {
 			t.Fatalf("entries (-sent +received):\n%s", diff)
 		}
 		if diff := cmp.Diff(acks, append([]uint32{}, f.acks...)); diff != "" {
@@ -194,7 +199,7 @@ func FuzzFrame(f *testing.F) {
 		if err := again.decode(frameOf(once.acks, once.entries...)); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(Ask{}, entry{}, summary{}, windowState{})); diff != "" {
+		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(Ask{}, Grant{}, entry{}, summary{}, windowState{})); diff != "" {
 			t.Fatalf("entries (-first +second):\n%s", diff)
 		}
 	})
@@ -205,7 +210,8 @@ func FuzzReceive(f *testing.F) {
 	f.Add(frameOf([]uint32{1}, entry{kind: kindAsk, id: wireID, ask: wireAsk}, entry{kind: kindGrant, id: wireID, grant: wireGrant}))
 	f.Add(frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}, entry{kind: kindHandover, id: wireID, summary: summary{used: maxCount, leased: maxCount}}))
 	f.Add(frameOf(nil, entry{kind: kindClaim, epoch: 1, partitions: []uint16{1, 2}}, entry{kind: kindConfirm, epoch: 1}))
-	f.Add(frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true, requests: 300, startDay: 15}}, entry{kind: kindRecall, id: wireID}))
+	f.Add(frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireApplication}, entry{kind: kindGrant, id: wireID, grant: wireOffer}))
+	f.Add(frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}, entry{kind: kindRecall, id: wireID}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, _ := decide.TokenBucket(10, limit.Second, 20)
 		n, err := New(Options{Name: "a", Life: 1, MaxKeys: 64, Params: func(limit.Instant, uint64, uint16) *decide.Params { return &p }})
@@ -237,3 +243,14 @@ func FuzzReceive(f *testing.F) {
 type void struct{}
 
 func (void) Send(string, []byte) {}
+
+func TestAnAskForALongLeaseIsReadAsAPlainOne(t *testing.T) {
+	b := frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireAsk, cells: []byte{9}})
+	b[headerSize] = 8 // as release 0.5 sends it
+	want := wireAsk
+	want.Recorded = true
+	var f frame
+	if err := f.decode(b); err != nil || f.entries[0].kind != kindRecordedAsk || f.entries[0].ask != want {
+		t.Errorf("decoded %+v, %v", f.entries, err)
+	}
+}

@@ -36,7 +36,7 @@
 // For a counter with a record, these lapsed tokens count only until the record shows the real usage, see forgiveLapsed.
 // The lease ends first at the node that holds it: that node counts from when it sent the Ask, the owner from when it
 // received it. No clocks are compared. For a slow client that is far below its limit, a node may get a long lease instead: a
-// few tokens for up to a minute, see long.go.
+// few tokens for ten seconds, see long.go. With a quota it gets an allowance for up to a day, see allowance.go.
 //
 // Exceptions, in which more may be admitted:
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
@@ -56,8 +56,7 @@
 // # Messages
 //
 //	Ask       node to owner          what the lease was used for, and what is needed
-//	Grant     owner to node          tokens, or how long to deny
-//	Recall    owner to node          "Return your long lease."
+//	Grant     owner to node          tokens, an allowance, or how long to deny
 //	Copy      owner to backup        used and leased tokens of one ledger
 //	Handover  old to new owner       the same, for the node that takes over
 //	Claim     new owner to all       "I own these partitions. Do you still decide on them?"

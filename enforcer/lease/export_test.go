@@ -26,7 +26,6 @@ type Kind = kind
 const (
 	KindAsk      = kindAsk
 	KindGrant    = kindGrant
-	KindRecall   = kindRecall
 	KindCopy     = kindCopy
 	KindHandover = kindHandover
 	KindClaim    = kindClaim
@@ -37,7 +36,7 @@ const (
 func Carries(data []byte, k Kind) bool {
 	kinds := []kind{k}
 	if k == kindAsk {
-		kinds = append(kinds, kindRecordedAsk, kindLongAsk)
+		kinds = append(kinds, kindRecordedAsk)
 	}
 	var f frame
 	err := f.decode(data)

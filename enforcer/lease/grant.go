@@ -135,7 +135,7 @@ func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance
 func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
 	return Grant{
 		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: min(b.expiresAt.Sub(now), Term),
-		Left: max(0, l.left(now)), Reset: l.params.Describe(l.visibleState(now), now).ResetAfter,
+		Left: max(0, l.visibleLeft(now)), Reset: l.params.Describe(l.visibleState(now), now).ResetAfter,
 		Retry: l.retryAfter(now, min(least, l.params.Burst())),
 	}
 }
@@ -145,7 +145,10 @@ func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least lim
 func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
 	params := l.params.ChargeWhenAdmitted() // a reservation needs all its tokens
 	retry := params.RetryAfter(l.visibleState(now), now, cost)
-	if l.leased > 0 && max(1, cost) <= l.left(now).Add(l.leased) {
+	if needed := max(1, cost); needed > l.left(now) && needed <= l.visibleLeft(now) { // a borrower does not answer
+		return Term
+	}
+	if l.leased > 0 && max(1, cost) <= l.visibleLeft(now).Add(l.leased) {
 		retry = min(retry, Term)
 	}
 	return max(retry, minDenial)

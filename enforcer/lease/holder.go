@@ -24,6 +24,9 @@ type GivesUp struct{}
 // Wake does nothing, because a request that gives up is not waiting.
 func (GivesUp) Wake() {}
 
+// canWait reports whether a request is prepared to wait for another node.
+func canWait(w Waiter) bool { return w != nil && w != Waiter(GivesUp{}) }
+
 // holder is the lease of one counter at a node that does not own it.
 //
 // Invariant: settled + returned <= granted. The difference is what the node holds.
@@ -58,21 +61,21 @@ type holder struct {
 	askedCost   limit.Amount // of the cheapest waiter at the last Ask, or 0
 	deniedCost  limit.Amount // the same for the Ask that has set denyUntil
 
-	demand    demandMeter
-	usedAt    limit.Instant // time of the last request
-	askedAt   limit.Instant // time of the last Ask
-	attempts  uint8         // Asks since the last Grant
-	long      bool          // the lease is a long one, see long.go
-	wantsLong bool          // the last request qualifies for a long lease of a counter with a record
-	unsent    uint8         // tokens that requests of cost 0 have returned since the last Ask
-	epoch     uint32        // of the view at the last Ask
-	reported  uint64        // settled, as of the last Ask
-	confirmed uint64        // settled, as of the last Ask with an answer
-	stamp     uint64        // identifies the cells in the last Ask, to mark them as delivered
-	mustAsk   bool          // the next round sends an Ask
-	queued    bool          // is in queues.asks
-	urgent    bool          // is in queues.urgent
-	active    bool          // is in queues.active
+	demand     demandMeter
+	usedAt     limit.Instant // time of the last request
+	askedAt    limit.Instant // time of the last Ask
+	attempts   uint8         // Asks since the last Grant
+	long       bool          // the lease is a long one, see long.go
+	needsLease bool          // a waiter cannot use an allowance
+	unsent     uint8         // tokens that requests of cost 0 have returned since the last Ask
+	epoch      uint32        // of the view at the last Ask
+	reported   uint64        // settled, as of the last Ask
+	confirmed  uint64        // settled, as of the last Ask with an answer
+	stamp      uint64        // identifies the cells in the last Ask, to mark them as delivered
+	mustAsk    bool          // the next round sends an Ask
+	queued     bool          // is in queues.asks
+	urgent     bool          // is in queues.urgent
+	active     bool          // is in queues.active
 
 	newBurst  bool   // an unanswered Ask may have had another burst than the last one
 	ownerFull bool   // the owner had no space for the counter, so denyUntil is set
@@ -106,14 +109,7 @@ func (h *holder) covers(now limit.Instant, cost limit.Amount) bool {
 // take decides with the leased tokens. Pending means that only the owner can decide.
 func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	h.expire(now)
-	h.usedAt = now
-	// A request that has waited counts twice for a bucket, so that its node gets a share of a scarce refill.
-	hasWaited := h.retries > 0
-	counted := hasWaited && h.params.Algorithm() != decide.Bucket
-	h.retries -= min(1, h.retries)
-	if !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead
-		h.demand.count(now, max(0, cost))
-	}
+	hasWaited := h.countRequest(now, cost)
 	switch {
 	case cost < 0:
 		if h.rule == nil { // otherwise the Ask carries the refund in a cell
@@ -142,6 +138,19 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		return Denied
 	}
 	return Pending
+}
+
+// countRequest adds a request to the demand, and reports whether it has presumably waited before.
+func (h *holder) countRequest(now limit.Instant, cost limit.Amount) (hasWaited bool) {
+	h.usedAt = now
+	// A request that has waited counts twice for a bucket, so that its node gets a share of a scarce refill.
+	hasWaited = h.retries > 0
+	counted := hasWaited && h.params.Algorithm() != decide.Bucket
+	h.retries -= min(1, h.retries)
+	if !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead
+		h.demand.count(now, max(0, cost))
+	}
+	return hasWaited
 }
 
 // aboveOwnBurst returns by how many tokens the client's burst has shrunk since the last Ask, for example after a move to a
@@ -223,6 +232,7 @@ func (h *holder) wake() {
 	}
 	h.waiters = h.waiters[:0]
 	h.waitingCost = 0
+	h.needsLease = false
 }
 
 // shouldAsk reports whether it is time to send the owner an Ask: to get tokens, to report usage, or to repeat an unanswered

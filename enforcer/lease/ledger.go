@@ -29,11 +29,11 @@ type ledger struct {
 	lapsed   decide.State
 	lapsedAt limit.Instant
 
-	recall      recallState
-	earlyRefund uint32 // tokens, see keepEarlyRefund; with this type and place, it takes no additional memory
+	earlyRefund uint32 // tokens, see keepEarlyRefund
 
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
+	lent     limit.Amount // tokens that are withheld for allowances; read from the record at each use
 
 	promised limit.Amount // tokens that waiting requests want, see wait.go
 	spent    limit.Amount // all tokens that charge has counted
@@ -101,19 +101,22 @@ func (l *ledger) chargeOwed(now limit.Instant, owed uint64) {
 	l.charge(now, tokens)
 }
 
-// unleased returns the tokens that are neither used nor leased. It is negative when the limit
+// unleased returns the tokens that are not used, leased or lent. It is negative when the limit
 // was lowered, or when a charge was larger than the level.
 func (l *ledger) unleased(now limit.Instant) limit.Amount {
-	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased)
+	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased).Sub(l.lent)
 }
 
 // left returns the tokens that a new request can have: those not used, leased or promised to queued requests. It may be
 // negative.
 func (l *ledger) left(now limit.Instant) limit.Amount { return l.unleased(now).Sub(l.promised) }
 
-// leasedState returns the state with the leased tokens counted as used.
+// visibleLeft returns the tokens that a client is told to have left. Lent tokens are among them, because they return on demand.
+func (l *ledger) visibleLeft(now limit.Instant) limit.Amount { return l.left(now).Add(l.lent) }
+
+// leasedState returns the state with the leased and lent tokens counted as used.
 func (l *ledger) leasedState(now limit.Instant) decide.State {
-	return l.params.Move(l.state, now, l.leased)
+	return l.params.Move(l.state, now, l.leased.Add(l.lent))
 }
 
 // visibleState returns the state from which clients learn their remaining tokens and reset time. Tokens that are leased, or
@@ -270,7 +273,7 @@ func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	if a.Want > 0 {
 		l.lastCost = a.Least.Add(a.held())
 	}
-	if b.leased() == 0 || l.rule != nil && a.Granted >= b.granted { // a long lease is over: each Ask after its Grant ends it
+	if b.leased() == 0 { // a long lease is over
 		b.expiresAt = min(b.expiresAt, now.Add(Term))
 	}
 	b.expiresAt = max(b.expiresAt, l.termEnd(now))
@@ -294,7 +297,7 @@ type summary struct {
 func (l *ledger) summary(now limit.Instant) summary {
 	l.expireLeases(now)
 	if l.rule != nil {
-		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now)), past: windowState{subWindowLeft: endsIn(l.params, now)}}
+		return summary{leased: l.leasedOrLapsed(now), past: windowState{subWindowLeft: endsIn(l.params, now)}}
 	}
 	state := l.withoutCells(now)
 	return summary{l.params.Used(state, now), l.leased, pastUsageOf(l.params, state, now)}

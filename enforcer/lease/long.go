@@ -14,15 +14,10 @@ import (
 // A new owner assumes that all leases of the old one end within Term. That stays true: a node confirms a new owner
 // only after its view has changed, and a long lease is valid only in the view of its Ask.
 //
-// A counter with a record refills too slowly to do without any of its tokens. So its owner can take a long lease
-// back, see recall.go. Package record sends the cells of such a lease, as it does for the owner's own requests. Until
-// the lease ends, its used tokens count twice at the owner: as recorded and as leased.
+// A counter with a record gets no long lease, but it may get an allowance, see allowance.go.
 
 // longRevision is the first revision of the protocols whose nodes end a long lease with their view, see pool.Member.
 const longRevision = 3
-
-// recallRevision is the first revision with long leases of counters with a record.
-const recallRevision = 7
 
 // longLease is a reminder to give the long lease of a counter back: at returnAt, or as soon as the view has another epoch.
 type longLease struct {
@@ -32,43 +27,18 @@ type longLease struct {
 }
 
 // longShare returns how many tokens a node may get in a long lease, or 0. Call it before the ledger has seen the Ask.
-func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer, a *Ask) limit.Amount {
+func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.Amount {
 	p := l.params
 	recurring := l.startedAt < now && (l.leased > 0 || now.Sub(l.usedAt) < holderTTL)
 	switch {
 	case to == nil, to.Revision < longRevision, !to.Owns: // a node that leaves could not use the tokens
 		return 0
-	case n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
+	case l.rule != nil, n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
 		return 0
-	case l.rule != nil:
-		return n.recordedShare(now, v, l, a)
 	case !recurring, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
 		return 0 // only a quick refill makes up for tokens that lie at another node
 	}
 	return p.Burst() / longFraction / max(1, v.poolSize-1)
-}
-
-// recordedShare returns how many tokens a node may get in a long lease of a counter with a record: a small part of what is
-// left, or 0. A client's first request gets none, because it may be the only one. Nor does a client that makes long pauses,
-// because the lease would probably end unused.
-func (n *Node) recordedShare(now limit.Instant, v *view, l *ledger, a *Ask) limit.Amount {
-	cost := max(1, a.Least)
-	calls := l.left(now) / recordedFraction / max(1, v.poolSize-1) / cost
-	if !a.wantsLong || l.recall != notRecalled || calls < minLongCalls || l.params.Used(l.state, now) == 0 {
-		return 0
-	}
-	if n.records.UsualPause(now, l.id.Key) > maxLongPause {
-		return 0
-	}
-	return min(calls, maxLongCalls) * cost
-}
-
-// wantsLong reports whether to ask for a long lease of c's counter, which must have a record and a long period. Sliding
-// windows and limits with ChargeAlways do not qualify. Nor do reservations: they need the owner's latest count, because one
-// settlement may use up the limit.
-func (c *Charge) wantsLong() bool {
-	p := c.Params
-	return c.Rule != nil && c.Hold == nil && !c.Reserve && !p.ChargesAlways() && !p.Slides() && p.Period() > maxLongRefill
 }
 
 // extend turns the grant for a waiting request into a long lease of up to share tokens, if the client is far below its
@@ -78,12 +48,7 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	held := l.heldAfterRequests(b, a)
 	ahead := min(share-held, burst/longFraction-(l.leased-a.Want))
 	expected := tokens(b.demand, prefetchTime(l.params))
-	term := longTerm
 	suits := expected < 1 && l.left(now) >= burst-burst/farFraction
-	if l.rule != nil {
-		term = min(recordedTerm, l.params.WindowEnd(now).Sub(now))
-		suits = b.demand < maxLongRate*float64(max(1, a.Least)) && term >= longTerm
-	}
 	if !suits || a.Want == 0 || g.Deny > 0 || ahead < max(1, a.Least) {
 		return
 	}
@@ -91,9 +56,9 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	l.leased += ahead
 	l.changed = true
 	l.ahead = true
-	b.expiresAt = now.Add(term)
+	b.expiresAt = now.Add(longTerm)
 	*g = l.newGrant(now, b, a.Stamp, max(1, a.Least))
-	g.Term = term
+	g.Term = longTerm
 }
 
 // acceptsLong reports whether this node can accept g as a long lease, instead of one that lasts for Term. The node must have
@@ -101,7 +66,7 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 // the owner still uses an older, higher limit.
 func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
 	ahead := limit.Amount(excess(g.Granted, h.settled+h.returned)).Sub(h.waitingCost)
-	return ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)
+	return h.rule == nil && ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)
 }
 
 func (n *Node) hasLongRoom(sh *shard) bool {

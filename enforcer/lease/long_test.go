@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -153,28 +152,5 @@ func TestANodeThatLeavesReturnsItsLongLeases(t *testing.T) {
 	p.world.Run(sec)
 	if others[0].up || owner.leased() != 0 {
 		t.Errorf("the node still runs: %v; %d tokens are leased", others[0].up, owner.leased())
-	}
-}
-
-// A reservation needs the owner's latest count, because one settlement may use up the quota.
-func TestAReservationGetsNoLongLease(t *testing.T) {
-	for name, c := range map[string]struct {
-		reserve bool
-		hold    *record.Hold
-		want    bool
-	}{
-		"a plain request": {want: true},
-		"a reservation":   {reserve: true},
-		"a hold":          {hold: &record.Hold{Deadline: start.Add(limit.Hour)}},
-	} {
-		p := newRecordingTrio(t, quota(10_000))
-		p.expectOutcome(p.owner, 1, lease.Admitted) // a client's first request gets no long lease
-		r := &request{member: p.third, began: p.world.Now()}
-		r.charge = lease.Charge{ID: id(p.key), Params: &p.params, Rule: p.rule, Cost: 1, Reserve: c.reserve, Hold: c.hold}
-		r.try(r)
-		p.world.Run(lease.Term + moment)
-		if got := p.owner.node.Leased(p.owner.sim.Now(), r.charge.ID.Key) > 0; got != c.want {
-			t.Errorf("%s gets a long lease: %v, want %v", name, got, c.want)
-		}
 	}
 }

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -26,12 +27,20 @@ type Ask struct {
 
 	Recorded bool // the node writes its usage into the counter's record
 
-	wantsLong bool // the node has room for a long lease of a counter with a record, and returns it after a Recall
+	application record.Application // for an allowance, which the node prefers to leased tokens
 
 	// With rate.from, each client has its own number of requests per period, and its own day on which the period starts. The
 	// owner cannot derive them from the hashed key, so the Ask carries them. Both are 0 for other limits.
 	requests limit.Amount
 	startDay uint8
+}
+
+// onlyReport returns the same Ask without its wish for tokens.
+func (a *Ask) onlyReport() *Ask {
+	report := *a
+	report.Want = 0
+	report.Demand = 0
+	return &report
 }
 
 // Grant is the owner's answer to an Ask.
@@ -48,6 +57,8 @@ type Grant struct {
 	Retry   limit.Span   // when the owner expects to have tokens again
 	Left    limit.Amount // tokens that are left at the owner
 	Reset   limit.Span   // until the counter is in its initial state
+
+	offer record.Offer // an allowance
 }
 
 // fullGrant returns the answer of an owner whose table has no room for the counter: no new tokens, and a brief denial. It

@@ -135,8 +135,8 @@ type Stats struct {
 
 // Decided counts how charges were decided.
 type Decided struct {
-	Here     uint64 // by the ledger of this node
-	Leased   uint64 // by a lease, or denied because of the owner's last answer
+	Here     uint64 // by this node, as the owner
+	Leased   uint64 // by a lease or an allowance, or denied because of the owner's last answer
 	Asked    uint64 // charges that waited for the owner; a charge may wait more than once
 	Late     uint64 // denied because the owner did not answer in time
 	Alone    uint64 // standalone, as OnUnreachable says
@@ -299,10 +299,8 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 		v := n.view.Load() // a Claim can change it
 		e := &f.entries[i]
 		switch e.kind {
-		case kindAsk, kindRecordedAsk, kindLongAsk:
+		case kindAsk, kindRecordedAsk:
 			n.receiveAsk(now, v, p, e, out)
-		case kindRecall:
-			n.receiveRecall(now, p, e, out)
 		case kindGrant:
 			p.asks.answered(now, timeOf(e.grant.Stamp, now))
 			n.receiveGrant(now, e)

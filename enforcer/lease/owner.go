@@ -46,7 +46,7 @@ func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox)
 	sh.urgent = sh.urgent[:0]
 }
 
-// sendAsks sends the Asks that are due, also repeated ones, and the Recalls.
+// sendAsks sends the Asks that are due, also repeated ones.
 func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -68,7 +68,6 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			}
 			return sent
 		})
-		n.sendRecalls(now, v, sh, out)
 		sh.busy.Store(sh.hasWork())
 		sh.mu.Unlock()
 	}
@@ -195,27 +194,37 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	if a.Want > 0 {
+		n.lastWait = now
+	}
+	offer := n.lend(now, sh, from, id.Key, rule, a)
+	if offer.Tokens > 0 {
+		if a.reportsNothing() && sh.ledgers.find(id.Key) == nil {
+			sh.decided.Answered++
+			return offerGrant(now, params, a, offer), true
+		}
+		a = a.onlyReport()
+	}
 	l := n.ledger(now, sh, id, params, rule)
 	if l == nil {
 		return fullGrant(a, params.Burst()), true
 	}
-	if a.Want > 0 {
-		n.lastWait = now
-	}
 	l.activate(now)
-	share := n.longShare(now, v, l, v.peers[from], a)
+	share := n.longShare(now, v, l, v.peers[from])
 	b, used, refunded := l.report(now, from, a)
 	if ok = b != nil; ok {
 		n.recordReport(now, l, a, used, refunded)
-		if l.rule != nil && l.runsShort(now, a) && n.recall(now, v, sh, l) {
-			report := *a
-			report.Want = 0
-			report.Demand = 0
-			a = &report
+		needsLentTokens := offer.Tokens == 0 && l.lent > 0 && l.runsShort(now, a)
+		if needsLentTokens && n.recall(now, l) {
+			if a.Want > 0 {
+				n.takeover.keep(from, id, a)
+			}
+			a = a.onlyReport()
 			ok = false
 		}
 		g = l.respond(now, b, a)
 		l.extend(now, b, a, &g, share)
+		g.offer = offer
 	}
 	sh.decided.Answered++
 	n.queueCopy(sh, l)
@@ -236,6 +245,7 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 		e.grant.Term = min(e.grant.Term, Term)
 	}
 	h.receiveGrant(now, &e.grant)
+	n.acceptOffer(now, h, e.grant.offer)
 	if h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
 		n.records.Delivered(now, e.id.Key, h.stamp)
 		h.stamp = 0

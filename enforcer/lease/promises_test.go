@@ -15,6 +15,7 @@ import (
 //
 //	never more than one limiter would admit  TestNoOrderOfFramesAdmitsTooMuch
 //	a slow client gets a long lease          TestSlowClientsFarBelowTheirLimitRarelyWait
+//	allowances                               allowance_test.go
 //	the send window and its backoff          TestTheWindowBoundsFramesToASilentOwner
 
 // A request waits for the owner's answer, and a lost Ask is repeated.
@@ -132,26 +133,6 @@ func TestLapsedTokensCountUntilTheRecordIsComplete(t *testing.T) {
 	entries.Stop()
 	p.world.Run(sec)
 	p.expectLedger("with the holder's entries", p.owner, 100, 0)
-}
-
-// A Recall gets a long lease back, for a request that needs its tokens.
-func TestARequestWaitsForRecalledTokens(t *testing.T) {
-	p := newRecordingTrio(t, quota(10_000))
-	p.expectOutcome(p.owner, 1, lease.Admitted) // a client's first request gets no long lease
-	p.expectOutcome(p.third, 1, lease.Admitted)
-	p.world.Run(2 * lease.Term)
-	recalls := p.world.Withhold(t, p.owner.sends(lease.KindRecall))
-	r := p.owner.request(p.key, 9998)
-	p.world.Run(10 * ms)
-	if got := r.charge.Outcome; got != lease.Pending {
-		t.Fatalf("outcome %v while the Recall is lost, want Pending", got)
-	}
-
-	recalls.Stop()
-	p.world.Run(moment)
-	if got := r.charge.Outcome; got != lease.Admitted {
-		t.Errorf("outcome %v after a repeated Recall, want Admitted", got)
-	}
 }
 
 // admitStandalone makes the third node admit tokens without the owner, which must not get its Asks.

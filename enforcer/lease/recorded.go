@@ -11,13 +11,14 @@ import (
 
 // The used tokens of a long limit are in its record (see package record), and its ledger only has the leases:
 //
-//	left = burst - recorded - leased - lapsed
+//	left = burst - recorded - leased - lapsed - lent
 //
 // A node writes each token into its cell under the lock of its lease, and an Ask carries the cells that the owner
 // may lack. So a token stays leased until the owner's record has it.
 //
 // Lapsed are the tokens of leases that ended without a report. They count until the owner is sure that it has
-// all cells: some time has passed, and each node of the pool has sent its entries since.
+// all cells: some time has passed, and each node of the pool has sent its entries since. Lent are the tokens of allowances, see
+// allowance.go.
 
 // maxAskCells is the room for cells in an Ask, in bytes.
 const maxAskCells = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
@@ -72,6 +73,7 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 		n.leaveRecord(now, l)
 	}
 	l.rule = rule
+	l.lent = 0
 	n.readRecord(now, l)
 }
 
@@ -97,7 +99,7 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 // records.
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
-	l.state = n.records.Look(now, l.id.Key, rule)
+	l.state = n.records.LookLent(now, l.id.Key, rule)
 	l.lapsed = decide.State{}
 	l.changed = true
 }
@@ -113,7 +115,7 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 	}
 	n.forgiveLapsed(now, l)
 	if n.view.Load().owned.Has(ring.Partition(l.id.Key)) {
-		l.state, _ = n.records.Add(now, l.id.Key, l.rule, 0)
+		l.state, l.lent = n.records.Owned(now, l.id.Key, l.rule)
 	} else {
 		l.state = n.records.Look(now, l.id.Key, l.rule)
 	}
@@ -180,17 +182,17 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 	n.readRecord(now, l)
 }
 
-// record writes a charge that was admitted or already incurred into the counter's record, if there is one.
+// record writes a charge that was admitted or already incurred into the counter's record, if there is one that lacks it.
 func (n *Node) record(now limit.Instant, c *Charge) {
 	counts := c.Outcome == Admitted || (c.isDone() && !c.Unavailable)
-	if c.Rule == nil || c.Cost == 0 || !counts {
+	if c.Rule == nil || c.Cost == 0 || c.recorded != 0 || !counts {
 		return
 	}
 	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && !n.view.Load().owned.Has(ring.Partition(c.ID.Key))
 	switch {
 	case c.Cost < 0:
 		n.recordRefund(now, c)
-	case leased && !c.long: // the next Ask carries it
+	case leased: // the next Ask carries it
 		c.recorded = c.Cost
 		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
 	case c.Hold != nil:
@@ -203,7 +205,7 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 // awaitsRecord reports whether a refund has to wait for the owner's copy of the record. If the request cannot wait any longer,
 // this node's copy has to do.
 func (n *Node) awaitsRecord(now limit.Instant, c *Charge, w Waiter) bool {
-	if c.Cost >= 0 || c.Rule == nil || w == nil || w == Waiter(GivesUp{}) {
+	if c.Cost >= 0 || c.Rule == nil || !canWait(w) {
 		return false
 	}
 	result := n.records.PrepareRefund(now, c.ID.Key, c.Rule, w)
@@ -218,7 +220,7 @@ func (n *Node) recordRefund(now limit.Instant, c *Charge) {
 	c.onlyBilled = c.Cost - recorded
 	n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
 	c.deferred = -max(c.onlyBilled, -limit.MaxAmount)
-	if c.chargedTo == toLedger { // the owner knows all usage, except for that of leases
+	if c.chargedTo == toLedger { // the owner knows all usage, except for that of leases and allowances
 		c.deferred = min(c.deferred, n.shardOf(c.ID.Key).ledgers.find(c.ID.Key).unreported(now))
 	}
 	n.records.DeferRefund(now, c.ID.Key, c.Rule, c.deferred)
@@ -229,6 +231,10 @@ func (n *Node) recordRefund(now limit.Instant, c *Charge) {
 
 // unreported returns how many tokens other nodes may have used without the owner's record showing it.
 func (l *ledger) unreported(now limit.Instant) limit.Amount {
+	return l.leasedOrLapsed(now).Add(l.lent)
+}
+
+func (l *ledger) leasedOrLapsed(now limit.Instant) limit.Amount {
 	return l.leased.Add(l.params.Used(l.lapsed, now))
 }
 
@@ -251,6 +257,7 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 			n.records.AddLeased(now, h.id.Key, rule, tokens, nil)
 			h.mustAsk = true
 		}
+		h.endLong(now)
 	}
 	h.rule = rule
 }
@@ -265,20 +272,24 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		n.frameFor(p, out).ask(h.id, &a)
 		return a
 	}
-	a.wantsLong = h.wantsLong && p.Revision >= recallRevision && n.hasLongRoom(n.shardOf(h.id.Key))
-	terms := 0 // bytes
+	extra := 0 // bytes
+	if h.wantsAllowance(&a) {
+		a.application = n.records.Apply(now, h.id.Key, h.rule)
+		extra += maxApplicationSize
+	}
 	if h.rule.PerClient && p.Revision >= termsRevision {
 		a.requests = h.rule.Params.Requests()
 		a.startDay = uint8(h.rule.Params.StartDay())
-		terms = maxTermsSize
+		extra += maxTermsSize
 	}
 	var fits bool
-	n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-terms)
+	n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-extra)
 	if !fits {
+		a.application = record.Application{}
 		a.Settled = min(a.Settled, reported)
 		h.reported = reported
 	}
-	if p.frame.entries > 0 && len(p.frame.buf)+len(n.cells)+2+maxEntrySize+terms > wire.MaxPayload {
+	if p.frame.entries > 0 && len(p.frame.buf)+len(n.cells)+2+maxEntrySize+extra > wire.MaxPayload {
 		n.send(p, out)
 	}
 	n.frameFor(p, out).recordedAsk(h.id, &a, n.cells)
@@ -337,17 +348,14 @@ func (n *Node) Adopt(now limit.Instant, id estimate.ID, p *decide.Params, s deci
 	}
 }
 
-// Retry resumes the requests and Asks that wait for the records of keys. Call it when these records have arrived or changed
-// much; Flush then sends the answers. It also recalls the counters' long leases, which were based on an outdated level.
+// Retry resumes the requests and Asks that wait for the records of keys. Call it when these records, or the tokens of
+// their allowances, have arrived. Flush then sends the answers.
 func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 	for _, k := range keys {
 		sh := n.shardOf(k)
 		sh.mu.Lock()
 		if h := sh.holders.find(k); h != nil {
 			n.sweepHolder(now, n.view.Load(), sh, h)
-		}
-		if l := sh.ledgers.find(k); l != nil {
-			n.recall(now, n.view.Load(), sh, l)
 		}
 		sh.mu.Unlock()
 	}
@@ -362,11 +370,14 @@ func (n *Node) Refresh(k limit.Key) {
 	sh := n.shardOf(k)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	if n.records != nil {
+		n.records.EndAllowance(k)
+	}
 	if h := sh.holders.find(k); h != nil {
 		h.denyUntil = 0
 		h.answeredAt = 0
 		h.resetAt = 0
-		if h.hasUnreported() || h.long && h.rule != nil {
+		if h.hasUnreported() {
 			h.mustAsk = true
 			n.queueAsk(sh, h)
 			n.queueUrgentAsk(sh, h)

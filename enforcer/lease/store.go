@@ -33,12 +33,11 @@ type queues struct {
 	active []limit.Key // holders with tokens or standalone usage, which each sweep visits
 	long   []longLease // by view, and then by the time to return them
 
-	recalls []recall    // ledgers whose long leases are needed
 	unsaved []limit.Key // ledgers for TakeLevels
 }
 
-// hasWork reports whether a shard has Asks, ledgers or Recalls for the next round to send.
-func (q *queues) hasWork() bool { return len(q.asks)+len(q.copies)+len(q.recalls) > 0 }
+// hasWork reports whether a shard has Asks or ledgers for the next round to send.
+func (q *queues) hasWork() bool { return len(q.asks)+len(q.copies) > 0 }
 
 // shardOf returns the number of the shard for a counter.
 func shardOf(k limit.Key) int { return int(k.Hi >> (64 - shardBits)) }
@@ -153,7 +152,6 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 	changed := h.long && *h.params != *c.Params
 	h.id = c.ID
 	h.params = c.Params
-	h.wantsLong = c.wantsLong()
 	n.setHolderRule(now, h, c.Rule)
 	if changed { // the limit may be lower now
 		h.endLong(now)

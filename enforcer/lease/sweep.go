@@ -121,7 +121,6 @@ func (n *Node) sweepLedger(now limit.Instant, v *view, sh *shard, l *ledger) {
 		l.activate(now)
 	}
 	if state == owned && l.rule != nil {
-		l.endOrphanedLeases(now, v)
 		n.forgiveLapsed(now, l)
 		n.queueCopy(sh, l)
 	}

@@ -69,28 +69,6 @@ const (
 	// node are missing for longer. Smaller: fewer limits get long leases.
 	maxLongRefill = limit.Minute
 
-	// recordedTerm is how long a long lease of a counter with a record lasts. Larger: more clients that have left take room.
-	// Smaller: more requests wait for the owner.
-	recordedTerm = limit.Minute
-
-	// maxLongPause is the longest usual pause between a client's requests that allows a long lease of a counter with a
-	// record. A lease pays off after about two more requests at its node, and a client may spread them over all nodes.
-	// Larger: more leases end unused, which costs messages and memory. Smaller: more requests wait for the owner.
-	maxLongPause = recordedTerm / 5
-
-	// recordedFraction: a node's long lease of a counter with a record is its equal part of 1/64 of what is left. Larger:
-	// fewer clients get one. Smaller: headers show less than is left, and a crash withholds more.
-	recordedFraction = 64
-
-	// A long lease of a counter with a record has the tokens for minLongCalls to maxLongCalls requests. A smaller lease
-	// would cost more than it saves.
-	minLongCalls, maxLongCalls = 4, 128
-
-	// maxLongRate is the number of requests per second below which a node may get a long lease of a counter with a record.
-	// If the limit loses its records, the unreported tokens of the lease count twice. Larger: more tokens do. Smaller: more
-	// requests wait.
-	maxLongRate = 3
-
 	// longRoomFraction: nodes grant and accept long leases while their store is at most 1/4 full, because such
 	// counters cannot be evicted. Larger: fewer clients get them. Smaller: a flood finds less room.
 	longRoomFraction = 4

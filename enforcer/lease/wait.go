@@ -26,7 +26,9 @@ func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Am
 	case aside.Add(cost) <= l.unleased(now):
 		return 0
 	}
-	n.recall(now, n.view.Load(), sh, l)
+	if n.recall(now, l) {
+		return Interval
+	}
 	if l.params.ChargesAlways() { // RetryAfter would wait for only one token
 		aside = aside.Add(cost - 1)
 	}

@@ -49,7 +49,6 @@ func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, 
 	sh.stamp++
 	changed.stamp = sh.stamp
 	changed.from = self
-	r.endPause(now)
 	n.noteChange(sh, r, changed)
 	n.schedule(now, sh, r, changed.rule, tokens)
 }
@@ -90,6 +89,10 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		entry := &in[i]
 		entry.stamp = sh.stamp + 1
 		entry.from = from
+		if entry.kind == sentLoan {
+			changed = sh.receiveLoan(now, r, entry) || changed
+			continue
+		}
 		entry.rule = r.entries.shared(entry.rule)
 		n.keepVoided(sh, r, entry, from != database)
 		tokens, isNew := r.entries.merge(entry)
@@ -104,14 +107,16 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		changed = true
 		sum = sum.Add(tokens)
 		r.cached.rule = nil
-		r.tellAll = r.tellAll || entry.kind == reset
+		if entry.kind == reset {
+			r.tellAll = true
+			r.allowance.end()
+		}
 		n.noteChange(sh, r, entry)
 		if entry.kind == receipt && !n.awaitsOtherPools(now, r, entry) {
 			n.absorb(now, sh, r, entry, 0)
 		}
 	}
 	if changed {
-		r.endPause(now)
 		n.applyRefund(now, sh, r, sum)
 		rule := in[len(in)-1].rule
 		if rule.OnlyBills() {

@@ -137,6 +137,7 @@ func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Am
 func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) limit.Amount {
 	p := &rule.Params
 	if tokens < 0 {
+		r.allowance.end() // its headers would not show the refund
 		tokens = max(tokens, -n.refundable(now, r, rule))
 	}
 	if tokens != 0 {

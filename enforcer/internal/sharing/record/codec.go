@@ -14,11 +14,12 @@ import (
 // Frames, files, backups and tickets all consist of groups. A group has some entries of one record:
 //
 //	group       key (16 bytes), number of entries (1), entries
-//	entry         kind, plus withRule and withHolds (1); a rule unless it is that of the entry before; since (8); at
+//	entry       kind, plus withRule and withHolds (1); a rule unless it is that of the entry before; since (8); at
 //	checkpoint  time, three words of the state
 //	cell        writer (8), end, version, charged, refunded; with holds their number (1) and the holds
 //	hold        number × 2 + keeps, estimate, deadline
 //	receipt     writer (8), end, version, charged, number, time
+//	loan        writer (8), end, serial, tokens; only in frames
 //	rule        length (1), limit (8), variant, flags (1), requests, per or calendar, burst;
 //	            unless both have their default, the start day (1) and the name of the time zone
 //
@@ -112,6 +113,19 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 	return b
 }
 
+// asEntry returns the form in which a loan follows the entries of its record in a frame.
+func (l *loan) asEntry(rule *Rule) entry {
+	return entry{
+		kind: sentLoan, rule: rule, since: l.until, at: l.until, end: l.until,
+		writer: l.writer, version: l.serial, charged: l.tokens, stamp: l.stamp, from: l.from,
+	}
+}
+
+// asLoan is the reverse of loan.asEntry.
+func (r *entry) asLoan() loan {
+	return loan{writer: r.writer, serial: r.version, tokens: r.charged, until: r.end, from: r.from}
+}
+
 // appendGroup encodes a key and as many of its entries as fit into one frame, and appends this group to b. It skips entries
 // that wanted rejects; a nil wanted accepts all. The group may be empty. The result rest has the entries that are left for the
 // next group.
@@ -156,6 +170,11 @@ type decoder struct {
 
 // group decodes the next key and its entries from r, and appends the entries to rs. Check r.Failed for malformed input.
 func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
+	return d.groupUpTo(receipt, r, rs)
+}
+
+// groupUpTo is group for entries of all kinds up to the given one.
+func (d *decoder) groupUpTo(last kind, r *wire.Reader, rs entries) (limit.Key, entries) {
 	key := r.Key()
 	var rule *Rule
 	for count := r.Byte(); count > 0 && !r.Failed(); count-- {
@@ -163,9 +182,10 @@ func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
 		if head&withRule != 0 {
 			rule = d.rule(r)
 		}
-		r.Require(rule != nil)
+		k := kind(head &^ (withRule | withHolds))
+		r.Require(rule != nil && k <= last)
 		if !r.Failed() {
-			rs = append(rs, entry{kind: kind(head &^ (withRule | withHolds)), rule: rule})
+			rs = append(rs, entry{kind: k, rule: rule})
 			readEntry(r, &rs[len(rs)-1], head&withHolds != 0)
 		}
 	}
@@ -174,7 +194,7 @@ func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
 
 func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 	since := r.Uint64()
-	r.Require(since > 0 && since <= maxTime && out.kind <= receipt && (!hasHolds || out.kind == cell))
+	r.Require(since > 0 && since <= maxTime && (!hasHolds || out.kind == cell))
 	out.since = limit.Instant(since)
 	readTime := func() limit.Instant {
 		t := out.since.Add(limit.Span(r.Varint(maxTime)))

@@ -14,12 +14,12 @@
 // Time is cut into slices: a thirtieth of the time in which a bucket refills, or a window or its step, and at
 // most a day. The record of a counter has four kinds of entries:
 //
-//	entry         says                                            merges by
-//	cell        what one process has charged, refunded and      the higher version
+//	entry       says                                          merges by
+//	cell        what one process has charged, refunded and    the higher version
 //	            reserved in one slice
-//	receipt     the real cost of a hold, or its new deadline    the first settlement, or the later deadline
-//	checkpoint  the level after all cells that began earlier    the lower level
-//	reset       all entries that began earlier are void            the later time
+//	receipt     the real cost of a hold, or its new deadline  the first settlement, or the later deadline
+//	checkpoint  the level after all cells that began earlier  the lower level
+//	reset       all entries that began earlier are void       the later time
 //
 // Only the process that has made a cell, its writer, changes it. After a restart it makes another one. Each entry carries
 // its Rule: the rate of the limit when the tokens were used.
@@ -50,16 +50,18 @@
 // local sequence number, its stamp, so that it can send only what has changed after some stamp. Nodes exchange frames
 // (packets) with these messages:
 //
-//	Entries     any node to the owner       changed entries; the owner answers with those that the node lacks
-//	         owner to the backup         changed entries
-//	         owner to all                changed entries, if the counter is Gossip and its level has changed much
-//	         owner to a writer           receipts for its holds
-//	         owner to some               changed entries, if their copies have open holds and all are now settled
-//	Ack      answer to a frame of Entries
-//	Query    to some or all enforcers    a receipt to keep, or a request for the whole record
-//	Answer   answer to a Query
-//	Sync     any node to all enforcers   "Have you sent all that I need in this view?"
-//	Synced   answer to Sync
+//	Entries  any node to the owner      changed entries
+//	         owner to the backup        changed entries and loans
+//	         owner to all               changed entries, if the counter is Gossip and its level has changed much
+//	         owner to a writer          receipts for its holds
+//	         owner to some              changed entries, if their copies have open holds and all are now settled
+//	Ask      any node to the owner      like Entries; the owner answers with those that the node lacks
+//	Ack      receiver to sender         a frame with Entries or an Ask has arrived
+//	Query    to some or all enforcers   a receipt to keep, or a request for the whole record
+//	Recall   owner to borrowers         a Query for the whole record, which also ends an allowance
+//	Answer   receiver to sender         the answer to a Query or a Recall
+//	Sync     any node to all enforcers  "Have you sent all that I need in this view?"
+//	Synced   receiver to sender         "Yes."
 //
 // When the view changes, each node sends its records to their new keepers. Until all have answered Sync, the
 // owner of an Exact counter asks for its record before it grants, and waits up to a second for the answers. A node deletes a
@@ -71,7 +73,7 @@
 //
 // With sharing Gossip, each node decides by its own copy of the record, see Node.Take. The nearer the counter
 // is to its limit, the sooner nodes send their changes. With sharing Exact, package lease decides, and reads
-// and writes the record.
+// and writes the record. Far from the limit, an enforcer admits a slow client by an allowance in the record, see allowance.go.
 //
 // A ban is a record too, see ban.go. A client's bill is the usage that a database reports for it; some entries count only
 // there, and not against the limit, see bills.go and refund.go.

@@ -37,7 +37,7 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 		r.latest = sh.stamp
 		r.untold = r.untold.Add(max(tokens, -tokens))
 		urgent := v.leaving || n.mustTellAll(now, r, rule)
-		if urgent || owner != self || from != backup || n.concernsOthers(now, r, rule) {
+		if urgent || owner != self || from != backup || n.concernsOthers(now, r) {
 			n.markDirty(sh, r, r.dueAt(now, rule, urgent))
 		}
 		if l := r.cached; owner == self && tokens > 0 && l.rule != nil && !rule.Exact && !rule.Params.ChargesAlways() {
@@ -49,9 +49,9 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 }
 
 // concernsOthers reports whether the owner must act on a change although the backup already has it. It must if other nodes may
-// need the settlement of a hold, or the level has moved enough to make leases outdated.
-func (n *Node) concernsOthers(now limit.Instant, r *record, rule *Rule) bool {
-	return r.holding || len(r.copies) > 0 || rule.Exact && n.untoldReaches(now, r, leasedPart)
+// need the settlement of a hold, or the level has moved enough to make allowances outdated.
+func (n *Node) concernsOthers(now limit.Instant, r *record) bool {
+	return r.holding || len(r.copies) > 0 || n.loansAreOutdated(now, r)
 }
 
 // dueAt returns when to send a record's change to other nodes. Delayed sends are rounded to common times, so that many changes
@@ -82,11 +82,10 @@ func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 	if l.rule == nil {
 		return 0
 	}
-	return max(0, l.rule.Params.Burst().Sub(l.rule.Params.Used(l.state, now)))
+	return max(0, l.rule.leftOf(l.state, now))
 }
 
-// untoldReaches reports whether the tokens that have changed since the owner last announced the record, to all nodes or to
-// package lease, are at least 1/part of the tokens left.
+// untoldReaches reports whether record.untold is at least 1/part of the tokens left.
 func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bool {
 	if r.untold == 0 || r.cached.rule == nil && r.untold < r.entries.leastLeft()/part {
 		return false
@@ -207,7 +206,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		r.untold = 0
 	}
 	if ownerNumber == self {
-		n.tellLeases(now, r)
+		n.renewLoans(now, v, sh, r)
 		n.queueReceipts(sh, r)
 	}
 	n.refreshCopies(now, sh, r)
@@ -219,15 +218,6 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	r.resends = false
 	if r.inFlight == 0 {
 		r.delivered = r.sent
-	}
-}
-
-// tellLeases flags an Exact counter for package lease once it has changed by a large part of the tokens left, because its
-// leases are then based on an outdated level. TakeKnown returns the flagged keys.
-func (n *Node) tellLeases(now limit.Instant, r *record) {
-	if len(r.entries) > 0 && r.entries.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
-		r.untold = 0
-		n.queries.known = append(n.queries.known, r.key)
 	}
 }
 

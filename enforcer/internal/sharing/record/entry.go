@@ -16,6 +16,7 @@ const (
 	checkpoint
 	cell
 	receipt
+	sentLoan // only in frames, see loan.asEntry
 )
 
 // imported is the start time that marks cells imported from the old file format 1, which has plain counts. It makes them

@@ -13,10 +13,11 @@ import (
 // A frame is Version, the sender's incarnation (8 bytes), the seed tag (4), the number of the frame (4), and
 // messages. Only frames with Entries have a number above 0. A message begins with its kind:
 //
-//	Entries    stamp after which the entries are complete, stamp of the last one, group
+//	Entries stamp after which the entries are complete, stamp of the last one, group
 //	Ask     the stamp up to which the sender has the receiver's entries, group; like Entries, but wants the others
 //	Ack     number of a frame (4)
 //	Query   number, 1 for the whole record or 0, group
+//	Recall  as a Query
 //	Answer  number of the Query, position, 1 for the last position or 0, group
 //	Sync    epoch (4), digest of the view (8); the same for Synced
 const (
@@ -36,6 +37,7 @@ const (
 	kindAnswer
 	kindSync
 	kindSynced
+	kindRecall // since allowanceRevision
 )
 
 type message struct {
@@ -84,7 +86,7 @@ func (f *frame) decode(d *decoder, b []byte) error {
 			e.after, e.stamp = r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)
 		case kindAsk:
 			e.stamp = r.Uvarint(math.MaxUint64)
-		case kindQuery:
+		case kindQuery, kindRecall:
 			e.number = r.Uvarint(math.MaxUint64)
 			e.flag = r.Uvarint(1) == 1
 		case kindAnswer:
@@ -103,7 +105,7 @@ func (f *frame) decode(d *decoder, b []byte) error {
 		}
 		e.from = len(f.entries)
 		if hasGroup {
-			e.key, f.entries = d.group(&r, f.entries)
+			e.key, f.entries = d.groupUpTo(sentLoan, &r, f.entries)
 		}
 		e.to = len(f.entries)
 		f.messages = append(f.messages, e)
@@ -132,7 +134,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Out
 			n.receiveEntries(now, p, e, f.entries[e.from:e.to])
 		case kindAck:
 			n.receiveAck(now, p, uint32(e.number))
-		case kindQuery:
+		case kindQuery, kindRecall:
 			n.receiveEntries(now, p, e, f.entries[e.from:e.to])
 			n.answer(now, p, e, out)
 		case kindAnswer:

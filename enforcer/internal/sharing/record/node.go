@@ -32,7 +32,7 @@ type Options struct {
 }
 
 // Node has the records of one node, and shares them with its pool. The methods of pool.Protocol,
-// Merge, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
+// Merge, Lend, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
 // for concurrent use.
 type Node struct {
 	incarnation, writer uint64
@@ -69,10 +69,14 @@ type Node struct {
 	synced    bool        // all enforcers have answered Sync in this view
 	settled   *ring.Table // of the last earlier view in which all records had reached their keepers, or nil
 
+	drained    []uint64      // leaving peers that have sent the usage of their allowances
+	vanishedAt limit.Instant // when a borrower last went missing
+
 	queries  queries
 	sweeper  sweeper
 	decoder  decoder
 	received frame
+	outgoing entries // see withLoans
 	buffer   []byte
 	stats    Stats
 }
@@ -140,6 +144,7 @@ func (n *Node) Len() int { return int(n.count.Load()) }
 func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	n.tickAt.Store(0) // requests need not wake the driver now
 	n.watchPauses(now)
+	n.forgetMissing(now)
 	for _, p := range n.peers {
 		n.resendLost(now, p)
 	}

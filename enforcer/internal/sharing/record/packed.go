@@ -10,7 +10,8 @@ import (
 // packedRecords has the bytes of a store's packed records. Unlike a group (see codec.go), they have every field of an entry, and
 // never leave the process. A record is
 //
-//	size of the rest, number of entries, the numbers of each entry's rule and writer, the fields of the record, the fields of each entry
+//	size of the rest, number of entries, the numbers of each entry's rule and writer, the fields of the record,
+//	the fields of each entry, the allowance, the loans
 type packedRecords struct {
 	bytes  []byte
 	unused int // bytes of records that have been unpacked
@@ -46,12 +47,13 @@ func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 		writer := p.writers.use(entry.writer, struct{}{})
 		b = appendUvarints(b, uint64(rule), uint64(writer))
 	}
-	b = appendUvarints(b, uint64(r.untold), r.told, uint64(r.paceSecond))
+	b = appendUvarints(b, uint64(r.untold), r.told)
 	previousEnd := limit.Instant(0)
 	for i := range r.entries {
 		b = packEntry(b, &r.entries[i], previousEnd)
 		previousEnd = r.entries[i].end
 	}
+	b = packLoans(packAllowance(b, r), r)
 	if needed := binary.MaxVarintLen32 + len(b); needed > cap(p.bytes)-len(p.bytes) {
 		p.compact(slots, needed)
 	}
@@ -117,12 +119,13 @@ func (p *packedRecords) read(place uint32, r *record) {
 	}
 	r.untold = limit.Amount(u.uvarint())
 	r.told = u.uvarint()
-	r.paceSecond = uint32(u.uvarint())
 	previousEnd := limit.Instant(0)
 	for i := range r.entries {
 		u.entry(&r.entries[i], previousEnd)
 		previousEnd = r.entries[i].end
 	}
+	r.allowance = u.allowance(r.entries)
+	r.loans = u.loans(r.loans[:0], r.entries)
 }
 
 // packEntry appends the compact in-memory form of an entry to b, without its rule and writer. To save bytes, it encodes times

@@ -27,6 +27,7 @@ const (
 	toConfirm                // all nodes must send their entries, guests too
 	toSearch                 // the same for a pending refund; it fails soon, so that a silent node cannot fill the queryWindow
 	toRefund                 // the owner must send its entries
+	toRecall                 // the borrowers must end their allowances, and send their entries
 )
 
 func (p purpose) needsMajority() bool { return p == toReport || p == toSearch }
@@ -34,7 +35,7 @@ func (p purpose) needsMajority() bool { return p == toReport || p == toSearch }
 // patience returns how long a Query waits for the answers that it needs.
 func (p purpose) patience() limit.Span {
 	switch p {
-	case toSearch, toRefund:
+	case toSearch, toRefund, toRecall:
 		return silentAfter
 	case toReport:
 		return maxReportTime
@@ -61,7 +62,8 @@ type Query struct {
 	waiter  Waiter // may be nil
 	result  atomic.Uint32
 	began   limit.Instant
-	epoch   uint32 // of the view, for toGrant and toConfirm
+	epoch   uint32  // of the view, for toGrant and toConfirm
+	recall  *recall // for toRecall
 
 	number   uint64 // of the latest attempt; 0 before the first one
 	sentAt   limit.Instant
@@ -162,7 +164,7 @@ func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since lim
 }
 
 // TakeKnown returns and clears the keys that package lease should look at again. They are those whose records this node has
-// finished fetching as their new owner, and those of Exact counters whose level has changed much.
+// finished fetching as their new owner, and those whose recall has made progress.
 func (n *Node) TakeKnown() []limit.Key {
 	known := n.queries.known
 	n.queries.known = nil
@@ -238,9 +240,13 @@ func (n *Node) sendQuery(now limit.Instant, v *view, q *Query, out pool.Outbox) 
 	if q.purpose == toKeep {
 		whole = 0
 	}
+	k := kindQuery
+	if q.purpose == toRecall {
+		k = kindRecall
+	}
 	for _, p := range n.peers {
 		if q.waitsFor(v, p) {
-			n.buffer = append(appendUvarints(append(n.buffer[:0], byte(kindQuery)), q.number, whole), q.group...)
+			n.buffer = append(appendUvarints(append(n.buffer[:0], byte(k)), q.number, whole), q.group...)
 			n.send(now, p, n.buffer, out)
 		}
 	}
@@ -257,6 +263,8 @@ func (q *Query) waitsFor(v *view, p *peer) bool {
 		asked = p.Number == owner || p.Number == backup
 	case toRead, toReport, toGrant:
 		asked = !p.Guest
+	case toRecall:
+		_, asked = q.recall.loanTo(p)
 	case toConfirm, toSearch:
 	}
 	return asked && !slices.Contains(q.answered, p.Number)
@@ -295,6 +303,9 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	if q.purpose == toRefund && result == Done {
 		n.NoteFreshCopy(now, q.key)
 	}
+	if q.purpose == toRecall {
+		n.finishRecall(now, q)
+	}
 	q.finish(result)
 	return true
 }
@@ -308,7 +319,11 @@ func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	defer sh.mu.Unlock()
 	var rest entries
 	if r := sh.look(e.key); r != nil && e.flag {
-		rest = r.entries
+		if e.kind == kindRecall {
+			r = sh.find(e.key)
+			r.allowance = allowance{}
+		}
+		rest = n.withLoans(r, p, 0)
 	}
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
@@ -327,6 +342,9 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *message) {
 	q := n.queries.byNumber[e.number]
 	if q != nil && q.key == e.key && !slices.Contains(q.answered, p.Number) && q.addPart(p, e) {
 		q.answered = append(q.answered, p.Number)
+		if q.purpose == toRecall {
+			n.repay(now, p, q)
+		}
 		n.finishQuery(now, n.view.Load(), q)
 	}
 }

@@ -65,6 +65,11 @@ func (r *Rule) maxCount() limit.Amount {
 	return maxTokens
 }
 
+// leftOf returns the tokens that are left in a state. The result is negative for an overdraft.
+func (r *Rule) leftOf(s decide.State, now limit.Instant) limit.Amount {
+	return r.Params.Burst().Sub(r.Params.Used(s, now))
+}
+
 // maxEstimate returns the highest estimate of a hold. A larger one is never admitted.
 func (r *Rule) maxEstimate() limit.Amount { return max(decide.MaxRequests, r.Params.Burst()) }
 

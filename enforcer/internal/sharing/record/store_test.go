@@ -39,8 +39,26 @@ func drawEntry(t *rapid.T) entry {
 	return r
 }
 
+// drawLending may give a record an allowance and another loan, with the fields that a packed record keeps.
+func drawLending(t *rapid.T, r *record) {
+	c := rapid.SampledFrom(r.entries).Draw(t, "entry")
+	until := startOf(rapid.Uint32().Draw(t, "until"))
+	tokens := limit.Amount(rapid.Int64Min(1).Draw(t, "tokens"))
+	number := rapid.Uint32().Draw(t, "number")
+	if rapid.Bool().Draw(t, "allowance") {
+		r.allowance = allowance{rule: c.rule, epoch: number, tokens: tokens, used: tokens / 2, until: until}
+	}
+	if rapid.Bool().Draw(t, "loan") {
+		writer := c.writer + rapid.Uint64Max(1).Draw(t, "without a cell")
+		r.loans = append(r.loans, loan{writer: writer, serial: number, tokens: tokens - 1, until: until})
+	}
+}
+
 func TestPackingCoversAllFields(t *testing.T) {
-	for value, want := range map[reflect.Type]int{reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 13} {
+	for value, want := range map[reflect.Type]int{
+		reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 14,
+		reflect.TypeFor[allowance](): 7, reflect.TypeFor[loan](): 6,
+	} {
 		if value.NumField() != want {
 			t.Errorf("%v has %d fields, and had %d: pack the new one in packed.go, and draw it in this file", value, value.NumField(), want)
 		}
@@ -67,10 +85,11 @@ func (m *storeModel) change(t *rapid.T) {
 	r.entries = append(r.entries, drawEntry(t))
 	r.untold = limit.Amount(rapid.Int64().Draw(t, "untold"))
 	r.told = rapid.Uint64().Draw(t, "told")
-	r.paceSecond = rapid.Uint32().Draw(t, "changed")
 	r.epoch = rapid.Uint32().Draw(t, "epoch")
 	r.checkAt = startOf(rapid.Uint32().Draw(t, "check"))
+	drawLending(t, r)
 	want := *r
+	want.loans = slices.Clone(r.loans)
 	want.entries = slices.Clone(r.entries)
 	m.want[key] = want
 	if rapid.Bool().Draw(t, "packs") {
@@ -98,6 +117,9 @@ func (m *storeModel) check(t *rapid.T) {
 	var packedEntries, withRule, withWriter int
 	for key, want := range m.want {
 		got := m.look(key)
+		if got != nil && len(got.loans)+len(want.loans) == 0 { // either may be nil
+			want.loans = got.loans
+		}
 		want.index = int32(m.slotOf(key))
 		if got == nil || got.memory != want.memory || !reflect.DeepEqual(*got, want) {
 			t.Fatalf("got %+v, want %+v", got, want)

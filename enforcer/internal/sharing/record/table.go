@@ -16,11 +16,12 @@ type record struct {
 	memory    *memquota.Limit
 	*activity // nil while nothing happens
 
-	// untold is how many tokens have changed since the owner last sent the record to all nodes, or told package lease.
+	// untold is how many tokens have changed since the owner last sent the record to all nodes, or recalled its allowances.
 	untold limit.Amount
 	told   uint64 // stamp of the last entry that it sent then
 
-	paceSecond uint32 // in seconds since 1970, see pace.go
+	allowance allowance // of this node
+	loans     []loan    // one for each borrower
 
 	checkAt limit.Instant // when the sweep has something to do
 	index   int32         // in store.slots; -1 after its removal
@@ -59,6 +60,7 @@ type activity struct {
 	fetching, fetched uint32
 	confirmation      *Query // see Confirmed
 
+	recall *recall
 	refund *pendingRefund
 	fresh  freshCopies
 
@@ -71,8 +73,9 @@ type shard struct {
 	mu sync.Mutex
 	store
 
-	stamp uint64        // counts the changes of entries
-	since limit.Instant // of the newest cell of this process, so that no two are equal
+	stamp  uint64        // counts the changes of entries
+	since  limit.Instant // of the newest cell of this process, so that no two are equal
+	serial uint32        // of the last Application
 
 	dirty   []*record // with changes for other nodes
 	holding []*record // with open holds
@@ -206,9 +209,13 @@ func (n *Node) usedPart(now limit.Instant, r *record) float64 {
 	return float64(l.rule.Params.Used(l.state, now)) / float64(l.rule.Params.Burst())
 }
 
-// quiet reports whether a record has no unfinished work: all its changes are sent and acknowledged, and no refund is pending.
+// quiet reports whether a record has no unfinished work: all its changes are sent and acknowledged, and no refund or recall is
+// pending.
 func (r *record) quiet() bool {
-	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
+	if r.activity == nil {
+		return true
+	}
+	return !r.dirty && r.inFlight == 0 && r.refund == nil && r.recall == nil
 }
 
 // activate makes a record active: it attaches the state needed to use and replicate it. The existing entries are treated as
@@ -281,22 +288,29 @@ func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State
 	return l.state
 }
 
-// use prepares the record of a key for a request: it finds or creates the record, makes it active, and brings its cached
-// level up to date under rule. A rule that only bills leaves the level alone. The lock of the shard must be held.
+// use finds or creates the record of a key, and prepares it for a request. The lock of the shard must be held.
 func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := n.open(now, sh, key, rule)
+	n.prepare(now, sh, r, rule)
+	return r
+}
+
+// prepare makes a record active, and brings its cached level up to date under the rule of a request. A rule that only bills
+// leaves the level alone.
+func (n *Node) prepare(now limit.Instant, sh *shard, r *record, rule *Rule) {
 	sh.activate(r)
 	r.usedAt = now
 	if r.firstAt == 0 {
 		r.firstAt = now
 	}
-	if rule.equal(r.cached.rule) && now < r.cached.validUntil || rule.OnlyBills() {
-		return r
+	isCurrent := rule.equal(r.cached.rule) && now < r.cached.validUntil
+	if isCurrent || rule.OnlyBills() {
+		return
 	}
 	old := n.readFor(now, r, rule).level
 	r.cached.convert(rule, now)
 	if old.rule != nil && old.rule.Params != rule.Params {
 		n.followRequest(now, sh, r, old, rule)
+		n.beginRecall(now, r)
 	}
-	return r
 }

@@ -79,10 +79,6 @@ const (
 	// frames. Smaller: more tokens above the limit, and less accurate headers.
 	unsentPart, untoldPart = 4, 8
 
-	// Long leases of an Exact counter end when it has changed by 1/leasedPart of the tokens that are left. Larger: more
-	// requests wait for the owner. Smaller: less accurate headers.
-	leasedPart = 16
-
 	// refreshTime is the age at which a node that decides by its copy asks the owner for news. Larger: headers far
 	// from the limit lag more. Smaller: more frames.
 	refreshTime = 3 * limit.Second
@@ -102,6 +98,36 @@ const (
 
 	// firstBurst: Share waits at least coldTime for the usage of other nodes, and maxColdTime for the owner.
 	coldTime, maxColdTime = 8 * limit.Millisecond, limit.Second
+)
+
+// Allowances.
+const (
+	// allowedPart: an allowance is at most an enforcer's equal part of 1/64 of what is left. Larger: fewer clients get one.
+	// Smaller: a crash withholds more.
+	allowedPart = 64
+
+	// An allowance has the tokens for minAllowedCalls to maxAllowedCalls requests. A higher maximum would save less than 1 % of
+	// the waits, and headers would lag more. 127 takes one byte in a packed record.
+	minAllowedCalls, maxAllowedCalls = 2, 127
+
+	// outdatedPart: the owner recalls allowances when the level has changed by 1/16 of what is left. Larger: more requests wait
+	// for the owner. Smaller: less accurate headers.
+	outdatedPart = 16
+
+	// minAllowanceTime is how long an allowance lasts if its slice ends sooner, but its window does not. Smaller: more requests
+	// for a bucket of a few minutes wait.
+	minAllowanceTime = limit.Minute
+
+	// A loan stays for loanGrace after its allowance, and for missingLoanGrace if the borrower is missing. Larger: an enforcer that
+	// never returns withholds tokens for longer. Smaller: one that does may bring usage whose tokens were granted again.
+	loanGrace, missingLoanGrace = limit.Minute, limit.Day
+
+	// orphanTime is how long the loans of a vanished borrower count at least. It may have been removed from the pool while it runs.
+	// Smaller: it may not have noticed that yet, and go on using its allowances.
+	orphanTime = 1500 * limit.Millisecond
+
+	// maxMissing bounds the missing borrowers that a node remembers. Beyond it, all unknown ones count as missing.
+	maxMissing = 64
 )
 
 // Delivery.
@@ -156,10 +182,6 @@ const (
 	// releaseInterval is the time between two searches for records that are no longer active. Larger: more memory.
 	// Smaller: more CPU, because each search reads all active records.
 	releaseInterval = activeTime / 2
-
-	// longestPause caps the usual pause of a client. Larger: a client that returns needs more quick requests to get a long
-	// lease. Smaller: more rare clients get one by chance.
-	longestPause = 21 * limit.Second
 
 	// stableTime is how long a view must be stable before a node deletes records that it does not keep. By
 	// then their keepers have written them to disk.

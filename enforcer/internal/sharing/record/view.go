@@ -26,6 +26,9 @@ type view struct {
 
 	minority bool // see pool.View
 
+	sharers   int // see sharersOf
+	borrowers borrowers
+
 	// complete has the partitions of which this node has all entries, if it is their owner.
 	complete *pool.Partitions
 }
@@ -78,6 +81,8 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		p.Member = m
 	}
 	next.nodes = len(n.peers) + 1
+	next.sharers = sharersOf(v)
+	next.borrowers = n.nextBorrowers(now, &old.borrowers)
 	if stayComplete := !newcomer && !v.Minority; stayComplete && next.table == old.table {
 		next.complete = old.complete
 	} else {
@@ -208,6 +213,7 @@ func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
 		next := *n.view.Load()
 		next.epoch++
+		next.borrowers.knowsAll = false
 		next.complete = new(pool.Partitions)
 		n.view.Store(&next)
 		n.startSync(now)
@@ -257,7 +263,10 @@ type syncRequest struct {
 func (n *Node) receiveSync(now limit.Instant, p *peer, e *message) {
 	switch {
 	case e.kind == kindSynced:
-		p.synced = p.synced || e.epoch == n.view.Load().epoch
+		if e.epoch == n.view.Load().epoch {
+			p.synced = true
+			n.noteSynced(p)
+		}
 		n.finishSync()
 	case e.epoch != p.asked.epoch:
 		p.asked = syncRequest{epoch: e.epoch, digest: e.digest}

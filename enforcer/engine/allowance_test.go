@@ -74,7 +74,7 @@ func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
 	for _, c := range []struct {
 		revision    uint8
 		least, most int
-	}{{gossip.NewestRevision(), 0, 20}, {6, 120, 120}} {
+	}{{gossip.NewestRevision(), 0, 20}, {lastRevision, 120, 120}} {
 		q := newSlowQuota(t, 1, c.revision)
 		waits := 0
 		for i := range 180 {
@@ -106,28 +106,106 @@ func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
 	q.finish()
 }
 
-// A request often follows a pause that is longer than the client's usual one.
-func TestAnUnevenClientOfAnExactQuotaGetsALease(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.NewestRevision())
-	q.Run(2 * limit.Minute)
-	waits := 0
-	for range 20 {
-		for range 2 {
-			q.spend(q.owner, 1)
-			q.Run(limit.Second)
+// lastRevision is that of release 0.5, in which each request of a rare client asks the owner.
+const lastRevision = 10
+
+// After midnight, and after a change of the pool, each client asks once at each enforcer. That must cost less than a lease.
+func TestAWaveOfQuestionsCostsLessThanLeases(t *testing.T) {
+	const clients = 300
+	l := perClient("client", 100_000, "8760h", 0)
+	l.Sharing = "Exact"
+	traffic := func(revision uint8, between func(*pool)) (frames, bytes uint64) {
+		p := newPool(t, 1, 3, lossless, compile(t, l))
+		p.setRevision(revision)
+		p.Run(5 * limit.Second)
+		callAll := func() {
+			for i := range 3 * clients {
+				p.askAndWait(i/clients, client(fmt.Sprint(i%clients)), func(*request.Answer, limit.Span) {})
+				p.Run(2 * limit.Millisecond)
+			}
+			p.Run(8 * limit.Second)
 		}
-		q.Run(9 * limit.Second)
-		if _, waited := q.spend(q.others[0], 1); waited {
-			waits++
-		}
+		callAll()
+		callAll()
+		between(p)
+		p.Run(limit.Second)
+		frames, bytes = p.Frames, p.Bytes
+		callAll()
+		return p.Frames - frames, p.Bytes - bytes
 	}
-	if waits > 5 {
-		t.Errorf("%d of 20 requests waited, want one for each minute", waits)
+	newView := func(p *pool) { p.setRevision(p.revision) }
+	leaseFrames, leaseBytes := traffic(lastRevision, newView)
+	frames, bytes := traffic(gossip.NewestRevision(), newView)
+	calmFrames, calmBytes := traffic(gossip.NewestRevision(), func(*pool) {})
+	t.Logf("frames and bytes: leases %d, %d; wave %d, %d; calm %d, %d", leaseFrames, leaseBytes, frames, bytes, calmFrames, calmBytes)
+	if frames > leaseFrames || bytes > leaseBytes || calmFrames >= frames {
+		t.Error("want the most traffic with leases, and the least in a calm pool")
 	}
-	q.finish()
 }
 
-func TestLongLeasesWithholdNothingFromASuddenClient(t *testing.T) {
+// Slow clients have allowances at all nodes. During an event, each suddenly asks one node for the whole rest of its quota, and
+// the others for a token.
+func TestSlowClientsGetExactlyTheirQuota(t *testing.T) {
+	loseFrames := func(p *livePool) {
+		good := p.Link
+		p.Link = func(string, string) sim.Link {
+			return sim.Link{Loss: .15, Repeat: .15, Min: limit.Millisecond, Max: 20 * limit.Millisecond}
+		}
+		p.Run(6 * limit.Second)
+		p.Link = good
+	}
+	for name, event := range map[string]func(*livePool){
+		"none": func(*livePool) {}, "rollout": (*livePool).rollOut, "scaling": (*livePool).scale, "loss": loseFrames,
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, *pacedSeeds, func(t *testing.T, seed uint64) { checkSlowClients(t, seed, event) })
+		})
+	}
+}
+
+func checkSlowClients(t *testing.T, seed uint64, event func(*livePool)) {
+	l := perClient("client", dailyQuota, "24h", 0)
+	l.Algorithm = policy.FixedWindow
+	l.Sharing = "Exact"
+	l.OnUnreachable = "Deny"
+	p := newLivePool(t, seed, compile(t, l))
+	admitted := make([]limit.Amount, 50)
+	call := func(c int, cost limit.Amount) {
+		req := client(fmt.Sprint(c))
+		req.Cost = max(1, cost)
+		p.askAndWait(p.serving[p.Rand().IntN(len(p.serving))], req, func(ans *request.Answer, _ limit.Span) {
+			if ans.Outcome == request.Admitted {
+				admitted[c] += req.Cost
+			}
+		})
+	}
+	for c := range admitted {
+		for range 20 {
+			p.At(p.Now().Add(p.upTo(18*limit.Second)), func() { call(c, 1) })
+		}
+		at := p.Now().Add(12*limit.Second + p.upTo(5*limit.Second))
+		p.At(at, func() { call(c, dailyQuota-admitted[c]) })
+		for range 3 {
+			p.At(at.Add(p.upTo(60*limit.Millisecond)-10*limit.Millisecond), func() { call(c, 1) })
+		}
+	}
+	p.Run(12 * limit.Second)
+	event(p)
+	p.Run(10 * limit.Second)
+	for range 2 {
+		for c := range admitted {
+			call(c, dailyQuota-admitted[c])
+		}
+		p.Run(2 * limit.Second)
+	}
+	for c, got := range admitted {
+		if got != dailyQuota {
+			t.Errorf("client %d got %d tokens, want %d", c, got, dailyQuota)
+		}
+	}
+}
+
+func TestAllowancesWithholdNothingFromASuddenClient(t *testing.T) {
 	for node := range 3 {
 		for _, cost := range []limit.Amount{1, 300, dailyQuota} {
 			t.Run(fmt.Sprintf("cost %d at node %d", cost, node), func(t *testing.T) {
@@ -151,24 +229,24 @@ func TestALostRecallIsRepeated(t *testing.T) {
 	q.wantUsedUp()
 }
 
-func TestACrashLosesNoOlderUsageOfALongLease(t *testing.T) {
+func TestACrashLosesNoOlderUsageOfAnAllowance(t *testing.T) {
 	for i := range 2 {
 		q := newSlowQuota(t, 1, gossip.NewestRevision())
 		if _, waited := q.spend(q.others[i], 1); waited {
-			t.Fatal("the node has no long lease")
+			t.Fatal("the node has no allowance")
 		}
 		q.Run(100 * limit.Millisecond)
 		q.kill(q.others[i])
 		q.Run(limit.Second)
 		q.boot(q.others[i])
-		q.Run(5 * limit.Second) // long before the lease would end
+		q.Run(5 * limit.Second) // long before the allowance would end
 		q.spend(q.owner, dailyQuota-q.admitted)
 		q.wantUsedUp()
 	}
 }
 
-// Membership does not notice that the node is cut off, so it goes on using its lease.
-func TestALongLeaseThatCannotBeRecalledStaysWithheld(t *testing.T) {
+// Membership does not notice that the node is cut off, so it goes on using its allowance.
+func TestAnAllowanceThatCannotBeRecalledStaysWithheld(t *testing.T) {
 	q := newSlowQuota(t, 1, gossip.NewestRevision())
 	q.Split([]string{q.addrs[q.others[0]]})
 	q.send(3*limit.Second, q.owner, q.others[1])
@@ -178,7 +256,7 @@ func TestALongLeaseThatCannotBeRecalledStaysWithheld(t *testing.T) {
 	q.finish()
 }
 
-func TestLongLeasesWithANewOwner(t *testing.T) {
+func TestAllowancesWithANewOwner(t *testing.T) {
 	forSeeds(t, 3, func(t *testing.T, seed uint64) {
 		q := newSlowQuota(t, seed, gossip.NewestRevision())
 		q.kill(q.owner)
@@ -190,7 +268,7 @@ func TestLongLeasesWithANewOwner(t *testing.T) {
 }
 
 // A settlement or another pool can use up a quota without any request for the owner.
-func TestUsageThatOnlyTheRecordShowsEndsLongLeases(t *testing.T) {
+func TestUsageThatOnlyTheRecordShowsEndsAllowances(t *testing.T) {
 	for node := range 3 {
 		q := newSlowQuota(t, 1, gossip.NewestRevision())
 		q.nodes[node].Records().Add(q.Now(), q.key, q.rule, dailyQuota-q.admitted)
@@ -200,7 +278,7 @@ func TestUsageThatOnlyTheRecordShowsEndsLongLeases(t *testing.T) {
 	}
 }
 
-func TestALongLeaseEndsWithItsWindow(t *testing.T) {
+func TestAnAllowanceEndsWithItsWindow(t *testing.T) {
 	l := perClient("client", dailyQuota, "2m", 0)
 	l.Algorithm = policy.FixedWindow
 	q := &slowQuota{exactQuota: &exactQuota{pool: newPool(t, 1, 3, lossless, withExactSharing(compile(t, l)))}}
@@ -215,7 +293,7 @@ func TestALongLeaseEndsWithItsWindow(t *testing.T) {
 		q.Run(limit.Second)
 	}
 	if slices.Contains(waits[6:], true) {
-		t.Fatalf("a node has no long lease: %v", waits)
+		t.Fatalf("a node has no allowance: %v", waits)
 	}
 	q.Run(12 * limit.Second)
 	q.admitted = 0

@@ -1,0 +1,101 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// borrowers says whose loans still count. It is immutable.
+//
+//	a borrower is  if                                                            its loans
+//	reachable      it is in the view, and answers                                count until a recall
+//	missing        it has vanished without sending all its usage                 count
+//	gone           it has left in order, or the pool is complete without it      no longer count
+type borrowers struct {
+	reachable, missing []uint64 // writers
+
+	// knowsAll means that this node has watched the pool ever since that was complete. Until then, any unknown process counts
+	// as missing.
+	knowsAll bool
+}
+
+func (b *borrowers) isReachable(writer uint64) bool { return slices.Contains(b.reachable, writer) }
+
+func (b *borrowers) isMissing(writer uint64) bool {
+	return !b.isReachable(writer) && (!b.knowsAll || slices.Contains(b.missing, writer))
+}
+
+// mayRun reports whether a process may still have an allowance, or usage that it has not sent.
+func (b *borrowers) mayRun(writer uint64) bool { return b.isReachable(writer) || b.isMissing(writer) }
+
+// mayBorrow reports whether a peer can get allowances. Guests come and go too often for that.
+func (p *peer) mayBorrow() bool { return p.Owns && !p.Guest }
+
+// sharersOf returns among how many enforcers the allowances of a counter are divided, or 0 if a view allows none. An enforcer
+// of an earlier release could become the owner, and would ignore the loans.
+func sharersOf(v *pool.View) int {
+	sharers := 1
+	for _, m := range v.Peers {
+		switch {
+		case m.Guest || !m.Reachable:
+		case m.Revision < allowanceRevision:
+			return 0
+		case m.Owns:
+			sharers++
+		}
+	}
+	if sharers == 1 || v.Minority || v.Self.Guest || !v.Self.Owns {
+		return 0
+	}
+	return sharers
+}
+
+// nextBorrowers returns the borrowers of a new view, whose peers the node already has.
+func (n *Node) nextBorrowers(now limit.Instant, old *borrowers) borrowers {
+	next := borrowers{knowsAll: old.knowsAll && len(old.reachable) > 0 && !n.pool.Minority} // alone, it has seen nothing of the pool
+	for _, p := range n.peers {
+		if !p.Guest {
+			next.reachable = append(next.reachable, p.writer)
+		}
+	}
+	next.missing = slices.DeleteFunc(slices.Clone(old.missing), next.isReachable)
+	for _, writer := range old.reachable {
+		if !next.isReachable(writer) && !slices.Contains(n.drained, writer) {
+			next.missing = append(next.missing, writer)
+			n.vanishedAt = now
+		}
+	}
+	n.drained = slices.DeleteFunc(n.drained, func(writer uint64) bool {
+		return !slices.ContainsFunc(n.peers, func(p *peer) bool { return p.writer == writer && !p.Owns })
+	})
+	if len(next.missing) > maxMissing {
+		next.missing = nil
+		next.knowsAll = false
+	}
+	return next
+}
+
+// noteSynced notes that a peer has answered Sync. If it is leaving, it has then given up its allowances, and sent their usage.
+func (n *Node) noteSynced(p *peer) {
+	if !p.Owns && !slices.Contains(n.drained, p.writer) {
+		n.drained = append(n.drained, p.writer)
+	}
+}
+
+// forgetMissing frees the loans of missing borrowers once the pool is complete without them.
+func (n *Node) forgetMissing(now limit.Instant) {
+	v := n.view.Load()
+	anyMissing := !v.borrowers.knowsAll || len(v.borrowers.missing) > 0
+	if anyMissing && n.synced && n.reachesAllEnforcers() && now.Sub(n.vanishedAt) > orphanTime {
+		next := *v
+		next.borrowers = borrowers{reachable: v.borrowers.reachable, knowsAll: true}
+		n.view.Store(&next)
+	}
+}
+
+func (n *Node) reachesAllEnforcers() bool {
+	isAway := func(m pool.Member) bool { return !m.Guest && !m.Reachable }
+	return !n.pool.Minority && len(n.pool.Peers)+1 >= n.pool.Expected && !slices.ContainsFunc(n.pool.Peers, isAway)
+}

@@ -1,0 +1,109 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// The owner recalls the allowances of a counter when a request needs their tokens, when the level has changed much, and when the
+// client has another rule. A recall is a Query: each borrower gives up its allowance, and answers with its entries. Meanwhile the
+// owner lends nothing.
+
+// recall is the state of an owner that waits for borrowers.
+type recall struct {
+	began limit.Instant
+	loans []loan // as they were when it began
+}
+
+// Recall begins to end the allowances of a counter, and returns for how long the owner has been waiting for that. TakeKnown
+// returns the key whenever tokens are back. The result waits is false if no borrower can be asked.
+func (n *Node) Recall(now limit.Instant, key limit.Key) (age limit.Span, waits bool) {
+	n.ifActive(key, func(_ *shard, r *record) {
+		n.beginRecall(now, r)
+		if r.recall != nil {
+			age = now.Sub(r.recall.began)
+			waits = true
+		}
+	})
+	return age, waits
+}
+
+// beginRecall asks the reachable borrowers of an active record, if this node is its owner and is not asking them already.
+func (n *Node) beginRecall(now limit.Instant, r *record) {
+	v := n.view.Load()
+	if len(r.loans) == 0 || r.recall != nil || !v.owns(r.key) {
+		return
+	}
+	var open []loan
+	for _, l := range r.loans {
+		if l.tokens > 0 && v.borrowers.isReachable(l.writer) {
+			open = append(open, l)
+		}
+	}
+	if len(open) == 0 {
+		return
+	}
+	c := &recall{began: now, loans: open}
+	if n.ask(now, &Query{key: r.key, purpose: toRecall, recall: c}).Result() == Waiting {
+		r.recall = c
+	}
+}
+
+// loanTo returns the recalled loan to a peer, or false if there is none.
+func (c *recall) loanTo(p *peer) (loan, bool) {
+	i := slices.IndexFunc(c.loans, func(l loan) bool { return l.writer == p.writer })
+	if i < 0 {
+		return loan{}, false
+	}
+	return c.loans[i], true
+}
+
+// repay ends the loan of a peer that has answered a recall.
+func (n *Node) repay(now limit.Instant, p *peer, q *Query) {
+	n.ifActive(q.key, func(sh *shard, r *record) {
+		if l, ok := q.recall.loanTo(p); ok && len(r.entries) > 0 {
+			l.tokens = 0
+			n.setLoan(now, sh, r, r.entries.latestRule(), l)
+		}
+	})
+	n.queries.known = append(n.queries.known, q.key)
+}
+
+// finishRecall ends a recall. If a reachable borrower has not answered, it begins the next attempt.
+func (n *Node) finishRecall(now limit.Instant, q *Query) {
+	n.ifActive(q.key, func(_ *shard, r *record) {
+		if r.recall != q.recall {
+			return
+		}
+		r.recall = nil
+		n.beginRecall(now, r)
+		if r.recall != nil {
+			r.recall.began = q.recall.began
+		}
+	})
+	n.queries.known = append(n.queries.known, q.key)
+}
+
+// loansAreOutdated reports whether the loans of a record were made for a very different level, or for another kind of limit.
+func (n *Node) loansAreOutdated(now limit.Instant, r *record) bool {
+	if len(r.loans) == 0 || len(r.entries) == 0 {
+		return false
+	}
+	return !r.entries.latestRule().HasAllowances() || n.untoldReaches(now, r, outdatedPart)
+}
+
+// renewLoans recalls outdated allowances, and shrinks the owner's own loan to its present share. The caller sends that change.
+func (n *Node) renewLoans(now limit.Instant, v *view, sh *shard, r *record) {
+	if !n.loansAreOutdated(now, r) {
+		return
+	}
+	if r.entries.latestRule().Exact { // with Gossip, untold decides when all nodes need the record
+		r.untold = 0
+	}
+	n.beginRecall(now, r)
+	share := v.shareOf(n.left(now, r))
+	if own := r.loanTo(n.writer); own != nil && own.tokens > share {
+		sh.mergeLoan(r, loan{writer: n.writer, serial: sh.nextSerial(), tokens: share, until: own.until})
+	}
+}
