@@ -48,6 +48,7 @@ type behaviour struct {
 	quits     quitting
 	adjusts   adjusting
 	changes   changing
+	saves     saving
 }
 
 const (
@@ -127,6 +128,9 @@ func behaviours(l Limit) map[string]behaviour {
 	}
 	if l.Large {
 		all["sudden"] = behaviour{every: 3 * ms, slowUntil: newcomer}
+	}
+	if l.Large && l.Kind == Quota {
+		maps.Copy(all, savers())
 	}
 	if l.Kind == Priced {
 		maps.Copy(all, quitters())

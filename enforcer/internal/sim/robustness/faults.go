@@ -79,7 +79,12 @@ func (r *runner) pause(e *Event, lasts time.Duration) {
 		r.wait(unreplicated) // for the calls that are on their way
 	}
 	r.cluster.Pause(e.Nodes[0], lasts)
-	r.wait(lasts)
+	until := r.cluster.Now() + lasts
+	if e.ScalesTo > 0 {
+		r.wait(takeover)
+		r.inject(Fault{Kind: Scale, Node: e.Node + 1, Count: e.ScalesTo})
+	}
+	r.wait(until - r.cluster.Now())
 	r.avoided = nil
 }
 

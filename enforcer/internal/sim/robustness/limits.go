@@ -14,7 +14,7 @@ type Limit struct {
 	Sharing       string `json:"sharing,omitempty"` // as in a policy, but empty for Gossip
 	Algorithm     string `json:"algorithm,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
-	Large         bool   `json:"large,omitempty"` // a Rate of largeRate or a Quota of largeQuota tokens, which is enough for long leases
+	Large         bool   `json:"large,omitempty"` // a Rate of largeRate or a Quota of largeQuota tokens, which is enough for long leases or allowances
 
 	// Asks leaves sharing out of the policy, so a Gossip limit asks the key's owner while it is small.
 	Asks bool `json:"asks,omitempty"`

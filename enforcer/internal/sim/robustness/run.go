@@ -73,6 +73,9 @@ type runner struct {
 	rand     *rand.Rand
 	version  version // of the policy
 
+	faultAt     time.Duration // when the latest fault began; 0 before the first one
+	isLastFault bool
+
 	enforcers, guests []int // numbers of the nodes that the pool should have
 	avoided           []int // nodes that get no calls, although they are ready
 	numbers           int   // of nodes so far
@@ -113,7 +116,9 @@ func Run(s Script, c Cluster) *History {
 	for _, node := range r.enforcers {
 		c.SaveVolume(node)
 	}
-	for _, f := range s.Faults {
+	for i, f := range s.Faults {
+		r.faultAt = c.Now()
+		r.isLastFault = i == len(s.Faults)-1
 		r.inject(f)
 		r.wait(recovery)
 	}
@@ -214,6 +219,9 @@ func (r *runner) step() {
 func (r *runner) sendRequests(now time.Duration, ready []int) {
 	for _, c := range r.clients {
 		if cost := c.due(now, r.rand); cost > 0 {
+			if c.saves != savesNothing {
+				cost = r.costOfSaver(c, now)
+			}
 			for range 1 + c.further {
 				r.request(c, c.route(ready, r.rand), cost)
 			}

@@ -64,6 +64,9 @@ type Fault struct {
 	// Avoided makes clients use the other enforcers during a Pause, as after a failed health check.
 	Avoided bool `json:"avoided,omitempty"`
 
+	// ScalesTo is the size to which the pool scales during a Pause, or 0.
+	ScalesTo int `json:"scalesTo,omitempty"`
+
 	// Outage is a fault of the database that begins before this one, and ends after it.
 	Outage FaultKind `json:"outage,omitempty"`
 }
@@ -97,6 +100,9 @@ const (
 
 // Generate returns the script of a seed.
 func Generate(seed uint64) Script {
+	if s, applies := pauseDuringScaling(seed); applies {
+		return s
+	}
 	r := rand.New(rand.NewPCG(seed, 0))
 	s := Script{Seed: seed, Enforcers: pick(r, 1, 2, 2, 3, 3, 3, 3, 4, 5, 5, 6, 7), Storage: r.IntN(4) == 0, Static: r.IntN(3) == 0}
 	if r.IntN(4) == 0 {
