@@ -277,7 +277,7 @@ cost: build ## Measure the CPU, traffic and latency of real enforcers (8 minutes
 .PHONY: bench-clients
 bench-clients: build ## Measure the CPU and memory of a monthly quota with up to a million clients, beside the last release (about an hour); BENCH=--help lists the flags
 	go build -o bin/local/bench ./hack/bench
-	@exec bin/local/bench clients --check --rounds 3 $(BENCH)
+	@exec bin/local/bench clients --check --rounds 5 $(BENCH)
 
 .PHONY: bench-database
 bench-database: build ## Measure real enforcers with PostgreSQL: latency when it is frozen, rows and sizes (10 minutes); BENCH=--help lists the flags

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -19,15 +18,9 @@ import (
 )
 
 const (
-	// warmUpCalls is the number of calls for each client before the first round. By then 95 % of the clients have been seen.
-	warmUpCalls = 3
-
 	// A turn lasts as long as one sweep of the records, so that it includes that work. Its warm-up renews what has expired
 	// while the other servers had their turns.
 	clientsWarmUp, clientsFor = 3 * time.Second, 10 * time.Second
-
-	// leaseWarmUp is the term of a long lease, see crowd.leases.
-	leaseWarmUp = time.Minute
 
 	// With few busy clients, busyClients of them make busyPart of the calls.
 	busyClients, busyPart = 100, .9
@@ -46,20 +39,21 @@ type crowd struct {
 	fewBusy  bool // see busyClients
 	database bool
 
-	// leases means that granting and returning long leases is much of the work of sharing Exact. In a short turn, they would
-	// return while the pool is idle, and that work would not be measured.
-	leases bool
+	gossip, exact crowdGoals // of the returning calls
+}
 
-	// A goal of 0 is not checked. The goals for CPU are ratios to a server that allows every call.
-	mostGossip, mostExact float64
-	mostMemory            float64 // bytes of an enforcer
+// crowdGoals has the highest figures that are good enough. A goal of 0 is not checked.
+type crowdGoals struct {
+	toAllowAll, toGossip float64 // ratios of CPU time
+	waits                float64 // percent of the calls
+	memory               float64 // MiB of an enforcer
 }
 
 var crowds = []crowd{
-	{name: "10k", clients: 10_000, mostGossip: 1, mostExact: 1.2},
-	{name: "100k", clients: 100_000, leases: true, mostGossip: 1.2, mostExact: 1.6},
-	{name: "1m", clients: 1_000_000, mostGossip: 1.4, mostExact: 2, mostMemory: 300 * mebibyte},
-	{name: "postgres", clients: 100_000, leases: true, database: true},
+	{name: "10k", clients: 10_000, gossip: crowdGoals{toAllowAll: 1}, exact: crowdGoals{toAllowAll: 1.2}},
+	{name: "100k", clients: 100_000, gossip: crowdGoals{toAllowAll: 1.3}, exact: crowdGoals{toAllowAll: 1.6, toGossip: 1.15, waits: 2}},
+	{name: "1m", clients: 1_000_000, gossip: crowdGoals{toAllowAll: 1.3, memory: 300}, exact: crowdGoals{toAllowAll: 1.6, toGossip: 1.15, waits: 2, memory: 300}},
+	{name: "postgres", clients: 100_000, database: true, exact: crowdGoals{toAllowAll: 2.5}},
 	{name: "few-busy", clients: 100_000, fewBusy: true},
 }
 
@@ -76,16 +70,21 @@ func (c crowd) call(random *rand.Rand) *rlsv3.RateLimitRequest {
 	if c.fewBusy && random.Float64() < busyPart {
 		clients = busyClients
 	}
-	return load.Call(monthlyQuota.domain, "client-"+strconv.Itoa(random.IntN(clients)))
+	return monthlyCall(random.IntN(clients))
 }
 
-// turn returns the plan for one turn of a server.
-func (c crowd) turn(sharing string) plan {
-	p := plan{call: c.call, warmUp: clientsWarmUp, lasts: clientsFor}
-	if sharing == exactSharing && c.leases {
-		p.poolWarmUp = leaseWarmUp
-	}
-	return p
+func monthlyCall(client int) *rlsv3.RateLimitRequest {
+	return load.Call(monthlyQuota.domain, "client-"+strconv.Itoa(client))
+}
+
+// tour returns the plan in which the clients of one round each call some enforcers in turn, always beginning with the same one.
+func (c crowd) tour(round, rounds, enforcers int) plan {
+	first := c.clients * round / rounds
+	clients := c.clients*(round+1)/rounds - first
+	return plan{listed: int64(clients * enforcers), listedCall: func(i int) (*rlsv3.RateLimitRequest, int) {
+		client := first + i%clients
+		return monthlyCall(client), (client + i/clients) % poolSize
+	}}
 }
 
 // build is an enforcer binary to measure.
@@ -106,19 +105,17 @@ func clientsCost(s *stage) (met bool, err error) {
 	}
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	defer func() { _ = t.Flush() }()
-	fmt.Fprintln(t, "case\tsharing\tserver\tCPU µs\tratio\tgoal\tcalls/s\tp99 ms\tpeak MiB\tgoal\t")
+	fmt.Fprintln(t, "case\tcalls\tserver\tCPU µs\tratio\tto Gossip\twaits %\tcalls/s\tp99 ms\tpeak MiB\t")
 	met = true
 	for _, c := range crowds {
-		for _, sharing := range s.opts.sharings {
-			if !slices.Contains(s.opts.crowds, c.name) {
-				continue
-			}
-			ok, err := s.measureCrowd(t, c, sharing, builds)
-			if err != nil {
-				return false, err
-			}
-			met = met && ok
+		if !slices.Contains(s.opts.crowds, c.name) {
+			continue
 		}
+		report := &crowdReport{crowd: c, table: t}
+		if err := s.measureCrowd(report, builds); err != nil {
+			return false, err
+		}
+		met = met && !report.missed
 	}
 	return met, nil
 }
@@ -133,39 +130,73 @@ func (s *stage) buildLastRelease() (build, error) {
 	return build{name: commit, binary: binary}, err
 }
 
-// measureCrowd gives a pool of each build, and a server that allows every call, their turns in each round.
-func (s *stage) measureCrowd(t *tabwriter.Writer, c crowd, sharing string, builds []build) (met bool, err error) {
-	var servers []*server
+// crowdPool is a pool of one build with one kind of sharing.
+type crowdPool struct {
+	*server
+	build   build
+	sharing string
+}
+
+// measureCrowd starts a pool for each build and kind of sharing, and a server that allows every call. Then it measures them.
+func (s *stage) measureCrowd(r *crowdReport, builds []build) error {
+	var pools []crowdPool
 	for _, b := range builds {
-		pool, end, err := s.startCrowdPool(c, sharing, b)
-		if err != nil {
-			return false, err
+		for _, sharing := range s.opts.sharings {
+			pool, end, err := s.startCrowdPool(r.crowd, sharing, b)
+			if err != nil {
+				return err
+			}
+			defer end()
+			pools = append(pools, crowdPool{pool, b, sharing})
 		}
-		defer end()
-		warmUp := plan{call: c.call, warmUpCalls: int64(warmUpCalls * c.clients), lasts: time.Second}
-		if _, err := s.turn(pool, warmUp); err != nil {
-			return false, err
-		}
-		servers = append(servers, pool)
 	}
-	processes, addresses, err := s.startAllowAll(1, nil, overGRPC)
+	allowAll, end, err := s.startServer("allows every call", 0, quota{}, false)
 	if err != nil {
-		return false, err
+		return err
 	}
-	defer stop(processes)
-	allowAll, err := newServer("allows every call", processes, addresses, dial)
-	if err != nil {
-		return false, err
-	}
+	defer end()
 	allowAll.conns = allowAll.conns[:poolSize]
-	servers = append(servers, allowAll)
-	if err := s.runRounds(servers, c.turn(sharing)); err != nil {
-		return false, err
+	r.allowAll = allowAll
+	return s.measurePhases(r, pools)
+}
+
+// The phases of a case, see README.md.
+const firstCalls, askingCalls, returningCalls = "first", "asking", "returning"
+
+func (s *stage) measurePhases(r *crowdReport, pools []crowdPool) error {
+	current := slices.DeleteFunc(slices.Clone(pools), func(p crowdPool) bool { return !p.build.current })
+	exact := slices.DeleteFunc(slices.Clone(current), func(p crowdPool) bool { return p.sharing != exactSharing })
+	returning := plan{call: r.call, warmUp: clientsWarmUp, lasts: clientsFor}
+	for _, phase := range []struct {
+		name  string
+		pools []crowdPool
+		plan  func(round int) plan
+	}{
+		{firstCalls, pools, func(round int) plan { return r.tour(round, s.opts.rounds, poolSize) }},
+		{askingCalls, exact, func(round int) plan { return r.tour(round, s.opts.rounds, 1) }},
+		{returningCalls, pools, func(int) plan { return returning }},
+	} {
+		s.Say("%s: %s calls", r.name, phase.name)
+		for round := range s.opts.rounds {
+			for _, pool := range phase.pools {
+				if err := s.takeTurn(round, pool.server, phase.plan(round)); err != nil {
+					return err
+				}
+			}
+			if err := s.takeTurn(round, r.allowAll, plan{call: r.call, warmUp: loopWarmUp, lasts: loopFor}); err != nil {
+				return err
+			}
+		}
+		if err := r.print(phase.name, phase.pools); err != nil {
+			return err
+		}
 	}
-	if met, err = c.print(t, sharing, servers); err != nil || !s.opts.profile {
-		return met, err
+	for i := 0; s.opts.profile && i < len(current); i++ {
+		if err := s.profile(current[i].server, returning, r.name+"-"+current[i].sharing); err != nil {
+			return err
+		}
 	}
-	return met, s.profile(servers[0], c.turn(sharing), c.name+"-"+sharing)
+	return nil
 }
 
 // startCrowdPool starts the enforcers of one build, and their database if the case has one.
@@ -198,80 +229,9 @@ func (s *stage) startCrowdPool(c crowd, sharing string, b build) (pool *server, 
 		stopPool(pods)
 		closeDatabase()
 	}
-	pool = &server{name: b.name, processes: processes(pods), pods: pods}
+	pool = &server{name: sharing + ", " + b.name, processes: processes(pods), pods: pods}
 	for _, p := range pods {
 		pool.conns = append(pool.conns, p.conn)
 	}
 	return pool, end, nil
-}
-
-// print prints the medians of all rounds. The goals apply to the first server, and the last one allows every call.
-func (c crowd) print(t *tabwriter.Writer, sharing string, servers []*server) (met bool, err error) {
-	met = true
-	for i, one := range servers {
-		if slices.ContainsFunc(one.results, func(r result) bool { return r.denied > mostDenied }) {
-			return false, errors.New(one.name + " denied calls, so its figures say nothing: try again on a quieter machine")
-		}
-		peak, err := one.peakMemory()
-		if err != nil {
-			return false, err
-		}
-		ratio := one.medianRatio(servers[len(servers)-1])
-		var mostRatio, mostMemory float64
-		if i == 0 {
-			mostRatio = c.mostRatio(sharing)
-			mostMemory = c.mostMemory
-		}
-		cpuGoal, cpuMet := judge(ratio, mostRatio)
-		memoryGoal, memoryMet := judge(peak/mebibyte, mostMemory/mebibyte)
-		met = met && cpuMet && memoryMet
-		fmt.Fprintf(t, "%s\t%s\t%s\t%.1f\t%.2f\t%s\t%.0f\t%s\t%.0f\t%s\t\n", c.name, sharing, one.name,
-			median(one.results, perDecision), ratio, cpuGoal,
-			median(one.results, callsPerSecond), millis(time.Duration(median(one.results, p99))),
-			peak/mebibyte, memoryGoal)
-	}
-	return met, nil
-}
-
-// mostDenied is the part of the calls that a stall of the machine may deny, because an owner answers too late.
-const mostDenied = .01
-
-func (c crowd) mostRatio(sharing string) float64 {
-	if sharing == exactSharing {
-		return c.mostExact
-	}
-	return c.mostGossip
-}
-
-// judge compares a figure with its goal, which may be 0 for none.
-func judge(figure, most float64) (verdict string, met bool) {
-	switch {
-	case most == 0:
-		return "", true
-	case figure <= most:
-		return fmt.Sprintf("≤ %g ok", most), true
-	}
-	return fmt.Sprintf("≤ %g MISSED", most), false
-}
-
-// medianRatio returns the CPU of a decision relative to another server. It compares the turns of the same round, because the
-// speed of a machine drifts.
-func (s *server) medianRatio(other *server) float64 {
-	ratios := make([]float64, len(s.results))
-	for i := range ratios {
-		ratios[i] = perDecision(s.results[i]) / perDecision(other.results[i])
-	}
-	return median(ratios, func(ratio float64) float64 { return ratio })
-}
-
-// peakMemory returns the largest resident size that one of the processes has had, in bytes.
-func (s *server) peakMemory() (most float64, err error) {
-	for _, p := range s.processes {
-		peak, err := p.PeakMemory()
-		if err != nil {
-			return 0, err
-		}
-		most = max(most, peak)
-	}
-	return most, nil
 }

@@ -114,7 +114,7 @@ func gossipOf(pods []*pod) ([]gossip, error) {
 // bytes.
 func rates(before, after []gossip, in time.Duration) (mean, most gossip) {
 	for i := range before {
-		rate := gossip{(after[i].bytes - before[i].bytes) / in.Seconds(), (after[i].frames - before[i].frames) / in.Seconds()}
+		rate := gossip{bytes: (after[i].bytes - before[i].bytes) / in.Seconds(), frames: (after[i].frames - before[i].frames) / in.Seconds()}
 		mean.bytes += rate.bytes / float64(len(before))
 		mean.frames += rate.frames / float64(len(before))
 		if rate.bytes > most.bytes {

@@ -42,6 +42,7 @@ type result struct {
 	perDecision time.Duration // CPU of the server's processes
 	perSecond   float64
 	denied      float64 // part of the answers
+	waits       float64 // for an owner, per answer
 	median, p99 time.Duration
 	sent        gossip // per second, by one enforcer
 }

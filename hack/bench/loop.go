@@ -23,12 +23,12 @@ type randomCall func(*rand.Rand) *rlsv3.RateLimitRequest
 type plan struct {
 	call randomCall
 
-	// The measurement begins after this time and this number of calls.
-	warmUp      time.Duration
-	warmUpCalls int64
-	poolWarmUp  time.Duration // replaces warmUp for enforcers, if it is longer
+	warmUp, lasts time.Duration
 
-	lasts time.Duration
+	// If listed is above 0, the turn has that many calls, and the fields above are unused. listedCall returns each call, and the
+	// position of its connection.
+	listed     int64
+	listedCall func(i int) (*rlsv3.RateLimitRequest, int)
 
 	// observe replaces the wait while the turn lasts. It is optional.
 	observe func() error
@@ -44,15 +44,23 @@ func oneOf(requests []*rlsv3.RateLimitRequest) plan {
 func (s *stage) runRounds(servers []*server, p plan) error {
 	for round := range s.opts.rounds {
 		for _, one := range servers {
-			r, err := s.turn(one, p)
-			if err != nil {
+			if err := s.takeTurn(round, one, p); err != nil {
 				return err
 			}
-			one.results = append(one.results, r)
-			s.Say("round %d, %s: %.1f µs, %.0f/s, %.1f %% denied, p50 %s p99 %s ms, load %s", round+1, one.name,
-				micros(r.perDecision), r.perSecond, 100*r.denied, millis(r.median), millis(r.p99), loadAverage())
 		}
 	}
+	return nil
+}
+
+// takeTurn gives a server its turn in a round, and keeps the result. The first round discards earlier results.
+func (s *stage) takeTurn(round int, one *server, p plan) error {
+	r, err := s.turn(one, p)
+	if err != nil {
+		return err
+	}
+	one.results = append(one.results[:round], r)
+	s.Say("round %d, %s: %.1f µs, %.0f/s, %.1f %% denied, p50 %s p99 %s ms, load %s", round+1, one.name,
+		micros(r.perDecision), r.perSecond, 100*r.denied, millis(r.median), millis(r.p99), loadAverage())
 	return nil
 }
 
@@ -62,7 +70,8 @@ type loop struct {
 	server *server
 	plan
 
-	calls            atomic.Int64 // also those of the warm-up
+	begun            atomic.Int64   // listed calls
+	running          sync.WaitGroup // the callers
 	measuring        atomic.Bool
 	answered, denied atomic.Int64
 
@@ -74,18 +83,22 @@ type loop struct {
 func (l *loop) run() error {
 	random := rand.New(rand.NewPCG(rand.Uint64(), 0)) // with a fixed seed, each turn would have the same clients
 	var took []time.Duration
+	defer l.running.Done()
+	defer func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.latencies = append(l.latencies, took...)
+	}()
 	for {
+		request, conn := l.next(random)
+		if request == nil {
+			return nil
+		}
 		var got rlsv3.RateLimitResponse
-		conn := l.server.conns[random.IntN(len(l.server.conns))]
-		request := l.call(random)
 		began := time.Now()
-		admitted, err := load.Ask(l.ctx, conn, request, &got)
-		l.calls.Add(1)
+		admitted, err := load.Ask(l.ctx, l.server.conns[conn], request, &got)
 		switch {
 		case l.ctx.Err() != nil:
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.latencies = append(l.latencies, took...)
 			return nil
 		case err != nil:
 			return fmt.Errorf("%s: %w", l.server.name, err)
@@ -99,12 +112,24 @@ func (l *loop) run() error {
 	}
 }
 
+// next returns the next call and the position of its connection, or nil after the last one.
+func (l *loop) next(random *rand.Rand) (*rlsv3.RateLimitRequest, int) {
+	if l.listed == 0 {
+		return l.call(random), random.IntN(len(l.server.conns))
+	}
+	if i := l.begun.Add(1) - 1; i < l.listed {
+		return l.listedCall(int(i))
+	}
+	return nil, 0
+}
+
 // turn runs the closed loop on a server.
 func (s *stage) turn(one *server, p plan) (r result, err error) {
 	ctx, end := context.WithCancel(s.Context)
 	defer end()
 	running, ctx := errgroup.WithContext(ctx)
 	l := &loop{ctx: ctx, server: one, plan: p}
+	l.running.Add(callers)
 	for range callers {
 		running.Go(l.run)
 	}
@@ -118,32 +143,9 @@ func (s *stage) turn(one *server, p plan) (r result, err error) {
 	return r, nil
 }
 
-// awaitWarmUp returns when the measurement can begin.
-func (s *stage) awaitWarmUp(l *loop) error {
-	warmUp := l.warmUp
-	if l.server.pods != nil {
-		warmUp = max(warmUp, l.poolWarmUp)
-	}
-	if err := s.wait(warmUp); err != nil {
-		return err
-	}
-	if len(l.server.pods) == 0 { // it keeps nothing about clients
-		return nil
-	}
-	for seconds := 0; l.calls.Load() < l.warmUpCalls && l.ctx.Err() == nil; seconds++ {
-		if seconds%20 == 0 {
-			s.Say("warming up %s: %d of %d calls", l.server.name, l.calls.Load(), l.warmUpCalls)
-		}
-		if err := s.wait(time.Second); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // measureLoop waits for the warm-up, and then measures.
 func (s *stage) measureLoop(l *loop, r *result) error {
-	if err := s.awaitWarmUp(l); err != nil {
+	if err := s.wait(l.warmUp); err != nil {
 		return err
 	}
 	sentBefore, err := gossipOf(l.server.pods)
@@ -156,9 +158,12 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	}
 	began := time.Now()
 	l.measuring.Store(true)
-	if l.observe != nil {
+	switch {
+	case l.listed > 0:
+		l.running.Wait()
+	case l.observe != nil:
 		err = l.observe()
-	} else {
+	default:
 		err = s.wait(l.lasts)
 	}
 	if err != nil {
@@ -181,6 +186,9 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	}
 	r.perDecision = (after - before) / time.Duration(n)
 	r.perSecond = float64(n) / lasted.Seconds()
+	for i := range sent {
+		r.waits += (sent[i].waits - sentBefore[i].waits) / float64(n)
+	}
 	r.denied = float64(denied) / float64(n)
 	return nil
 }

@@ -171,12 +171,12 @@ func dial(address string) (conn, error) {
 	return grpc.NewClient("passthrough:"+address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 }
 
-// gossip is the traffic that an enforcer has sent to the others.
-type gossip struct{ bytes, frames float64 }
+// gossip is the traffic that an enforcer has sent to the others, and how often its requests have waited for them.
+type gossip struct{ bytes, frames, waits float64 }
 
 // gossiped returns the total traffic that the enforcer has sent.
 func (p *pod) gossiped() (gossip, error) {
 	const sent = `direction="sent"`
 	m, err := p.Metrics()
-	return gossip{m.Sum("sluice_gossip_bytes_total", sent), m.Sum("sluice_gossip_frames_total", sent)}, err
+	return gossip{m.Sum("sluice_gossip_bytes_total", sent), m.Sum("sluice_gossip_frames_total", sent), m.Sum("sluice_exact_waits_total")}, err
 }
