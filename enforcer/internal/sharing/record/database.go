@@ -76,8 +76,7 @@ func (n *Node) listChange(sh *shard, r *record) {
 }
 
 // TakeChanges appends the entries of shard number part that have changed since the last call, as rows for the database. It
-// omits entries that came from the database or from the record's owner. So both the writer of an entry and the owner store it,
-// in case one of them fails. It also adds to w the usage thresholds reached by the changed records that this node owns.
+// also adds to w the usage thresholds reached by the changed records that this node owns.
 func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh := &n.shards[part]
 	v := n.view.Load()
@@ -89,7 +88,9 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 		if owner == self {
 			w.check(r, n.own.Load())
 		}
-		out = n.appendUnexported(out, sh, r, owner)
+		if owner == self || !n.leavesToOwner(w.Now, v, r) {
+			out = n.appendUnexported(out, sh, r, owner)
+		}
 	}
 	out = append(out, sh.evictedEntries...)
 	sh.evictedEntries = nil
@@ -102,6 +103,18 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh.unexported = nil
 	sh.exported = sh.stamp
 	return out
+}
+
+// leavesToOwner reports whether this node need not store its changes of a record, because the owner has them and will do so.
+// If that owner crashes first, the next one compares the record with the database. In any doubt both store the changes.
+func (n *Node) leavesToOwner(now limit.Instant, v *view, r *record) bool {
+	s := n.stored.Load()
+	allWrite := s != nil && s.Pool > v.since && now.Sub(s.Pool) < maxWriteLag
+	if !allWrite || v.leaving || v.minority || len(r.entries) == 0 {
+		return false
+	}
+	othersWait := s.GlobalLimits[r.entries[0].rule.Limit] // other pools
+	return r.quiet() && !othersWait
 }
 
 // appendUnexported appends the entries of a record that have changed since the last TakeChanges. It omits those that came from

@@ -284,3 +284,36 @@ func TestAFullTableErasesNothingFromTheBill(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriterLeavesItsEntriesToAnOwnerThatStoresThem(t *testing.T) {
+	for name, c := range map[string]struct {
+		lag                   limit.Span
+		global, lost, newView bool
+		rows                  int
+	}{
+		"a healthy pool":                 {},
+		"an enforcer does not write":     {lag: maxWriteLag, rows: 1},
+		"the owner has not acknowledged": {lost: true, rows: 1},
+		"the pool has just changed":      {newView: true, rows: 1},
+		"a Global limit":                 {global: true, rows: 1},
+	} {
+		p := newTrio(t, exact(monthly(1000)))
+		p.Run(2 * maxWriteLag)
+		for _, m := range p.members {
+			m.SetStored(&Stored{Lists: true, Pool: p.Now().Add(-c.lag), GlobalLimits: map[uint64]bool{p.rule.Limit: c.global}})
+		}
+		if c.lost {
+			p.Withhold(t, p.owner.sends(kindAck))
+		}
+		p.charge(p.third, 1)
+		if c.newView {
+			p.sendViews()
+			p.Run(moment)
+		}
+		for m, want := range map[*member]int{p.owner: 1, p.third: c.rows} {
+			if got := len(m.TakeChanges(nil, PartOf(key), &Watch{Now: p.Now()})); got != want {
+				t.Errorf("%s: %s stores %d rows, want %d", name, m.name, got, want)
+			}
+		}
+	}
+}

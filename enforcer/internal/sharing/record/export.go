@@ -23,8 +23,10 @@ type RowID struct {
 
 // Compare orders IDs like the primary key of the database.
 func (a *RowID) Compare(b *RowID) int {
-	return cmp.Or(CompareKeys(a.Key, b.Key), cmp.Compare(a.End, b.End), cmp.Compare(a.Since, b.Since),
-		cmp.Compare(int64(a.Writer), int64(b.Writer)), cmp.Compare(a.Hold, b.Hold))
+	if a.Key != b.Key { // nearly always, and cmp.Or would compare all fields first
+		return CompareKeys(a.Key, b.Key)
+	}
+	return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Since, b.Since), cmp.Compare(int64(a.Writer), int64(b.Writer)), cmp.Compare(a.Hold, b.Hold))
 }
 
 // CompareKeys orders keys like their binary form.

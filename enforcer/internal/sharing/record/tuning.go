@@ -53,6 +53,10 @@ const (
 	// nightly backup.
 	crowdedStoredEntries = 64
 
+	// maxWriteLag is how far the writes of a pool may lag while enforcers leave their entries to the owners. Heartbeats alone
+	// cause a lag of over 2 s. Larger: more entries wait for an owner that has lost its connection.
+	maxWriteLag = 3 * limit.Second
+
 	// maxVoided is the number of entries in each part of the table that stay after their reset.
 	maxVoided = 256
 
@@ -194,9 +198,9 @@ const (
 	// sweepTime is the time in which the sweep visits all records.
 	sweepTime = 10 * limit.Second
 
-	// sparePart: the memory for the packed records of a shard has room for a quarter more. Larger: it is copied more often.
+	// sparePart: the memory for the packed records of a shard has room for an eighth more. Larger: it is copied more often.
 	// Smaller: more memory.
-	sparePart = 4
+	sparePart = 8
 
 	// evictionSample is the number of records among which a full table evicts one.
 	evictionSample = 8

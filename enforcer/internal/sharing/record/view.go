@@ -20,9 +20,10 @@ func allPartitions() *pool.Partitions {
 // view is what a request needs to know about the pool. It is immutable.
 type view struct {
 	table   *ring.Table
-	nodes   int    // that this node reaches, with itself
-	epoch   uint32 // of the view
-	leaving bool   // this node is going to stop, so no change waits
+	nodes   int           // that this node reaches, with itself
+	epoch   uint32        // of the view
+	since   limit.Instant // when it began
+	leaving bool          // this node is going to stop, so no change waits
 
 	minority bool // see pool.View
 
@@ -59,6 +60,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		oldPeers = nil
 	}
 	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(pool.Partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
+	next.since = now
 	next.minority = v.Minority
 	n.pool = v
 	n.peers = nil
