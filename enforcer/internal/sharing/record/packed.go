@@ -17,8 +17,17 @@ type packedRecords struct {
 	unused int // bytes of records that have been unpacked
 	buffer []byte
 
+	moves uint32 // counts the replacements of bytes
+
 	rules   numbering[ruleKey, *Rule]
 	writers numbering[uint64, struct{}]
+}
+
+// gap is the room that a record has left behind when it was unpacked. Most changes keep the size of a record, so it can return
+// there. That saves copying all records of the shard again and again.
+type gap struct {
+	place, size uint32 // the size includes the length prefix; 0: there is no gap
+	moves       uint32 // the gap exists while this equals packedRecords.moves
 }
 
 // ruleKey identifies a rule together with the memory quota that its records count against.
@@ -54,15 +63,33 @@ func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 		previousEnd = r.entries[i].end
 	}
 	b = packLoans(packAllowance(b, r), r)
+	if len(r.entries) <= crowdedStoredEntries {
+		p.buffer = b
+	}
+	if p.refill(r.gap, b) {
+		return r.gap.place, rule
+	}
 	if needed := binary.MaxVarintLen32 + len(b); needed > cap(p.bytes)-len(p.bytes) {
 		p.compact(slots, needed)
 	}
 	place = uint32(len(p.bytes))
 	p.bytes = append(binary.AppendUvarint(p.bytes, uint64(len(b))), b...)
-	if len(r.entries) <= crowdedStoredEntries {
-		p.buffer = b
-	}
 	return place, rule
+}
+
+// refill writes the bytes of a record into a gap, and reports whether they fit.
+func (p *packedRecords) refill(g gap, b []byte) bool {
+	var room [binary.MaxVarintLen64]byte
+	prefix := binary.AppendUvarint(room[:0], uint64(len(b)))
+	size := len(prefix) + len(b)
+	if g.moves != p.moves || size > int(g.size) {
+		return false
+	}
+	to := p.bytes[g.place:]
+	copy(to, prefix)
+	copy(to[len(prefix):], b)
+	p.unused -= size
+	return true
 }
 
 // compact reclaims the space of freed records: it copies the remaining ones to a new buffer, and updates their offsets in the
@@ -78,6 +105,7 @@ func (p *packedRecords) compact(slots []slot, more int) {
 		}
 	}
 	p.bytes = bytes
+	p.moves++
 	p.unused = 0
 }
 
@@ -91,17 +119,20 @@ func (p *packedRecords) at(place uint32) (whole []byte, rest unpacker) {
 
 // free releases the packed record at the byte offset place, and its references to rules and writers. The space is reclaimed
 // later.
-func (p *packedRecords) free(place uint32) {
+func (p *packedRecords) free(place uint32) gap {
 	whole, u := p.at(place)
 	for range u.uvarint() {
 		p.rules.release(uint32(u.uvarint()))
 		p.writers.release(uint32(u.uvarint()))
 	}
+	left := gap{place: place, size: uint32(len(whole)), moves: p.moves}
 	p.unused += len(whole)
 	if p.unused == len(p.bytes) {
 		p.bytes = nil
+		p.moves++
 		p.unused = 0
 	}
+	return left
 }
 
 // read decodes a packed record into r, reusing the memory of r's entries. The argument place is the record's offset in p.bytes.

@@ -105,7 +105,7 @@ func (s *store) unpack(i int) *record {
 	}
 	r := s.newRecord()
 	s.read(i, r)
-	s.packed.free(s.slots[i].place)
+	r.gap = s.packed.free(s.slots[i].place)
 	s.listUnpacked(r)
 	return r
 }

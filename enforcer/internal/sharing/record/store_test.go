@@ -56,7 +56,7 @@ func drawLending(t *rapid.T, r *record) {
 
 func TestPackingCoversAllFields(t *testing.T) {
 	for value, want := range map[reflect.Type]int{
-		reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 14,
+		reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 15,
 		reflect.TypeFor[allowance](): 7, reflect.TypeFor[loan](): 6,
 	} {
 		if value.NumField() != want {
@@ -82,7 +82,9 @@ func (m *storeModel) change(t *rapid.T) {
 	if r == nil {
 		r = m.add(key, m.rooms.Of(rapid.Uint64Range(1, 2).Draw(t, "limit"), 0))
 	}
-	r.entries = append(r.entries, drawEntry(t))
+	if len(r.entries) == 0 || rapid.Bool().Draw(t, "grows") {
+		r.entries = append(r.entries, drawEntry(t))
+	}
 	r.untold = limit.Amount(rapid.Int64().Draw(t, "untold"))
 	r.told = rapid.Uint64().Draw(t, "told")
 	r.epoch = rapid.Uint32().Draw(t, "epoch")
@@ -117,11 +119,15 @@ func (m *storeModel) check(t *rapid.T) {
 	var packedEntries, withRule, withWriter int
 	for key, want := range m.want {
 		got := m.look(key)
-		if got != nil && len(got.loans)+len(want.loans) == 0 { // either may be nil
+		if got == nil {
+			t.Fatalf("%+v is missing", want)
+		}
+		want.gap = got.gap
+		if len(got.loans)+len(want.loans) == 0 { // either may be nil
 			want.loans = got.loans
 		}
 		want.index = int32(m.slotOf(key))
-		if got == nil || got.memory != want.memory || !reflect.DeepEqual(*got, want) {
+		if got.memory != want.memory || !reflect.DeepEqual(*got, want) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
 		if got == &m.peeked {

@@ -24,6 +24,7 @@ type record struct {
 	loans     []loan    // one for each borrower
 
 	checkAt limit.Instant // when the sweep has something to do
+	gap     gap           // among the packed records
 	index   int32         // in store.slots; -1 after its removal
 	epoch   uint32        // of the view in which the sweep saw it last
 	unsaved bool          // is in shard.unsaved
