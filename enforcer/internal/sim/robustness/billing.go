@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the law of the usage view, and the clients that it needs. Change it together with
-// docs/guarantees.md.
+// docs/reference/failures.md.
 
 // adjusting is how the bill of a client differs from the level of its counter.
 type adjusting uint8

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// This file has the times of docs/guarantees.md, and its bounds for rates in rarer events. Change both together.
+// This file has the times of docs/guarantees.md, and the bounds of docs/reference/failures.md for rates in rarer events.
+// Change them together.
 
 const (
 	// aftermath is how long the effects of an event last after the fault has ended: membership looks

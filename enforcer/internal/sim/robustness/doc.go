@@ -1,5 +1,5 @@
-// Package robustness checks the promises of docs/guarantees.md for every kind of limit. It follows the
-// robustness tests of etcd:
+// Package robustness checks the promises of docs/guarantees.md and docs/reference/failures.md for every kind of limit.
+// It follows the robustness tests of etcd:
 //
 //  1. A seed generates a Script: a pool, some limits, and a sequence of faults.
 //  2. Run plays the script on a Cluster, and records every call and fault in a History.

@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md.
+// This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md
+// and docs/reference/failures.md.
 
 const (
 	// upTo is the longest wait of these limits.
