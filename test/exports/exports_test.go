@@ -31,7 +31,7 @@ import (
 const module = "github.com/sluice-dev/sluice"
 
 // releases lists each release with all incompatible changes since then, as the test prints them, and
-// their reasons. docs/upgrade.md lists the same changes for users.
+// their reasons. docs/upgrade.md and docs/upgrades list the same changes for users.
 var releases = map[string]map[string]string{
 	"32927de": {
 		"enforcer/share.Counter.Local: removed": "a store holds estimates, which lack the fields of Local; use Counter.Estimate",

@@ -14,17 +14,21 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
-// documented returns the command of docs/postgres.md that begins with some words.
+// documented returns the command of docs/postgres.md or docs/upgrade.md that begins with some words.
 func documented(t *testing.T, start, url, dir string) *exec.Cmd {
 	t.Helper()
-	page, err := os.ReadFile("../../../../docs/postgres.md")
-	if err != nil {
-		t.Fatal(err)
+	var pages []byte
+	for _, name := range []string{"postgres.md", "upgrade.md"} {
+		page, err := os.ReadFile("../../../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, page...)
 	}
 	program, _, _ := strings.Cut(start, " ")
-	line := regexp.MustCompile(`(?m)^    ` + start + `.*$`).FindSubmatch(page)
+	line := regexp.MustCompile(`(?m)^    ` + start + `.*$`).FindSubmatch(pages)
 	if line == nil {
-		t.Fatalf("the page has no command with %s", start)
+		t.Fatalf("the pages have no command with %s", start)
 	}
 	command := strings.Replace(string(line[0]), program, pgtest.Program(t, program), 1)
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
