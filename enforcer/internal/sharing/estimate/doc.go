@@ -32,6 +32,9 @@
 //
 //	used(t) = used + demand × ∫ p dt
 //
+// ∫ p dt is the admission integral, in seconds. The target level is the tokens that nodes leave as
+// headroom for errors. The unthrottled rate is the usage if no request were denied.
+//
 // A node makes the same prediction for itself, so it can see how wrong the owner is. It reports
 // again when the error exceeds a margin. In the same way, the owner sends an update to a node when
 // that node's estimate is wrong. While the demand is steady, there is little to send.

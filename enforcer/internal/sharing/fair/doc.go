@@ -8,7 +8,8 @@
 // At the guaranteed level, the shares of all active clients add up to the capacity. If some clients
 // use less, the water level rises until the others use the rest. This is weighted max-min fairness.
 // For example, three clients share 90 requests per second, so the guaranteed level is 30. If one
-// asks for 10 only, the water level is 40.
+// asks for 10 only, the water level is 40. A client that asks for more than its share is held back, and
+// any other client is free.
 //
 // Invariant: the water level is never below the guaranteed level. So an error of measurement can
 // only change what is lent.
@@ -21,8 +22,11 @@
 //
 // These buckets do not bound the sum, because each new client gets a full one. So a request must also pass
 // the total bucket, an ordinary token bucket of the whole capacity. Clients with emptier buckets must leave
-// more of it, see [Room]. A client pays for a request that only the total bucket denies, and the water level
-// counts that as usage. So the total bucket refills until it no longer denies.
+// more of it, see [Room]. The part that greedy clients leave to others is the reserve. While the total bucket
+// is overdrawn, modest clients get their tokens from a bypass.
+//
+// A request that only the total bucket denies is unserved. Its client still pays, and the water level counts
+// that as usage. So the total bucket refills until it no longer denies.
 //
 // One node owns the capacity, and sets the water level ten times a second:
 //
