@@ -159,3 +159,12 @@ func TestTheIndexListsEachPage(t *testing.T) {
 		}
 	}
 }
+
+// Installed releases send their users to the newest manual, for example from an alert.
+func TestTheLinksOfReleasesStillWork(t *testing.T) {
+	for line := range strings.Lines(read(t, "hack/docs/testdata/released-links.txt")) {
+		if !strings.HasPrefix(line, "#") {
+			checkLink(t, "a release", strings.TrimSpace(line))
+		}
+	}
+}
