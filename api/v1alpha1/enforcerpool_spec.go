@@ -298,8 +298,7 @@ type EnforcerPoolSpec struct {
 
 	// Tables lists the namespaces whose policies may have spec.table, and the
 	// memory for their rows. It needs storage.postgres and a pool without guests.
-	// A change restarts the enforcers one by one, and those of an image without
-	// the flag --table-budget do not start with it. docs/plans.md has the details.
+	// A change restarts the enforcers one by one. docs/plans.md has the details.
 	//
 	// +optional
 	// +listType=map
@@ -320,7 +319,7 @@ type EnforcerPoolSpec struct {
 	// UnavailableStatus is the HTTP status of a request that is denied because its
 	// limit cannot be checked. The default is 503. Set 429 if your callers admit
 	// requests after a 5xx. Guests follow this field. A change restarts the
-	// enforcers one by one, and those of release 0.3 or earlier do not start with it.
+	// enforcers one by one.
 	//
 	// +optional
 	// +kubebuilder:validation:Enum=429;503
@@ -334,8 +333,8 @@ type EnforcerPoolSpec struct {
 	//
 	// It is from 1s to 1h, and the default is 5m. The grace period of the pods
 	// is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
-	// by one. Releases up to 0.4 ignore this field. The section Rollouts
-	// with long requests of docs/pools.md has the details.
+	// by one. The section Rollouts with long requests of docs/pools.md has the
+	// details.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=32
@@ -343,9 +342,8 @@ type EnforcerPoolSpec struct {
 	DrainTime string `json:"drainTime,omitempty"`
 
 	// Profiling makes the enforcers serve Go's profiles at their admin port, to
-	// callers who may reset a client. A change restarts the enforcers one by one,
-	// and those of release 0.4 or earlier do not start with it. The section
-	// Profiles of docs/runbook.md has the commands.
+	// callers who may reset a client. A change restarts the enforcers one by one.
+	// The section Profiles of docs/runbook.md has the commands.
 	//
 	// +optional
 	Profiling bool `json:"profiling,omitempty"`
@@ -353,8 +351,8 @@ type EnforcerPoolSpec struct {
 	// DenialLog makes the enforcers log which limits deny which clients, for
 	// kubectl sluice why. Write {} for the default rate. Guests follow this field.
 	// A change restarts the enforcers one by one and rewrites the hooks of Gateways.
-	// Enforcers of release 0.3 or earlier do not start with it. With serviceName,
-	// also start the enforcers with --denial-log. docs/denials.md has the details.
+	// With serviceName, also start the enforcers with --denial-log. docs/denials.md
+	// has the details.
 	//
 	// +optional
 	DenialLog *DenialLog `json:"denialLog,omitempty"`

@@ -389,7 +389,7 @@ components:
           type: string
           description: |
             How long a check or a reservation may wait its turn at a limit with wait, such as 5s. Your timeout must be longer.
-            Only a reservation waits for a slot. Enforcers of earlier releases reject this field.
+            Only a reservation waits for a slot.
     ReserveRequest:
       type: object
       additionalProperties: false
@@ -406,7 +406,7 @@ components:
       minProperties: 1
       description: |
         A limit takes the first of these that it gets: its entry in costs, the value of its cost expression for response and
-        usage, and cost. Otherwise it keeps its estimate. Enforcers of earlier releases know only cost.
+        usage, and cost. Otherwise it keeps its estimate.
       properties:
         cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns only the slots, or cancels a hold that has none."}
         cancel: {type: boolean, description: "Settles with a cost of 0, and returns the tokens even if the hold has slots."}

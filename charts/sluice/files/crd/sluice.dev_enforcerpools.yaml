@@ -1551,8 +1551,8 @@ spec:
                   DenialLog makes the enforcers log which limits deny which clients, for
                   kubectl sluice why. Write {} for the default rate. Guests follow this field.
                   A change restarts the enforcers one by one and rewrites the hooks of Gateways.
-                  Enforcers of release 0.3 or earlier do not start with it. With serviceName,
-                  also start the enforcers with --denial-log. docs/denials.md has the details.
+                  With serviceName, also start the enforcers with --denial-log. docs/denials.md
+                  has the details.
                 properties:
                   linesPerSecond:
                     default: 100
@@ -1620,8 +1620,8 @@ spec:
 
                   It is from 1s to 1h, and the default is 5m. The grace period of the pods
                   is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
-                  by one. Releases up to 0.4 ignore this field. The section Rollouts
-                  with long requests of docs/pools.md has the details.
+                  by one. The section Rollouts with long requests of docs/pools.md has the
+                  details.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
@@ -2285,9 +2285,8 @@ spec:
               profiling:
                 description: |-
                   Profiling makes the enforcers serve Go's profiles at their admin port, to
-                  callers who may reset a client. A change restarts the enforcers one by one,
-                  and those of release 0.4 or earlier do not start with it. The section
-                  Profiles of docs/runbook.md has the commands.
+                  callers who may reset a client. A change restarts the enforcers one by one.
+                  The section Profiles of docs/runbook.md has the commands.
                 type: boolean
               protection:
                 description: |-
@@ -2724,8 +2723,7 @@ spec:
                 description: |-
                   Tables lists the namespaces whose policies may have spec.table, and the
                   memory for their rows. It needs storage.postgres and a pool without guests.
-                  A change restarts the enforcers one by one, and those of an image without
-                  the flag --table-budget do not start with it. docs/plans.md has the details.
+                  A change restarts the enforcers one by one. docs/plans.md has the details.
                 items:
                   description: TableBudget lets the policies of a namespace have spec.table.
                   properties:
@@ -3073,7 +3071,7 @@ spec:
                   UnavailableStatus is the HTTP status of a request that is denied because its
                   limit cannot be checked. The default is 503. Set 429 if your callers admit
                   requests after a 5xx. Guests follow this field. A change restarts the
-                  enforcers one by one, and those of release 0.3 or earlier do not start with it.
+                  enforcers one by one.
                 enum:
                 - 429
                 - 503

@@ -1341,9 +1341,9 @@ spec:
                   format:
                     description: |-
                       Format is the API of the responses. Auto covers those of OpenAI,
-                      Anthropic, Gemini and Ollama. The older values OpenAI and Anthropic read
-                      the same responses, and enforcers of release 0.3 accept them. With
-                      Anthropic, Sluice does not ask a stream of completions for its usage.
+                      Anthropic, Gemini and Ollama. The values OpenAI and Anthropic read the same
+                      responses. With Anthropic, Sluice does not ask a stream of completions for
+                      its usage.
                     enum:
                     - Auto
                     - OpenAI
