@@ -25,6 +25,8 @@ const (
 	// With few busy clients, busyClients of them make busyPart of the calls.
 	busyClients, busyPart = 100, .9
 
+	clientPrefix = "client-"
+
 	poolSize = 3
 	mebibyte = 1 << 20
 )
@@ -74,7 +76,7 @@ func (c crowd) call(random *rand.Rand) *rlsv3.RateLimitRequest {
 }
 
 func monthlyCall(client int) *rlsv3.RateLimitRequest {
-	return load.Call(monthlyQuota.domain, "client-"+strconv.Itoa(client))
+	return load.Call(monthlyQuota.domain, clientPrefix+strconv.Itoa(client))
 }
 
 // tour returns the plan in which the clients of one round each call some enforcers in turn, always beginning with the same one.
@@ -105,7 +107,7 @@ func clientsCost(s *stage) (met bool, err error) {
 	}
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	defer func() { _ = t.Flush() }()
-	fmt.Fprintln(t, "case\tcalls\tserver\tCPU µs\tratio\tto Gossip\twaits %\tcalls/s\tp99 ms\tpeak MiB\t")
+	fmt.Fprintln(t, "case\tcalls\tserver\tCPU µs\tratio\tto Gossip\twaits %\trows\tcalls/s\tp99 ms\tpeak MiB\t")
 	met = true
 	for _, c := range crowds {
 		if !slices.Contains(s.opts.crowds, c.name) {
@@ -229,9 +231,14 @@ func (s *stage) startCrowdPool(c crowd, sharing string, b build) (pool *server, 
 		stopPool(pods)
 		closeDatabase()
 	}
-	pool = &server{name: sharing + ", " + b.name, processes: processes(pods), pods: pods}
+	return serverOf(sharing+", "+b.name, pods), end, nil
+}
+
+// serverOf returns a pool with one connection to each enforcer.
+func serverOf(name string, pods []*pod) *server {
+	pool := &server{name: name, processes: processes(pods), pods: pods}
 	for _, p := range pods {
 		pool.conns = append(pool.conns, p.conn)
 	}
-	return pool, end, nil
+	return pool
 }

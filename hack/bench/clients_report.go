@@ -36,9 +36,10 @@ func (r *crowdReport) print(phase string, pools []crowdPool) error {
 				toGossip = r.judge("%.2f", pool.medianRatio(other.server), most.toGossip)
 			}
 		}
-		fmt.Fprintf(r.table, "%s\t%s\t%s\t%.1f\t%s\t%s\t%s\t%.0f\t%s\t%s\t\n", r.name, phase, pool.name,
+		fmt.Fprintf(r.table, "%s\t%s\t%s\t%.1f\t%s\t%s\t%s\t%.2f\t%.0f\t%s\t%s\t\n", r.name, phase, pool.name,
 			median(pool.results, perDecision), r.judge("%.2f", pool.medianRatio(r.allowAll), most.toAllowAll), toGossip,
 			r.judge("%.1f", median(pool.results, func(r result) float64 { return 100 * r.waits }), most.waits),
+			median(pool.results, func(r result) float64 { return r.rows }),
 			median(pool.results, callsPerSecond), millis(time.Duration(median(pool.results, p99))),
 			r.judge("%.0f", peak/mebibyte, most.memory))
 	}

@@ -43,6 +43,7 @@ type result struct {
 	perSecond   float64
 	denied      float64 // part of the answers
 	waits       float64 // for an owner, per answer
+	rows        float64 // written to a database, per answer
 	median, p99 time.Duration
 	sent        gossip // per second, by one enforcer
 }

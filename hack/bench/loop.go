@@ -187,6 +187,7 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	r.perDecision = (after - before) / time.Duration(n)
 	r.perSecond = float64(n) / lasted.Seconds()
 	for i := range sent {
+		r.rows += (sent[i].rows - sentBefore[i].rows) / float64(n)
 		r.waits += (sent[i].waits - sentBefore[i].waits) / float64(n)
 	}
 	r.denied = float64(denied) / float64(n)

@@ -68,7 +68,7 @@ type options struct {
 }
 
 // parts are the parts of the command cost.
-var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "small", "hook"}
+var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "small", "hook", "sizing"}
 
 var sharings = []string{"Gossip", exactSharing}
 

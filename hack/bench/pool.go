@@ -22,6 +22,7 @@ type quota struct {
 	per       string // a duration of the policy language: 1s, 1m
 	seconds   float64
 	burst     int
+	slots     int    // replace the rate, if above 0
 	key       string // an expression; "" for the entry client of the descriptor
 	when      string // a condition; "" for none
 	route     string // the name of an HTTPRoute to attach to; "" for none
@@ -63,8 +64,12 @@ spec:
   limits:
   - name: per-client
     key: [%q]
-    rate: {requests: %d, per: %s}
-`, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"), q.requests, q.per)
+`, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"))
+	if q.slots > 0 {
+		text += fmt.Sprintf("    inFlight: {requests: %d}\n", q.slots)
+	} else {
+		text += fmt.Sprintf("    rate: {requests: %d, per: %s}\n", q.requests, q.per)
+	}
 	if q.burst != 0 {
 		text += fmt.Sprintf("    burst: %d\n", q.burst)
 	}
@@ -171,12 +176,16 @@ func dial(address string) (conn, error) {
 	return grpc.NewClient("passthrough:"+address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 }
 
-// gossip is the traffic that an enforcer has sent to the others, and how often its requests have waited for them.
-type gossip struct{ bytes, frames, waits float64 }
+// gossip is the traffic that an enforcer has sent to the others. It also has the waits of its requests for them, and the
+// rows that it has written to a database.
+type gossip struct{ bytes, frames, waits, rows float64 }
 
 // gossiped returns the total traffic that the enforcer has sent.
 func (p *pod) gossiped() (gossip, error) {
 	const sent = `direction="sent"`
 	m, err := p.Metrics()
-	return gossip{m.Sum("sluice_gossip_bytes_total", sent), m.Sum("sluice_gossip_frames_total", sent), m.Sum("sluice_exact_waits_total")}, err
+	return gossip{
+		bytes: m.Sum("sluice_gossip_bytes_total", sent), frames: m.Sum("sluice_gossip_frames_total", sent),
+		waits: m.Sum("sluice_exact_waits_total"), rows: m.Sum("sluice_database_rows_total", `direction="written"`),
+	}, err
 }
