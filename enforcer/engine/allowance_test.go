@@ -304,3 +304,18 @@ func TestAnAllowanceEndsWithItsWindow(t *testing.T) {
 		t.Errorf("the new window admits %d tokens, want %d", q.admitted, dailyQuota)
 	}
 }
+
+func TestUnusedAllowancesDoNotBecomeUsageWithoutRecords(t *testing.T) {
+	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	typo := perClient("client", dailyQuota, "1m", 0)
+	typo.Algorithm = policy.FixedWindow
+	for _, snapshot := range []*policy.Snapshot{withExactSharing(compile(t, typo)), q.snapshot} {
+		q.Run(3 * limit.Second)
+		for _, e := range q.nodes {
+			e.SetPolicy(q.Now(), snapshot)
+		}
+	}
+	q.Run(3 * limit.Second)
+	q.spend(q.owner, dailyQuota-q.admitted)
+	q.wantUsedUp()
+}

@@ -286,3 +286,22 @@ func TestAnOfferIsNotRecalledBeforeItIsSent(t *testing.T) {
 		t.Errorf("outcome %v after a round trip, want Admitted", got)
 	}
 }
+
+func TestAMissingBorrowerWithholdsLittleOfALowerQuota(t *testing.T) {
+	p := newLender(t)
+	p.spend(p.third, 1)
+	p.pause(p.third, limit.Hour)
+	p.rule = p.rule.With(64, 1)
+	p.params = p.rule.Params
+	p.spend(p.owner, 63-p.used)
+	p.expectOutcome(p.owner, 1, lease.Denied)
+
+	for _, when := range []string{"with a ledger", "without one"} {
+		c := lease.Charge{ID: id(p.key), Params: &p.params, Rule: p.rule, Cost: 1}
+		p.owner.node.Look(p.owner.sim.Now(), &c)
+		if leased := p.owner.node.Leased(p.owner.sim.Now(), c.ID.Key); c.Outcome != lease.Denied || leased != 1 {
+			t.Errorf("%s, a look shows the outcome %v and %d withheld tokens, want Denied and 1", when, c.Outcome, leased)
+		}
+		p.world.Run(10 * sec)
+	}
+}

@@ -308,6 +308,12 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 			left = told
 		}
 	}
+	if c.Rule != nil {
+		_, stranded := n.records.Lent(c.ID.Key)
+		stranded = min(stranded, max(0, left))
+		visible = c.Params.Debit(visible, now, stranded)
+		left -= stranded
+	}
 	if c.needs() > left && c.Cost >= 0 {
 		c.Outcome = Denied
 		c.Reading = c.Params.Describe(visible, now)

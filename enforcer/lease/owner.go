@@ -14,18 +14,20 @@ func (n *Node) Owner(k limit.Key) limit.NodeID {
 	return v.names[owner]
 }
 
-// Leased returns how many tokens of a counter other nodes hold. It is 0 unless this node owns
-// the counter.
-func (n *Node) Leased(now limit.Instant, k limit.Key) limit.Amount {
+// Leased returns how many tokens of a counter other nodes hold. That omits the allowances that would return on demand. It is 0
+// unless this node owns the counter.
+func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 	sh := n.shardOf(k)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	l := sh.ledgers.find(k)
-	if l == nil || l.isCopy {
-		return 0
+	if n.records != nil && n.view.Load().owned.Has(ring.Partition(k)) {
+		_, tokens = n.records.Lent(k)
 	}
-	l.expireLeases(now)
-	return l.leased
+	if l := sh.ledgers.find(k); l != nil && !l.isCopy {
+		l.expireLeases(now)
+		tokens += l.leased
+	}
+	return tokens
 }
 
 // Lent is the old name of Leased.

@@ -99,7 +99,11 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 // records.
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
-	l.state = n.records.LookLent(now, l.id.Key, rule)
+	l.state = n.records.Look(now, l.id.Key, rule)
+	if rule.IsLong() { // a release without records has joined, and borrowers use their allowances until they notice that too
+		recallable, stranded := n.records.Lent(l.id.Key)
+		l.state = l.params.Debit(l.state, now, recallable.Add(stranded))
+	}
 	l.lapsed = decide.State{}
 	l.changed = true
 }

@@ -72,14 +72,25 @@ func (n *Node) setLoan(now limit.Instant, sh *shard, r *record, rule *Rule, l lo
 	}
 }
 
-// lent returns the tokens that the owner must withhold.
-func (n *Node) lent(v *view, r *record) (tokens limit.Amount) {
+// lent returns the tokens that the owner must withhold. The record must come from Node.use.
+func (n *Node) lent(v *view, r *record) limit.Amount {
+	recallable, stranded := n.lentUnder(v, r, r.cached.rule)
+	return recallable.Add(stranded)
+}
+
+// lentUnder returns the tokens of reachable borrowers, and those of missing ones. A stranded loan shrinks with a much lower
+// quota, which it could otherwise use up. The client still stays below the quota that the loan was for.
+func (n *Node) lentUnder(v *view, r *record, rule *Rule) (recallable, stranded limit.Amount) {
 	for i := range r.loans {
-		if l := &r.loans[i]; l.writer != n.writer && v.borrowers.mayRun(l.writer) {
-			tokens = tokens.Add(l.tokens)
+		switch l := &r.loans[i]; {
+		case l.writer == n.writer:
+		case v.borrowers.isReachable(l.writer):
+			recallable = recallable.Add(l.tokens)
+		case v.borrowers.isMissing(l.writer):
+			stranded += min(l.tokens, rule.Params.Burst()/allowedPart)
 		}
 	}
-	return tokens
+	return recallable, stranded
 }
 
 // shareOf returns one enforcer's part of the tokens that may be lent, given those that are left.
@@ -165,16 +176,15 @@ func (n *Node) Owned(now limit.Instant, key limit.Key, rule *Rule) (_ decide.Sta
 	return r.cached.state, n.lent(n.view.Load(), r)
 }
 
-// LookLent is like Look, but counts the lent tokens as used, up to the part of the rest that the rule would lend. It is for a
-// limit that loses its records: borrowers go on using their allowances until they have that policy too.
-func (n *Node) LookLent(now limit.Instant, key limit.Key, rule *Rule) (s decide.State) {
+// Lent returns the tokens of a counter's loans: those that a recall would bring back, and those of missing borrowers.
+func (n *Node) Lent(key limit.Key) (recallable, stranded limit.Amount) {
+	v := n.view.Load()
 	n.inspect(key, func(_ *shard, r *record) {
-		s = n.stateUnder(now, r, rule)
-		if lent := min(n.lent(n.view.Load(), r), rule.leftOf(s, now)/allowedPart); lent > 0 {
-			s = rule.Params.Debit(s, now, lent)
+		if len(r.entries) > 0 {
+			recallable, stranded = n.lentUnder(v, r, r.entries.latestRule())
 		}
 	})
-	return s
+	return recallable, stranded
 }
 
 // dropEndedLoans removes the loans whose usage must have arrived by now, and returns until when the others need the record.
