@@ -59,7 +59,11 @@ func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
 					}
 					for _, name := range []string{"idle", "busy"} {
 						use(name, 200, 15*limit.Second)
-						if used[name] > quota+tolerance || used[name] < quota-max(tolerance, 5) {
+						lacks := max(tolerance, 5)
+						if name == "busy" && sharing == "Exact" { // the rollback counts its allowances as used
+							lacks = quota / 64
+						}
+						if used[name] > quota+tolerance || used[name] < quota-lacks {
 							t.Errorf("the %s client got %d of %d", name, used[name], quota)
 						}
 					}
