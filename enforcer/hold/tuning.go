@@ -116,6 +116,10 @@ const (
 	// disagrees with the others for longer. Smaller than a takeover: waiting requests move twice after a crash.
 	announcementTime = 5 * limit.Second
 
+	// unaskedTime is how long after its last Ask a limit with slots in use counts as busy. Larger: an idle pool sends more than
+	// heartbeats for longer. Smaller: more requests begin their stops in the wrong order, and have to move.
+	unaskedTime = 30 * limit.Second
+
 	// MaxParts is the highest number of counters of one hold, so that a Put fits into a frame.
 	MaxParts = 32
 

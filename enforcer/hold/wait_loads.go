@@ -60,6 +60,9 @@ func (n *Node) announceLoad(now limit.Instant, q *queue) {
 	}
 	n.measure(now, q)
 	load := q.gauge.Read(now)
+	if q.hasSlots() && q.lines.Len() == 0 && now.Sub(q.askedAt) > unaskedTime { // abandoned slots stay in use until they expire
+		load = 0
+	}
 	if load == 0 && n.announced[q.limit].load == 0 {
 		return
 	}

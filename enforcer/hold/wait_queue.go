@@ -48,7 +48,8 @@ type queue struct {
 
 	// Only if its Group has further limits, see wait_loads.go.
 	hasRivals bool
-	counter   estimate.ID // zero until the first Ask
+	askedAt   limit.Instant // of the last Ask
+	counter   estimate.ID   // zero until the first Ask
 	gauge     queueing.Gauge
 
 	usage    usage         // of a SharedRate
@@ -206,6 +207,7 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 // client's line. A repeated Ask stays queued, collects what was set aside for it, or learns that it has lost its place. from
 // is the asker's node number.
 func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
+	q.askedAt = now
 	q.noteDemand(a.Parts[0].Counter.Variant)
 	q.counter = q.counterOf(a.Parts[0].Counter)
 	e := n.byHold[a.Hold]

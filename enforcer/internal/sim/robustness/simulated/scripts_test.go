@@ -118,3 +118,10 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 		}
 	}
 }
+
+// In this seed, a crash leaves a slot of a shared limit in use.
+func TestAnAbandonedSlotDoesNotKeepThePoolTalking(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	check(t, robustness.Generate(305))
+}
