@@ -34,12 +34,14 @@ func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	next, admitted := params.Take(state, now, c.Cost)
 	c.Outcome = Denied
 	c.Reading = params.Describe(next, now)
-	if admitted && now >= h.denyUntil || h.standalone != nil && c.OnUnreachable == Admit {
+	hadTokens := admitted && now >= h.answer.denyUntil
+	failsOpen := h.standalone != nil && c.OnUnreachable == Admit
+	if hadTokens || failsOpen {
 		c.Outcome = Admitted
 	} else {
 		c.Reading.RetryAfter = max(minDenial, params.RetryAfter(next, now, c.Cost))
 	}
-	h.left = max(0, left.Sub(c.Cost))
+	h.answer.left = max(0, left.Sub(c.Cost))
 	h.usedAt = now
 	h.owe(c.Cost)
 	sh.decided.Leased++
@@ -83,8 +85,8 @@ func (l *ledger) keepEarlyRefund(now limit.Instant, refund limit.Amount) {
 // confirmed, so that the total fits into the counts of a new generation of the lease. The cap loses nothing in practice: it
 // is 2^51 tokens, and a counter with a record counts by its cells anyway.
 func (h *holder) owe(cost limit.Amount) {
-	tokens := min(uint64(cost), excess(maxCount/4, h.unconfirmed))
-	h.owed += tokens
-	h.unconfirmed += tokens
+	tokens := min(uint64(cost), excess(maxCount/4, h.lease.unconfirmed))
+	h.lease.owed += tokens
+	h.lease.unconfirmed += tokens
 	h.mustAsk = true
 }

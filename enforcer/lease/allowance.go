@@ -72,7 +72,7 @@ func (c *Charge) admitRecorded(now limit.Instant, to chargedTo, state decide.Sta
 // lease, because that is refilled before it runs out.
 func (h *holder) wantsAllowance(a *Ask) bool {
 	isBusy := tokens(a.Demand, prefetchTime(h.params)) >= float64(max(1, a.Least))
-	return a.Want > 0 && a.held() == 0 && !h.needsLease && !isBusy
+	return a.Want > 0 && a.held() == 0 && !h.waiters.needLease && !isBusy
 }
 
 // lend returns the allowance for an Ask of the node with the number from, or the zero Offer.
@@ -102,7 +102,7 @@ func (n *Node) acceptOffer(now limit.Instant, h *holder, o record.Offer) {
 		return
 	}
 	n.records.Accept(now, h.id.Key, o)
-	h.needsLease = h.needsLease || o.Until <= now // this node's clock is ahead, so the next Offer would be useless too
+	h.waiters.needLease = h.waiters.needLease || o.Until <= now // this node's clock is ahead, so the next Offer would be useless too
 }
 
 // recall begins to end the allowances of a ledger, and reports whether a request should wait for their tokens.

@@ -127,20 +127,21 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	}
 	owner, unreachable := v.owner(p)
 	h.registerWith(now, owner, &n.generations)
-	if h.long && (h.epoch != v.epoch || n.watchdog.Paused(now)) {
+	if h.lease.long && (h.lastAsk.epoch != v.epoch || n.watchdog.Paused(now)) {
 		h.endLong(now)
 	}
 	if c.isDone() {
 		n.chargeDone(now, sh, h, c)
-		if lacks || h.limitGone {
+		if lacks || h.answer.limitGone {
 			c.denyUnknown()
 		}
 		return
 	}
-	if h.retries > 0 && !canWait(w) {
-		h.giveUp(c.Cost)
+	if h.waiters.retries > 0 && !canWait(w) {
+		h.waiters.giveUp(c.Cost)
 	}
-	withoutOwner := (unreachable || lacks || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
+	ownerCannotDecide := unreachable || lacks || h.answer.limitGone || h.standalone != nil
+	withoutOwner := ownerCannotDecide && !h.lease.covers(now, c.Cost)
 	if !withoutOwner {
 		if n.awaitsRecord(now, c, w) {
 			c.Outcome = Pending
@@ -158,7 +159,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 		n.queueAsk(sh, h)
 	}
 	if c.Outcome == Pending && !suitsAllowance {
-		h.needsLease = true
+		h.waiters.needLease = true
 	}
 	if c.Outcome == Pending || c.prepared {
 		n.queueUrgentAsk(sh, h)
@@ -174,8 +175,8 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 	case c.Outcome == Admitted:
 		d.Leased++
 		c.chargedTo = toLease
-		c.generation = h.generation
-	case c.Outcome == Denied && h.ownerFull:
+		c.generation = h.lease.generation
+	case c.Outcome == Denied && h.answer.ownerFull:
 		d.Full++
 		c.Unavailable = true
 	case c.Outcome == Denied:
@@ -206,7 +207,7 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 	}
 	if h.standalone == nil {
 		h.standalone = newStandalone(now, c.Params, poolSize, n.firstShare(now, sh, h, poolSize))
-		h.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
+		h.lease.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
 	}
 	s := h.standalone
 	_, admitted := s.params.Take(s.state, now, c.Cost)
@@ -242,8 +243,10 @@ func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amo
 		left = max(0, l.left(now))
 		known = true
 	}
-	if (l == nil || l.isCopy) && h.answeredAt != 0 && h.params.WindowEnd(h.answeredAt) > now {
-		left = min(left, h.left)
+	hasOwnLedger := l != nil && !l.isCopy
+	answeredInWindow := h.answer.at != 0 && h.params.WindowEnd(h.answer.at) > now
+	if answeredInWindow && !hasOwnLedger {
+		left = min(left, h.answer.left)
 		known = true
 	}
 	return left, known
@@ -301,9 +304,9 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 			visible = n.records.LookAllowed(now, c.ID.Key, c.Rule)
 			left = left.Sub(c.Params.Used(visible, now))
 		}
-		if h != nil && now < h.resetAt {
-			h.expire(now)
-			told := min(left, max(0, h.left.Add(h.held())+c.Params.Burst()-h.burst))
+		if h != nil && now < h.answer.resetAt {
+			h.lease.expire(now)
+			told := min(left, max(0, h.answer.left.Add(h.lease.held())+c.Params.Burst()-h.lastAsk.burst))
 			visible = c.Params.Debit(visible, now, left-told)
 			left = told
 		}
@@ -405,11 +408,11 @@ func (n *Node) KeepForRetry(now limit.Instant, key limit.Key) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if h := sh.holders.find(key); h != nil && h.unsent > 0 {
-		h.unsent--
-		h.returned--
-		h.left--
-		h.expire(now)
+	if h := sh.holders.find(key); h != nil && h.lease.unsent > 0 {
+		h.lease.unsent--
+		h.lease.returned--
+		h.answer.left--
+		h.lease.expire(now)
 		sh.trackActive(h)
 	}
 }

@@ -145,7 +145,8 @@ func (r *reader) entry() (e entry) {
 		requests = r.amount()
 		startDay = r.Byte()
 		e.kind = kind(r.Byte())
-		r.Require(requests > 0 && (e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindApplication))
+		hasRecord := e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindApplication
+		r.Require(requests > 0 && hasRecord)
 	}
 	switch e.kind {
 	case kindAsk:

@@ -67,7 +67,8 @@ func (l *ledger) busyDenial(now limit.Instant, needed limit.Span) limit.Span {
 // client's last tokens are not stranded at the wrong node. It saves some of a slowly refilling quota, and of a window that is
 // not overloaded. totalDemand is that of all nodes, in tokens per second.
 func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount {
-	if refillsSlowly(l.params) || l.params.Algorithm() != decide.Bucket && !l.isOverloaded(now, totalDemand) {
+	isCalmWindow := l.params.Algorithm() != decide.Bucket && !l.isOverloaded(now, totalDemand)
+	if isCalmWindow || refillsSlowly(l.params) {
 		return lastTokens
 	}
 	return 0

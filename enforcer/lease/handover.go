@@ -181,15 +181,19 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	params, rule := n.rateOf(now, e.id, nil)
 	partition := ring.Partition(e.id.Key)
 	state := n.ownership(v, partition)
-	if params == nil || e.kind == kindCopy && state == owned {
+	fromDeposedOwner := e.kind == kindCopy && state == owned
+	if params == nil || fromDeposedOwner {
 		return
 	}
 	sh := n.shardOf(e.id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	l := n.ledger(now, sh, e.id, params, rule)
-	if l == nil || l.copySource == from.Number && int32(seq-l.copySeq) < 0 {
-		return // the store is full, or a later version has arrived already
+	if l == nil { // the store is full
+		return
+	}
+	if isOvertaken := l.copySource == from.Number && int32(seq-l.copySeq) < 0; isOvertaken {
+		return
 	}
 	n.noteLevel(sh, l)
 	e.summary = e.summary.arrived(params, now)

@@ -103,7 +103,7 @@ func (x *exchange) take(t *rapid.T) {
 
 // followView ends a long lease of an earlier view, as Take does. Each owner has its own view.
 func (x *exchange) followView(i int) {
-	if h := x.holders[i]; h.epoch != uint32(x.owner) {
+	if h := x.holders[i]; h.lastAsk.epoch != uint32(x.owner) {
 		h.endLong(x.clock(i))
 	}
 }
@@ -118,9 +118,9 @@ func (x *exchange) undo(t *rapid.T) {
 	cost := limit.Amount(rapid.IntRange(1, 5).Draw(t, "cost"))
 	x.followView(i)
 	if h := x.holders[i]; h.take(x.clock(i), cost) == Admitted {
-		generation := h.generation
+		generation := h.lease.generation
 		if rapid.Bool().Draw(t, "reported in between") {
-			x.asks = append(x.asks, sentAsk{int32(i), h.owner, h.newAsk(x.clock(i))})
+			x.asks = append(x.asks, sentAsk{int32(i), h.lease.owner, h.newAsk(x.clock(i))})
 		}
 		h.undo(x.clock(i), generation, cost)
 	}
@@ -137,7 +137,7 @@ func (x *exchange) sendAsk(t *rapid.T) {
 	h := x.holders[i]
 	h.registerWith(x.clock(i), x.owner, &x.generations)
 	a := h.newAsk(x.clock(i))
-	h.epoch = uint32(x.owner)
+	h.lastAsk.epoch = uint32(x.owner)
 	a.Demand = rapid.SampledFrom([]float64{0, 1, 100, 1e5}).Draw(t, "demand")
 	x.asks = append(x.asks, sentAsk{int32(i), x.owner, a})
 }
@@ -241,7 +241,7 @@ func TestTheLedgerIsExactWhenAllMessagesArrive(t *testing.T) {
 		}
 		held := limit.Amount(0)
 		for i, h := range x.holders {
-			h.expiresAt = max(h.expiresAt, x.clock(i).Add(1)) // a holder without a lease yet
+			h.lease.expiresAt = max(h.lease.expiresAt, x.clock(i).Add(1)) // a holder without a lease yet
 			a := h.newAsk(x.clock(i))
 			a.Want = 0
 			a.Demand = 0
@@ -250,7 +250,7 @@ func TestTheLedgerIsExactWhenAllMessagesArrive(t *testing.T) {
 				t.Fatal("the owner does not answer the last Ask")
 			}
 			h.receiveGrant(x.clock(i), &g)
-			held += h.held()
+			held += h.lease.held()
 		}
 		if used := x.params.Used(x.ledger.state, x.now); used != x.used || held != x.ledger.leased {
 			t.Fatalf("%d tokens are used and %d leased, want %d and %d", used, x.ledger.leased, x.used, held)

@@ -133,13 +133,21 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 	if cost > 0 {
 		l.lastCost = cost
 	}
-	left := l.left(now)
-	if cost >= 0 && (max(1, cost) > left || !l.params.ChargesAlways() && !l.allowsLocal(now, left, cost)) {
+	if cost >= 0 && !l.admitsLocal(now, cost) {
 		return false
 	}
 	l.keepEarlyRefund(now, -cost)
 	l.charge(now, cost)
 	return true
+}
+
+// admitsLocal reports whether a request at the owner finds its tokens, and may take them ahead of other nodes.
+func (l *ledger) admitsLocal(now limit.Instant, cost limit.Amount) bool {
+	left := l.left(now)
+	if max(1, cost) > left {
+		return false
+	}
+	return l.params.ChargesAlways() || l.allowsLocal(now, left, cost)
 }
 
 // charge counts cost tokens as used, without checking the limit. A negative cost refunds them.

@@ -65,7 +65,7 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 // room for another long lease, and the spare tokens must be a small fraction of the burst. They can exceed that fraction if
 // the owner still uses an older, higher limit.
 func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
-	ahead := limit.Amount(excess(g.Granted, h.settled+h.returned)).Sub(h.waitingCost)
+	ahead := limit.Amount(excess(g.Granted, h.lease.settled+h.lease.returned)).Sub(h.waiters.cost)
 	return h.rule == nil && ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)
 }
 
@@ -75,7 +75,7 @@ func (n *Node) hasLongRoom(sh *shard) bool {
 
 // addLong notes when to return the long lease of a holder.
 func (sh *shard) addLong(h *holder) {
-	next := longLease{h.id.Key, h.returnAt(), h.epoch}
+	next := longLease{h.id.Key, h.returnAt(), h.lastAsk.epoch}
 	i := len(sh.long)
 	for i > 0 && sh.long[i-1].epoch == next.epoch && sh.long[i-1].returnAt > next.returnAt {
 		i--
@@ -85,14 +85,14 @@ func (sh *shard) addLong(h *holder) {
 
 // endLong ends a long lease, if the holder has one. The next Ask gives the unused tokens back to the owner.
 func (h *holder) endLong(now limit.Instant) {
-	if !h.long {
+	if !h.lease.long {
 		return
 	}
-	h.expire(now)
-	h.returned += uint64(h.held())
-	h.long = false
+	h.lease.expire(now)
+	h.lease.returnAll()
+	h.lease.long = false
 	h.mustAsk = true
-	h.expiresAt = min(h.expiresAt, now)
+	h.lease.expiresAt = min(h.lease.expiresAt, now)
 }
 
 // returnLongLeases queues Asks that give back the long leases of a shard that are about to expire, or were granted in an
@@ -104,7 +104,7 @@ func (n *Node) returnLongLeases(now limit.Instant, v *view, sh *shard) {
 			return
 		}
 		sh.long = sh.long[1:]
-		if h := sh.holders.find(next.key); h != nil && h.long && h.returnAt() == next.returnAt {
+		if h := sh.holders.find(next.key); h != nil && h.lease.long && h.returnAt() == next.returnAt {
 			h.mustAsk = true // the Ask ends the lease
 			sh.addActive(h)  // so that Left waits for it
 			n.queueAsk(sh, h)
@@ -113,4 +113,4 @@ func (n *Node) returnLongLeases(now limit.Instant, v *view, sh *shard) {
 }
 
 // returnAt returns when a long lease is given back, early enough for a repeated Ask to arrive.
-func (h *holder) returnAt() limit.Instant { return h.expiresAt.Add(-Term) }
+func (h *holder) returnAt() limit.Instant { return h.lease.expiresAt.Add(-Term) }

@@ -182,7 +182,7 @@ func (n *Node) forgetCounters() {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		sh.holders.each(0, sh.holders.slots, func(h *holder) { h.wake() })
+		sh.holders.each(0, sh.holders.slots, func(h *holder) { h.waiters.wake() })
 		sh.ledgers.clear()
 		sh.holders.clear()
 		sh.queues = queues{}
@@ -345,7 +345,7 @@ func (n *Node) owesReport() bool {
 		sh.mu.Lock()
 		owes := len(sh.long) > 0 || slices.ContainsFunc(sh.active, func(k limit.Key) bool {
 			h := sh.holders.find(k)
-			return h != nil && (h.needsSweep() || h.long || h.attempts > 0)
+			return h != nil && (h.needsSweep() || h.lease.long || h.lastAsk.isOpen())
 		})
 		sh.mu.Unlock()
 		if owes {

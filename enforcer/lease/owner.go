@@ -64,7 +64,7 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			if !n.sendAsk(now, v, h, out) {
 				return blocked
 			}
-			h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize) || h.hasUnreported()
+			h.queued = h.mustAsk || h.lastAsk.isOpen() || h.reportDue(v.poolSize) || h.hasUnreported()
 			if h.queued {
 				return notDue
 			}
@@ -84,7 +84,7 @@ func (n *Node) followPolicy(now limit.Instant, sh *shard, h *holder) (exists boo
 	case n.params(now, h.id.Limit, 0) != nil:
 		h.id.Variant = 0
 	default:
-		h.wake()
+		h.waiters.wake()
 		sh.holders.remove(h.id.Key)
 		return false
 	}
@@ -98,23 +98,23 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 	p := v.peers[owner]
 	if p == nil || v.minority || n.lacksRecord(h.rule) {
 		h.mustAsk = false // the sweep retries this later
-		h.attempts = 0
-		h.reported = h.settled
+		h.lastAsk.attempts = 0
+		h.lastAsk.settled = h.lease.settled
 		return true
 	}
 	h.registerWith(now, owner, &n.generations)
 	due := h.shouldAsk(now, v.poolSize)
-	if due || h.attempts > 0 {
+	if due || h.lastAsk.isOpen() {
 		p.neededAt = now
 	}
 	switch {
-	case !due, h.attempts > 0 && p.asks.isQueued(h.askedAt):
+	case !due, h.lastAsk.isOpen() && p.asks.isQueued(h.lastAsk.at):
 		return true
 	case p.asks.inFlight >= askWindow, p.silent.Load() && now < p.nextProbe:
 		return false
 	}
 	p.asks.add(now)
-	h.epoch = v.epoch
+	h.lastAsk.epoch = v.epoch
 	p.nextProbe = now.Add(maxAskInterval)
 	if p.waitingSince == 0 {
 		p.waitingSince = now
@@ -176,7 +176,8 @@ func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Out
 // but does not know the count yet: the takeover is unconfirmed, or entries of the counter's record are missing.
 func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 	state := n.ownership(v, ring.Partition(id.Key))
-	return state == awaited || state == owned && !n.knows(now, id.Key, n.ruleOf(id))
+	lacksEntries := state == owned && !n.knows(now, id.Key, n.ruleOf(id))
+	return state == awaited || lacksEntries
 }
 
 // answerAsk applies an Ask to the ledger, and returns the Grant to send. It returns false if this node does not own the
@@ -242,18 +243,18 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	if h == nil {
 		return
 	}
-	wasLong := h.long
+	wasLong := h.lease.long
 	if wasLong || !n.acceptsLong(sh, h, &e.grant) {
 		e.grant.Term = min(e.grant.Term, Term)
 	}
 	h.receiveGrant(now, &e.grant)
 	n.acceptOffer(now, h, e.grant.offer)
-	if h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
-		n.records.Delivered(now, e.id.Key, h.stamp)
-		h.stamp = 0
+	if h.lastAsk.cellStamp != 0 && !h.lastAsk.isOpen() && e.grant.Life == h.lease.generation {
+		n.records.Delivered(now, e.id.Key, h.lastAsk.cellStamp)
+		h.lastAsk.cellStamp = 0
 	}
 	n.returnForgone(sh, h)
-	if h.long && !wasLong {
+	if h.lease.long && !wasLong {
 		sh.addLong(h)
 	}
 	sh.trackActive(h)

@@ -45,10 +45,12 @@ func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params
 	if params == nil || rule == nil || !rule.PerClient {
 		return params, rule
 	}
-	if a != nil && a.requests > 0 {
+	hasTerms := a != nil && a.requests > 0
+	if hasTerms {
 		rule = rule.With(a.requests, int(a.startDay))
 	}
-	if a == nil || a.requests == 0 || a.Want == 0 && a.Demand == 0 {
+	hasCurrentTerms := hasTerms && (a.Want != 0 || a.Demand != 0) // a mere report may be about an earlier plan
+	if !hasCurrentTerms {
 		rule = n.records.LastKnown(now, id.Key, rule)
 	}
 	return &rule.Params, rule
@@ -246,16 +248,17 @@ func (l *ledger) leasedOrLapsed(now limit.Instant) limit.Amount {
 // cases. For a counter with a record, the report also updates the owner's record. For a sliding window, a late report would
 // make the tokens expire late. The result is false for a long lease, which reports only when it ends.
 func (h *holder) hasUnreported() bool {
-	return !h.long && (h.rule != nil || h.params.Slides()) && h.settled > h.reported
+	delayMatters := h.rule != nil || h.params.Slides()
+	return delayMatters && !h.lease.long && h.lease.settled > h.lastAsk.settled
 }
 
 // setHolderRule sets whether a lease counts in a record (rule is not nil). When it starts to, usage that the owner may not
 // have charged yet is written to the record, so that it is not lost.
 func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 	if rule != nil && h.rule == nil {
-		tokens := limit.Amount(h.unconfirmed).Add(h.standalone.owed(now))
-		if now < h.expiresAt { // afterwards the owner has charged the whole lease
-			tokens += limit.Amount(excess(h.settled, h.confirmed))
+		tokens := limit.Amount(h.lease.unconfirmed).Add(h.standalone.owed(now))
+		if now < h.lease.expiresAt { // afterwards the owner has charged the whole lease
+			tokens += limit.Amount(excess(h.lease.settled, h.lease.confirmed))
 		}
 		if tokens > 0 {
 			n.records.AddLeased(now, h.id.Key, rule, tokens, nil)
@@ -270,7 +273,7 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 // has not acknowledged. If the cells do not fit, the Ask reports no new usage, so those tokens stay leased until package
 // record delivers the cells.
 func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
-	reported := h.reported
+	reported := h.lastAsk.settled
 	a = h.newAsk(now)
 	if h.rule == nil || p.Revision < record.Revision {
 		n.frameFor(p, out).ask(h.id, &a)
@@ -287,11 +290,11 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		extra += maxTermsSize
 	}
 	var fits bool
-	n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-extra)
+	n.cells, h.lastAsk.cellStamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-extra)
 	if !fits {
 		a.application = record.Application{}
 		a.Settled = min(a.Settled, reported)
-		h.reported = reported
+		h.lastAsk.settled = reported
 	}
 	if p.frame.entries > 0 && len(p.frame.buf)+len(n.cells)+2+maxEntrySize+extra > wire.MaxPayload {
 		n.send(p, out)
@@ -378,9 +381,9 @@ func (n *Node) Refresh(k limit.Key) {
 		n.records.EndAllowance(k)
 	}
 	if h := sh.holders.find(k); h != nil {
-		h.denyUntil = 0
-		h.answeredAt = 0
-		h.resetAt = 0
+		h.answer.denyUntil = 0
+		h.answer.at = 0
+		h.answer.resetAt = 0
 		if h.hasUnreported() {
 			h.mustAsk = true
 			n.queueAsk(sh, h)

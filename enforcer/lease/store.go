@@ -149,7 +149,7 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 		}
 		h = sh.holders.add(c.ID.Key, part)
 	}
-	changed := h.long && *h.params != *c.Params
+	changed := h.lease.long && *h.params != *c.Params
 	h.id = c.ID
 	h.params = c.Params
 	n.setHolderRule(now, h, c.Rule)
@@ -162,7 +162,7 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 // queueUrgentAsk makes the next Flush ask the owner of a counter, unless the holder already
 // waits for an answer.
 func (n *Node) queueUrgentAsk(sh *shard, h *holder) {
-	if h.urgent || h.attempts > 0 {
+	if h.urgent || h.lastAsk.isOpen() {
 		return
 	}
 	h.urgent = true
@@ -185,10 +185,15 @@ func (n *Node) queueAsk(sh *shard, h *holder) {
 
 // queueCopy makes the next round send a changed ledger to the backup, or to the new owner.
 func (n *Node) queueCopy(sh *shard, l *ledger) {
-	if l.changed {
-		n.noteLevel(sh, l)
+	if !l.changed {
+		return
 	}
-	if l.changed && !l.queued && (l.needsBackup() || !n.view.Load().owned.Has(ring.Partition(l.id.Key))) {
+	n.noteLevel(sh, l)
+	if l.queued {
+		return
+	}
+	mayBeHandedOver := !n.view.Load().owned.Has(ring.Partition(l.id.Key))
+	if l.needsBackup() || mayBeHandedOver {
 		l.queued = true
 		sh.copies = append(sh.copies, l.id.Key)
 		n.queueWork(sh)

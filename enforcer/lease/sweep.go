@@ -64,7 +64,9 @@ func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
 // needsSweep reports whether each sweep must visit the holder: it has tokens of a short lease that it may have to return, or
 // usage that the owner may not know yet.
 func (h *holder) needsSweep() bool {
-	return h.held() > 0 && !h.long || h.standalone != nil || h.unconfirmed > 0
+	hasShortLease := h.lease.held() > 0 && !h.lease.long
+	owesReport := h.standalone != nil || h.lease.unconfirmed > 0
+	return hasShortLease || owesReport
 }
 
 // trackActive adds a holder to those that every sweep visits, if it may have tokens to return or usage to report.
@@ -90,25 +92,38 @@ func (n *Node) sweepHolder(now limit.Instant, v *view, sh *shard, h *holder) {
 	switch {
 	case n.lacksRecord(h.rule) && !h.idle(now): // a new holder would get a new share
 	case n.ownership(v, p) == owned:
-		h.expire(now)
-		owed := uint64(h.standalone.owed(now)) + h.unconfirmed
-		if l := n.ledger(now, sh, h.id, h.params, h.rule); l != nil && uint64(h.held())+owed > 0 {
-			l.release(unregistered, uint64(h.held())) // the previous owner had leased them to this node
+		h.lease.expire(now)
+		owed := uint64(h.standalone.owed(now)) + h.lease.unconfirmed
+		if l := n.ledger(now, sh, h.id, h.params, h.rule); l != nil && uint64(h.lease.held())+owed > 0 {
+			l.release(unregistered, uint64(h.lease.held())) // the previous owner had leased them to this node
 			l.activate(now)
 			l.expireLeases(now) // first, so that the leases of a past window do not count in this one
 			l.chargeOwed(now, owed)
 			n.queueCopy(sh, l)
 		}
-		h.wake()
+		h.waiters.wake()
 		sh.holders.remove(h.id.Key)
 	case h.idle(now):
 		sh.holders.remove(h.id.Key)
-	case v.minority || v.peers[owner] == nil, h.long && !h.needsSweep() && !h.mustAsk && now < h.returnAt(): // see returnLongLeases
-	case h.owner != owner, h.long, h.held() > 0 && h.unused(now), h.standalone != nil, h.unconfirmed > 0 && h.attempts == 0:
+	case v.minority || v.peers[owner] == nil: // there is no owner to tell
+	case h.keepsLongLease(now):
+	case h.lease.owner != owner, h.hasNewsForOwner(now):
 		h.registerWith(now, owner, &n.generations)
 		h.mustAsk = true
 		n.queueAsk(sh, h)
 	}
+}
+
+// keepsLongLease reports whether the holder has a long lease that nothing ends yet, see returnLongLeases.
+func (h *holder) keepsLongLease(now limit.Instant) bool {
+	return h.lease.long && !h.needsSweep() && !h.mustAsk && now < h.returnAt()
+}
+
+// hasNewsForOwner reports whether the sweep should send an Ask for a holder that keeps no long lease.
+func (h *holder) hasNewsForOwner(now limit.Instant) bool {
+	hasSpareTokens := h.lease.held() > 0 && h.unused(now)
+	hasUnsentCosts := h.lease.unconfirmed > 0 && !h.lastAsk.isOpen()
+	return h.lease.long || hasSpareTokens || hasUnsentCosts || h.standalone != nil
 }
 
 // sweepLedger removes a ledger that is idle, or that this node needs neither as owner nor as
@@ -126,7 +141,8 @@ func (n *Node) sweepLedger(now limit.Instant, v *view, sh *shard, l *ledger) {
 	}
 	// The owner may have a newer view, and does not repeat a copy that was acknowledged.
 	awaitsView := l.earlyCopy && now.Sub(l.usedAt) < earlyCopyTTL
-	if l.idle(now) || state == foreign && backup != self && !v.minority && !awaitsView {
+	othersKeepIt := state == foreign && backup != self && !v.minority && !awaitsView
+	if l.idle(now) || othersKeepIt {
 		sh.ledgers.remove(l.id.Key)
 		return
 	}

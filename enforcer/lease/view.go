@@ -101,8 +101,11 @@ func (v *view) owner(partition uint16) (owner int32, unreachable bool) {
 }
 
 func (v *view) reaches(node int32) bool {
+	if node == self {
+		return true
+	}
 	p := v.peers[node]
-	return node == self || p != nil && p.Reachable
+	return p != nil && p.Reachable
 }
 
 // peer is the state of the protocol with one other node.
