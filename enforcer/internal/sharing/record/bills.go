@@ -107,7 +107,8 @@ func (n *Node) dropBills(now limit.Instant, r *record) {
 	for i := range r.entries {
 		if c := &r.entries[i]; c.rule.OnlyBills() {
 			count++
-			if until < r.entries.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
+			isUndelivered := !r.quiet() && c.stamp > r.delivered
+			if isUndelivered || until < r.entries.neededUntil(c, false) {
 				keptFrom = min(keptFrom, c.end)
 			}
 		}

@@ -96,7 +96,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		entry.rule = r.entries.shared(entry.rule)
 		n.keepVoided(sh, r, entry, from != database)
 		tokens, isNew := r.entries.merge(entry)
-		if from != self && entry.kind == cell && entry.end > now && (isNew && entry.since < r.entries.coveredUntil() && !entry.rule.OnlyBills() || entry.since < r.entries.resetAt()) {
+		if from != self && r.entries.coverOpenCell(now, entry, isNew) {
 			n.correctWriter(sh, r, entry, from)
 		}
 		if !isNew {
@@ -128,6 +128,17 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		}
 	}
 	return changed
+}
+
+// coverOpenCell reports whether c is a cell that its writer may still use, although a reset or a checkpoint covers it. isNew says
+// whether c has just changed the record.
+func (rs entries) coverOpenCell(now limit.Instant, c *entry, isNew bool) bool {
+	if c.kind != cell || c.end <= now {
+		return false
+	}
+	isVoid := c.since < rs.resetAt()
+	growsUnseen := isNew && c.since < rs.coveredUntil() && !c.rule.OnlyBills()
+	return isVoid || growsUnseen
 }
 
 // correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell no longer

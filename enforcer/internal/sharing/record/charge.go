@@ -86,7 +86,9 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 		n.deferRefund(now, sh, r, c.Rule, c.taken-c.Cost)
 	}
 	urgent := withheld > 0
-	if urgent && !v.owns(c.Key) || now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key) {
+	awaitsOwner := urgent && !v.owns(c.Key)
+	hasStaleCopy := now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key)
+	if awaitsOwner || hasStaleCopy {
 		r.asks = true
 		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || len(r.entries) == 0))
 	}
@@ -96,7 +98,9 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 // this node knowing. A Cautious charge then gets only this node's share of the burst.
 func (r *record) cold(now limit.Instant, v *view) bool {
 	age := now.Sub(r.firstAt)
-	return v.nodes > 1 && (age < coldTime || age < maxColdTime && !r.answered && !v.owns(r.key))
+	awaitsOwner := age < maxColdTime && !r.answered && !v.owns(r.key)
+	mayLackUsage := age < coldTime || awaitsOwner
+	return v.nodes > 1 && mayLackUsage
 }
 
 // Peek checks whether c would be admitted. It sets c.Admitted and c.Reading from this node's copy of the record, and charges

@@ -194,7 +194,8 @@ func (d *decoder) groupUpTo(last kind, r *wire.Reader, rs entries) (limit.Key, e
 
 func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 	since := r.Uint64()
-	r.Require(since > 0 && since <= maxTime && (!hasHolds || out.kind == cell))
+	r.Require(since > 0 && since <= maxTime)
+	r.Require(!hasHolds || out.kind == cell)
 	out.since = limit.Instant(since)
 	readTime := func() limit.Instant {
 		t := out.since.Add(limit.Span(r.Varint(maxTime)))
@@ -219,7 +220,9 @@ func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 	case receipt:
 		out.number = uint32(r.Uvarint(math.MaxUint32))
 		out.time = readTime()
-		r.Require(out.number > 0 && (out.version == settled || out.version == renewed && out.charged == 0))
+		isRenewal := out.version == renewed && out.charged == 0
+		r.Require(out.number > 0)
+		r.Require(out.version == settled || isRenewal)
 	case cell:
 		out.refunded = readTokens()
 		if !hasHolds {

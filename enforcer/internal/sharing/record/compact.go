@@ -17,7 +17,7 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 	for i := range rs {
 		if entry := &rs[i]; entry.rule.OnlyBills() {
 			end = max(end, rs.neededUntil(entry, false))
-		} else if entry.kind == reset || entry.kind == receipt || entry.refunded > 0 || entry.kind == cell && entry.details != nil {
+		} else if entry.mayLowerUsage() {
 			end = max(end, entry.rule.refilledAt(entry.at))
 		}
 	}
@@ -25,6 +25,12 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 		end = max(end, r.validUntil)
 	}
 	return end
+}
+
+// mayLowerUsage reports whether an older copy of the record could count more tokens for lack of this entry.
+func (r *entry) mayLowerUsage() bool {
+	hadHolds := r.kind == cell && r.details != nil
+	return r.kind == reset || r.kind == receipt || r.refunded > 0 || hadHolds
 }
 
 // horizon returns the cutoff for a checkpoint: entries that began earlier may be replaced. It returns 0 if none is old enough.
@@ -81,7 +87,9 @@ func (rs *entries) compact(now, before limit.Instant, own *OwnRules) *entry {
 	r := rs.read(now, before, own)
 	c := entry{kind: checkpoint, rule: r.rule, since: before, at: r.at, time: before, details: &details{state: r.state}}
 	*rs = slices.DeleteFunc(*rs, func(old entry) bool {
-		replaced := old.kind != reset && old.since < before && !old.rule.OnlyBills() || old.kind == checkpoint && old.since == before
+		isEarlierUsage := old.kind != reset && old.since < before && !old.rule.OnlyBills()
+		isSameCheckpoint := old.kind == checkpoint && old.since == before
+		replaced := isEarlierUsage || isSameCheckpoint
 		if replaced {
 			c.time = min(c.time, old.origin())
 		}

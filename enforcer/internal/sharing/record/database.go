@@ -122,7 +122,8 @@ func (n *Node) leavesToOwner(now limit.Instant, v *view, r *record) bool {
 // owner.
 func (n *Node) appendUnexported(out []Row, sh *shard, r *record, owner int32) []Row {
 	return n.appendRows(out, r, func(c *entry) bool {
-		return c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self)
+		ownerStoresIt := c.from == owner && owner != self
+		return c.stamp > sh.exported && c.from != database && !ownerStoresIt
 	})
 }
 
@@ -138,7 +139,9 @@ func (n *Node) keepChanges(sh *shard, r *record) {
 	if r.unexported && hasRoom {
 		sh.evictedEntries = n.appendUnexported(sh.evictedEntries, sh, r, owner)
 	}
-	if owner == self && (s.Behind || r.unexported && !hasRoom) {
+	dropsChanges := r.unexported && !hasRoom
+	mayLoseUsage := s.Behind || dropsChanges
+	if owner == self && mayLoseUsage {
 		sh.unwritten++
 	}
 }
@@ -255,7 +258,8 @@ func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	if s == nil || !r.entries.billed() || !n.view.Load().owns(r.key) {
 		return
 	}
-	forced := len(r.entries) > maxUnstoredEntries || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
+	outageIsTooLong := s.Pool != 0 && now.Sub(s.Pool) > maxOutage
+	forced := outageIsTooLong || len(r.entries) > maxUnstoredEntries
 	if s.Behind && forced {
 		sh.unwritten++
 	}

@@ -19,7 +19,10 @@ func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tok
 	}
 	tokens = max(tokens, -tokens)
 	r.unsent, r.untold = r.unsent.Add(tokens), r.untold.Add(tokens)
-	urgent := v.leaving || r.tellAll || !rule.Exact && tokens > 0 && r.unsent >= n.left(now, r)/limit.Amount(unsentPart*v.nodes)
+	urgent := v.leaving || r.tellAll
+	if othersDecideByIt := !rule.Exact && tokens > 0; othersDecideByIt && !urgent {
+		urgent = r.unsent >= n.left(now, r)/limit.Amount(unsentPart*v.nodes)
+	}
 	n.markDirty(sh, r, r.dueAt(now, rule, urgent))
 }
 
@@ -87,7 +90,10 @@ func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 
 // untoldReaches reports whether record.untold is at least 1/part of the tokens left.
 func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bool {
-	if r.untold == 0 || r.cached.rule == nil && r.untold < r.entries.leastLeft()/part {
+	if r.untold == 0 {
+		return false
+	}
+	if needsReplay := r.cached.rule == nil; needsReplay && r.untold < r.entries.leastLeft()/part {
 		return false
 	}
 	return r.untold >= n.left(now, r)/part
@@ -170,7 +176,8 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 		}
 		r.dirty = false
 		r.waitUntil = 0
-		if r.index >= 0 && (r.latest > r.sent || r.asks || r.resends) {
+		hasMessage := r.latest > r.sent || r.asks || r.resends
+		if r.index >= 0 && hasMessage {
 			n.queue(now, v, sh, r)
 		}
 		return true
@@ -196,7 +203,9 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	if backup != nil && replacesOwner {
 		backup.enqueue(sh, r, r.sent, owner != nil)
 	}
-	if (ownerNumber == self || backupNumber == self && replacesOwner) && len(r.entries) > 0 && n.mustTellAll(now, r, r.entries.latestRule()) {
+	standsIn := backupNumber == self && replacesOwner
+	actsAsOwner := ownerNumber == self || standsIn
+	if actsAsOwner && len(r.entries) > 0 && n.mustTellAll(now, r, r.entries.latestRule()) {
 		for _, p := range n.peers {
 			if p != backup {
 				p.enqueue(sh, r, r.told, false)

@@ -232,7 +232,8 @@ func (rs entries) inCheckpoint(r *entry) bool {
 func (rs entries) latestRule() *Rule {
 	latest := &rs[0]
 	for i := range rs {
-		if latest.rule.OnlyBills() || !rs[i].rule.OnlyBills() && max(rs[i].at, rs[i].since) >= max(latest.at, latest.since) {
+		isLaterUsage := !rs[i].rule.OnlyBills() && max(rs[i].at, rs[i].since) >= max(latest.at, latest.since)
+		if isLaterUsage || latest.rule.OnlyBills() {
 			latest = &rs[i]
 		}
 	}
@@ -242,7 +243,10 @@ func (rs entries) latestRule() *Rule {
 // merge adds an entry, unless the record has it or a newer version. It returns roughly how many tokens the entry has
 // added, and whether the record has changed.
 func (rs *entries) merge(in *entry) (tokens limit.Amount, changed bool) {
-	if in.origin() < rs.resetAt() || in.since == imported && !rs.dropOlderImport(in) {
+	if isVoid := in.origin() < rs.resetAt(); isVoid {
+		return 0, false
+	}
+	if in.since == imported && !rs.dropOlderImport(in) {
 		return 0, false
 	}
 	if in.kind == receipt {

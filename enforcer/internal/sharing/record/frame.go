@@ -193,5 +193,7 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries
 // isNews reports whether to send r to a peer that has all entries up to the given stamp: the peer may lack r, and can decode
 // it. The stamp 0 means that the peer has no entries.
 func (r *entry) isNews(p *peer, after uint64) bool {
-	return (after == 0 || r.stamp > after && r.from != p.Number) && r.rule.readableBy(p)
+	changedElsewhere := r.stamp > after && r.from != p.Number
+	mayLack := after == 0 || changedElsewhere
+	return mayLack && r.rule.readableBy(p)
 }

@@ -298,7 +298,9 @@ func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 		sh.mu.Lock()
 		for _, r := range sh.holding {
 			for c, h := range r.entries.unsettled {
-				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.entries.coveredUntil() && !c.rule.OnlyBills() {
+				isWanted := v.owns(r.key) && (c.own || !onlyOwn)
+				stillCounts := now < h.deadline && c.since >= r.entries.coveredUntil() && !c.rule.OnlyBills()
+				if isWanted && stillCounts {
 					all = append(all, Hold{h.deadline, h.keeps, newTicket(r.key, c, &h, c.at)})
 				}
 			}

@@ -143,7 +143,8 @@ func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, 
 			uses = append(uses, use{c, r.tokens(rs[:n], w == nil)})
 		}
 		rs = rs[n:]
-		if len(rs) == 0 || oneRate && rs[0].end != c.end {
+		awaitsMoreCells := len(rs) > 0 && (!oneRate || rs[0].end == c.end)
+		if !awaitsMoreCells {
 			r.addUses(uses, v, w)
 			uses = uses[:0]
 		}

@@ -127,12 +127,14 @@ func (n *Node) ReturnTo(now limit.Instant, key limit.Key, rule *Rule) {
 // outdatedRule returns the rule of a record if the change to next needs a mark, and otherwise nil.
 func (n *Node) outdatedRule(now limit.Instant, rs entries, next *Rule, changesNow bool) *Rule {
 	old := rs.read(now, limit.Never, n.own.Load()).level
-	switch {
-	case old.rule == nil:
+	if old.rule == nil {
 		return nil
-	case old.rule.Params != next.Params && old.carriesLongerPeriod(now) && old.rule.SamePeriods(next):
+	}
+	onlyQuotaChanges := old.rule.Params != next.Params && old.rule.SamePeriods(next)
+	switch {
+	case onlyQuotaChanges && old.carriesLongerPeriod(now):
 		return old.rule // the new quota takes that usage into the period of the change
-	case old.rule.Params != next.Params && old.rule.SamePeriods(next) && old.rule.isQuota() && (old.hasDebt(now) || rs.mayBeSettled()):
+	case onlyQuotaChanges && old.rule.isQuota() && (old.hasDebt(now) || rs.mayBeSettled()):
 		return old.rule // the new quota decides how much debt the next period inherits
 	case old.rule.SamePeriods(next) && changesNow:
 		return n.overtakenRule(now, rs, next)

@@ -35,6 +35,7 @@ func (n *Node) MarkOrigin(id limit.Key) limit.Key {
 func (n *Node) IsForeign(id limit.Key, tickets []Ticket) bool {
 	origin := n.origin()
 	own := n.own.Load()
-	return origin != 0 && id.Hi>>32 == originMark && id.Hi>>16 != origin &&
-		slices.ContainsFunc(tickets, func(t Ticket) bool { return own == nil || !own.limits[t.Rule().Limit] })
+	hasOtherMark := origin != 0 && id.Hi>>32 == originMark && id.Hi>>16 != origin
+	isUnshared := func(t Ticket) bool { return own == nil || !own.limits[t.Rule().Limit] }
+	return hasOtherMark && slices.ContainsFunc(tickets, isUnshared)
 }

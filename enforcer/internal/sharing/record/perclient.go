@@ -81,7 +81,8 @@ const maxCellsOfRule = 4
 // Otherwise the old tokens of c would be replayed after those of the higher quota, and become a debt. Fixed windows
 // that differ only in their quotas need none, see widest, and neither does a sliding window.
 func (rs entries) precedesRaise(now limit.Instant, c *entry) bool {
-	if c.rule.Params.Slides() || c.rule.OnlyBills() || (c.charged == 0 && len(c.openHolds()) == 0) {
+	isEmpty := c.charged == 0 && len(c.openHolds()) == 0
+	if isEmpty || c.rule.Params.Slides() || c.rule.OnlyBills() {
 		return false
 	}
 	raised := false

@@ -216,7 +216,9 @@ func (n *Node) sendQueries(now limit.Instant, v *view, out pool.Outbox) {
 			continue
 		}
 		timeout := max(queryTimeout, now.Sub(q.began)/4)
-		if q.number == 0 && len(qs.byNumber) < queryWindow || q.number != 0 && now.Sub(q.sentAt) >= timeout {
+		mayBegin := q.number == 0 && len(qs.byNumber) < queryWindow
+		seemsLost := q.number != 0 && now.Sub(q.sentAt) >= timeout
+		if mayBegin || seemsLost {
 			n.sendQuery(now, v, q, out)
 		}
 		qs.lastAt = now
@@ -278,7 +280,9 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	age := now.Sub(q.began)
 	hasKeptCopy := keeper || v.keeps(q.key)
 	// A new keeper may still be waiting for its hand-over.
-	hasCompleteCopy := (hasKeptCopy && n.isSettled(now)) || (owner == self && v.complete.Has(ring.Partition(q.key)))
+	keptCopyIsComplete := hasKeptCopy && n.isSettled(now)
+	ownCopyIsComplete := owner == self && v.complete.Has(ring.Partition(q.key))
+	hasCompleteCopy := keptCopyIsComplete || ownCopyIsComplete
 	result := Done
 	switch {
 	case v.minority && q.purpose.needsMajority(), q.purpose == toReport && n.missesKeepers(q.key):

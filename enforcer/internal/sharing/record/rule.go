@@ -49,7 +49,12 @@ func NewRule(id uint64, variant uint16, p decide.Params, exact bool) *Rule {
 	return r
 }
 
-func (r *Rule) equal(o *Rule) bool { return r == o || o != nil && r.code == o.code }
+func (r *Rule) equal(o *Rule) bool {
+	if r == o {
+		return true
+	}
+	return o != nil && r.code == o.code
+}
 
 // readableBy reports whether a peer can decode the rule. It would drop a whole frame otherwise.
 func (r *Rule) readableBy(p *peer) bool {

@@ -119,7 +119,9 @@ func (d *delivery) release(acknowledged bool) {
 	if !d.tracked {
 		return
 	}
-	d.answered = d.answered || acknowledged && d.asks
+	if acknowledged && d.asks {
+		d.answered = true
+	}
 	d.inFlight--
 	if d.inFlight == 0 && acknowledged {
 		d.delivered = d.sent

@@ -23,8 +23,8 @@ func (rs entries) hides(now limit.Instant, c *entry) bool {
 	}
 	for i := rs.firstCell(); i < len(rs); i++ {
 		later := &rs[i]
-		if later.since > c.since && later.rule.beginsOnAnotherDay(c.rule) &&
-			(now.Sub(c.since) > hiddenTime || later.rule.Params.WindowEnd(later.since) <= now) {
+		isHidden := later.since > c.since && later.rule.beginsOnAnotherDay(c.rule)
+		if isHidden && (now.Sub(c.since) > hiddenTime || later.rule.Params.WindowEnd(later.since) <= now) {
 			return true
 		}
 	}

@@ -149,7 +149,8 @@ func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 // atRest reports whether a record can be packed to save memory: it has entries, is not in use, and is not waiting to be stored
 // or to have its holds counted.
 func (r *record) atRest() bool {
-	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
+	isListed := r.holding || r.unsaved || r.unexported
+	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !isListed
 }
 
 // pack encodes a record as bytes to save memory, unless it is empty, in use, or waiting to be stored or to have its holds

@@ -73,7 +73,8 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 
 func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, entries)) error {
 	return decodeGroups(b, func(key limit.Key, in entries, _ []byte) {
-		if len(in) == 0 || wanted != nil && !wanted(PartOf(key)) {
+		isWanted := wanted == nil || wanted(PartOf(key))
+		if len(in) == 0 || !isWanted {
 			return
 		}
 		sh := n.shardOf(key)

@@ -73,8 +73,10 @@ func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bo
 	if stable {
 		r.epoch = v.epoch
 	}
+	hasEnded := r.activity == nil && endsAt <= now
+	othersKeepIt := stable && !v.keeps(r.key)
 	switch owner, _ := v.table.Owner(r.key); {
-	case r.activity == nil && endsAt <= now && (!v.keeps(r.key) && stable || endsAt <= n.storedUntil(now, r)):
+	case hasEnded && othersKeepIt, hasEnded && endsAt <= n.storedUntil(now, r):
 		n.noteUnwritten(now, sh, r)
 		n.remove(sh, r)
 	case v.keeps(r.key) || owner < 0:
@@ -143,7 +145,8 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	if billed {
 		until = n.storedUntil(now, r)
 	}
-	early := complete && stableFor >= stableTime && (until == now || len(r.entries) > crowdedStoredEntries)
+	keepsForRepair := until != now && len(r.entries) <= crowdedStoredEntries
+	early := complete && stableFor >= stableTime && !keepsForRepair
 	before := r.entries.horizon(until, early)
 	if before == 0 || r.entries.awaitsRevert(now, before, n.own.Load()) {
 		return

@@ -230,7 +230,10 @@ func (sh *shard) activate(r *record) {
 
 // needsActivity reports whether a record must stay active: it was used recently, or has unfinished work with other nodes.
 func (r *record) needsActivity(now limit.Instant) bool {
-	return r.activity != nil && (!r.quiet() || len(r.copies) > 0 || now.Sub(r.usedAt) < activeTime)
+	if r.activity == nil {
+		return false
+	}
+	return !r.quiet() || len(r.copies) > 0 || now.Sub(r.usedAt) < activeTime
 }
 
 // putAway saves the memory of an idle record: it makes the record inactive and packs it if possible, or deletes it if it is

@@ -79,7 +79,9 @@ func (o *OwnRules) keeps(current, next *Rule) bool {
 		return false
 	}
 	f := current.refill()
-	return (o.refills[f] || o.perClient[f.anyDay()]) && (next.refill() != f || next.Params.Burst() < current.Params.Burst())
+	currentIsOwn := o.refills[f] || o.perClient[f.anyDay()]
+	mayRefillEarly := next.refill() != f || next.Params.Burst() < current.Params.Burst()
+	return currentIsOwn && mayRefillEarly
 }
 
 // versions is the state of reading a record of a Global limit with several rates. It is nil for all other records.

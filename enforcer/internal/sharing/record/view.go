@@ -76,7 +76,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		if i := slices.IndexFunc(oldPeers, func(o *peer) bool { return o.Number == m.Number }); i >= 0 {
 			p = oldPeers[i]
 		}
-		newcomer = newcomer || p.scan.fresh && !m.Guest
+		if p.scan.fresh && !m.Guest {
+			newcomer = true
+		}
 		p.writer = writerOf(m.Name, m.Incarnation)
 		n.peers = append(n.peers, p)
 		n.byAddr[m.Address] = p
@@ -148,7 +150,9 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 		}
 		p := byNumber[to]
 		// The backup sends its entries to a new owner, so it may have more than that owner. The reverse is not true.
-		if p != nil && (p.scan.fresh || to != oldOwner && (to != oldBackup || oldOwner != self)) {
+		wasOwnBackup := to == oldBackup && oldOwner == self
+		hadAllEntries := to == oldOwner || wasOwnBackup
+		if p != nil && (p.scan.fresh || !hadAllEntries) {
 			p.scan.wanted.Add(partition)
 			p.scan.restart()
 		}
