@@ -8,10 +8,15 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // Unreachable reports whether it is useless to wait for the owner of a hold. That is so if there is no owner, the owner has
 // stopped answering, or this node is in a minority partition.
 func (n *Node) Unreachable(now limit.Instant, id ID) bool {
+	if n.withoutOwner(id) {
+		return true
+	}
 	owner, _ := n.keepers(id)
 	p := n.peers[owner]
-	return n.withoutOwner(id) || p != nil && p.backoff.Silence(now) > silentAfter
+	return p != nil && p.stoppedAnswering(now)
 }
+
+func (p *peer) stoppedAnswering(now limit.Instant) bool { return p.backoff.Silence(now) > silentAfter }
 
 // withoutOwner reports whether there is no owner to ask about a hold: the view has none, or this node is in a minority
 // partition.
@@ -24,7 +29,7 @@ func (n *Node) withoutOwner(id ID) bool {
 // each may grant 1/N of the slots on its own, and at least one. The limit must also have a free slot, counting all slots that
 // this node knows to be in use.
 func (n *Node) HasShare(a Ask) bool {
-	if r := n.holds[a.Hold]; a.Op == Take && r != nil && r.open() {
+	if a.Op == Take && n.hasOpen(a.Hold) {
 		return true
 	}
 	return limit.Amount(n.alone[a.Hold.Hi]) < max(1, a.Most/n.poolSize) && n.admits(a)
@@ -36,7 +41,8 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
-	if r := n.holds[a.Hold]; a.Op == Count || a.Op == Keep || r != nil && r.open() {
+	needsNoHold := a.Op == Count || a.Op == Keep
+	if needsNoHold || n.hasOpen(a.Hold) {
 		return true
 	}
 	if !n.mayGrant(now, &a) {
@@ -55,7 +61,9 @@ func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
 	if a.Op != Settle || r == nil || !r.open() {
 		return false
 	}
-	mayEnd := r.slot && (r.alone || n.withoutOwner(a.Hold)) || r.alone && !r.offered
+	isOnlyCopy := r.alone && !r.offered
+	isSlotWithoutOwner := r.slot && (r.alone || n.withoutOwner(a.Hold))
+	mayEnd := isOnlyCopy || isSlotWithoutOwner
 	if mayEnd {
 		n.settle(now, r, a)
 	}

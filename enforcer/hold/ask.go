@@ -15,7 +15,7 @@ const (
 	Settle                // end a hold with its real cost; 0 cancels it or returns a slot
 	Renew                 // let a hold end after Timeout from now, but not earlier than before
 	Take                  // take a slot if fewer than Most are in use
-	Count                 // report whether fewer than Most are in use
+	Count                 // report whether fewer than Most are in use; with Ask.Wait it means Keep
 	Keep                  // wait for a slot or for tokens, which the owner then keeps for a Take or Reserve with the same ID
 )
 
@@ -85,6 +85,16 @@ const (
 	Queued                  // the caller has given up an Ask that was waiting in the owner's queue
 	PushedOut               // the queue has no place for the Ask
 )
+
+// isAnswer reports whether an owner may send r in an Answer. The other results describe an Ask that has no answer.
+func (r Result) isAnswer() bool {
+	switch r {
+	case Done, Full, Settled, Expired, Unknown, PushedOut:
+		return true
+	default:
+		return false
+	}
+}
 
 // pendingAsk tracks an Ask of this node that could not be answered at once. It stays briefly after the answer, so that the
 // woken callers can fetch the result.
@@ -205,7 +215,9 @@ func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64)
 		return
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number, Remark: take.Remark}
-	if (result == Full || result == PushedOut) && (asked == nil || asked.sends <= 1) {
+	refused := result == Full || result == PushedOut
+	resent := asked != nil && asked.sends > 1
+	if refused && !resent {
 		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no hold
 	}
 	n.Do(now, settle, nil)

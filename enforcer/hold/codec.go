@@ -215,7 +215,7 @@ func (r *reader) entry() (e entry) {
 		e.ask.Number = r.Uint64()
 		e.result = Result(r.Byte())
 		e.inUse = r.Uvarint(math.MaxUint32)
-		r.Require(e.result >= Done && e.result <= Unknown || e.result == PushedOut)
+		r.Require(e.result.isAnswer())
 	case kindClaim:
 		e.epoch = r.Uint32()
 		e.digest = r.Uint64()

@@ -66,6 +66,33 @@
 // copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes an Ask from
 // its queue.
 //
+// Package queueing lists the stages of the whole request. At each owner, its Ask has a status:
+//
+//	status     the Ask
+//	gone       is not in the queue: it is new, or has left
+//	inLine     waits in its client's line
+//	called     has been sent a Turn; its slot or tokens are set aside
+//	kept       is a Keep that has got Done; its slot or tokens stay set aside
+//	pushedOut  has lost its place, and has been sent a Turn so that it fetches that answer
+//
+//	from       to         when
+//	gone       inLine     others are ahead of it, or too little is free; it gets Queued
+//	gone       kept       a Keep need not wait; a Take or Reserve would be granted without entering the queue
+//	inLine     called     it is next, and its slot or tokens are free
+//	inLine     pushedOut  the queue overflows, the bucket can never cover its cost, or its hold arrives from another node
+//	called     gone       a Take or Reserve arrives again, and is served
+//	called     kept       a Keep arrives again
+//	called     inLine     it arrives again, but too little is free after all, for example because the limit has shrunk
+//	kept       gone       a Take or Reserve collects what was kept, keepTime is over, the asker is unreachable, or its
+//	                      hold arrives from another node
+//	pushedOut  gone       it arrives again, and gets PushedOut
+//	any        gone       a Settle cancels it, the asker leaves a Turn unanswered for callTime, or the owner drops its queues
+//
+// A new Ask gets PushedOut at once if a full queue picks it as the one to drop, or if its tokens would come too late. The
+// owner does not time out an Ask in line: the asker cancels it.
+//
+// A Count never waits. But a Keep is encoded as a Count with Ask.Wait, and Do accepts that form too.
+//
 // # Changes of the owner
 //
 // Each node with a hold sends it to the present owner, and the owner to the present backup. Another

@@ -274,7 +274,12 @@ func (n *Node) Len() int { return len(n.holds) }
 
 // Left reports whether a node that leaves the pool has passed on all its holds and settlements. It is
 // also true if no node can take them.
-func (n *Node) Left() bool { return n.minority || n.asks.open == 0 && !n.sending() }
+func (n *Node) Left() bool {
+	if n.minority {
+		return true
+	}
+	return n.asks.open == 0 && !n.sending()
+}
 
 // sending reports whether any hold still has to be sent to a peer, or acknowledged by one.
 func (n *Node) sending() bool {
@@ -309,13 +314,15 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 // busy reports whether there is something to send or to repeat.
 func (n *Node) busy() bool {
 	return len(n.asks.list) > 0 || n.takeover.partitions != nil || n.sending() || len(n.changed) > 0 ||
-		slices.ContainsFunc(n.sorted, func(p *peer) bool { return len(p.calls) > 0 || p.polling && len(p.parked) > 0 })
+		slices.ContainsFunc(n.sorted, (*peer).awaitsAnswer)
 }
 
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a
 // longer time.
 func (n *Node) NeedsTick() bool {
-	needs := n.idle && n.busy() || n.nextRefill() < n.tickAt
+	hasNewWork := n.idle && n.busy()
+	refillsBeforeTick := n.nextRefill() < n.tickAt
+	needs := hasNewWork || refillsBeforeTick
 	if needs {
 		n.idle = false
 		n.tickAt = 0

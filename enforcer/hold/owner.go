@@ -16,14 +16,16 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	if a.Op == Settle || r != nil {
 		n.giveUp(now, a)
 	}
+	neverArrived := r == nil || r.endedBy == unknown // see endInAdvance
+	wantsNewSlot := a.Op == Take && r == nil
 	switch {
 	case n.concernsQueue(a):
 		return n.applyInQueue(now, a, from)
 	case a.Op == Keep: // without a Part, it names no queue
 		return Full
-	case a.Op == Reserve && (r == nil || r.endedBy == unknown):
+	case a.Op == Reserve && neverArrived:
 		return n.grant(now, a, from)
-	case a.Op == Count || a.Op == Take && r == nil:
+	case a.Op == Count || wantsNewSlot:
 		return n.takeSlot(now, a, from)
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
@@ -33,7 +35,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.takeSlot(now, a, from)
 	case r == nil && !n.decides(now, a.Hold):
 		return Waiting // another node may have the hold
-	case a.Op == Renew && !a.leavesNoTrace && (r == nil || r.endedBy == unknown):
+	case a.Op == Renew && neverArrived && !a.leavesNoTrace:
 		return n.search(now, a)
 	case r == nil:
 		n.endInAdvance(now, a, from)
@@ -186,7 +188,8 @@ func (n *Node) answerAsker(now limit.Instant, r *hold) {
 func (n *Node) ReturnSlots(now limit.Instant, counter limit.Key) {
 	for _, r := range slices.Clone(n.expiries) {
 		client, _ := clientOf(r.id, r.parts)
-		if r.slot && (r.id.Hi == counter.Hi || client.Key == counter) && n.owns(r.id) {
+		belongsToClient := r.id.Hi == counter.Hi || client.Key == counter // in its own counter, or in a shared capacity
+		if r.slot && belongsToClient && n.owns(r.id) {
 			n.end(now, r, 0, expired)
 		}
 	}

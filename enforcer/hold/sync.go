@@ -89,7 +89,8 @@ func (n *Node) sync(r *hold, prio priority) {
 	case arrived:
 		n.setMoving(r, false)
 	default:
-		n.setMoving(r, r.moving || !owns && prio != history)
+		ownerNeedsIt := !owns && prio != history
+		n.setMoving(r, r.moving || ownerNeedsIt)
 		if !r.queued {
 			r.queued = true
 			p.queues[prio] = append(p.queues[prio], r)
@@ -196,7 +197,9 @@ func (e *entry) hold(at limit.Instant) *hold {
 // node that sent the hold, or self.
 func (n *Node) merge(now limit.Instant, next *hold, from int32) bool {
 	r := n.holds[next.id]
-	if next.open() && (r == nil || !r.open()) && !n.mayKeep(now, next) {
+	alreadyHasRoom := r != nil && r.open()
+	needsRoom := next.open() && !alreadyHasRoom
+	if needsRoom && !n.mayKeep(now, next) {
 		return false
 	}
 	n.endWait(now, next.id)

@@ -100,6 +100,12 @@ func newTable() table {
 	}
 }
 
+// hasOpen reports whether this node has an open hold with the given ID.
+func (n *Node) hasOpen(id ID) bool {
+	r := n.holds[id]
+	return r != nil && r.open()
+}
+
 // store inserts or overwrites this node's copy of a hold, and returns that copy. It updates the counts of slots and memory, and
 // schedules the hold to be sent to its owner or backup. from is the peer that sent this revision, and so does not need it back,
 // or self for a local change.

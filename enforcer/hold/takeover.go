@@ -42,7 +42,9 @@ func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	mayGain := len(n.sorted) > 0 && (all || n.owners != old)
 	for i := 0; mayGain && i < ring.Partitions; i++ {
 		before, _ := old.At(uint16(i))
-		if owner, _ := n.owners.At(uint16(i)); owner != self || before == self && !all {
+		owner, _ := n.owners.At(uint16(i))
+		ownedThroughout := before == self && !all
+		if owner != self || ownedThroughout {
 			continue
 		}
 		if t.partitions == nil {

@@ -38,6 +38,12 @@ type waits struct {
 	polling  bool // the last Poll has no answer yet
 }
 
+// awaitsAnswer reports whether a Turn or a Poll may have to be sent to the peer again.
+func (w *waits) awaitsAnswer() bool {
+	needsPollAnswer := w.polling && len(w.parked) > 0
+	return len(w.calls) > 0 || needsPollAnswer
+}
+
 // call tells the node that sent a queued Ask to send it again, to collect the answer. The Ask's status becomes why, which says
 // whether its turn has come or it has lost its place.
 func (n *Node) call(now limit.Instant, e *queued, why status) {
@@ -190,11 +196,13 @@ func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
 		n.unpark(p.parked)
 	}
 	a := n.asks.byNumber[e.ask.Number]
+	answersPoll := e.ask.Number == 0 && p.polling
+	answersLatestAsk := a != nil && a.result == Waiting && a.sentTo == p && a.round == e.ask.round
 	switch {
-	case e.ask.Number == 0 && p.polling:
+	case answersPoll:
 		p.polling = false
 		p.backoff.Answered(now, p.polledAt)
-	case a != nil && a.result == Waiting && a.sentTo == p && a.round == e.ask.round && e.epoch == p.heard:
+	case answersLatestAsk && e.epoch == p.heard:
 		p.backoff.Answered(now, a.sentAt)
 		if len(p.parked) == 0 {
 			p.polledAt = now
@@ -212,7 +220,7 @@ func (n *Node) poll(now limit.Instant, p *peer) {
 	}
 	switch {
 	case len(p.parked) == 0:
-	case p.backoff.Silence(now) > silentAfter:
+	case p.stoppedAnswering(now):
 		n.unpark(p.parked)
 	case now.Sub(p.polledAt) >= pause:
 		p.polledAt = now

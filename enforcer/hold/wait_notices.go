@@ -25,7 +25,8 @@ func (s *seenNotices) add(incarnation, number uint64) bool {
 	}
 	at, found := slices.BinarySearch(s.numbers, number)
 	isFull := len(s.numbers) == noticeWindow
-	if found || isFull && at == 0 {
+	mayBeForgotten := isFull && at == 0 // it is older than all numbers in the window
+	if found || mayBeForgotten {
 		return false
 	}
 	s.numbers = slices.Insert(s.numbers, at, number)

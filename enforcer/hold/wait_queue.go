@@ -73,6 +73,7 @@ type queued struct {
 	joinedAt, calledAt, sentAt limit.Instant
 }
 
+// status is how far an Ask has come in its queue. The package comment has the transitions.
 type status uint8
 
 const (
@@ -84,6 +85,11 @@ const (
 )
 
 func (e *queued) client() estimate.ID { return e.ask.Parts[0].Counter }
+
+// hasWaited reports whether a request has stood in line here, or is too old to have passed its earlier stops without waiting.
+func (e *queued) hasWaited(now limit.Instant) bool {
+	return e.hadTurn || now.Sub(e.place.Since) >= lease.Patience
+}
 
 // queues has the state of all queues that a node runs as an owner, one for each limit whose Asks may wait.
 type queues struct {
@@ -273,7 +279,7 @@ func (n *Node) grantSlot(now limit.Instant, q *queue, a *Ask, from int32, earlie
 		n.dequeue(earlier)
 	}
 	result := n.grant(now, a, from)
-	if result != Full && earlier != nil && (earlier.hadTurn || now.Sub(earlier.place.Since) >= lease.Patience) {
+	if result != Full && earlier != nil && earlier.hasWaited(now) {
 		n.holds[a.Hold].waited = earlier
 	}
 	return result
@@ -412,7 +418,9 @@ func (n *Node) sweepQueues(now limit.Instant) {
 func (n *Node) expireKept(now limit.Instant, q *queue) {
 	for _, e := range q.keeping {
 		asker := n.peers[e.asker]
-		if e.status == kept && (now.Sub(e.joinedAt) > keepTime || asker != nil && !asker.Reachable) {
+		askerIsLost := asker != nil && !asker.Reachable
+		overdue := now.Sub(e.joinedAt) > keepTime
+		if e.status == kept && (overdue || askerIsLost) {
 			n.dequeue(e)
 		}
 	}

@@ -133,7 +133,14 @@ func (n *Node) isContended(q *queue, client estimate.ID) bool {
 		return true
 	}
 	s := q.supplies[q.counterOf(client).Key]
-	return s != nil && (s.wanted > 0 || s.aside > 0 && q.hasSlots() && n.freeSlots(q, client) <= 0)
+	if s == nil {
+		return false
+	}
+	if s.wanted > 0 { // others are in line
+		return true
+	}
+	hasSlotsAside := s.aside > 0 && q.hasSlots()
+	return hasSlotsAside && n.freeSlots(q, client) <= 0
 }
 
 // comesTooLate reports whether an Ask at the end of its line would not get its tokens in time.
