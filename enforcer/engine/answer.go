@@ -128,7 +128,10 @@ func lessLeft(a, b *request.Verdict) bool {
 	// It computes a.Remaining/a.Burst < b.Remaining/b.Burst without a division.
 	ahi, alo := bits.Mul64(uint64(a.Remaining), uint64(b.Quota.Burst))
 	bhi, blo := bits.Mul64(uint64(b.Remaining), uint64(a.Quota.Burst))
-	return ahi < bhi || ahi == bhi && alo < blo
+	if ahi != bhi {
+		return ahi < bhi
+	}
+	return alo < blo
 }
 
 // nameRefusedRefund makes ans say that a refund was refused, if an enforced limit has refused one. That overrides any other

@@ -158,7 +158,7 @@ func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
 
 // ownerOf returns the node that keeps the exact count of a match's counter, or "" if no single node does.
 func (b *backendSet) ownerOf(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
-	if m.Deny || m.Unlimited || m.Meter == match.OwnMeter {
+	if !usesPolicyMeter(m) {
 		return ""
 	}
 	return b.all[rules.Kinds[m.Meter]].owner(rules, m)

@@ -121,7 +121,9 @@ func (x *exactCharge) write(s *scratch) {
 	r.admits = x.Outcome == lease.Admitted
 	r.incurred = x.incurred()
 	r.reading = x.Reading
-	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
+	deniedUnchecked := x.Unavailable && !r.admits
+	answerNotAwaited := x.Outcome == lease.Pending // another limit has denied first
+	r.unavailable = deniedUnchecked || answerNotAwaited
 }
 
 func (b exactBackend) undo(now limit.Instant, s *scratch) {
@@ -137,7 +139,12 @@ func (b exactBackend) undo(now limit.Instant, s *scratch) {
 // if shadow is set.
 func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
 	for i := range s.exact {
-		if x := &s.exact[i]; x.Outcome == lease.Admitted && !x.exempt && !x.incurred() && (shadow || !x.shadow) {
+		x := &s.exact[i]
+		if x.shadow && !shadow {
+			continue
+		}
+		tookTokens := x.Outcome == lease.Admitted && !x.exempt
+		if tookTokens && !x.incurred() {
 			b.lease.Undo(now, &x.Charge)
 		}
 	}

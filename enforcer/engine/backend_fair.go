@@ -75,7 +75,8 @@ func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (block
 	for i := range s.priced {
 		if p := &s.priced[i]; p.Always {
 			b.checkRoom(now, s.rules, p)
-			blocked = blocked || p.NoRoom() && !p.Shadow
+			totalDenies := p.NoRoom() && !p.Shadow
+			blocked = blocked || totalDenies
 		}
 	}
 	s.prepareCharges(allowed && !blocked)

@@ -37,7 +37,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 	a := countAsk(m.Key, meter)
 	tokens := limit.Amount(1)
 	switch {
-	case s.hold != hold.ID{}:
+	case s.reservesSlots():
 		a.Op = hold.Take
 		a.Hold.Lo = s.hold.Lo
 		a.Timeout = min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
@@ -49,7 +49,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 		a.Hold.Lo = a.Hold.Lo ^ m.Slot
 		tokens = 0
 	}
-	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.hold != (hold.ID{}) {
+	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.reservesSlots() {
 		a.CouldWait(min(s.turn.MaxWait, meter.Shadow.UpTo))
 	}
 	a.Number = askNumber(a.Op, a.Hold)
@@ -115,7 +115,8 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 // then woken later.
 func (b *backendSet) probeSlots(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	for _, c := range s.slots {
-		if c.shadow || c.meter.Waits && s.hold != (hold.ID{}) {
+		canQueue := c.meter.Waits && s.reservesSlots()
+		if c.shadow || canQueue {
 			continue
 		}
 		result := b.probeSlot(now, countAsk(s.matched[c.match].Key, c.meter), w)
@@ -151,8 +152,11 @@ func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) 
 	if mode == policy.Deny || c.ask.Op == hold.Settle {
 		return b.holds.Do(now, c.ask, w)
 	}
-	if b.holds.Unreachable(now, c.ask.Hold) && (mode == policy.Admit || b.holds.HasShare(c.ask)) && b.holds.GrantAlone(now, c.ask) {
-		return hold.Done
+	if b.holds.Unreachable(now, c.ask.Hold) {
+		policyAllows := mode == policy.Admit || b.holds.HasShare(c.ask)
+		if policyAllows && b.holds.GrantAlone(now, c.ask) {
+			return hold.Done
+		}
 	}
 	result := b.holds.Do(now, c.ask, w)
 	if result == hold.NoAnswer && mode == policy.Admit && b.holds.GrantAlone(now, c.ask) {
@@ -169,7 +173,8 @@ func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	r.reading = decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
 		r.reading = decide.Reading{RetryAfter: retryWhenFull}
-		r.unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
+		ownerLacksMemory := c.result == hold.Full && inUse < c.ask.Most
+		r.unavailable = c.result == hold.NoAnswer || ownerLacksMemory
 	}
 }
 

@@ -112,7 +112,11 @@ func (s *scratch) readCharges() {
 // For other requests it does nothing, and returns false.
 func (b *backendSet) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
 	m := &s.matched[0]
-	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.rules.Plain[m.Meter] {
+	if len(s.matched) > 1 || !usesPolicyMeter(m) {
+		return false
+	}
+	isEnforcedCharge := m.Cost > 0 && !m.Quota.Shadow
+	if !isEnforcedCharge || !s.rules.Plain[m.Meter] {
 		return false
 	}
 	s.charges = s.charges[:0]
@@ -144,7 +148,8 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 		ref := account.Ref(0)
 		plain := false
 		switch {
-		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firstOf(i) < i:
+		case m.Deny || m.Unlimited: // it has no counter
+		case m.Descriptor > 0 && s.firstOf(i) < i: // it shares the counter of an earlier match
 		case m.Meter == match.OwnMeter:
 			ref, plain = b.meters.callerMeter(now, &m.Own.Quota)
 			plain = plain && m.Cost >= 0 && b.meters.callerRule(rules, &m.Own.Quota) == nil

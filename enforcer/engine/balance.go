@@ -54,7 +54,9 @@ func (e *Engine) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 func accountsOf(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 	seen := map[limit.Key]bool{}
 	for _, c := range matched {
-		if c.Own == nil && (c.Deny || c.Unlimited || !seen[c.Key]) {
+		hasCounter := !c.Deny && !c.Unlimited
+		isDuplicate := hasCounter && seen[c.Key]
+		if c.Own == nil && !isDuplicate {
 			c.Cost = 0
 			c.Slot = 0
 			all = append(all, Account{rules: rules, charge: c})

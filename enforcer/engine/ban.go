@@ -81,7 +81,7 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		if ban == nil || !r.kind.CountsTokens() || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
 			continue
 		}
-		switch charged := r.incurred || r.admits && (allowed || m.Quota.Shadow); {
+		switch charged := r.isCharged(m, allowed); {
 		case r.rule == nil:
 			if e.looksUsedUp(now, s, m, r, charged) {
 				r.banLeft = e.records.BanDenied(now, m.Key, ban)
@@ -107,7 +107,11 @@ func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r 
 	if charged {
 		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)
 	}
-	return !r.admits && r.reading.RetryAfter != limit.Forever && (r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost))
+	lacksTokens := !r.admits && r.reading.RetryAfter != limit.Forever // a cost above the burst uses nothing up
+	if !lacksTokens {
+		return false
+	}
+	return r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost)
 }
 
 // paramsOf returns the rate and burst under which a match was decided. The match's limit must count tokens, not slots.

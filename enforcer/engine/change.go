@@ -73,7 +73,10 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 	byCopies := !exact && !e.upgrade.mixed
 	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
 		// A backup does too: its owner's copy of the ledger may have arrived before the policy, and so is in the record.
-		if !s.Owned && !byCopies && (!exact || !s.Kept) || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
+		keepsLedger := exact && s.Kept
+		continuesHere := s.Owned || byCopies || keepsLedger
+		comesFromPool := !joined && !s.Written
+		if !continuesHere || comesFromPool || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
 		}
 		id, ref, ok := e.meters.successorLocked(now, s.Key, s.Rule)

@@ -39,7 +39,8 @@ func gained(from, to *ruleset.Rules) meterSelection {
 func planChange(old, next *ruleset.Rules) (steps []changeStep) {
 	anyGained := func(from, to *ruleset.Rules) bool { // a deleted limit has no counters to move
 		gains := gained(from, to)
-		return to.Recording && !from.Recording || slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
+		poolBeginsRecording := to.Recording && !from.Recording
+		return poolBeginsRecording || slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
 	}
 	begins, ends := anyGained(old, next), anyGained(next, old)
 	// With the same meters, the store can get its counters first. Then no request finds a full one.

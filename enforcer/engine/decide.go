@@ -135,7 +135,8 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 	if !e.backends.needsApproval(s) {
 		s.questions = nil
 	}
-	if planner == nil && s.questions == nil && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
+	mayTakeFastPath := planner == nil && s.questions == nil
+	if mayTakeFastPath && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
 		return false
 	}
 	allowed := e.gather(now, s)

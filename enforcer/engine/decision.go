@@ -91,6 +91,18 @@ type matchResult struct {
 	banLeft     limit.Span // how much longer the client is banned
 }
 
+// isCharged reports whether the limit of match m keeps its charge. admitted is the outcome of the whole request. A denial
+// undoes all charges, except for incurred costs and those of shadow limits.
+func (r *matchResult) isCharged(m *match.Charge, admitted bool) bool {
+	if r.incurred {
+		return true
+	}
+	return r.admits && (admitted || m.Quota.Shadow)
+}
+
+// tracksTokens reports whether a counter or a bill tracks the tokens of the match, so that a refund would have an effect.
+func (r *matchResult) tracksTokens() bool { return r.kind.CountsTokens() || r.bill != nil }
+
 // noRef is the meter of a match whose usage is not counted.
 const noRef = ^account.Ref(0)
 
@@ -133,6 +145,10 @@ func (s *decision) reserves() bool { return s.work == account.Reserved }
 // not pay such a cost, even with charge: Always.
 func (s *decision) reservesFor(m *match.Charge) bool { return s.reserves() || m.ResponseCost }
 
+// reservesSlots reports whether the request is a reservation, which holds its slots until it is settled. Only such a request
+// can queue for a slot.
+func (s *decision) reservesSlots() bool { return s.hold != hold.ID{} }
+
 // counters iterates over the request's distinct counters. Several matches may share a counter, so it yields the index and the
 // result of only the first one.
 func (s *decision) counters(yield func(int, *matchResult) bool) {
@@ -143,9 +159,15 @@ func (s *decision) counters(yield func(int, *matchResult) bool) {
 	}
 }
 
+// usesPolicyMeter reports whether a meter of the snapshot decides a match. That excludes a limit that the caller sent, and a
+// client that is always denied or unlimited.
+func usesPolicyMeter(m *match.Charge) bool {
+	return m.Meter != match.OwnMeter && !m.Deny && !m.Unlimited
+}
+
 // meterOf returns the meter of a match, or nil if it has none in the snapshot.
 func (s *decision) meterOf(m *match.Charge) *policy.Meter {
-	if m.Meter == match.OwnMeter || m.Deny || m.Unlimited {
+	if !usesPolicyMeter(m) {
 		return nil
 	}
 	return &s.rules.Snapshot.Meters[m.Meter]

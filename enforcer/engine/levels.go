@@ -100,7 +100,8 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 	defer e.mu.Unlock()
 	current, ref, ok := e.meters.storedMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
 	m := e.meters.rules().ByRef[ref]
-	if !ok || m != nil && m.InFlight {
+	countsSlots := m != nil && m.InFlight
+	if !ok || countsSlots {
 		return nil, false
 	}
 	params, _ := e.store.Rule(ref)

@@ -98,7 +98,10 @@ func (t *meterTable) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref acco
 // keepsMore reports whether rate a can retain more of a client's usage than rate b: it has a longer period, or the same period
 // and a larger burst.
 func keepsMore(a, b *decide.Params) bool {
-	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
+	if a.Per() != b.Per() {
+		return a.Per() > b.Per()
+	}
+	return a.Burst() > b.Burst()
 }
 
 // successorLocked returns the ID and meter of the counter that takes over a record's usage when its limit stops having
@@ -109,7 +112,8 @@ func (t *meterTable) successorLocked(now limit.Instant, key limit.Key, rule *rec
 		ref, ok = t.addCallerMeterLocked(now, r)
 	}
 	m := t.rules().ByRef[ref]
-	return id, ref, ok && (m == nil || !m.InFlight && m.Fair == nil)
+	countsSlotsOrShares := m != nil && (m.InFlight || m.Fair != nil)
+	return id, ref, ok && !countsSlotsOrShares
 }
 
 // exactCounterID returns the ID of a client's counter for a limit with exact sharing. With algorithm FairShare, all clients

@@ -24,7 +24,8 @@ func (s *scratch) pauseMatches() {
 		if refusesRefund && m.Quota.Paused {
 			m.Quota = m.Quota.Enforced()
 		}
-		if !m.Quota.Shadow && (refusesRefund || (m.Deny && !m.Refundable)) {
+		deniesClient := m.Deny && !m.Refundable
+		if !m.Quota.Shadow && (refusesRefund || deniesClient) {
 			denied = true
 		}
 	}

@@ -40,7 +40,8 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 	if rules.MayWait {
 		e.protocols.start(now, lease.Version)
 	}
-	if rules.Slots || rules.Queues && rules.MayWait {
+	mayQueueAtOwner := rules.Queues && rules.MayWait
+	if rules.Slots || mayQueueAtOwner {
 		e.protocols.start(now, hold.Version)
 	}
 	if rules.Capacities != nil {
@@ -151,7 +152,11 @@ func (e *Engine) Prompt(now limit.Instant) bool {
 func (e *Engine) Joined() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Joined })
+	if e.joined {
+		return true
+	}
+	isJoining := func(p pool.Protocol) bool { return !p.Status().Joined }
+	e.joined = e.gossip.Joined() && !slices.ContainsFunc(e.protocols.started, isJoining)
 	return e.joined
 }
 

@@ -114,8 +114,12 @@ func (s *scratch) fitHolds() {
 	}
 }
 
+// mayHold reports whether a match may need a hold: for a slot, or for a cost that is settled later.
 func (s *scratch) mayHold(m *match.Charge) bool {
-	return !m.Deny && (m.Quota.InFlight || m.Awaited || s.reserves())
+	if m.Deny {
+		return false
+	}
+	return m.Quota.InFlight || m.Awaited || s.reserves()
 }
 
 func (s *scratch) holdsFit() bool {

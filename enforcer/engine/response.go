@@ -140,7 +140,9 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 		if m.Awaited {
 			needed = 1
 		}
-		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.kind != ruleset.Exact {
+		deniesWithoutHolds := b.Used.Add(needed) > m.Quota.Burst
+		mayHaveHolds := b.Held != 0 || r.kind == ruleset.Exact
+		if deniesWithoutHolds || !mayHaveHolds {
 			continue
 		}
 		r.reading.RetryAfter = retryWhileHeld

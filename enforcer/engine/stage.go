@@ -94,7 +94,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
-		if m := &s.matched[i]; (st.isSecond() && st.inSecond(s, m)) || (!st.isSecond() && e.inFirst(now, s, st, m)) {
+		if m := &s.matched[i]; e.inStage(now, s, st, m) {
 			kept = append(kept, *m)
 		}
 	}
@@ -105,6 +105,14 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 		}
 	}
 	return len(kept) > 0
+}
+
+// inStage reports whether a match is decided at the stage st.
+func (e *Engine) inStage(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
+	if st.isSecond() {
+		return st.inSecond(s, m)
+	}
+	return e.inFirst(now, s, st, m)
 }
 
 // inFirst reports whether a match is decided at the headers, and notes in st the limits that are postponed or skipped.

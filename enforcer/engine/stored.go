@@ -104,7 +104,11 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	id, ref, ok := e.meters.storedMeterLocked(now, id)
-	if !ok || onlyLocal && !e.store.Local(ref) {
+	if !ok {
+		return
+	}
+	poolHasUsage := onlyLocal && !e.store.Local(ref)
+	if poolHasUsage {
 		return
 	}
 	if e.savesRecords && e.meters.rules().Records(id.Limit, id.Variant) {

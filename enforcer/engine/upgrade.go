@@ -63,7 +63,8 @@ func (u *upgradeProgress) see(now limit.Instant, v *pool.View) {
 // staysMixed reports whether the pool must go on counting without records: a node of a release without them is reachable, or
 // the time to switch to records has not come yet.
 func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
-	return u.reachable || u.mixed && now < u.cutOverAt
+	awaitsCutOver := u.mixed && now < u.cutOverAt
+	return u.reachable || awaitsCutOver
 }
 
 // prepare reports whether a mixed pool is about to switch to records, and whether that answer has changed since the last call.

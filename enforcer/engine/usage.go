@@ -30,12 +30,17 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		if r.kind.CountsTokens() {
 			s.rules.Uncounted.Count(m, r.admits, admitted)
 		}
-		if r.kind == ruleset.InStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
+		if r.kind == ruleset.InStore || r.ref == noRef {
+			continue
+		}
+		undecided := r.unavailable && !r.incurred
+		deniedByOtherLimit := r.admits && !r.isCharged(m, admitted)
+		if undecided || deniedByOtherLimit {
 			continue
 		}
 		takes := r.admits || r.incurred
 		tokens := r.tokens
-		if s.stage != nil && (r.rule != nil && s.expects(m) || s.stage.revises(m.Limit)) {
+		if s.stage != nil && s.countsAsOne(m, r) {
 			tokens = 1 // the settlement adds the rest
 		}
 		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
@@ -43,6 +48,12 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 			e.backends.keepOwn(s.counterKey(m, r), r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, causeSettled)
 		}
 	}
+}
+
+// countsAsOne reports whether the usage counts one token for a match instead of its estimate, see ResponseHold.countedAsOne.
+func (s *scratch) countsAsOne(m *match.Charge, r *matchResult) bool {
+	reservesExpectedUsage := r.rule != nil && s.expects(m)
+	return reservesExpectedUsage || s.stage.revises(m.Limit)
 }
 
 // counterKey returns the key of the counter that a match has charged.
@@ -58,9 +69,8 @@ func (s *scratch) counterKey(m *match.Charge, r *matchResult) limit.Key {
 
 // checkRefund refuses a refund if its limit says so. It lets that of a denied client pass, as for an unlimited one.
 func (s *scratch) checkRefund(m *match.Charge, r *matchResult) {
-	counts := r.kind.CountsTokens() || r.bill != nil
 	switch refuses := s.refusesRefunds(m); {
-	case counts && refuses:
+	case r.tracksTokens() && refuses:
 		r.kind = ruleset.RefusedRefund
 		r.ref = noRef
 		r.tokens = 0
@@ -77,7 +87,7 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 	switch {
 	case r.kind == ruleset.RefusedRefund:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Refused: 1})
-	case (r.kind.CountsTokens() || r.bill != nil) && r.admits && (admitted || m.Quota.Shadow || r.incurred):
+	case r.tracksTokens() && r.admits && r.isCharged(m, admitted):
 		e.refunds.Add(m.Limit, limitstats.Refunds{Granted: 1})
 	}
 }
@@ -88,8 +98,9 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 // bill adds the cost of a match to its client's bill, if the cost was charged. It skips an estimate, which is billed through
 // its ticket. admitted is the outcome of the whole request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
-	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
-	charged := incurred || (r.admits && (admitted || m.Quota.Shadow)) || (r.excess && admitted)
+	incurredWithoutCounter := m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
+	passedOverLimit := r.excess && admitted
+	charged := r.isCharged(m, admitted) || incurredWithoutCounter || passedOverLimit
 	switch {
 	case !charged || r.billsHold:
 	case m.Deny:
@@ -111,8 +122,9 @@ func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans 
 	for i, p := range plans {
 		m := &s.matched[i]
 		result := &s.results[i]
+		passed := result.admits || result.excess
 		switch {
-		case result.bill == nil || (!result.admits && !result.excess) || m.Cost < 0:
+		case result.bill == nil || !passed || m.Cost < 0:
 		case result.billsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
 			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)

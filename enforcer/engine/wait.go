@@ -3,14 +3,15 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
 
-// This file leads a request through the queues of its limits. Package queueing has its states and their transitions.
+// This file leads a request through the queues of its limits. The comment of package queueing has the request's stages and
+// their transitions, and that of package hold has what happens at each owner. If a queue turns the request away, the decision
+// notes a refusal. The limit then denies it as ruleset.MissedTurn, whatever its counter has, so that it overtakes nobody.
 //
 // Most requests make no stop for tokens until a bucket has denied them. A request that finds that out late begins again.
 
@@ -37,6 +38,14 @@ func hasQueue(s *scratch, m *match.Charge) bool {
 	return meter != nil && meter.Waits
 }
 
+// wantsTokens reports whether a match will take tokens, now or when it is settled. A refund or a mere check takes none.
+func wantsTokens(s *scratch, m *match.Charge) bool {
+	if m.Cost == 0 {
+		return s.reservesFor(m)
+	}
+	return m.Cost > 0
+}
+
 // placeOf returns where a request can queue for the limit of match i: at the counter's owner, at this node, or nowhere.
 func (q *queues) placeOf(s *scratch, i int) waitPlace {
 	m := &s.matched[i]
@@ -44,9 +53,9 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 	switch {
 	case kind >= ruleset.Backends || !hasQueue(s, m):
 		return nowhere
-	case kind == ruleset.InFlight && s.hold != hold.ID{}:
+	case kind == ruleset.InFlight && s.reservesSlots():
 		return atOwner
-	case kind == ruleset.InFlight || m.Cost < 0 || m.Cost == 0 && !s.reservesFor(m): // it will take nothing
+	case kind == ruleset.InFlight || !wantsTokens(s, m):
 		return nowhere
 	case m.Cost > m.Quota.Burst:
 		return nowhere
@@ -193,7 +202,7 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 	denier := -1
 	for i, r := range s.counters {
 		switch {
-		case s.matched[i].Quota.Shadow && r.kind != ruleset.InFlight || q.chargesAlways(r) && !s.reservesFor(&s.matched[i]):
+		case q.chargesDespiteDenial(s, &s.matched[i], r):
 			return false
 		case r.admits || s.matched[i].Quota.Shadow:
 		case r.unavailable || q.placeOf(s, i) == nowhere:
@@ -217,6 +226,14 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 	return q.beginAgain(now, s, w) == outcomePending
 }
 
+// chargesDespiteDenial reports whether a limit charges a request that is denied.
+func (q *queues) chargesDespiteDenial(s *scratch, m *match.Charge, r *matchResult) bool {
+	if m.Quota.Shadow && r.kind != ruleset.InFlight { // a denial returns even the slots of shadow limits
+		return true
+	}
+	return q.chargesAlways(r) && !s.reservesFor(m)
+}
+
 func (q *queues) chargesAlways(r *matchResult) bool {
 	if !r.kind.CountsTokens() {
 		return false
@@ -231,8 +248,10 @@ func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 	end := queueing.Served
 	for i, r := range s.counters {
 		m := &s.matched[i]
+		counterDenies := !r.admits && r.kind < ruleset.Backends
 		switch {
-		case r.admits || r.kind >= ruleset.Backends || r.unavailable && s.turn == nil || !hasQueue(s, m):
+		case !counterDenies || !hasQueue(s, m):
+		case r.unavailable && s.turn == nil: // an outage has denied it, not its inability to wait
 		case r.reading.RetryAfter == limit.Forever: // no wait would have helped
 		case s.turn == nil || q.placeOf(s, i) == nowhere:
 			q.table.NoteCouldNotWait(m.Limit)

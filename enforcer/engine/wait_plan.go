@@ -132,7 +132,9 @@ func stopAt(s *scratch, position int) queueing.Stop {
 // They can differ if its limits have changed during the wait.
 func followsPlan(s *scratch) bool {
 	made := s.turn.Stops
-	if len(made) > len(s.stopPlan) || s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan) {
+	madeExtraStop := len(made) > len(s.stopPlan)
+	missedStop := s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan)
+	if madeExtraStop || missedStop {
 		return false
 	}
 	for position, stop := range made {

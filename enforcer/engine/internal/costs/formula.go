@@ -54,9 +54,12 @@ func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req 
 		return cost
 	}
 	c.countEstimate(limitID, reason)
-	if resp != nil && resp.Usage.Estimated && f.Limit.Needs.Usage != "" && (req != nil || !f.ReadsRequest()) {
+	hasUsageEstimate := resp != nil && resp.Usage.Estimated && f.Limit.Needs.Usage != ""
+	if hasUsageEstimate && !f.lacksRequest(req) {
 		served := *resp
-		if served.Status == 0 || served.Aborted && served.Status >= minErrorStatus { // the status is unknown, or that of the proxy
+		statusIsUnknown := served.Status == 0
+		statusIsFromProxy := served.Aborted && served.Status >= minErrorStatus
+		if statusIsUnknown || statusIsFromProxy {
 			served.Status = statusOK
 		}
 		if estimate, err := f.evaluate(req, &served); err == nil {
@@ -68,7 +71,7 @@ func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req 
 
 // Of returns what the response shows of the cost, and why the real cost may be higher.
 func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount, Reason) {
-	if resp == nil || req == nil && f.ReadsRequest() {
+	if resp == nil || f.lacksRequest(req) {
 		return 0, Incomplete
 	}
 	reads := f.Limit.ResponseCost.Reads()
@@ -76,7 +79,8 @@ func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount,
 	if resp.Aborted {
 		unfinished = Aborted
 	}
-	idle := !resp.Usage.Seen && (resp.Usage.Final || resp.Status >= minErrorStatus && !resp.Aborted) // a model has done no work
+	backendRefused := resp.Status >= minErrorStatus && !resp.Aborted
+	idle := !resp.Usage.Seen && (resp.Usage.Final || backendRefused) // a model has done no work
 	switch {
 	case resp.NeverSent && (resp.Status == 0 || !reads.Response), idle && !reads.Response:
 		return 0, Known
@@ -94,6 +98,9 @@ func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount,
 	}
 	return cost, Known
 }
+
+// lacksRequest reports whether the cost depends on a request that is not available.
+func (f Formula) lacksRequest(req *request.Request) bool { return req == nil && f.ReadsRequest() }
 
 // evaluate returns the value of the cost expression, or 0 with an error.
 func (f Formula) evaluate(req *request.Request, resp *request.Response) (limit.Amount, error) {

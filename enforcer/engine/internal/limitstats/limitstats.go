@@ -107,10 +107,11 @@ func (all Uncounted) Count(m *match.Charge, admits, admitted bool) {
 	if m.Meter == match.OwnMeter || all[m.Meter] == nil {
 		return
 	}
+	charged := admits && (admitted || m.Quota.Shadow)
 	switch u := all[m.Meter]; {
 	case m.Cost == 0 && !u.asked.Load():
 		u.asked.Store(true)
-	case m.Cost > 0 && (!admits || !admitted && !m.Quota.Shadow) && u.asked.Load():
+	case m.Cost > 0 && !charged && u.asked.Load():
 		u.tokens.Add(uint64(m.Cost))
 	}
 }

@@ -253,7 +253,13 @@ func (rules *Rules) BillRule(m *match.Charge) *record.Rule {
 	if m.Meter == match.OwnMeter || m.Deny || m.Unidentified {
 		return nil
 	}
-	if rule := rules.RecordRules[m.Meter]; rule == nil || !m.Unlimited && (rule.Variant == 0 || rule.IsLong()) {
+	rule := rules.RecordRules[m.Meter]
+	if rule == nil {
+		return nil
+	}
+	isShortOverride := rule.Variant != 0 && !rule.IsLong()
+	counterKeepsUsage := !m.Unlimited && !isShortOverride
+	if counterKeepsUsage {
 		return nil
 	}
 	return rules.BillRuleOf(m.Limit, m.BillDay)
