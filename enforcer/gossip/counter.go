@@ -44,12 +44,12 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		}
 	}
 	if l.Owner.Node == self {
-		if c.Due(now) || requested && n.ledgers.isPrecise(c.Key) {
+		if n.isDueToSelf(now, c, requested) {
 			rep := c.Report(now)
 			n.report(now, c, self, &rep, 0, out)
 			return true // an update follows at once
 		}
-	} else if c.Due(now) || n.leaving && l.HasUnreported(now) {
+	} else if n.isDueToPeer(now, c) {
 		wait := c.BatchingDelay(now)
 		rep := c.Report(now)
 		if rep.Register {
@@ -58,6 +58,24 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		n.report(now, c, l.Owner.Node, &rep, wait, out)
 	}
 	return !l.Idle(now)
+}
+
+// isDueToSelf reports whether this node's own ledger needs a report. That costs no message, so a
+// precise ledger learns of every request.
+func (n *Node) isDueToSelf(now limit.Instant, c *estimate.Counter, requested bool) bool {
+	if c.Due(now) {
+		return true
+	}
+	return requested && n.ledgers.isPrecise(c.Key)
+}
+
+// isDueToPeer reports whether another owner needs a report. A leaving node reports every token,
+// because it has no later chance.
+func (n *Node) isDueToPeer(now limit.Instant, c *estimate.Counter) bool {
+	if c.Due(now) {
+		return true
+	}
+	return n.leaving && c.Estimate.HasUnreported(now)
 }
 
 // report gives a report to the owner. If that is another node, the report may wait for others in
@@ -108,7 +126,9 @@ func (n *Node) applyUpdate(now limit.Instant, p *peer, seq uint32, e *entry) {
 			}
 			l.Owner = estimate.OwnerRef{Node: owner, Epoch: n.epoch}
 		}
-		if l.Owner.Node != p.number || l.Seq != 0 && int32(seq-l.Seq) < 0 {
+		fromOwner := l.Owner.Node == p.number
+		overtaken := l.Seq != 0 && int32(seq-l.Seq) < 0
+		if !fromOwner || overtaken {
 			n.stats.Stale++
 			keepCopy(now, c, &e.update)
 			return

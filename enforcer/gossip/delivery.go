@@ -32,7 +32,11 @@ func (r *receivedFrames) note(seq uint32) {
 // has reports whether a frame is known to have arrived.
 func (r *receivedFrames) has(seq uint32) bool {
 	behind := int32(r.last - seq)
-	return behind == 0 || behind > 0 && behind <= 32 && r.mask&(1<<(behind-1)) != 0
+	if behind == 0 {
+		return true
+	}
+	remembered := behind > 0 && behind <= 32
+	return remembered && r.mask&(1<<(behind-1)) != 0
 }
 
 // sentFrame is a frame that waits for its acknowledgement.
@@ -55,8 +59,7 @@ func (n *Node) hasRoom(p *peer, urgent bool) bool {
 	if urgent {
 		size = window
 	}
-	// The entry may complete one frame and begin another. Neither may replace one that is not acknowledged.
-	if p == nil || p.unacknowledged == nil || p.inFlight < size && p.isFree(p.seq+1) && p.isFree(p.seq+2) {
+	if p == nil || p.fitsInWindow(size) {
 		return true
 	}
 	n.postpone()
@@ -65,6 +68,15 @@ func (n *Node) hasRoom(p *peer, urgent bool) bool {
 
 // postpone notes that a later sweep has something to send. A leaving node waits for it.
 func (n *Node) postpone() { n.backlog = 2 * ledgerSweepTicks }
+
+// fitsInWindow reports whether another entry fits into a window of size frames.
+func (p *peer) fitsInWindow(size int) bool {
+	if p.unacknowledged == nil { // nothing was sent yet
+		return true
+	}
+	// The entry may complete one frame and begin another. Neither may replace one that is not acknowledged.
+	return p.inFlight < size && p.isFree(p.seq+1) && p.isFree(p.seq+2)
+}
 
 func (p *peer) isFree(seq uint32) bool { return len(p.unacknowledged[seq%window].entries) == 0 }
 
@@ -145,8 +157,7 @@ func (n *Node) delivered(now limit.Instant, p *peer, e sentEntry, arrived bool) 
 	switch {
 	case e.isHandOver:
 		if l := n.ledgers.byKey[e.Key]; l != nil && l.moving.to == p.number {
-			l.moving.inFlight = false
-			l.moving.arrived = arrived
+			l.moving.delivered(arrived)
 		}
 	case !arrived:
 		n.sendAgain(now, p, e)

@@ -149,7 +149,8 @@ func (f *frame) decode(b []byte) error {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
 	}
 	unknown := flags &^ (flagJoined | flagAck | flagRouted | flagSilentLink | flagIf(f.kind == kindHello, flagAwaits))
-	if unknown != 0 || f.incarnation == 0 || f.acks && f.kind != kindCounts {
+	misplacedAck := f.acks && f.kind != kindCounts
+	if unknown != 0 || f.incarnation == 0 || misplacedAck {
 		return fmt.Errorf("%w: kind %d with flags %#x", ErrMalformed, f.kind, flags)
 	}
 	return f.decodeBody(body)

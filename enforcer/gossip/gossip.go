@@ -214,7 +214,7 @@ func (n *Node) nextTick() limit.Span {
 		return Interval
 	}
 	for _, p := range n.peers {
-		if p != nil && (p.ackAt != 0 || p.out.entries > 0 || p.serving.hasPages()) {
+		if p != nil && p.isOwedFrames() {
 			return Interval
 		}
 	}

@@ -40,8 +40,16 @@ func (n *Node) Joined() bool { return n.join.joined }
 // Left reports whether a leaving node has reported everything that it admitted, if there is a
 // node to report to. All its frames are acknowledged then.
 func (n *Node) Left() bool {
+	reportedAll := n.leaving && n.join.flushed
+	if !reportedAll {
+		return false
+	}
+	if n.otherOwners == 0 {
+		return true
+	}
+	sentAll := len(n.ledgers.list) == 0 && n.backlog == 0
 	owesAck := func(p *peer) bool { return p != nil && p.State != Unreachable && p.inFlight+p.out.entries > 0 }
-	return n.leaving && n.join.flushed && (n.otherOwners == 0 || len(n.ledgers.list) == 0 && n.backlog == 0 && !slices.ContainsFunc(n.peers, owesAck))
+	return sentAll && !slices.ContainsFunc(n.peers, owesAck)
 }
 
 // Start tells the node that its limits are known, so that it can apply counters of its peers.
@@ -83,8 +91,11 @@ func (n *Node) lacksCounters() bool {
 	if len(n.byAddr)+1 < n.expected {
 		return true // some members are not known yet
 	}
-	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p != nil && p.State != Unreachable && !p.pull.done })
+	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p != nil && p.owesCounters() })
 }
+
+// owesCounters reports whether a joining node still expects counters from the peer.
+func (p *peer) owesCounters() bool { return p.State != Unreachable && !p.pull.done }
 
 // tickJoin requests counters from peers, answers such requests, and reports remaining usage.
 func (n *Node) tickJoin(now limit.Instant, out Outbox) {
@@ -92,7 +103,8 @@ func (n *Node) tickJoin(now limit.Instant, out Outbox) {
 		if p == nil {
 			continue
 		}
-		if n.join.limitsKnown && !n.join.joined && p.State != Unreachable && !p.pull.done && now >= p.pull.repeatAt {
+		pulling := n.join.limitsKnown && !n.join.joined
+		if pulling && p.owesCounters() && now >= p.pull.repeatAt {
 			n.requestPages(now, p, out)
 		}
 		n.serve(now, p, out)
@@ -108,7 +120,8 @@ func (n *Node) flushUsage(now limit.Instant) {
 	if n.leaving && n.single {
 		j.flushed = true // there is no node to report to
 	}
-	j.flushing = j.flushing || n.leaving && !j.flushed
+	needsFinalFlush := n.leaving && !j.flushed
+	j.flushing = j.flushing || needsFinalFlush
 	if !j.flushing || n.single {
 		return
 	}

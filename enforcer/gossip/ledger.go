@@ -31,12 +31,36 @@ type ledger struct {
 
 // moving is the progress of a hand-over.
 type moving struct {
-	to       int32         // number of the new owner
-	began    limit.Instant // 0: there is no hand-over
-	sentAt   limit.Instant
-	late     int64 // estimate.Ledger.ReportedLate of the last message
-	inFlight bool  // that message is neither acknowledged nor lost
-	arrived  bool
+	to     int32         // number of the new owner
+	began  limit.Instant // 0: there is no hand-over
+	sentAt limit.Instant
+	late   int64         // estimate.Ledger.ReportedLate of the last message
+	state  handOverState // of that message
+}
+
+// handOverState is what has become of the last message of a hand-over.
+type handOverState uint8
+
+const (
+	handOverDue      handOverState = iota // not sent yet, or lost
+	handOverInFlight                      // neither acknowledged nor lost
+	handOverArrived                       // acknowledged; only late usage causes another message
+)
+
+// maySend reports whether it is time for the next message of an incomplete hand-over.
+func (m *moving) maySend(now limit.Instant) bool {
+	if m.state == handOverArrived {
+		return now.Sub(m.sentAt) >= handOverEvery
+	}
+	return m.state == handOverDue
+}
+
+// delivered notes that a message has arrived or is lost.
+func (m *moving) delivered(arrived bool) {
+	m.state = handOverDue
+	if arrived {
+		m.state = handOverArrived
+	}
 }
 
 // ledgers are the counters that this node owns.
@@ -75,7 +99,9 @@ func (ls *ledgers) isPrecise(k limit.Key) bool {
 // ignores reports whether a report is a refund that would evict another ledger to get its own. A
 // counter without a ledger has no reported usage to refund.
 func (ls *ledgers) ignores(k limit.Key, rep *estimate.Report) bool {
-	return rep.Used < 0 && rep.Fresh && !rep.Register && !rep.HandOver && len(ls.list) >= ls.max && !ls.has(k)
+	onlyRefunds := !rep.HandOver && !rep.Register && rep.Fresh && rep.Used < 0
+	full := len(ls.list) >= ls.max
+	return onlyRefunds && full && !ls.has(k)
 }
 
 // open returns the ledger of a counter, and creates a missing one for a report. If other nodes

@@ -39,7 +39,7 @@ func (n *Node) applyReport(now limit.Instant, p *peer, seq uint32, e *entry) {
 	from := estimate.Sender{Node: p.number, Incarnation: uint32(p.incarnation), Seq: seq}
 	n.applyToLedger(now, l, params, rule, from, &e.report)
 	if e.report.HandOver && !p.Guest && now.Sub(p.reachableAt) > reunionTime {
-		l.Lower(from, &e.report)
+		l.Lower(from, estimate.HandOverIn(&e.report))
 	}
 }
 
@@ -136,14 +136,14 @@ func (n *Node) handOver(now limit.Instant, l *ledger, owner int32, out Outbox) (
 	if m.began == 0 || m.to != owner {
 		*m = moving{to: owner, began: now}
 	}
-	complete := m.arrived && m.late == l.ReportedLate()
-	if !complete && !m.inFlight && (!m.arrived || now.Sub(m.sentAt) >= handOverEvery) && n.hasRoom(to, false) {
+	complete := m.state == handOverArrived && m.late == l.ReportedLate()
+	if !complete && m.maySend(now) && n.hasRoom(to, false) {
 		p, r, _ := n.counters.Rule(now, l.Limit, l.Variant)
-		rep := l.HandOver(p, r, now)
+		h := l.HandOver(p, r, now)
 		m.sentAt = now
-		m.late = rep.Used
-		m.inFlight = true
-		m.arrived = false
+		m.late = h.Late
+		m.state = handOverInFlight
+		rep := h.AsReport()
 		n.addEntry(now, to, out, sentEntry{ID: l.ID, isHandOver: true}, 0)
 		to.out.report(&l.ID, &rep, now)
 	}

@@ -31,7 +31,9 @@ func (p *pauses) hasWaited(now limit.Instant, f *frame) bool {
 	}
 	return slices.ContainsFunc(f.entries, func(e entry) bool {
 		at := e.report.Window.At
-		return e.isUpdate || !e.report.Register || at != 0 && now.Sub(at) > longPause
+		isRegistration := !e.isUpdate && e.report.Register
+		hasOldTime := at != 0 && now.Sub(at) > longPause
+		return !isRegistration || hasOldTime
 	})
 }
 

@@ -51,6 +51,9 @@ type peer struct {
 
 func (p *peer) isLeaving() bool { return p.State == Leaving || p.leaving }
 
+// isOwedFrames reports whether this node still has to send the peer an acknowledgement, counts or pages.
+func (p *peer) isOwedFrames() bool { return p.ackAt != 0 || p.out.entries > 0 || p.serving.hasPages() }
+
 // greetAll tells all peers at once that this node has joined, or is leaving.
 func (n *Node) greetAll(now limit.Instant) {
 	for _, p := range n.peers {
@@ -124,7 +127,8 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 		n.stats.Foreign++
 		p.greetAt = min(p.greetAt, now.Add(greetAgain))
 	}
-	if joined := (f.joined || p.joined) && sameSeed; joined != p.joined { // a frame from before the join may be late
+	announcedJoin := f.joined || p.joined // a frame from before the join may be late
+	if joined := announcedJoin && sameSeed; joined != p.joined {
 		p.joined = joined
 		p.greetAt = now // the peer may not know yet that this node has joined
 		n.rebuildRing(now)
@@ -171,10 +175,14 @@ func (n *Node) addEntry(now limit.Instant, p *peer, out Outbox, e sentEntry, wai
 func (n *Node) flush(now limit.Instant, out Outbox) {
 	n.filling.each(func(number int32) (stays bool) {
 		p := n.byNumber(number)
-		if p != nil && p.out.entries > 0 && (now >= p.sendAt || n.leaving) {
+		if p == nil {
+			return false
+		}
+		mayWaitForMore := now < p.sendAt && !n.leaving
+		if p.out.entries > 0 && !mayWaitForMore {
 			n.sendCounts(now, p, out)
 		}
-		return p != nil && p.out.entries > 0
+		return p.out.entries > 0
 	})
 }
 

@@ -82,7 +82,11 @@ func (s *serving) hasPages() bool { return s.requested || s.page < min(s.until, 
 // it. After a change of the pool, nodes first register the counters of a lost owner. A node that
 // had no peers first shares what it admitted. A joining node has nothing to add.
 func (n *Node) hasAllCounters() bool {
-	return n.fullSweeps == 0 && !n.join.flushing || !n.join.joined
+	if !n.join.joined {
+		return true
+	}
+	registrationIsOver := n.fullSweeps == 0
+	return registrationIsOver && !n.join.flushing
 }
 
 // selectLedgers selects the counters that a joining node has to know.
@@ -166,7 +170,7 @@ func (n *Node) applyPageEntry(now limit.Instant, p *peer, seq uint32, e *entry) 
 		return
 	}
 	u := &e.update
-	rep := estimate.Report{Level: u.Level, Window: u.Window, HandOver: true, Register: true, OthersRate: u.Rate, OthersDemand: u.Demand}
+	rep := estimate.HandOver{Level: u.Level, Window: u.Window, Rate: u.Rate, Demand: u.Demand}.AsReport()
 	if params, rule, ok := n.counters.Rule(now, e.Limit, e.Variant); ok {
 		l, _ := n.ledgers.open(now, e.ID, &rep, rule)
 		n.applyToLedger(now, l, params, rule, estimate.Sender{Node: p.number, Incarnation: uint32(p.incarnation), Seq: seq}, &rep)

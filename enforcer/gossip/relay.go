@@ -28,7 +28,8 @@ func (l *link) noteFrame(now limit.Instant, f *frame) {
 	if !f.routed {
 		l.heardAt = now
 	}
-	if f.silentLink || f.routed && f.kind == kindProbe {
+	directProbesFailed := f.routed && f.kind == kindProbe
+	if f.silentLink || directProbesFailed {
 		l.relayUntil = now.Add(relayTime)
 	}
 }
@@ -60,14 +61,21 @@ func (n *Node) relay(now limit.Instant, p *peer) *peer {
 	if p.State == Unreachable || !p.link.isBroken(now) {
 		return nil
 	}
-	for range n.peers { // a relay rejects frames that it does not understand
+	for range n.peers {
 		q := n.peers[(int(p.number)+p.link.relayIndex)%len(n.peers)]
-		if q != nil && q != p && q.State == Alive && q.heard && !q.link.isBroken(now) && q.Revision >= min(1, p.Revision) {
+		if q != nil && q != p && q.canRelay(now, p) {
 			return q
 		}
 		p.link.relayIndex++
 	}
 	return nil
+}
+
+// canRelay reports whether p can pass this node's frames on to another peer.
+func (p *peer) canRelay(now limit.Instant, to *peer) bool {
+	reachedDirectly := p.State == Alive && p.heard && !p.link.isBroken(now)
+	understandsFrames := p.Revision >= min(1, to.Revision) // otherwise it rejects them
+	return reachedDirectly && understandsFrames
 }
 
 // originalSender returns the node that sent a frame, which may have arrived through the peer p. If
@@ -94,7 +102,10 @@ func (n *Node) originalSender(p *peer, f *frame, data []byte, out Outbox) (*peer
 // other, it returns the reachable one.
 func (n *Node) byHash(hash uint64) (found *peer) {
 	for _, p := range n.peers {
-		if p != nil && p.hash == hash && (found == nil || found.State == Unreachable) {
+		if p == nil || p.hash != hash {
+			continue
+		}
+		if found == nil || found.State == Unreachable {
 			found = p
 		}
 	}

@@ -108,7 +108,7 @@ func (h *Home) Idle(p *decide.Params, r *Rule, now limit.Instant) bool {
 
 // HandOver returns the message for the next owner.
 func (h *Home) HandOver(p *decide.Params, r *Rule, now limit.Instant) Report {
-	return h.ledger.HandOver(p, r, now)
+	return h.ledger.HandOver(p, r, now).AsReport()
 }
 
 // Handed reports whether the former owner has handed the counter over.

@@ -69,7 +69,7 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	before := l.level()
 	if rep.HandOver {
 		l.reportedAt = now
-		l.applyHandOver(from, rep)
+		l.applyHandOver(from, HandOverIn(rep))
 		return before - l.level(), true
 	}
 	i, known := l.find(from.Node)
@@ -81,10 +81,13 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	if sameIncarnation && int32(from.Seq-rec.seq) < 0 {
 		return 0, false
 	}
-	if !known || rep.Rate > 0 || rep.Demand > 0 || rep.Used != rec.Used { // the owner's own node reports without a change too
+	usageChanged := rep.Used != rec.Used
+	expectsUsage := rep.Rate > 0 || rep.Demand > 0
+	if !known || expectsUsage || usageChanged { // the owner's own node reports without a change too
 		l.reportedAt = now
 	}
-	if rep.Used != rec.Used && (known || !rep.Register) {
+	bringsOldUsage := !known && rep.Register
+	if usageChanged && !bringsOldUsage {
 		l.usedAt = now
 	}
 	continues := sameIncarnation && rec.generation == rep.Generation
@@ -93,11 +96,12 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	}
 	rec.seq = from.Seq
 	rec.endedForecast = Forecast{}
-	rec.clockAgrees = sameIncarnation && rec.clockAgrees || rep.Window.isRecent(p, now)
+	clockAgreedBefore := sameIncarnation && rec.clockAgrees
+	rec.clockAgrees = clockAgreedBefore || rep.Window.isRecent(p, now)
 	refunds := rep.Used < rec.Used
 	l.applyUsage(rec, rep, continues)
 	if rep.Raise {
-		l.lowerTo(rep)
+		l.lowerTo(rep.Level, &rep.Window)
 	}
 	if refunds {
 		l.shareRefund(rec)
@@ -106,7 +110,7 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 		rec.delay = now.Sub(l.timeOfUse(rec, &rep.Window))
 	}
 	// Until it has an answer, a registering node offers all its further usage to the next owner as unreported.
-	if rep.Register || !rec.active() && l.isFarAbove(rep.Level) {
+	if rep.Register || l.staysTooLow(rec, rep.Level) {
 		l.SendAgain(from.Node)
 	}
 	rec.overflowSeen = l.overflow.total
@@ -114,10 +118,10 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	return before - l.level(), true
 }
 
-// isFarAbove reports whether a node's level is much too low, because the node predicts usage that has ended.
+// staysTooLow reports whether a node's level would stay much too low, because the node predicts usage that has ended.
 // A node without a forecast gets no regular updates that would correct that.
-func (l *Ledger) isFarAbove(level float64) bool {
-	return l.level()-level > l.rule.farMargin(l.level(), 1)
+func (l *Ledger) staysTooLow(rec *record, level float64) bool {
+	return !rec.active() && l.level()-level > l.rule.farMargin(l.level(), 1)
 }
 
 // shareRefund plans an update for the nodes without a forecast whose level is much too low after the refund of another node.
@@ -152,7 +156,8 @@ func (l *Ledger) restart(rec *record, incarnation uint32, generation uint16) {
 // usage until now is then part of a level: that of the ledger, or the one in the report.
 func (l *Ledger) applyUsage(rec *record, rep *Report, continues bool) {
 	next := Forecast{Used: rep.Used, Rate: rep.Rate, Demand: rep.Demand, At: l.now}
-	if !continues && (rep.Register || !rep.Fresh) {
+	newToPool := rep.Fresh && !rep.Register
+	if !continues && !newToPool {
 		rec.usedAtHandOver = float64(rep.Used)
 		l.setForecast(rec, next)
 		l.register(rep, rec.Rate, rec.Demand)
@@ -186,7 +191,7 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 		l.chargeEarlier(usedAt)
 	} else {
 		before := l.adopted.recent(l.now)
-		l.lowerTo(rep)
+		l.lowerTo(rep.Level, &rep.Window)
 		l.adopted.leaveOut(float64(rep.Used), before)
 	}
 	l.former.unknown += float64(rep.Unreported)
@@ -201,9 +206,9 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 	}
 }
 
-// lowerTo takes the level of a report if that is lower.
-func (l *Ledger) lowerTo(rep *Report) {
-	if state, level := rep.Window.apply(l.params, l.state, rep.Level, l.now); level < l.level() {
+// lowerTo takes the level of a message if that is lower.
+func (l *Ledger) lowerTo(sentLevel float64, w *Window) {
+	if state, level := w.apply(l.params, l.state, sentLevel, l.now); level < l.level() {
 		l.adopt(state, level)
 	}
 }

@@ -72,7 +72,7 @@ func (l *Ledger) Check(p *decide.Params, r *Rule, now limit.Instant, pool Pool, 
 	c := check{Ledger: l, to: to, self: self, level: l.level(), users: users}
 	c.effectiveLevel = c.level + r.slack
 	c.rate, c.probability = l.usageRate()
-	c.nearLimit = c.effectiveLevel < r.full*nearPart || l.totalDemand > 0 && r.probability(c.effectiveLevel, l.totalDemand, 1) < 1
+	c.nearLimit = c.effectiveLevel < r.full*nearPart || c.nodesDeny()
 	c.setUrgency(active)
 	for i := range l.records {
 		if rec := &l.records[i]; c.needsUpdate(rec) {
@@ -82,6 +82,11 @@ func (l *Ledger) Check(p *decide.Params, r *Rule, now limit.Instant, pool Pool, 
 	c.updateInactive()
 	c.updateUnconfirmed()
 	c.updateBackup(backup)
+}
+
+// nodesDeny reports whether the nodes admit only a part of the demand.
+func (c *check) nodesDeny() bool {
+	return c.totalDemand > 0 && c.rule.probability(c.effectiveLevel, c.totalDemand, 1) < 1
 }
 
 // expire ends forecasts older than Hold. It returns how many nodes used the counter within
@@ -125,7 +130,8 @@ func (l *Ledger) updateUnreported(pool Pool, users int) {
 		l.resumeUnregistered()
 	}
 	complete := pool.Reachable > 0 && users >= pool.Reachable
-	if u.reason != none && (complete || l.now.Sub(u.At) >= pool.PredictFor) {
+	waitIsOver := complete || l.now.Sub(u.At) >= pool.PredictFor
+	if u.reason != none && waitIsOver {
 		l.endUnreported(pool.OwnerSilentSince)
 	}
 }
@@ -143,7 +149,17 @@ func (c *check) setUrgency(active int) {
 // isActive reports whether a node uses the counter now: it has a forecast, or it was asked to
 // report precisely and has reported.
 func (c *check) isActive(rec *record) bool {
-	return rec.active() || c.precise && c.now.Sub(rec.At) <= touchedTime && c.now.Sub(rec.preciseSentAt) <= preciseRepeat
+	if rec.active() {
+		return true
+	}
+	reportsPrecisely := c.precise && c.now.Sub(rec.preciseSentAt) <= preciseRepeat
+	return reportsPrecisely && c.now.Sub(rec.At) <= touchedTime
+}
+
+// getsOwnUpdates reports whether needsUpdate keeps a node's estimate right, so that it needs
+// none of the updates for inactive nodes.
+func (c *check) getsOwnUpdates(rec *record) bool {
+	return rec.node == c.self || c.isActive(rec)
 }
 
 // needsUpdate reports whether to update a node with a record.
@@ -153,10 +169,21 @@ func (c *check) needsUpdate(rec *record) bool {
 		return c.isSelfWrong(rec)
 	case c.isActive(rec):
 		return !rec.sent.valid || c.isWrong(rec)
-	case c.precise && c.now.Sub(rec.preciseSentAt) > preciseRepeat && (c.InDemand(c.now) || rec.preciseSentAt == 0):
+	case c.precise && c.isPreciseRequestDue(rec):
 		return true
 	}
 	return !rec.sent.valid && c.rule.withheld > 0 // the node withholds tokens until it knows the level
+}
+
+// isPreciseRequestDue reports whether to ask a node for precise reports. The owner repeats that
+// request only while clients use the counter.
+func (c *check) isPreciseRequestDue(rec *record) bool {
+	askedRecently := c.now.Sub(rec.preciseSentAt) <= preciseRepeat
+	if askedRecently {
+		return false
+	}
+	neverAsked := rec.preciseSentAt == 0
+	return neverAsked || c.InDemand(c.now)
 }
 
 // isSelfWrong reports whether this node's own estimate differs at all. Updating it costs no
@@ -173,7 +200,8 @@ func (c *check) isSelfWrong(rec *record) bool {
 		c.precise && c.now.Sub(rec.preciseSentAt) > heartbeat && c.InDemand(c.now):
 		return true
 	}
-	return c.now.Sub(sent.at) > selfRepeat && (rate > 0 || demand > 0)
+	predictsOthers := rate > 0 || demand > 0
+	return predictsOthers && c.now.Sub(sent.at) > selfRepeat
 }
 
 // isWrong reports whether the estimate of an active node has become too wrong: its level, or
@@ -189,9 +217,10 @@ func (c *check) isWrong(rec *record) bool {
 	demand := c.totalDemand - rec.Demand
 	change := math.Abs(demand - sent.demand)
 	demandChanged := change > updateDemandTolerance*max(demand, sent.demand)+minRate && change*correctionTime > c.rule.tokens(minUpdatedTokens)
-	return levelError >= margin ||
-		demandChanged && c.effectiveLevel < updateDemandBelow*c.rule.full ||
-		c.nearLimit && age >= c.rule.heartbeat && (demand > 0 || sent.demand > 0)
+	needsDemand := demandChanged && c.effectiveLevel < updateDemandBelow*c.rule.full
+	othersCompete := demand > 0 || sent.demand > 0
+	needsHeartbeat := c.nearLimit && othersCompete && age >= c.rule.heartbeat
+	return levelError >= margin || needsDemand || needsHeartbeat
 }
 
 // margin returns by how many tokens the estimate of an active node may be wrong, and the
@@ -221,7 +250,8 @@ func (c *check) updateInactive() {
 	r := c.rule
 	sent := &c.sentOthers
 	endOfBurst := r.lowRate && sent.valid && c.usedAt > sent.at && c.usedAt.Sub(sent.at) < preciseRepeat // no refill corrects the nodes
-	repeatPrecise := (c.crowded || endOfBurst) && c.now.Sub(sent.at) > preciseRepeat
+	allowancesMatter := c.crowded || endOfBurst
+	repeatPrecise := allowancesMatter && c.now.Sub(sent.at) > preciseRepeat
 	if !c.nearLimit && !sent.valid && !repeatPrecise {
 		return
 	}
@@ -240,7 +270,7 @@ func (c *check) updateInactive() {
 	c.unconfirmed = c.unconfirmed[:0]
 	c.to.SendOthers(&u, func(node int32) bool {
 		i, known := c.find(node)
-		return known && (node == c.self || c.isActive(&c.records[i]))
+		return known && c.getsOwnUpdates(&c.records[i])
 	})
 }
 
@@ -273,7 +303,8 @@ func (c *check) updateUnconfirmed() {
 	for _, node := range nodes {
 		i, known := c.find(node)
 		switch {
-		case node == c.self || known && c.isActive(&c.records[i]):
+		case node == c.self: // its updates are never lost
+		case known && c.getsOwnUpdates(&c.records[i]):
 		case known:
 			c.update(&c.records[i])
 		default:

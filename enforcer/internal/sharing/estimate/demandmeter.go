@@ -48,7 +48,9 @@ func (d *demandMeter) observe(now limit.Instant, n float64) {
 	weight := n / (d.previous + d.current)
 	d.cost = float32(weight*n + (1-weight)*float64(d.cost))
 	d.last = now
-	if t := since(d.began, now); t >= minPeriod && d.current >= d.tokens(minPeriodTokens) || t >= maxPeriod {
+	elapsed := since(d.began, now)
+	measuredEnough := elapsed >= minPeriod && d.current >= d.tokens(minPeriodTokens)
+	if measuredEnough || elapsed >= maxPeriod {
 		d.startPeriod(now)
 	}
 }
@@ -85,9 +87,8 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 		d.current = rate * fastRateTime
 		d.began = now.Add(-limit.Span(fastRateTime * float64(limit.Second)))
 	}
-	fell := d.previousTime == 0 && d.began > d.last // the slow average has restarted during the pause
 	switch pause := seconds(now.Sub(d.last) - lateRequestTime); {
-	case pause > endedTime && (fell || pause*rate > d.tokens(endedTokens)):
+	case pause > endedTime && d.hasEnded(pause*rate):
 		d.cost = 0
 		rate = 0
 	case pause*rate > d.tokens(silentTokens):
@@ -96,12 +97,21 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 	return rate
 }
 
+// hasEnded reports whether a long pause is the end of the demand, and not a gap between two requests.
+// Expected is the number of tokens that clients would have requested during the pause.
+func (d *demandMeter) hasEnded(expected float64) bool {
+	fell := d.previousTime == 0 && d.began > d.last // the slow average has restarted during the pause
+	return fell || expected > d.tokens(endedTokens)
+}
+
 // hasChanged reports whether the fast average differs from the slow one by more than random
 // arrivals explain. The fast one starts at 0, so it is too low at first.
 func (d *demandMeter) hasChanged(slow, fast, measured float64) bool {
 	deviation := fastRateSigmas * math.Sqrt(d.tokens(slow)/fastRateTime)
 	change := fast - slow
-	return change > deviation+d.tokens(fastRateTokens)/fastRateTime || -change > deviation && measured >= fastRateWarmUp*fastRateTime
+	rose := change > deviation+d.tokens(fastRateTokens)/fastRateTime
+	fell := -change > deviation && measured >= fastRateWarmUp*fastRateTime
+	return rose || fell
 }
 
 // isUncertain reports whether too few requests were counted to predict anything.

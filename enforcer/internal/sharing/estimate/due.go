@@ -15,10 +15,12 @@ func (c *Counter) Due(now limit.Instant) bool {
 		return false
 	}
 	e.decayUnreported(r, now)
-	silent := e.isSilent(now)
-	due := e.mustReport || silent && (e.unreported >= r.allowance || e.unreported >= halfToken && r.IsLow(c.Params, *c.State, now))
-	if silent && !due {
-		return false
+	due := e.mustReport
+	if !due && e.isSilent(now) {
+		if !c.exceedsAllowance(now) {
+			return false
+		}
+		due = true
 	}
 	v := c.view(now)
 	if due {
@@ -32,13 +34,24 @@ func (c *Counter) Due(now limit.Instant) bool {
 	if !v.predicts() {
 		return v.isForecastWrong() || v.hasObsoleteForecast()
 	}
-	return v.isForecastWrong() || v.soon && v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
+	return v.isForecastWrong() || v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
+}
+
+// exceedsAllowance reports whether the allowance no longer covers the unreported tokens. A low
+// counter has no allowance.
+func (c *Counter) exceedsAllowance(now limit.Instant) bool {
+	unreported := c.Estimate.unreported
+	if unreported >= c.Rule.allowance {
+		return true
+	}
+	return unreported >= halfToken && c.Rule.IsLow(c.Params, *c.State, now)
 }
 
 // hasObsoleteForecast reports whether a node that no longer predicts should end its last forecast. For a window it does so
 // at once, because an error of one token can deny a client just below the limit.
 func (v *view) hasObsoleteForecast() bool {
-	return v.reported.active() && (!v.rule.refill || v.now.Sub(v.reported.At) >= heartbeat)
+	endCanWait := v.rule.refill && v.now.Sub(v.reported.At) < heartbeat
+	return v.reported.active() && !endCanWait
 }
 
 // mayHaveDrifted reports whether the node has used so much since its last report that the owner should compare their levels.
@@ -76,13 +89,18 @@ func (v *view) isForecastWrong() bool {
 
 // isDemandWrong reports whether the reported demand is wrong and the other nodes need the new one.
 func (v *view) isDemandWrong() bool {
+	if !v.soon {
+		return false
+	}
 	demand := v.requested.rate(v.now)
 	reported := v.reported.Demand
 	relevant := v.isDemandRelevant(demand)
+	faded := !relevant && demand < idlePart*reported
+	idle := demand < v.rule.tokens(minDemand) || faded
+	requestsStopped := reported > 0 && idle
+	requestsBegan := reported == 0 && relevant && v.now < v.reportingUntil
 	switch {
-	case reported > 0 && (demand < v.rule.tokens(minDemand) || !relevant && demand < idlePart*reported): // requests have stopped
-		return true
-	case reported == 0 && relevant && v.now < v.reportingUntil: // requests have begun
+	case requestsStopped, requestsBegan:
 		return true
 	case !v.near:
 		return false
@@ -94,8 +112,12 @@ func (v *view) isDemandWrong() bool {
 
 // isDemandRelevant reports whether a demand at this node changes the admission probability.
 func (v *view) isDemandRelevant(demand float64) bool {
-	return demand*correctionTime > v.rule.tokens(relevantTokens) ||
-		demand > v.rule.tokens(minDemand) && (demand+v.othersDemand)*correctionTime > v.rule.tokens(relevantTotalTokens)
+	mattersAlone := demand*correctionTime > v.rule.tokens(relevantTokens)
+	if mattersAlone {
+		return true
+	}
+	totalMatters := (demand+v.othersDemand)*correctionTime > v.rule.tokens(relevantTotalTokens)
+	return totalMatters && demand > v.rule.tokens(minDemand)
 }
 
 // isHeartbeatDue reports whether to repeat the last report. Far from the limit, that is necessary

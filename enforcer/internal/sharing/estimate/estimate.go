@@ -369,7 +369,8 @@ func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.
 	e.updatedAt = now
 	e.ownerAnswered = true
 	if u.Precise {
-		e.mustReport = e.mustReport || e.isSilent(now) && e.HasUnreported(now)
+		usedAllowance := e.isSilent(now) && e.HasUnreported(now)
+		e.mustReport = e.mustReport || usedAllowance
 		e.preciseUntil = now.Add(reportingTime)
 		e.reportingUntil = max(e.reportingUntil, e.preciseUntil)
 	}
@@ -416,7 +417,10 @@ func (e *Estimate) predictOthers(r *Rule, u *Update, now limit.Instant) {
 // isSilent reports whether the owner predicts no usage of this node, and the node need not report
 // usage within its allowance.
 func (e *Estimate) isSilent(now limit.Instant) bool {
-	return now >= e.reportingUntil && (!e.reported.active() || now.Sub(e.reported.At) > Hold)
+	if now < e.reportingUntil {
+		return false
+	}
+	return !e.reported.active() || now.Sub(e.reported.At) > Hold
 }
 
 // HasUnreported reports whether the owner's prediction for this node is wrong by a token.
@@ -427,8 +431,10 @@ func (e *Estimate) HasUnreported(now limit.Instant) bool {
 // Idle reports whether e can be deleted without an effect: the owner predicts nothing for this
 // node, and this node predicts nothing for the others.
 func (e *Estimate) Idle(now limit.Instant) bool {
-	othersIdle := e.othersRate == 0 && e.othersDemand == 0 || now.Sub(e.updatedAt) > Hold
-	return e.isSilent(now) && !e.mustReport && !e.Backup && othersIdle
+	othersWereIdle := e.othersRate == 0 && e.othersDemand == 0
+	updateExpired := now.Sub(e.updatedAt) > Hold
+	predictsNothing := othersWereIdle || updateExpired
+	return e.isSilent(now) && !e.mustReport && !e.Backup && predictsNothing
 }
 
 // Uncharged returns the partial token, below 1, that others used and a settled state does not

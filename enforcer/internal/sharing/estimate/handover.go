@@ -21,6 +21,52 @@ import (
 // then reports to the former owner that it has used 10, and the former owner passes that on: 2
 // are charged.
 
+// HandOver is a message from the former owner of a counter to the next one. It describes the whole
+// counter. It is sent as a Report, see [HandOver.AsReport] and [HandOverIn].
+type HandOver struct {
+	Level     float64 // tokens left
+	Window    Window  // when the tokens of a window were used
+	Past      uint16  // coarse history of a sliding window, see encodePast
+	AsideCode int64   // tokens that are set aside, see decide.Params.AsideCode
+
+	Rate   float64 // tokens per second that all nodes use
+	Demand float64 // tokens per second requested from all nodes
+
+	Late    int64      // tokens reported to the former owner since its first HandOver
+	LateAge limit.Span // time since the last late token of a window; 0: unknown
+}
+
+// AsReport returns the Report that carries h. Frames and package share both depend on this mapping.
+func (h HandOver) AsReport() Report {
+	return Report{
+		HandOver:     true,
+		Register:     true, // otherwise a frame omits OthersRate, OthersDemand and Unreported
+		Level:        h.Level,
+		Window:       h.Window,
+		Generation:   h.Past,
+		Unreported:   h.AsideCode,
+		OthersRate:   h.Rate,
+		OthersDemand: h.Demand,
+		Used:         h.Late,
+		Age:          h.LateAge,
+	}.withShareFields()
+}
+
+// HandOverIn is the reverse of [HandOver.AsReport], for a report with the HandOver flag.
+// It is not a method, because package share exports the methods of Report.
+func HandOverIn(rep *Report) HandOver {
+	return HandOver{
+		Level:     rep.Level,
+		Window:    rep.Window,
+		Past:      rep.Generation,
+		AsideCode: rep.Unreported,
+		Rate:      rep.OthersRate,
+		Demand:    rep.OthersDemand,
+		Late:      rep.Used,
+		LateAge:   rep.Age,
+	}
+}
+
 // formerOwner is what a ledger knows of the previous owner of its counter.
 type formerOwner struct {
 	handedOver  bool
@@ -37,29 +83,40 @@ type formerOwner struct {
 	timedTokens float64
 }
 
+// isSender reports whether a message comes from the process that has handed the counter over.
+func (f *formerOwner) isSender(from Sender) bool {
+	return f.handedOver && f.sender.Node == from.Node && f.sender.Incarnation == from.Incarnation
+}
+
+// acceptsHandOver reports whether the ledger would still take the level of a former owner.
+func (l *Ledger) acceptsHandOver() bool {
+	return !l.former.handedOver && l.now.Sub(l.createdAt) <= acceptHandOverTime
+}
+
 // noteUsage notes when reported tokens of a window were used, for a hand-over in either direction.
 func (l *Ledger) noteUsage(tokens float64, usedAt limit.Instant) {
 	if tokens < 1 || l.rule.refill {
 		return
 	}
 	l.handOver.usedAt = max(l.handOver.usedAt, usedAt)
-	if f := &l.former; !f.handedOver && l.now.Sub(l.createdAt) <= acceptHandOverTime {
+	if l.acceptsHandOver() {
+		f := &l.former
 		f.timed = l.params.Debit(f.timed, usedAt, limit.Amount(tokens))
 		f.timedTokens += math.Floor(tokens)
 	}
 }
 
-// handOver is what the former owner remembers while it hands its counter over. It passes on how
+// handOverProgress is what the former owner remembers while it hands its counter over. It passes on how
 // many tokens nodes have reported to it since the first hand-over. That total only grows, so
 // the next owner can ignore repeated and old messages.
-type handOver struct {
+type handOverProgress struct {
 	since     limit.Instant // of the first message; 0: no hand-over
 	lateEnded int64         // late tokens of counts that have begun anew
 	usedAt    limit.Instant // time of the last token of a window that was reported without a forecast
 }
 
 // HandOver returns the message for the next owner.
-func (l *Ledger) HandOver(p *decide.Params, r *Rule, now limit.Instant) Report {
+func (l *Ledger) HandOver(p *decide.Params, r *Rule, now limit.Instant) HandOver {
 	update := l.NewUpdate(p, r, now)
 	if l.phase != handingOver {
 		l.phase = handingOver
@@ -72,20 +129,23 @@ func (l *Ledger) HandOver(p *decide.Params, r *Rule, now limit.Instant) Report {
 	if l.handOver.usedAt != 0 && !l.isPredicting() {
 		age = now.Sub(l.handOver.usedAt)
 	}
-	return Report{
-		HandOver: true, Register: true, Age: age,
-		Level: update.Level, OthersRate: update.Rate, OthersDemand: update.Demand, Window: windowOf(p, l.state, now),
-		Used:       l.ReportedLate(),
-		Generation: encodePast(p, l.state, now),
-		Unreported: int64(p.AsideCode(l.state, now)),
-	}.withShareFields()
+	return HandOver{
+		Level:     update.Level,
+		Window:    windowOf(p, l.state, now),
+		Past:      encodePast(p, l.state, now),
+		AsideCode: int64(p.AsideCode(l.state, now)),
+		Rate:      update.Rate,
+		Demand:    update.Demand,
+		Late:      l.ReportedLate(),
+		LateAge:   age,
+	}
 }
 
 // CancelHandOver makes this node the owner again.
 func (l *Ledger) CancelHandOver() {
 	if l.phase == handingOver {
 		l.phase = serving
-		l.handOver = handOver{}
+		l.handOver = handOverProgress{}
 	}
 }
 
@@ -112,56 +172,57 @@ func (l *Ledger) ReceivedHandOver() bool { return l.former.handedOver }
 // applyHandOver uses a message of the former owner: the first one has the level, and the others
 // have late usage. It ignores a second former owner, and one that hands over after
 // acceptHandOverTime: the pool may have been split, and both sides had a ledger. But see Lower.
-func (l *Ledger) applyHandOver(from Sender, rep *Report) {
+func (l *Ledger) applyHandOver(from Sender, h HandOver) {
 	former := &l.former
 	switch {
-	case !former.handedOver && l.now.Sub(l.createdAt) <= acceptHandOverTime:
-		l.takeOver(rep)
+	case l.acceptsHandOver():
+		l.takeOver(h)
 		former.handedOver = true
 		former.sender = from
-		former.lateApplied = rep.Used
-	case former.handedOver && former.sender.Node == from.Node && former.sender.Incarnation == from.Incarnation && rep.Used > former.lateApplied:
-		tokens := l.unreported.chargeable(float64(rep.Used - former.lateApplied))
-		former.lateApplied = rep.Used
+		former.lateApplied = h.Late
+	case former.isSender(from) && h.Late > former.lateApplied:
+		tokens := l.unreported.chargeable(float64(h.Late - former.lateApplied))
+		former.lateApplied = h.Late
 		l.totalUsed += tokens
 		l.uncharged += tokens
-		l.chargeEarlier(rep.Window.usedAt(l.params, l.now).Add(-min(rep.Age, acceptHandOverTime)))
+		l.chargeEarlier(h.Window.usedAt(l.params, l.now).Add(-min(h.LateAge, acceptHandOverTime)))
 	}
 }
 
 // Lower uses a hand-over that Apply has ignored, if the pool was not split: it came late, or several nodes
 // had a ledger while their views differed. The lower level of a low-rate limit counts, because no refill
 // makes up for forgotten usage. Call it after Apply.
-func (l *Ledger) Lower(from Sender, rep *Report) {
-	if ignored := !l.former.handedOver || l.former.sender.Node != from.Node; ignored && l.rule.lowRate && rep.Level < l.level() {
+func (l *Ledger) Lower(from Sender, h HandOver) {
+	ignored := !l.former.handedOver || l.former.sender.Node != from.Node
+	if ignored && l.rule.lowRate && h.Level < l.level() {
 		before := l.level()
-		l.lowerTo(rep)
+		l.lowerTo(h.Level, &h.Window)
 		l.totalUsed += before - l.level()
 	}
 }
 
 // takeOver begins with the level of the former owner. It predicts the usage of the nodes that
 // have not registered yet.
-func (l *Ledger) takeOver(rep *Report) {
+func (l *Ledger) takeOver(h HandOver) {
 	if l.phase == collecting {
 		l.phase = serving
 	}
-	if l.params.Algorithm() == decide.Sliding && rep.Generation != 0 {
-		l.state = decodePast(l.params, l.rule.burst-rep.Level, rep.Generation, l.now)
+	if l.params.Algorithm() == decide.Sliding && h.Past != 0 {
+		l.state = decodePast(l.params, l.rule.burst-h.Level, h.Past, l.now)
 	}
-	if rep.Unreported > 0 {
-		l.state = l.params.SetAside(l.state, l.now, uint64(rep.Unreported))
+	if h.AsideCode > 0 {
+		l.state = l.params.SetAside(l.state, l.now, uint64(h.AsideCode))
 	}
-	l.deepestOverdraft = max(l.deepestOverdraft, -rep.Level) // the former owner has counted it
-	state, level := rep.Window.apply(l.params, l.state, rep.Level, l.now)
+	l.deepestOverdraft = max(l.deepestOverdraft, -h.Level) // the former owner has counted it
+	state, level := h.Window.apply(l.params, l.state, h.Level, l.now)
 	unknown := l.usageUnknownToFormer()
-	if f := &l.former; rep.Window.isRecent(l.params, l.now) && f.timedTokens <= unknown {
+	if f := &l.former; h.Window.isRecent(l.params, l.now) && f.timedTokens <= unknown {
 		state = l.params.DebitAll(state, l.now, f.timed)
 		unknown += float64(l.params.Used(f.timed, l.now)) - f.timedTokens
 	}
 	l.setState(state, level-unknown)
 	l.unreported.charged = 0
-	l.predictUnregistered(l.rule.unthrottledTotal(rep.OthersRate, rep.OthersDemand, rep.Level), rep.OthersDemand)
+	l.predictUnregistered(l.rule.unthrottledTotal(h.Rate, h.Demand, h.Level), h.Demand)
 	l.subtractRegistered(0, 0) // ends a prediction that is too small for a node
 }
 

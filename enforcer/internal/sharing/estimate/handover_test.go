@@ -10,11 +10,28 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
+// Earlier releases and users of package share expect a hand-over in exactly these fields.
+func TestAHandOverRoundTripsThroughAReport(t *testing.T) {
+	window := estimate.Window{At: start, State: [3]uint64{8, 9, 10}}
+	handOver := estimate.HandOver{Level: 1, Window: window, Past: 2, AsideCode: 3, Rate: 4, Demand: 5, Late: 6, LateAge: 7}
+	report := estimate.Report{
+		HandOver: true, Register: true,
+		Level: 1, Window: window, Generation: 2, Unreported: 3, OthersRate: 4, OthersDemand: 5, Used: 6, Age: 7,
+		Era: 2, Untold: 3, Taken: 6,
+	}
+	if got := handOver.AsReport(); got != report {
+		t.Errorf("AsReport() = %+v, want %+v", got, report)
+	}
+	if got := estimate.HandOverIn(&report); got != handOver {
+		t.Errorf("HandOverIn() = %+v, want %+v", got, handOver)
+	}
+}
+
 func TestHandOver(t *testing.T) {
 	former := newOwner(must(decide.FixedWindow(10_000, limit.Hour)), 3, start)
 	former.apply(start, 1, 1, estimate.Report{Used: 3000, Rate: 100, Demand: 300, Level: 7000, Generation: 1, Fresh: true})
 	at := start.Add(limit.Second)
-	rep := former.HandOver(&former.params, &former.rule, at)
+	rep := former.HandOver(&former.params, &former.rule, at).AsReport()
 
 	next := newOwner(former.params, 3, at.Add(25*limit.Millisecond))
 	next.apply(at, 2, 9, rep)
@@ -152,7 +169,7 @@ func TestNextOwnerKnowsWhenASlidingWindowWasUsed(t *testing.T) {
 	}
 	for name, begin := range map[string]func(next, former *owner, used decide.State, at limit.Instant){
 		"handed over": func(next, former *owner, _ decide.State, at limit.Instant) {
-			next.apply(at, 1, 1, former.HandOver(&former.params, &former.rule, at))
+			next.apply(at, 1, 1, former.HandOver(&former.params, &former.rule, at).AsReport())
 		},
 		"not handed over": func(next, former *owner, used decide.State, at limit.Instant) {
 			next.Seed(&next.params, &next.rule, &estimate.Estimate{}, used, at)
@@ -161,7 +178,7 @@ func TestNextOwnerKnowsWhenASlidingWindowWasUsed(t *testing.T) {
 		"handed over after a node registered": func(next, former *owner, used decide.State, at limit.Instant) {
 			next.Seed(&next.params, &next.rule, &estimate.Estimate{}, used, at)
 			next.apply(at, 1, 1, register(former, at))
-			next.apply(at, 2, 1, former.HandOver(&former.params, &former.rule, at))
+			next.apply(at, 2, 1, former.HandOver(&former.params, &former.rule, at).AsReport())
 		},
 	} {
 		for _, phase := range []limit.Span{0, 50 * limit.Millisecond, 300 * limit.Millisecond} {

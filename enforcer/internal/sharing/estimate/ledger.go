@@ -62,7 +62,7 @@ type Ledger struct {
 	createdAt limit.Instant
 	readyAt   limit.Instant // first updates
 	former    formerOwner
-	handOver  handOver
+	handOver  handOverProgress
 	adopted   adopted
 
 	sentOthers  sentUpdate // last update to all nodes that do not use the counter
@@ -268,7 +268,9 @@ func (l *Ledger) BatchingDelay(r *Rule) limit.Span { return r.batchingDelay(l.ur
 // InDemand reports whether clients use the counter. Otherwise the owner repeats no update: a node whose
 // estimate is low reports its next request by itself, see Rule.IsLow.
 func (l *Ledger) InDemand(now limit.Instant) bool {
-	return l.totalDemand > 0 || l.constantRate > 0 || l.usedAt != 0 && now.Sub(l.usedAt) <= preciseRepeat
+	expectsUsage := l.totalDemand > 0 || l.constantRate > 0
+	usedRecently := l.usedAt != 0 && now.Sub(l.usedAt) <= preciseRepeat
+	return expectsUsage || usedRecently
 }
 
 // Precise reports whether all nodes should report every token.

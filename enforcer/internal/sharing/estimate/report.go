@@ -10,8 +10,6 @@ import (
 // Report is a message from a node to the owner of a counter. It has the node's total usage, so it
 // replaces all earlier reports of the node. It may arrive twice, and the next one makes up for a
 // lost one.
-//
-// A HandOver is different: the old owner sends it to the new one, for the whole counter.
 type Report struct {
 	Used   int64   // tokens used in this generation
 	Rate   float64 // tokens per second that the owner should predict
@@ -33,10 +31,8 @@ type Report struct {
 	OthersRate, OthersDemand float64
 	Unreported               int64
 
-	// HandOver changes the meaning of four fields. Used is the usage that the old owner received
-	// after its first hand-over, and Age the time since the last such token of a window, if known.
-	// Generation is the history of a sliding window, see encodePast. Unreported is the counter's
-	// decide.Params.AsideCode.
+	// HandOver means that this is not a node's report: the other fields carry a [HandOver].
+	// Use [HandOverIn] to read them.
 	HandOver bool
 
 	// Window is that of Level if Register is set. Otherwise it has the time of the last token. A first or
@@ -70,7 +66,8 @@ func (c *Counter) Report(now limit.Instant) Report {
 			rep.Window = windowOf(c.Params, v.own, v.admittedAt)
 		}
 	}
-	if (!v.ownerAnswered || v.mustReport) && !v.reported.active() { // the tokens that the owner lacks may be old
+	ownerMayLackOldTokens := !v.ownerAnswered || v.mustReport
+	if ownerMayLackOldTokens && !v.reported.active() {
 		switch own := windowOf(c.Params, v.own, now); {
 		case own.State == [3]uint64{}:
 		case c.Params.Used(v.own, now) == 0: // they have all left the window
@@ -139,8 +136,9 @@ func (v *view) rateToReport() float64 {
 	uncertain := rate*admittedRateTime < v.requested.tokensOfRequests(admittedRateRequests) || rate*pause > v.rule.tokens(admittedRatePause)
 	demandIsReliable := v.requested.isReliable() && !v.rule.lowRate && v.level >= v.rule.tokens(1)
 	fairRate := v.rule.rate * demand / max(demand+v.othersDemand, roundingError)
+	demandPredictsBetter := uncertain || v.admitted >= 1
 	switch {
-	case demandIsReliable && (uncertain || v.admitted >= 1):
+	case demandIsReliable && demandPredictsBetter:
 		return demand * v.admitted
 	case uncertain:
 		return 0

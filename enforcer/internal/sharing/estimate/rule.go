@@ -210,10 +210,14 @@ func (r *Rule) AllowsFirst(p *decide.Params, s decide.State, now limit.Instant, 
 // waits only if hardly any request is expected meanwhile. A limit with a low rate needs an even
 // lower demand, because one token too many is much for it.
 func (r *Rule) batchingDelay(urgent bool, demand float64) limit.Span {
-	switch {
-	case !urgent:
+	if !urgent {
 		return RoutineDelay
-	case r.withheld == 0 && r.rarelyRequested(demand) && (!r.lowRate || demand*seconds(rareDelay) < r.tokens(rareTokensLowRate)):
+	}
+	rare := r.rarelyRequested(demand)
+	if rare && r.lowRate {
+		rare = demand*seconds(rareDelay) < r.tokens(rareTokensLowRate)
+	}
+	if rare && r.withheld == 0 {
 		return rareDelay
 	}
 	return 0

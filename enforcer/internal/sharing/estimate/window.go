@@ -53,8 +53,10 @@ func (l *Ledger) timeOfUse(rec *record, w *Window) limit.Instant {
 // chargeEarlier is chargeWhole for tokens that were used at an earlier time.
 func (l *Ledger) chargeEarlier(usedAt limit.Instant) {
 	p := l.params
-	isLate := l.now.Sub(usedAt) > p.Per()/windowSkewParts // a fixed window may have moved on
-	if (p.Algorithm() == decide.Sliding || isLate && p.Algorithm() != decide.Bucket) && l.uncharged >= 1 {
+	isLate := l.now.Sub(usedAt) > p.Per()/windowSkewParts
+	windowMayHaveMoved := isLate && p.Algorithm() != decide.Bucket
+	timeMatters := p.Algorithm() == decide.Sliding || windowMayHaveMoved
+	if timeMatters && l.uncharged >= 1 {
 		l.state = p.DebitAll(l.state, l.now, chargeWhole(p, decide.State{}, usedAt, &l.uncharged))
 		return
 	}
