@@ -10,7 +10,8 @@ import (
 // (see allowance.go there). Far from the limit, a request then needs neither a holder nor a ledger.
 //
 // This file connects allowances with leases. An Ask carries the Application, and its Grant the Offer. A ledger withholds the
-// tokens that are lent. A request that needs them waits for their recall, so no client is denied because of an allowance.
+// tokens that are lent. A request that needs them waits for their recall. It is denied only if a borrower is missing, or
+// does not answer within Patience.
 
 // suitsAllowance reports whether a charge can do without a lease. A reservation cannot: it needs the owner's latest count, because
 // one settlement may use up the limit. Nor can a bucket that all clients share, whose ledger serves a queue.

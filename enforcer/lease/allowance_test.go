@@ -19,8 +19,10 @@ type lender struct {
 	used limit.Amount
 }
 
-func newLender(t *testing.T) *lender {
-	params, err := decide.FixedWindow(largeQuota, 365*limit.Day)
+func newLender(t *testing.T) *lender { return newLenderFor(t, 365*limit.Day) }
+
+func newLenderFor(t *testing.T, window limit.Span) *lender {
+	params, err := decide.FixedWindow(largeQuota, window)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +243,8 @@ func TestOnlyABorrowerThatIsMissingWithholdsTokens(t *testing.T) {
 					t.Fatalf("outcome %v with %+v, want a denial for a second", r.charge.Outcome, r.charge.Reading)
 				}
 				p.third.crash() // the pool no longer expects it
-				p.world.Run(detection + moment)
+				p.join()
+				p.world.Run(detection + sec)
 			}
 			p.spend(p.owner, largeQuota-p.used)
 		})
@@ -304,4 +307,25 @@ func TestAMissingBorrowerWithholdsLittleOfALowerQuota(t *testing.T) {
 		}
 		p.world.Run(10 * sec)
 	}
+}
+
+// Kubernetes stops listing a pod within seconds of its pause.
+func TestABorrowerThatIsNoLongerListedWithholdsTokensForAMinute(t *testing.T) {
+	p := newLender(t)
+	p.spend(p.third, 1)
+	p.spendAtOnce(p.third, 40)
+	p.third.sim.Pause(limit.Hour)
+	p.third.crash()
+	p.world.Run(40 * sec)
+	p.expectOutcome(p.owner, largeQuota-p.used+1, lease.Denied)
+	p.world.Run(25 * sec)
+	p.spend(p.owner, largeQuota-p.used)
+}
+
+func TestAMissingBorrowerWithholdsNothingOfTheNextWindow(t *testing.T) {
+	p := newLenderFor(t, 2*limit.Minute)
+	p.spend(p.third, 1)
+	p.pause(p.third, limit.Hour)
+	p.world.Run(2 * limit.Minute)
+	p.spend(p.owner, largeQuota)
 }

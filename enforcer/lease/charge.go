@@ -312,7 +312,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 		}
 	}
 	if c.Rule != nil {
-		_, stranded := n.records.Lent(c.ID.Key)
+		_, stranded := n.records.Lent(now, c.ID.Key)
 		stranded = min(stranded, max(0, left))
 		visible = c.Params.Debit(visible, now, stranded)
 		left -= stranded

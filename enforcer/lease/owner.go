@@ -21,7 +21,7 @@ func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if n.records != nil && n.view.Load().owned.Has(ring.Partition(k)) {
-		_, tokens = n.records.Lent(k)
+		_, tokens = n.records.Lent(now, k)
 	}
 	if l := sh.ledgers.find(k); l != nil && !l.isCopy {
 		l.expireLeases(now)

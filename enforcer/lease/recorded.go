@@ -103,7 +103,7 @@ func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
 	l.state = n.records.Look(now, l.id.Key, rule)
 	if rule.IsLong() { // a release without records has joined, and borrowers use their allowances until they notice that too
-		recallable, stranded := n.records.Lent(l.id.Key)
+		recallable, stranded := n.records.Lent(now, l.id.Key)
 		l.state = l.params.Debit(l.state, now, recallable.Add(stranded))
 	}
 	l.lapsed = decide.State{}

@@ -10,15 +10,15 @@ import (
 // few bytes in the record, so it can last until the slice ends, and needs neither a report nor a return. This file has the
 // borrower's side. loan.go has the owner's, and package lease carries the Application and the Offer.
 //
-// For example, Alice has 9,600 tokens left, and calls node b once an hour. Node b applies to the owner, and gets 50 tokens. It
-// admits her calls for the rest of the day, and sends each change of its cell as usual. The owner withholds 50 tokens all that
-// time. If Alice suddenly needs them, it recalls the allowance, and b answers with its cell.
+// For example, Alice has 9,600 tokens left, and calls node b once an hour. Node b is one of three enforcers, so the owner gives it
+// a third of 1/64, which is 50 tokens. It admits her calls for the rest of the day, and sends each change of its cell as usual.
+// The owner withholds 50 tokens all that time. If Alice suddenly needs them, it recalls the allowance, and b answers with its cell.
 //
 // Invariant: what a borrower has used beyond the cells that the owner has, plus what it may still use, is at most its loan.
 //
 //	state    the borrower      next state
 //	none     asks the owner    applied, when a request waits
-//	applied  waits             allowed, with the first Offer for this Application; none, after a recall
+//	applied  waits, or leases  allowed, with the first Offer for this Application; none, after a recall
 //	allowed  admits by itself  applied, when its tokens do not cover a request; none, after a recall, a reset or a refund
 //
 // An allowance is void in another view, under another rule, and after a pause. A borrower may forget it at any time.

@@ -9,10 +9,10 @@ import (
 
 // borrowers says whose loans still count. It is immutable.
 //
-//	a borrower is  if                                                            its loans
-//	reachable      it is in the view, and answers                                count until a recall
-//	missing        it has vanished without sending all its usage                 count
-//	gone           it has left in order, or the pool is complete without it      no longer count
+//	a borrower is  if                                              its loans
+//	reachable      it is in the view, and answers                  count until a recall
+//	missing        it has vanished without sending all its usage   count
+//	gone           it has left in order, or see forgetMissing      no longer count
 type borrowers struct {
 	reachable, missing []uint64 // writers
 
@@ -53,7 +53,7 @@ func sharersOf(v *pool.View) int {
 }
 
 // nextBorrowers returns the borrowers of a new view, whose peers the node already has.
-func (n *Node) nextBorrowers(now limit.Instant, old *borrowers) borrowers {
+func (n *Node) nextBorrowers(now limit.Instant, old *borrowers, oldPeers []*peer) borrowers {
 	next := borrowers{knowsAll: old.knowsAll && len(old.reachable) > 0 && !n.pool.Minority} // alone, it has seen nothing of the pool
 	for _, p := range n.peers {
 		if !p.Guest {
@@ -61,10 +61,16 @@ func (n *Node) nextBorrowers(now limit.Instant, old *borrowers) borrowers {
 		}
 	}
 	next.missing = slices.DeleteFunc(slices.Clone(old.missing), next.isReachable)
+	if len(next.missing) == 0 {
+		n.awaitedOwners = 0
+	}
 	for _, writer := range old.reachable {
 		if !next.isReachable(writer) && !slices.Contains(n.drained, writer) {
 			next.missing = append(next.missing, writer)
 			n.vanishedAt = now
+			if wasOwner := func(p *peer) bool { return p.writer == writer && p.Owns }; slices.ContainsFunc(oldPeers, wasOwner) {
+				n.awaitedOwners = max(n.awaitedOwners, countOwners(oldPeers))
+			}
 		}
 	}
 	n.drained = slices.DeleteFunc(n.drained, func(writer uint64) bool {
@@ -84,15 +90,33 @@ func (n *Node) noteSynced(p *peer) {
 	}
 }
 
-// forgetMissing frees the loans of missing borrowers once the pool is complete without them.
+// forgetMissing frees the loans of missing borrowers once the pool is complete without them. It is not enough that discovery no
+// longer lists them, because a pod that is only paused soon fails its readiness probe.
 func (n *Node) forgetMissing(now limit.Instant) {
 	v := n.view.Load()
 	anyMissing := !v.borrowers.knowsAll || len(v.borrowers.missing) > 0
-	if anyMissing && n.synced && n.reachesAllEnforcers() && now.Sub(n.vanishedAt) > orphanTime {
+	if !anyMissing || !n.synced || !n.reachesAllEnforcers() {
+		return
+	}
+	patience := orphanTime
+	if countOwners(n.peers) < n.awaitedOwners {
+		patience = replacementTime
+	}
+	if now.Sub(n.vanishedAt) > patience {
 		next := *v
 		next.borrowers = borrowers{reachable: v.borrowers.reachable, knowsAll: true}
 		n.view.Store(&next)
+		n.awaitedOwners = 0
 	}
+}
+
+func countOwners(peers []*peer) (count int) {
+	for _, p := range peers {
+		if p.mayBorrow() {
+			count++
+		}
+	}
+	return count
 }
 
 func (n *Node) reachesAllEnforcers() bool {

@@ -8,11 +8,14 @@ import (
 )
 
 // A loan is the owner's side of an allowance, see allowance.go. The owner withholds its tokens until the borrower has answered
-// a recall, or is gone for good (see borrowers.go).
+// a recall (see recall.go), has got its next allowance, or is gone (see borrowers.go). A loan also expires some time after its
+// allowance.
 //
 // Loans travel with the entries, so the backup and each new owner have them too. A change of the owner ends all allowances, but
 // a borrower that is paused or cut off may still have usage that nobody else knows. So may the old owner, which therefore notes a
-// loan to itself. Loans are never stored: after all enforcers have stopped, no such usage is left.
+// loan to itself. That one is only an estimate, which a burst can exceed.
+//
+// Loans are never stored: after all enforcers have stopped, no such usage is left.
 
 // loan bounds the tokens that one process may have used, or may still use, without the keepers knowing it.
 type loan struct {
@@ -73,19 +76,20 @@ func (n *Node) setLoan(now limit.Instant, sh *shard, r *record, rule *Rule, l lo
 }
 
 // lent returns the tokens that the owner must withhold. The record must come from Node.use.
-func (n *Node) lent(v *view, r *record) limit.Amount {
-	recallable, stranded := n.lentUnder(v, r, r.cached.rule)
+func (n *Node) lent(now limit.Instant, v *view, r *record) limit.Amount {
+	recallable, stranded := n.lentUnder(now, v, r, r.cached.rule)
 	return recallable.Add(stranded)
 }
 
 // lentUnder returns the tokens of reachable borrowers, and those of missing ones. A stranded loan shrinks with a much lower
 // quota, which it could otherwise use up. The client still stays below the quota that the loan was for.
-func (n *Node) lentUnder(v *view, r *record, rule *Rule) (recallable, stranded limit.Amount) {
+func (n *Node) lentUnder(now limit.Instant, v *view, r *record, rule *Rule) (recallable, stranded limit.Amount) {
 	for i := range r.loans {
 		switch l := &r.loans[i]; {
 		case l.writer == n.writer:
 		case v.borrowers.isReachable(l.writer):
 			recallable = recallable.Add(l.tokens)
+		case rule.Params.IsFixed() && l.until <= rule.Params.WindowStart(now): // its usage belongs to a past window
 		case v.borrowers.isMissing(l.writer):
 			stranded += min(l.tokens, rule.Params.Burst()/allowedPart)
 		}
@@ -104,7 +108,7 @@ func (v *view) shareOf(left limit.Amount) limit.Amount {
 // loanSize returns the tokens of a new loan for requests of some cost, or 0 if too few are left. leased are the tokens that
 // package lease withholds. The record must come from Node.use.
 func (n *Node) loanSize(now limit.Instant, v *view, r *record, cost, leased limit.Amount) limit.Amount {
-	left := r.cached.rule.leftOf(r.cached.state, now).Sub(leased).Sub(n.lent(v, r))
+	left := r.cached.rule.leftOf(r.cached.state, now).Sub(leased).Sub(n.lent(now, v, r))
 	calls := min(v.shareOf(left)/cost, maxAllowedCalls)
 	if calls < minAllowedCalls {
 		return 0
@@ -173,15 +177,15 @@ func (n *Node) Owned(now limit.Instant, key limit.Key, rule *Rule) (_ decide.Sta
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := n.use(now, sh, key, rule)
-	return r.cached.state, n.lent(n.view.Load(), r)
+	return r.cached.state, n.lent(now, n.view.Load(), r)
 }
 
 // Lent returns the tokens of a counter's loans: those that a recall would bring back, and those of missing borrowers.
-func (n *Node) Lent(key limit.Key) (recallable, stranded limit.Amount) {
+func (n *Node) Lent(now limit.Instant, key limit.Key) (recallable, stranded limit.Amount) {
 	v := n.view.Load()
 	n.inspect(key, func(_ *shard, r *record) {
 		if len(r.entries) > 0 {
-			recallable, stranded = n.lentUnder(v, r, r.entries.latestRule())
+			recallable, stranded = n.lentUnder(now, v, r, r.entries.latestRule())
 		}
 	})
 	return recallable, stranded

@@ -69,8 +69,9 @@ type Node struct {
 	synced    bool        // all enforcers have answered Sync in this view
 	settled   *ring.Table // of the last earlier view in which all records had reached their keepers, or nil
 
-	drained    []uint64      // leaving peers that have sent the usage of their allowances
-	vanishedAt limit.Instant // when a borrower last went missing
+	drained       []uint64      // leaving peers that have sent the usage of their allowances
+	vanishedAt    limit.Instant // when a borrower last went missing
+	awaitedOwners int           // how many peers could own records before then
 
 	queries  queries
 	sweeper  sweeper

@@ -130,6 +130,10 @@ const (
 	// Smaller: it may not have noticed that yet, and go on using its allowances.
 	orphanTime = 1500 * limit.Millisecond
 
+	// replacementTime is how long they count if no other enforcer takes its place. Smaller: its liveness probe may not have ended a
+	// paused process yet.
+	replacementTime = limit.Minute
+
 	// maxMissing bounds the missing borrowers that a node remembers. Beyond it, all unknown ones count as missing.
 	maxMissing = 64
 )

@@ -86,7 +86,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	next.nodes = len(n.peers) + 1
 	next.sharers = sharersOf(v)
-	next.borrowers = n.nextBorrowers(now, &old.borrowers)
+	next.borrowers = n.nextBorrowers(now, &old.borrowers, oldPeers)
 	if stayComplete := !newcomer && !v.Minority; stayComplete && next.table == old.table {
 		next.complete = old.complete
 	} else {
