@@ -19,8 +19,9 @@
 //
 // # A small limit
 //
-// If Alice's 10 requests a second have no sharing, the key's owner approves each request before it takes any tokens, see
-// approval.go. That needs a caller that keeps the questions between attempts, so Decide and DecideOrWait never ask.
+// If Alice's limit of 10 requests a second leaves the field sharing unset, the key's owner approves each request before it takes
+// any tokens, see approval.go. That needs a caller that keeps the questions between attempts, and uses DecideAsking. Decide and
+// DecideOrWait never ask.
 //
 // # A queued request
 //
@@ -29,7 +30,8 @@
 // owner, which package hold keeps. Whenever it is woken, it begins again at step 1, and its Turn remembers how far it has come.
 //
 // A request does not wait if a limit without a queue would deny it anyway. It queues for Exact tokens only after their bucket
-// has denied it. If another request takes its tokens after its turn, it may wait again.
+// has denied it, or at once if it has several shared limits with queues. If another request takes its tokens after its turn, it
+// may wait again.
 //
 // # Reservations
 //

@@ -25,9 +25,9 @@ func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
 func askOfStop(stop *queueing.Stop) hold.Ask {
 	a := hold.Ask{Op: hold.Keep, Hold: hold.ID(stop.Hold)}
 	switch {
-	case stop.ForSlot && stop.IsLast:
+	case stop.ForSlot && stop.TakesAtOnce:
 		a.Op = hold.Take
-	case !stop.ForSlot && (stop.IsLast || stop.HadTurn()):
+	case !stop.ForSlot && (stop.TakesAtOnce || stop.HadTurn()):
 		a.Op = hold.Reserve
 	}
 	a.Number = askNumber(a.Op, a.Hold)

@@ -125,7 +125,7 @@ func rankOf(s *scratch, i int) (rank int) {
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
-	return queueing.Stop{Client: m.Key, Cost: m.Cost, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
+	return queueing.Stop{Client: m.Key, Cost: m.Cost, ForSlot: m.Quota.InFlight, TakesAtOnce: takes && position == len(s.stopPlan)-1}
 }
 
 // followsPlan reports whether the queues in which a request has waited so far still agree with those that it must pass now.
@@ -139,7 +139,7 @@ func followsPlan(s *scratch) bool {
 	}
 	for position, stop := range made {
 		planned := stopAt(s, position)
-		if stop.Client != planned.Client || stop.ForSlot != planned.ForSlot || stop.IsLast != planned.IsLast {
+		if stop.Client != planned.Client || stop.ForSlot != planned.ForSlot || stop.TakesAtOnce != planned.TakesAtOnce {
 			return false
 		}
 	}

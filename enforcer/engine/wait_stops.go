@@ -64,7 +64,7 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 			break
 		}
 		stop.State = queueing.Kept
-		if stop.IsLast {
+		if stop.TakesAtOnce {
 			stop.State = queueing.Taken
 		}
 		q.table.Depart(now, turn, queueing.Served)

@@ -8,7 +8,7 @@ const (
 	// reports its usage.
 	Gossip Sharing = iota
 
-	// Exact is exact sharing: the owner of a counter lends tokens to the other enforcers.
+	// Exact is exact sharing: the owner of a counter grants tokens to the other enforcers.
 	Exact
 
 	// Local means that each enforcer counts for itself.
@@ -36,7 +36,7 @@ const (
 	// LocalShare admits 1/N of the rate in a pool of N enforcers, or 1/N of the slots but at least one.
 	LocalShare OnUnreachable = iota
 
-	// Deny admits only tokens that the owner lent before, and grants no slots.
+	// Deny admits only tokens that the owner has handed out before, and grants no slots.
 	Deny
 
 	// Admit admits all requests.

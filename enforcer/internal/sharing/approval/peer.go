@@ -47,8 +47,8 @@ func newPeer(n *Node) *peer {
 	return &peer{node: n, open: map[uint64]openQuestion{}, rejections: map[limit.Key]rejection{}}
 }
 
-// recall rejects a question if the owner has just rejected an equal one.
-func (p *peer) recall(now limit.Instant, q *question) {
+// reuseRejection rejects a question if the owner has just rejected an equal one.
+func (p *peer) reuseRejection(now limit.Instant, q *question) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.rejections[q.key]

@@ -86,7 +86,7 @@ func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit
 	case !rule.mayAsk(now, known.Left >= rule.params.Burst()):
 		q.verdict = Flood
 	case owner != nil:
-		owner.recall(now, &q)
+		owner.reuseRejection(now, &q)
 	}
 	at := len(r.questions)
 	for at > 0 && r.questions[at-1].rule.params.Burst() > rule.params.Burst() {

@@ -27,7 +27,7 @@
 //
 //	from    to         when
 //	InLine  Kept       its turn has come, and another stop follows
-//	InLine  Taken      its turn has come at the last stop
+//	InLine  Taken      its turn has come at the last stop, unless it reserves 0 tokens
 //	Kept    Taken      all stops have had their turns; a kept slot is collected later, by the decision
 //	InLine  PushedOut  the queue has no place for it
 //

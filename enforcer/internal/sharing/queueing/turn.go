@@ -49,8 +49,8 @@ type Stop struct {
 	State  StopState
 	Cost   limit.Amount // the tokens that it asks for
 
-	ForSlot bool // otherwise it is for tokens
-	IsLast  bool // so the request takes at once what it gets
+	ForSlot     bool // otherwise it is for tokens
+	TakesAtOnce bool // instead of having it kept; true at the last stop, except for a reservation of 0
 }
 
 // StopState is what a request has at one Stop. The package comment has the transitions.
