@@ -66,7 +66,7 @@ spec:
     key: [%q]
 `, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"))
 	if q.slots > 0 {
-		text += fmt.Sprintf("    inFlight: {requests: %d}\n", q.slots)
+		text += fmt.Sprintf("    inFlight: {requests: %d, timeout: 1m}\n", q.slots)
 	} else {
 		text += fmt.Sprintf("    rate: {requests: %d, per: %s}\n", q.requests, q.per)
 	}
