@@ -2,6 +2,7 @@ package record
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -105,8 +106,7 @@ func (n *Node) Apply(now limit.Instant, key limit.Key, rule *Rule) Application {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := n.open(now, sh, key, rule)
-	sh.activate(r)
-	r.usedAt = now
+	sh.keepActive(now, r, pool.TakeoverTimeout) // no Offer comes later, unless the Application is repeated
 	if a := &r.allowance; !a.awaitsOffer() || !a.isFor(v, rule) {
 		*a = allowance{rule: r.entries.shared(rule), epoch: v.epoch, serial: sh.nextSerial()}
 	}
@@ -153,7 +153,7 @@ func (n *Node) TakeAllowed(now limit.Instant, key limit.Key, rule *Rule, cost li
 	if r == nil || r.allowance.tokens < needed || !n.isAllowed(now, r, rule) {
 		return Allowed{}, false
 	}
-	n.prepare(now, sh, r, rule)
+	n.prepareBriefly(now, sh, r, rule)
 	if rule.leftOf(r.cached.state, now) < needed { // a settlement has used the rest, and the recall is on its way
 		return Allowed{}, false
 	}

@@ -66,8 +66,14 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := n.use(now, sh, c.Key, c.Rule)
+	r := n.open(now, sh, c.Key, c.Rule)
 	v := n.view.Load()
+	isPlain := c.Cost > 0 && c.Hold == nil && !c.Cautious
+	if isPlain && v.keeps(c.Key) {
+		n.prepareBriefly(now, sh, r, c.Rule)
+	} else {
+		n.prepare(now, sh, r, c.Rule)
+	}
 	withheld := 0.0
 	if c.Cautious && r.cold(now, v) {
 		withheld = float64(c.Rule.Params.Burst()) * (1 - 1/float64(v.nodes))

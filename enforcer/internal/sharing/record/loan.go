@@ -75,7 +75,7 @@ func (n *Node) setLoan(now limit.Instant, sh *shard, r *record, rule *Rule, l lo
 	}
 }
 
-// lent returns the tokens that the owner must withhold. The record must come from Node.use.
+// lent returns the tokens that the owner must withhold. The record must be prepared for a request.
 func (n *Node) lent(now limit.Instant, v *view, r *record) limit.Amount {
 	recallable, stranded := n.lentUnder(now, v, r, r.cached.rule)
 	return recallable.Add(stranded)
@@ -106,7 +106,7 @@ func (v *view) shareOf(left limit.Amount) limit.Amount {
 }
 
 // loanSize returns the tokens of a new loan for requests of some cost, or 0 if too few are left. leased are the tokens that
-// package lease withholds. The record must come from Node.use.
+// package lease withholds. The record must be prepared for a request.
 func (n *Node) loanSize(now limit.Instant, v *view, r *record, cost, leased limit.Amount) limit.Amount {
 	left := r.cached.rule.leftOf(r.cached.state, now).Sub(leased).Sub(n.lent(now, v, r))
 	calls := min(v.shareOf(left)/cost, maxAllowedCalls)
@@ -134,7 +134,8 @@ func (n *Node) Lend(now limit.Instant, key limit.Key, rule *Rule, d Demand, leas
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := n.use(now, sh, key, rule)
+	r := n.open(now, sh, key, rule)
+	n.prepareBriefly(now, sh, r, rule)
 	// A first request may be the only one. Also, a loan needs entries to travel with.
 	isFirst := len(r.entries) == 0 || r.entries.latestRule().OnlyBills()
 	tokens := n.loanSize(now, n.view.Load(), r, max(1, d.Least), leased)
@@ -159,7 +160,8 @@ func (n *Node) TakeOwned(now limit.Instant, key limit.Key, rule *Rule, cost, lea
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := n.use(now, sh, key, rule)
+	r := n.open(now, sh, key, rule)
+	n.prepareBriefly(now, sh, r, rule)
 	tokens := n.loanSize(now, v, r, cost, leased)
 	if tokens == 0 {
 		return decide.State{}, false

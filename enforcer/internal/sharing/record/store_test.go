@@ -202,3 +202,25 @@ func TestLoadingAndReadingLeaveRecordsPacked(t *testing.T) {
 		t.Errorf("%d records, of which %d are unpacked; want 1 and 0", got, n.countUnpacked())
 	}
 }
+
+func TestKeepersOfManyClientsPackTheirRecordsEarly(t *testing.T) {
+	const keys = 10 * manyUnpacked
+	c := newTrio(t, monthly(1000))
+	neighbour := func(i int) limit.Key { return limit.Key{Hi: key.Hi, Lo: uint64(i)} } // with the same shard and keepers
+	for i := range keys {
+		for _, m := range c.members {
+			m.Take(c.Now(), &Charge{Key: neighbour(i), Rule: c.rule, Cost: 1})
+		}
+	}
+	c.Run(activeTime - sec)
+	for m, want := range map[*member]int{c.owner: manyUnpacked, c.backup: manyUnpacked, c.third: keys} {
+		if got := m.countUnpacked(); got != want {
+			t.Errorf("%s has %d unpacked records, want %d", m.name, got, want)
+		}
+	}
+	for i := range keys {
+		if got := c.backup.used(neighbour(i), c.rule); got != 3 {
+			t.Fatalf("the backup counts %d tokens of client %d, want 3", got, i)
+		}
+	}
+}

@@ -36,7 +36,7 @@ type record struct {
 // activity is the state of a record that is in use, or on its way to another node.
 type activity struct {
 	cached  reading       // its rule is nil if the entries have changed
-	usedAt  limit.Instant // of the last request
+	usedAt  limit.Instant // of the last request, or earlier; see keepActive
 	firstAt limit.Instant // of the first request
 
 	dirty    bool // is in shard.dirty
@@ -297,6 +297,25 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 	r := n.open(now, sh, key, rule)
 	n.prepare(now, sh, r, rule)
 	return r
+}
+
+// prepareBriefly is prepare for a request after which the record need not stay active. That is so at a keeper, and for an
+// allowance, because a new owner asks all enforcers before it grants.
+func (n *Node) prepareBriefly(now limit.Instant, sh *shard, r *record, rule *Rule) {
+	sh.keepActive(now, r, 0)
+	usedAt := r.usedAt
+	n.prepare(now, sh, r, rule)
+	r.usedAt = usedAt
+}
+
+// keepActive keeps a record active for at least the given time. While the shard has few unpacked records, it stays for the whole
+// activeTime, so that its next request need not unpack it.
+func (sh *shard) keepActive(now limit.Instant, r *record, atLeast limit.Span) {
+	sh.activate(r)
+	if len(sh.unpacked) <= manyUnpacked {
+		atLeast = activeTime
+	}
+	r.usedAt = max(r.usedAt, now.Add(atLeast-activeTime))
 }
 
 // prepare makes a record active, and brings its cached level up to date under the rule of a request. A rule that only bills

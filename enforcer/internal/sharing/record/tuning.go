@@ -187,6 +187,10 @@ const (
 	// records again if their owner crashes, so it must be above the time to notice that.
 	activeTime = 5 * limit.Second
 
+	// manyUnpacked is the number of unpacked records in a shard above which most are packed as soon as their changes are
+	// delivered. Larger: more memory, and more work for the garbage collector. Smaller: frequent clients cost more CPU.
+	manyUnpacked = 48
+
 	// releaseInterval is the time between two searches for records that are no longer active. Larger: more memory.
 	// Smaller: more CPU, because each search reads all active records.
 	releaseInterval = activeTime / 2
