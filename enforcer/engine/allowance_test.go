@@ -129,7 +129,8 @@ func TestAWaveOfQuestionsCostsLessThanLeases(t *testing.T) {
 		callAll()
 		between(p)
 		p.Run(limit.Second)
-		frames, bytes = p.Frames, p.Bytes
+		frames = p.Frames
+		bytes = p.Bytes
 		callAll()
 		return p.Frames - frames, p.Bytes - bytes
 	}
