@@ -272,7 +272,7 @@ const (
 
 	// chunkSize is how many values a table allocates at a time. Larger: an idle node needs more
 	// memory. Smaller: more allocations. With this one, the chunks of ledgers and holders nearly fill their size classes.
-	chunkSize = 18
+	chunkSize = 17
 
 	// evictionSample is how many ledgers an eviction compares. Larger: a new client costs more while
 	// the store is full. Smaller: ledgers near their limit are evicted more often.
