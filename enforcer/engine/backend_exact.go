@@ -120,6 +120,7 @@ func (x *exactCharge) write(s *scratch) {
 	r := &s.results[x.match]
 	r.admits = x.Outcome == lease.Admitted
 	r.incurred = x.incurred()
+	r.forgiven = x.Forgiven
 	r.reading = x.Reading
 	deniedUnchecked := x.Unavailable && !r.admits
 	answerNotAwaited := x.Outcome == lease.Pending // another limit has denied first

@@ -85,6 +85,7 @@ type matchResult struct {
 	excess      bool // see noteExcess
 	admits      bool // the limit has room for the request
 	unavailable bool // it does not admit, because it could not be checked
+	forgiven    bool // see lease.Charge.Forgiven
 	incurred    bool // the cost counts even if the request is denied
 	tokens      limit.Amount
 	reading     decide.Reading

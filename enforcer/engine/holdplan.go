@@ -107,6 +107,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 			if p.response {
 				r.noteResponseHold(s, m, result.hold.Ticket)
 			}
+		case result.forgiven: // a settlement would refund tokens that the owner has not charged
 		case p.response && r.WantsTickets:
 			r.noteResponseHold(s, m, nil)
 		case p.replaced:

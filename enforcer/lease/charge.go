@@ -61,6 +61,10 @@ type Charge struct {
 	// store is full.
 	Unavailable bool
 
+	// Forgiven means that OnUnreachable has admitted the cost, and that the owner will never charge it. So no part of it may be
+	// refunded.
+	Forgiven bool
+
 	chargedTo  chargedTo
 	generation uint32       // of the lease, or the serial of the allowance
 	prepared   bool         // a refund has the owner's copy of the record
@@ -96,6 +100,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	defer sh.mu.Unlock()
 	c.chargedTo = notCharged
 	c.Unavailable = false
+	c.Forgiven = false
 	c.recorded = 0
 	c.onlyBilled = 0
 	c.prepared = false
@@ -217,6 +222,7 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 		s.charge(now, c.Cost)
 		if n.keepsDebt(c.ID) { // clients need not repay what OnUnreachable has allowed
 			s.unreported = 0
+			c.Forgiven = true
 		}
 		c.Outcome = Admitted
 		c.chargedTo = toStandalone

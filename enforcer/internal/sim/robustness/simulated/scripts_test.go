@@ -125,3 +125,10 @@ func TestAnAbandonedSlotDoesNotKeepThePoolTalking(t *testing.T) {
 	t.Parallel()
 	check(t, robustness.Generate(305))
 }
+
+// In this seed, onUnreachable admits high estimates of a shared rate during a hand-over.
+func TestAForgivenEstimateIsNotRefunded(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	check(t, robustness.Generate(1109))
+}
