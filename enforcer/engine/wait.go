@@ -11,7 +11,7 @@ import (
 
 // This file leads a request through the queues of its limits. The comment of package queueing has the request's stages and
 // their transitions, and that of package hold has what happens at each owner. If a queue turns the request away, the decision
-// notes a refusal. The limit then denies it as ruleset.MissedTurn, whatever its counter has, so that it overtakes nobody.
+// notes a refusal. The limit then denies it as ruleset.MissedTurn, whatever its counter has, so that it overtakes no request.
 //
 // Most requests make no stop for tokens until a bucket has denied them. A request that finds that out late begins again.
 

@@ -15,7 +15,7 @@ import (
 // a third of 1/64, which is 50 tokens. It admits her calls for the rest of the day, and sends each change of its cell as usual.
 // The owner withholds 50 tokens all that time. If Alice suddenly needs them, it recalls the allowance, and b answers with its cell.
 //
-// Invariant: what a borrower has used beyond the cells that the owner has, plus what it may still use, is at most its loan.
+// Invariant: a borrower's unsent usage and its unused tokens together never exceed its loan.
 //
 //	state    the borrower      next state
 //	none     asks the owner    applied, when a request waits
@@ -46,7 +46,7 @@ type allowance struct {
 
 // Application asks the owner for an allowance. It must travel with the result of a later call of AppendUndelivered.
 type Application struct {
-	Serial   uint32 // orders the Applications of one process for one counter; 0: there is none
+	Serial   uint32 // orders the Applications of one process for one counter; 0 means no Application
 	RuleHash uint32 // the owner lends only if it has the same rule
 }
 

@@ -12,7 +12,7 @@ import (
 // allowance.
 //
 // Loans travel with the entries, so the backup and each new owner have them too. A change of the owner ends all allowances, but
-// a borrower that is paused or cut off may still have usage that nobody else knows. So may the old owner, which therefore notes a
+// a borrower that is paused or cut off may still have usage that no other node knows. So may the old owner, which therefore notes a
 // loan to itself. That one is only an estimate, which a burst can exceed.
 //
 // Loans are never stored: after all enforcers have stopped, no such usage is left.
@@ -182,7 +182,7 @@ func (n *Node) Owned(now limit.Instant, key limit.Key, rule *Rule) (_ decide.Sta
 	return r.cached.state, n.lent(now, n.view.Load(), r)
 }
 
-// Lent returns the tokens of a counter's loans: those that a recall would bring back, and those of missing borrowers.
+// Lent returns how many tokens of a counter are lent to reachable borrowers, and how many to missing ones.
 func (n *Node) Lent(now limit.Instant, key limit.Key) (recallable, stranded limit.Amount) {
 	v := n.view.Load()
 	n.inspect(key, func(_ *shard, r *record) {

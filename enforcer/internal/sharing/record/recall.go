@@ -50,7 +50,7 @@ func (n *Node) beginRecall(now limit.Instant, r *record) {
 	}
 }
 
-// loanTo returns the recalled loan to a peer, or false if there is none.
+// loanTo returns the recalled loan to a peer, or false if the peer has no loan.
 func (c *recall) loanTo(p *peer) (loan, bool) {
 	i := slices.IndexFunc(c.loans, func(l loan) bool { return l.writer == p.writer })
 	if i < 0 {

@@ -123,7 +123,7 @@ const (
 	minAllowanceTime = limit.Minute
 
 	// A loan stays for loanGrace after its allowance, and for missingLoanGrace if the borrower is missing. Larger: an enforcer that
-	// never returns withholds tokens for longer. Smaller: one that does may bring usage whose tokens were granted again.
+	// never returns withholds tokens for longer. Smaller: its unsent usage may be granted again before it returns.
 	loanGrace, missingLoanGrace = limit.Minute, limit.Day
 
 	// orphanTime is how long the loans of a vanished borrower count at least. It may have been removed from the pool while it runs.
