@@ -329,3 +329,39 @@ func TestAMissingBorrowerWithholdsNothingOfTheNextWindow(t *testing.T) {
 	p.world.Run(2 * limit.Minute)
 	p.spend(p.owner, largeQuota)
 }
+
+// crowd keeps so many records active beside the client's that each node packs that one as soon as it can.
+func (p *lender) crowd() {
+	for i := range uint64(100) {
+		neighbour := limit.Key{Hi: id(p.key).Key.Hi, Lo: i} // with the same shard and keepers
+		for _, m := range p.nodes {
+			m.records.Owned(m.sim.Now(), neighbour, p.rule)
+		}
+	}
+}
+
+// Nodes send their active records again after a crash. Packed ones depend on the hand-over.
+func TestACrashAmongManyClientsLosesNoUsageOfAnAllowance(t *testing.T) {
+	p := newLender(t)
+	p.spend(p.backup, 1)
+	p.spend(p.third, 1)
+	p.world.Run(10 * sec)
+	p.crowd()
+	p.world.Break(p.owner.name, p.backup.name)
+	if !p.spendAtOnce(p.third, 40) || !p.spendAtOnce(p.backup, 30) {
+		t.Fatal("a node has no allowance")
+	}
+	p.world.Run(3 * sec) // the owner acknowledges the third node's usage, but cannot pass it on
+
+	p.owner.crash()
+	p.world.Run(detection + sec)
+	now := p.backup.sim.Now()
+	if got := p.params.Used(p.backup.records.Look(now, id(p.key).Key, p.rule), now); got != p.used {
+		t.Errorf("the new owner counts %d tokens, want %d", got, p.used)
+	}
+
+	p.join()
+	p.sendViews()
+	p.world.Run(3 * sec)
+	p.expectLastToken(p.third)
+}
