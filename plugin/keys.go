@@ -147,7 +147,7 @@ func ownerOf(counters []*inspect.Counter, ownerNotAsked bool) (string, []*inspec
 		}
 		text := fmt.Sprintf("Enforcer %s owns the count.", c.Node)
 		if c.Lent > 0 {
-			text += fmt.Sprintf(" It has lent %d more tokens to other enforcers, which use or return them.", c.Lent)
+			text += fmt.Sprintf(" It has lent %s to other enforcers.", counted(int(c.Lent), "more token"))
 		}
 		return text, counters[i : i+1]
 	}

@@ -74,7 +74,7 @@ ENFORCER   LEFT   FULL IN
 b          3      1h0m0s
 `)
 	s.answers["POST "+proxies+"b:9090/proxy/v1/keys"] = counter("b", `3, "lent": 5`)
-	if out, err := run(t, o, look); err != nil || !strings.Contains(out, "Enforcer b owns the count. It has lent 5 more tokens to other enforcers, which use or return them.\n") {
+	if out, err := run(t, o, look); err != nil || !strings.Contains(out, "Enforcer b owns the count. It has lent 5 more tokens to other enforcers.\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	s.answers["POST "+proxies+"b:9090/proxy/v1/keys"] = "503 no endpoints"
