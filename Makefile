@@ -161,8 +161,8 @@ soak: ## Run the checks that measure real time or take long; PART=NAME selects p
 nightly: ## Run the soak at full length, govulncheck, and a release
 	@NIGHTLY=1 exec .ci/soak $(PART)
 
-# A seed runs up to seven enforcers and a database. With more seeds than cores, they stall each other for 300 ms.
-SEEDS_AT_ONCE = $(firstword $(filter 1 2 3 4,$(CORES)) 5)
+# A seed runs up to seven enforcers and a database. With fewer than two cores each, seeds stall each other when they start those.
+SEEDS_AT_ONCE = $$(($(CORES) < 4 ? 1 : $(CORES) < 10 ? $(CORES) / 2 : 5))
 
 .PHONY: robustness
 robustness: bin/local/suite ## Check the guarantees under faults with real enforcers (Linux); SEEDS=4 FIRST=1 or SCRIPT=JSON select runs, ROBUSTNESS adds flags
