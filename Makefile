@@ -161,7 +161,8 @@ soak: ## Run the checks that measure real time or take long; PART=NAME selects p
 nightly: ## Run the soak at full length, govulncheck, and a release
 	@NIGHTLY=1 exec .ci/soak $(PART)
 
-# A seed runs up to seven enforcers and a database. With fewer than two cores each, seeds stall each other when they start those.
+# A seed runs up to seven enforcers and a database. It needs two cores, or the start of these processes stalls other seeds.
+# At least one seed runs, and at most five.
 SEEDS_AT_ONCE = $$(($(CORES) < 4 ? 1 : $(CORES) < 10 ? $(CORES) / 2 : 5))
 
 .PHONY: robustness

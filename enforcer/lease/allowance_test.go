@@ -330,7 +330,7 @@ func TestAMissingBorrowerWithholdsNothingOfTheNextWindow(t *testing.T) {
 	p.spend(p.owner, largeQuota)
 }
 
-// crowd keeps so many records active beside the client's that each node packs that one as soon as it can.
+// crowd fills the client's shard with active records, so that each node packs the client's record early.
 func (p *lender) crowd() {
 	for i := range uint64(100) {
 		neighbour := limit.Key{Hi: id(p.key).Key.Hi, Lo: i} // with the same shard and keepers
