@@ -170,6 +170,9 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 			&client{name: "combined-honest", limits: combined, behaviour: behaviour{honest: true, every: time.Second, parallel: reserves, keeps: 100 * time.Millisecond}})
 	}
 	all = slices.DeleteFunc(all, func(c *client) bool { return s.OnlyPaced && (!c.paced || c.mixesCosts) })
+	if s.Staggered {
+		stagger(all)
+	}
 	for _, c := range all {
 		c.routing = pick(r, random, random, roundRobin, sticky)
 		c.node = -1
@@ -185,6 +188,17 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		}
 	}
 	return slices.Concat(all, pairedClients(s), clientsOfTwoQueues(s))
+}
+
+// stagger spreads the first calls of the clients over a burstGap. A client that sends many calls together also waits
+// until the bursts of the others are over, and then for a part of its own period, so that two such clients begin apart.
+func stagger(all []*client) {
+	for i, c := range all {
+		c.begins += burstGap * time.Duration(i) / time.Duration(len(all))
+		if c.further > 0 {
+			c.begins += warmUp/2 + c.every/4
+		}
+	}
 }
 
 // route selects the node for the next call.

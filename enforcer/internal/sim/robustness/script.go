@@ -33,6 +33,10 @@ type Script struct {
 	// OnlyPaced leaves out all clients but one for each limit, which keeps its Pace and waits for its answers.
 	OnlyPaced bool `json:"onlyPaced,omitempty"`
 
+	// Staggered makes the clients begin one after another. Otherwise most of them call at the same instants, and real
+	// enforcers that share a few cores need longer for such a wave than envoyDeadline allows.
+	Staggered bool `json:"staggered,omitempty"`
+
 	// Slowdown multiplies the CPU time of each simulated frame, so that a small crowd can cause a storm.
 	Slowdown int `json:"slowdown,omitempty"`
 

@@ -141,6 +141,7 @@ func previousIs(releases ...string) bool {
 // adapt removes from a script what real processes cannot do, and what the previous release is known to get wrong.
 func adapt(s robustness.Script) robustness.Script {
 	s.Static = true
+	s.Staggered = true
 	s.Slowdown = 0
 	if !s.Previous || !previousIs(release03, release04, release05) {
 		return s
