@@ -1,5 +1,5 @@
-// Package processes is a robustness.Cluster of real enforcers. It runs on Linux, and needs the programs ip
-// and unshare, and PostgreSQL.
+// Package processes is a robustness.Cluster of real enforcers. It runs on Linux, and needs iproute2,
+// util-linux and PostgreSQL.
 //
 // The test moves into a network namespace of its own, where each cluster gets a block of addresses, and each
 // node one of them. So many clusters can run at the same time, and routing rules can drop the packets between

@@ -3,6 +3,7 @@ package processes
 import (
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"os"
 	"os/exec"
@@ -38,17 +39,33 @@ func Isolate() error {
 		if lo, err := net.InterfaceByName("lo"); err != nil || lo.Flags&net.FlagUp != 0 {
 			return errors.Join(err, fmt.Errorf("this network namespace is already in use: unset %s", isolatedVariable))
 		}
+		raisePriority()
 		return ip(setup)
 	}
-	unshare, err := exec.LookPath("unshare")
+	setsid, err := exec.LookPath("setsid")
 	if err != nil {
 		return fmt.Errorf("real processes need Linux, with util-linux and iproute2: %w", err)
 	}
-	args := []string{unshare, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"}
+	args := []string{
+		setsid, "--fork", "--wait", // so that raisePriority leaves the caller's session alone
+		"setpriv", "--pdeathsig=KILL", // Ctrl-C reaches only setsid
+		"unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
+	}
 	if os.Getuid() != 0 {
 		args = append(args, "--map-root-user")
 	}
-	return syscall.Exec(unshare, append(args, os.Args...), append(os.Environ(), isolatedVariable+"=1"))
+	return syscall.Exec(setsid, append(args, os.Args...), append(os.Environ(), isolatedVariable+"=1"))
+}
+
+// raisePriority lets the clients and the enforcers run before the database, as if that had a machine of its own. A kernel
+// with autogroups shares the cores equally among sessions, and each process of PostgreSQL starts one. So each of them
+// would get as much as the whole pool, and a restart of the database would stall the pool.
+func raisePriority() {
+	const niceness = "-15"
+	err := os.WriteFile("/proc/self/autogroup", []byte(niceness), 0o600)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		log.Printf("the database may stall the enforcers, because only root can raise their priority: %v", err)
+	}
 }
 
 // ip runs commands of the program ip, one on each line.
