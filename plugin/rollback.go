@@ -33,7 +33,10 @@ var (
 	release03 = earlierRelease{"0.3", 8}
 	release04 = earlierRelease{"0.4", 12}
 	release05 = earlierRelease{"0.5", 14}
+	release06 = earlierRelease{"0.6", 15}
 )
+
+func (r earlierRelease) precedes(o earlierRelease) bool { return r.version < o.version }
 
 // blocker is a part of an object that an earlier release lacks.
 type blocker struct {
@@ -68,12 +71,12 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 
 // findRelease reads the name of a release, such as 0.4 or v0.4.1.
 func findRelease(text string) (earlierRelease, error) {
-	for _, r := range []earlierRelease{release03, release04, release05} {
+	for _, r := range []earlierRelease{release03, release04, release05, release06} {
 		if strings.HasPrefix(strings.TrimPrefix(text, "v")+".", r.name+".") {
 			return r, nil
 		}
 	}
-	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s or %s", text, release05.name, release04.name, release03.name)
+	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s or %s", text, release06.name, release05.name, release04.name, release03.name)
 }
 
 // blockers returns those of all namespaces, unless the options select one.
@@ -116,7 +119,7 @@ func (r earlierRelease) blockers(ctx context.Context, o *Options) ([]blocker, er
 			all = append(all, blocker{"EnforcerPool", p.Namespace, p.Name, strings.Join(fields, ", ")})
 		}
 	}
-	if r == release05 || !slices.ContainsFunc(pools.Items, func(p v1alpha1.EnforcerPool) bool { return len(p.Spec.Gateways) > 0 }) {
+	if !r.precedes(release05) || !slices.ContainsFunc(pools.Items, func(p v1alpha1.EnforcerPool) bool { return len(p.Spec.Gateways) > 0 }) {
 		return all, nil
 	}
 	merged, err := c.mergedGateways(ctx)
@@ -155,9 +158,9 @@ func (r earlierRelease) lacksOfPolicy(p *v1alpha1.RateLimitPolicy, measurer *pol
 	}
 	followsEndpoints := func(l v1alpha1.Limit) bool { return l.InFlight != nil && l.InFlight.PerEndpointOf != nil }
 	switch {
-	case size.Respelled:
+	case r.precedes(release06) && size.Respelled:
 		return "a value in overrides[].key that is not spelled like the client's key"
-	case r != release05 && p.Spec.Usage != nil && p.Spec.Usage.StreamOptions != "":
+	case r.precedes(release05) && p.Spec.Usage != nil && p.Spec.Usage.StreamOptions != "":
 		return "spec.usage.streamOptions"
 	case r == release03 && slices.ContainsFunc(p.Spec.Limits, followsEndpoints): // enforcers never see this field
 		return "inFlight.perEndpointOf"
@@ -171,6 +174,9 @@ func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []s
 		if isSet && !slices.Contains(fields, field) {
 			fields = append(fields, field)
 		}
+	}
+	if r == release06 {
+		return nil
 	}
 	add("spec.limitsPaused", spec.LimitsPaused)
 	add("spec.storage.keepCounts", spec.Storage != nil && spec.Storage.KeepCounts != "")

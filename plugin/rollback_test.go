@@ -42,10 +42,26 @@ func TestBlockersOfARollback(t *testing.T) {
 			t.Errorf("%s: the error is %v after\n%s", release, err, out)
 		}
 	}
-	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.5, 0.4 or 0.3")
+	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.6, 0.5, 0.4 or 0.3")
 	shows(t, o, plugin.Blockers{Release: "0.5"}, "Nothing uses a field or function that release 0.5 lacks.\n")
 	o.Namespace = "blog"
 	shows(t, o, plugin.Blockers{Release: "0.3"}, "Nothing uses a field or function that release 0.3 lacks.\n")
+}
+
+func TestBlockersKnowsWhatRelease06Added(t *testing.T) {
+	s := serve(t, map[string]string{
+		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies": `{"items": [{"metadata": {"namespace": "shop", "name": "web"}, "spec": {
+			"usage": {"streamOptions": "IncludeUsage"},
+			"limits": [{"name": "l", "formerly": {"limit": "old"}, "key": ["source.address.network(64)"], "rate": {"requests": 2, "per": "1h"},
+				"overrides": [{"key": ["2001:db8::7"], "deny": true}]}]}}]}`,
+		"GET /apis/sluice.dev/v1alpha1/enforcerpools": `{"items": [{"metadata": {"name": "default"}, "spec": {"limitsPaused": true, "drainTime": "1m"}}]}`,
+	})
+	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
+	shows(t, o, plugin.Blockers{Release: "0.6"}, "Nothing uses a field or function that release 0.6 lacks.\n")
+	out, err := run(t, o, plugin.Blockers{Release: "0.5"})
+	if err == nil || !strings.Contains(out, "formerly") || !strings.Contains(out, "spec.limitsPaused") {
+		t.Errorf("0.5: the error is %v after\n%s", err, out)
+	}
 }
 
 func TestBlockersFindsBlocksThatARollbackWouldEnd(t *testing.T) {

@@ -103,6 +103,8 @@ func (c *comparison) pluginWithFiles() {
 	c.plugin("runs a strict test with a warning", "1", "test --strict testdata/warns_test.yaml")
 	c.plugin("runs a strict test that expects an empty key", "0", "test --strict testdata/strict_test.yaml")
 	c.plugin("explains slots for a front end without them", "0", explain+"slots --front-end forward-auth -o json")
+	c.plugin("compares equal files", "0", "diff --strict --old testdata/plans.yaml -f testdata/plans.yaml")
+	c.plugin("finds removed limits", "3", "diff --strict --old testdata/plans.yaml -f testdata/paused/policy.yaml")
 	c.plugin("imports a missing file", "1", "import -f testdata/nothing.conf")
 	for _, args := range []string{
 		"suggest --key source.address testdata/access.txt",

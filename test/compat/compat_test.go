@@ -76,10 +76,17 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 	c.queue()
 	c.denials()
 	c.bodies()
+	c.overrides()
 	c.admin("a profile", "200", "GET /debug/pprof/goroutine?debug=1", "")
 	c.metrics("plans")
 	c.stop("plans")
 	c.why()
+
+	c.start("--policies", "testdata/paused")
+	c.http("a paused limit admits too much", "200", "POST /v1/check/paused", client("a", `"cost": 5`))
+	c.http("a paused limit denies a blocked client", "429", "POST /v1/check/paused", client("mallory"))
+	c.metrics("paused limits")
+	c.stop("paused limits")
 
 	c.start("--policies", "testdata/policies.yaml", "--peers", "$SILENT")
 	c.minority()
@@ -156,7 +163,7 @@ func (c *comparison) figures(name, want string, old, current func() answer) {
 	_, _ = wait.Within(c.t.Context(), name, wait.Patience, func() error { // compare reports the problems
 		a = old()
 		b = current()
-		if len(judge(withoutSlidingTimes(name, differences(a, b, time.Since(c.began))), corrections[name])) > 0 {
+		if len(judge(differences(a, b, time.Since(c.began)), corrections[name])) > 0 {
 			return errors.New("the answers differ")
 		}
 		return nil
@@ -176,7 +183,7 @@ func (c *comparison) compare(name, want string, old, current answer) {
 	if current["status"] != want {
 		c.t.Errorf("%s: the status is %s, want %s:\n%s", name, current["status"], want, current)
 	}
-	for _, problem := range judge(withoutSlidingTimes(name, differences(old, current, time.Since(c.began))), corrections[name]) {
+	for _, problem := range judge(differences(old, current, time.Since(c.began)), corrections[name]) {
 		c.t.Errorf("%s: %s", name, problem)
 	}
 }

@@ -41,13 +41,27 @@ func (c *comparison) denials() {
 }
 
 func (c *comparison) bodies() {
-	c.process("refuses a query that contradicts the body", "models", requestHeaders("/?model=small", "a"), wholeBody("request_body", `{"model": "medium"}`))
+	c.process("charges both readings of a query that contradicts the body", "models", requestHeaders("/?model=small", "a"), wholeBody("request_body", `{"model": "medium"}`))
 	c.process("refuses a negative cost", "batches", requestHeaders("/", "a"), wholeBody("request_body", `{"n": -1}`))
 	c.process("charges 1 for a cost of 0", "batches", requestHeaders("/", "a"), wholeBody("request_body", `{"n": 0}`))
 	c.process("reads the query without a body", "batches",
 		`{"request_headers": {`+headerList(":method", "GET", ":path", "/?n=5")+`, "end_of_stream": true}}`)
 	c.http("a balance with the costs from body and query", "200", "POST /v1/balance/batches", `{}`)
+	c.http("a cost from a header", "200", "POST /v1/check/rows", client("50.0"))
+	c.http("an invalid cost from a header", "400", "POST /v1/check/rows", client("5e1"))
 	c.process("leaves the options of a stream unchanged", "streams", requestHeaders("/v1/chat/completions", "a"), wholeBody("request_body", `{"stream": true}`))
+}
+
+func (c *comparison) overrides() {
+	const check, reserve = "POST /v1/check/renamed", "POST /v1/reserve/reserved"
+	c.http("a raise", "200", check, client("raised", `"cost": 2`))
+	c.http("a raise that has ended", "429", check, client("ended", `"cost": 2`))
+	c.http("a client that is blocked by its hash", "429", check, client("alice"))
+	c.admin("look at a renamed limit", "200", "POST /v1/keys", counter("renamed", "raised"))
+	c.http("a reserved slot", "200", reserve, client("checkout"))
+	c.http("the reserved slot returns", "200", "POST /v1/settle/$HOLD", `{"cancel": true}`)
+	c.http("a slot that is not reserved", "200", reserve, client("a"))
+	c.http("only the reserved slot is free", "429", reserve, client("b"))
 }
 
 // why searches the log of the last release, which its enforcer completes when it stops.

@@ -45,6 +45,7 @@ var releases = map[string]map[string]string{
 	"57c9df92": {},
 	"7a5e3013": {},
 	"e99e1770": {},
+	"27a39f61": {},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

@@ -86,3 +86,40 @@ spec:
   usage: {format: OpenAI, streamOptions: Unchanged}
   limits:
   - {name: main, cost: usage.total, algorithm: FixedWindow, rate: {requests: 100000, per: Year}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: renamed, namespace: shop}
+spec:
+  domain: renamed
+  limits:
+  - name: main
+    formerly: {policy: first, limit: quota}
+    key: ["request.headers['x-api-key']"]
+    rate: {requests: 1, per: 1000h}
+    overrides:
+    - {key: [raised], rate: {requests: 5, per: 1000h}, until: '2199-01-01T00:00:00Z'}
+    - {key: [ended], rate: {requests: 5, per: 1000h}, until: '2020-01-01T00:00:00Z'}
+    - {key: ['#2bd806c97f0e00af'], deny: true}  # alice
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: rows, namespace: shop}
+spec:
+  domain: rows
+  limits:
+  - {name: main, cost: "int(request.headers['x-api-key'])", onInvalidCost: Deny, rate: {requests: 100, per: 1000h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: reserved, namespace: shop}
+spec:
+  domain: reserved
+  limits:
+  - name: main
+    key: ["request.headers['x-api-key']"]
+    algorithm: FairShare
+    inFlight: {requests: 2, timeout: 10m}
+    wait: {upTo: 5s}
+    overrides:
+    - {key: [checkout], minimum: 1, reserved: true}

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+func TestTheCurrentFormatsAreThoseOfTheCode(t *testing.T) {
+	migrations, err := os.ReadDir(root + "/enforcer/internal/storage/postgres/migrations")
+	if err != nil {
+		t.Fatal(err)
+	}
+	last := regexp.MustCompile(`(?m)^\| (\d+\.\d+) \|`).FindStringSubmatch(read(t, "docs/releasing.md"))[1]
+	page := read(t, "docs/formats.md")
+	for _, want := range []string{
+		fmt.Sprintf("| messages between nodes | revision %d | %s can share a pool", gossip.NewestRevision(), last),
+		fmt.Sprintf("| the policy document | up to version %d,", policy.NewestVersion()),
+		fmt.Sprintf("| the PostgreSQL schema | version %d |", len(migrations)),
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("docs/formats.md lacks %q", want)
+		}
+	}
+}
