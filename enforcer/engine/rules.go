@@ -33,6 +33,7 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
 	e.setRulesLocked(now, rules)
 	e.queues.table.WakeAll()
+	e.holds.WakeQueued()
 	e.refunds.KeepOnly(snapshot)
 	e.gossip.Start(now)
 	e.updateViewLocked(now)

@@ -16,7 +16,7 @@ import (
 func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
 	q.planStops(s)
-	if !followsPlan(s) {
+	if !followsPlan(s) || (holdWaiter(w) != nil && hasOtherOverride(s)) {
 		return q.beginAgain(now, s, w)
 	}
 	keepCosts(s)
@@ -33,6 +33,17 @@ func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	q.giveUpAll(now, s)
 	w.Wake()
 	return outcomePending
+}
+
+// hasOtherOverride reports whether a request waits at an owner under an override that its client no longer has, or without its
+// new one. Its stops must follow the plan.
+func hasOtherOverride(s *scratch) bool {
+	for position, stop := range s.turn.Stops {
+		if !stop.HadTurn() && stop.Variant != stopAt(s, position).Variant {
+			return true
+		}
+	}
+	return false
 }
 
 // keepCosts gives each limit the cost that a request has asked its owner for. An estimate can change during the wait, but the
@@ -125,7 +136,10 @@ func rankOf(s *scratch, i int) (rank int) {
 func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
-	return queueing.Stop{Client: m.Key, Cost: m.Cost, ForSlot: m.Quota.InFlight, TakesAtOnce: takes && position == len(s.stopPlan)-1}
+	return queueing.Stop{
+		Client: m.Key, Variant: s.meterOf(m).Variant, Cost: m.Cost,
+		ForSlot: m.Quota.InFlight, TakesAtOnce: takes && position == len(s.stopPlan)-1,
+	}
 }
 
 // followsPlan reports whether the queues in which a request has waited so far still agree with those that it must pass now.

@@ -156,6 +156,15 @@ func (n *Node) park(a *pendingAsk, p *peer) {
 	a.parkedIn[a.Number] = a
 }
 
+// WakeQueued wakes the callers of all Asks that may wait in a queue, oldest first, so that they notice a new policy.
+func (n *Node) WakeQueued() {
+	waiting := slices.DeleteFunc(slices.Collect(maps.Values(n.asks.byNumber)), func(a *pendingAsk) bool { return a.Wait == 0 })
+	slices.SortFunc(waiting, compareAges)
+	for _, a := range waiting {
+		a.wake()
+	}
+}
+
 // unpark schedules Asks that were waiting in an owner's queue to be sent again, oldest first.
 func (n *Node) unpark(parked map[uint64]*pendingAsk) {
 	for _, a := range slices.SortedFunc(maps.Values(parked), compareAges) {

@@ -85,3 +85,21 @@ func TestAPauseAdmitsAllWaitingRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestAWaitingRequestFollowsItsOverride(t *testing.T) {
+	raised := slotsOfEach(1)
+	raised.Overrides = []policy.Override{{Key: []string{"a"}, InFlight: &policy.InFlightOverride{Requests: 2}}}
+	for node := range 3 {
+		c := waitingCrowd(t, slotsOfEach(1))
+		c.send("a", 0, limit.Minute, nil)
+		c.Run(10 * ms)
+		first := c.send("a", node, limit.Minute, nil)
+		second := c.send("a", node, limit.Minute, nil)
+		c.Run(100 * ms)
+		c.setLimits(t, raised)
+		c.Run(200 * ms)
+		if first.granted == second.granted {
+			t.Errorf("node %d: both requests have a slot: %t, want exactly one", node, first.granted)
+		}
+	}
+}

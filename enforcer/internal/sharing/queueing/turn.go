@@ -44,10 +44,11 @@ const (
 
 // Stop is a request in the queue at the owner of a counter.
 type Stop struct {
-	Client limit.Key
-	Hold   limit.Key
-	State  StopState
-	Cost   limit.Amount // the tokens that it asks for
+	Client  limit.Key
+	Variant uint16 // of the client's override, which the owner applies
+	Hold    limit.Key
+	State   StopState
+	Cost    limit.Amount // the tokens that it asks for
 
 	ForSlot     bool // otherwise it is for tokens
 	TakesAtOnce bool // instead of having it kept; true at the last stop, except for a reservation of 0
