@@ -1,4 +1,4 @@
-// Package exports checks that Go programs that use Sluice's packages still compile.
+// Package exports checks that Go programs that use Sluice's packages still compile, and that no name is exported by accident.
 //
 // Other modules can import every package that is not below an internal folder. The test
 // compares what these packages export with testdata/RELEASE.export.gz for each release. To add a
@@ -25,6 +25,7 @@ import (
 	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
 
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
@@ -52,6 +53,15 @@ func TestGoProgramsStillCompile(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	suite.WithoutRace(t, "it only compares types, and would compile all dependencies again with cgo")
 	current := currentAPI(t)
+	t.Run("additions", func(t *testing.T) {
+		last, err := program.LastRelease("../..")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, problem := range judgeAdditions(releasedAPI(t, last), current, additions) {
+			t.Error(problem)
+		}
+	})
 	for release, accepted := range releases {
 		t.Run(release, func(t *testing.T) {
 			changes := incompatibleChanges(releasedAPI(t, release), current)
