@@ -229,6 +229,18 @@ func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
 // returnSlots gives up the slots that earlier attempts of a request may have got.
 func (b *backendSet) returnSlots(now limit.Instant, s *scratch) { slotBackend{b}.undo(now, s) }
 
+// cancelMissedSlots stops asking for the slots that an admitted request has not got from its shadow limits. The request will not
+// return such a slot, so a late grant would keep it in use until its timeout.
+func (b *backendSet) cancelMissedSlots(now limit.Instant, s *scratch) {
+	for i := range s.slots {
+		if c := &s.slots[i]; c.ask.Op == hold.Take && c.result != hold.Done {
+			b.holds.Lock()
+			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))
+			b.holds.close()
+		}
+	}
+}
+
 // appendSlots appends the first half of the ID of each slot that an admitted request has taken. That is all that hold.Handle
 // needs, because the second half is the reservation's.
 func (s *scratch) appendSlots(to []uint64) []uint64 {

@@ -173,7 +173,9 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		e.beginBans(now, &s.decision, allowed)
 	}
 	e.countUsage(now, s, allowed)
-	if !allowed {
+	if allowed {
+		e.backends.cancelMissedSlots(now, s)
+	} else {
 		e.backends.reread(now, s)
 	}
 	if s.questions != nil {
