@@ -79,6 +79,9 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 			x.Cost = 0
 			waiter = nil
 		}
+		if s.matched[x.match].Quota.Paused && x.Rule != nil && x.Rule.IsLong() {
+			waiter = b.countWithoutOwner(now, x, waiter)
+		}
 		b.lease.Take(now, &x.Charge, waiter)
 		x.Cost = cost
 		waits = waits || x.Outcome == lease.Pending

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
@@ -39,6 +40,21 @@ func (s *scratch) pauseMatches() {
 func (e *Engine) addsDebt(now limit.Instant, s *scratch, m *match.Charge, r *matchResult) bool {
 	isIncurred := s.meterOf(m) != nil && m.Cost > 0 && !s.reservesFor(m) && r.kind.CountsTokens() && e.paramsOf(r).ChargesAlways()
 	return isIncurred && e.backends.tokensLeft(now, s.rules, m) <= 0
+}
+
+// countWithoutOwner makes the charge of a paused quota count even if its owner does not answer, because the request passes in
+// any case. The last known level then says whether the client is within its limit. It returns the Waiter for the charge.
+func (b exactBackend) countWithoutOwner(now limit.Instant, x *exactCharge, w lease.Waiter) lease.Waiter {
+	look := x.Charge
+	b.lease.Look(now, &look)
+	x.OnUnreachable = lease.Deny
+	if look.Outcome == lease.Admitted {
+		x.OnUnreachable = lease.Admit
+	}
+	if w == nil {
+		return lease.GivesUp{}
+	}
+	return w
 }
 
 // noteExcess marks the costs for which paused limits had no tokens. If the request passes, they count only for the bill.

@@ -105,6 +105,38 @@ func TestAPausedQuotaBillsExactlyWhatPasses(t *testing.T) {
 	}
 }
 
+func TestAPausedExactQuotaCountsWithoutItsOwner(t *testing.T) {
+	for _, onUnreachable := range []string{"Deny", "LocalShare", "Admit"} {
+		l := yearly("client", 20, "Exact")
+		l.OnUnreachable = onUnreachable
+		q := newQuotaPool(t, l)
+		q.setPaused(true)
+		q.passes(client("a"), 3)
+		_, others := q.roles()
+		q.Split([]string{q.addrs[others[1]]})
+		for range 10 {
+			q.answerTo(others[1], client("a"), 1)
+			q.Run(100 * limit.Millisecond)
+		}
+		q.answerTo(others[1], client("a"), 15) // beyond the quota
+		q.Heal()
+		q.expectTotals(13, 13+15)
+	}
+}
+
+func TestAPausedSharedRateKeepsItsCounter(t *testing.T) {
+	l := perClient("client", 10, "1m", 0)
+	l.Algorithm = policy.FairShare
+	l.Wait = &policy.Wait{UpTo: "1s"}
+	q := newQuotaPool(t, l)
+	q.setPaused(true)
+	q.passes(client("a"), 7)
+	q.setPaused(false)
+	if got := q.passes(client("a"), 9); got != 3 {
+		t.Errorf("%d requests pass after the pause, want 3", got)
+	}
+}
+
 // twoKeys are the headers of a request that repeats x-api-key with another value.
 type twoKeys struct{ request.Values }
 

@@ -135,6 +135,9 @@ func (c *compiler) add(p *Policy) error {
 		} else {
 			c.claimCounts(f, field, p, l)
 		}
+		if l.Mode != "" && l.Mode != Enforce && l.Mode != Shadow {
+			f.add(field+".mode", "%q: use Enforce or Shadow", l.Mode)
+		}
 		if c.paused {
 			limits = append(limits, c.pausedLimit(f, field, p, l))
 		} else {
@@ -155,8 +158,6 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	switch {
 	case l.Name == "":
 		f.add(field+".name", "a limit needs a name")
-	case l.Mode != "" && l.Mode != Enforce && l.Mode != Shadow:
-		f.add(field+".mode", "%q: use Enforce or Shadow", l.Mode)
 	case l.Charge != "" && l.Charge != WhenAdmitted && l.Charge != Always:
 		f.add(field+".charge", "%q: use WhenAdmitted or Always", l.Charge)
 	case l.Refunds != "" && l.Refunds != RefundsAllow && l.Refunds != RefundsDeny:

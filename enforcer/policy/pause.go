@@ -14,6 +14,12 @@ import (
 // PauseVersion is the lowest version whose readers know Document.Paused.
 const PauseVersion = sharesVersion
 
+// pausedMode is the mode of an enforced limit while a paused document is compiled. Unlike Shadow, it keeps the limit's ID and
+// counters, so nodes agree on them although they get the switch one after another.
+const pausedMode = "Paused"
+
+func (l *Limit) onlyCounts() bool { return l.Mode == Shadow || l.Mode == pausedMode }
+
 // ModeOf returns the mode in which a limit of the document counts.
 func (d *Document) ModeOf(l *Limit) string {
 	if d.Paused {
@@ -27,10 +33,9 @@ func (c *compiler) pausedLimit(f *faults, field string, p *Policy, l *Limit) *Co
 	if l.Mode != "" && l.Mode != Enforce {
 		return c.limit(f, field, p, l)
 	}
-	shadow := *l
-	shadow.Mode = Shadow
-	out := c.limit(f, field, p, &shadow)
-	out.Group-- // its calls still count apart from those of the policy's shadow limits
+	paused := *l
+	paused.Mode = pausedMode
+	out := c.limit(f, field, p, &paused)
 	for i := out.Meter; i < len(c.snapshot.Meters); i++ {
 		c.snapshot.Meters[i].Quota.Paused = true
 	}

@@ -326,13 +326,13 @@ func quota(p *Policy, l *Limit, params *decide.Params) *request.Quota {
 	return &request.Quota{
 		Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 		Requests: params.Requests(), Burst: params.Burst(), Per: params.Per(), Calendar: params.Calendar().String(),
-		Shadow: l.Mode == Shadow, InFlight: l.InFlight != nil,
+		Shadow: l.onlyCounts(), InFlight: l.InFlight != nil,
 	}
 }
 
 // exceptionQuota describes an override without a rate.
 func exceptionQuota(p *Policy, l *Limit, unlimited bool) *request.Quota {
-	q := &request.Quota{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Shadow: l.Mode == Shadow}
+	q := &request.Quota{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Shadow: l.onlyCounts()}
 	if unlimited {
 		q.Requests, q.Burst = limit.MaxAmount, limit.MaxAmount
 	}

@@ -43,7 +43,7 @@ func priorityOf(text string) (_ fair.Priority, known bool) {
 }
 
 // waits reports whether requests wait at a limit. A shadow limit never delays one.
-func (l *Limit) waits() bool { return l.Wait != nil && l.Mode != Shadow }
+func (l *Limit) waits() bool { return l.Wait != nil && !l.onlyCounts() }
 
 // sharesRateWithWait reports whether a limit has algorithm FairShare, a rate and wait.
 func (l *Limit) sharesRateWithWait() bool {
@@ -52,7 +52,7 @@ func (l *Limit) sharesRateWithWait() bool {
 
 // QueuesForSharedRate reports whether all clients of a limit wait for one token bucket. It is counted like one with
 // sharing Exact.
-func (l *Limit) QueuesForSharedRate() bool { return l.sharesRateWithWait() && l.waits() }
+func (l *Limit) QueuesForSharedRate() bool { return l.sharesRateWithWait() && l.Mode != Shadow }
 
 // rule returns the compiled form. An invalid upTo becomes 0; checkWait reports it.
 func (w *Wait) rule() queueing.Rule {
