@@ -181,11 +181,18 @@ func TestExactRecordsWithALapsedLease(t *testing.T) {
 func TestExactRecordsForgiveAnUnusedLease(t *testing.T) {
 	q := newExactQuota(t, 1, 3, lan)
 	q.send(100*limit.Millisecond, 0, 1, 2)
-	_, others := q.roles()
+	owner, others := q.roles()
 	q.send(500*limit.Millisecond, others[0])
 	q.Run(lease.Patience)
 	q.Split([]string{q.addrs[others[0]]})
 	q.Run(5 * lease.Term)
+	rest := dailyQuota - q.admitted
+	if retry := q.answerTo(owner, client("a"), rest).Verdict.RetryAfter; retry != lease.Term {
+		t.Errorf("a request for the withheld tokens should come again after %v, want a second", retry.Duration())
+	}
+	if retry := q.answerTo(owner, client("a"), rest+1).Verdict.RetryAfter; retry <= lease.Term {
+		t.Errorf("a request beyond the quota should come again after %v, want the next day", retry.Duration())
+	}
 	q.Heal()
 	q.Run(2 * limit.Second)
 	q.finish()

@@ -41,6 +41,9 @@ func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	} else {
 		c.Reading.RetryAfter = max(minDenial, params.RetryAfter(next, now, c.Cost))
 	}
+	if h.standalone != nil { // only this node's share is used up, and the owner may soon be back
+		c.Reading.RetryAfter = min(c.Reading.RetryAfter, maxDenial)
+	}
 	h.answer.left = max(0, left.Sub(c.Cost))
 	h.usedAt = now
 	h.owe(c.Cost)

@@ -149,7 +149,11 @@ func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
 	if needed := max(1, cost); needed > l.left(now) && needed <= l.visibleLeft(now) { // a borrower does not answer
 		return Term
 	}
-	if l.leased > 0 && max(1, cost) <= l.visibleLeft(now).Add(l.leased) {
+	withheld := l.leased
+	if l.rule != nil { // lapsed tokens return too, once the record shows that they are unused
+		withheld = l.leasedOrLapsed(now)
+	}
+	if withheld > 0 && max(1, cost) <= l.visibleLeft(now).Add(withheld) {
 		retry = min(retry, Term)
 	}
 	return max(retry, minDenial)
