@@ -215,14 +215,18 @@ func (n *Node) sendQueries(now limit.Instant, v *view, out pool.Outbox) {
 		if q.Result() != Waiting || n.finishQuery(now, v, q) {
 			continue
 		}
-		timeout := max(queryTimeout, now.Sub(q.began)/4)
+		least := queryTimeout
+		if q.purpose == toRecall {
+			least = recallTimeout
+		}
+		timeout := max(least, now.Sub(q.began)/4)
 		mayBegin := q.number == 0 && len(qs.byNumber) < queryWindow
 		seemsLost := q.number != 0 && now.Sub(q.sentAt) >= timeout
 		if mayBegin || seemsLost {
 			n.sendQuery(now, v, q, out)
 		}
 		qs.lastAt = now
-		n.needTick(now.Add(queryTimeout))
+		n.needTick(now.Add(least))
 	}
 }
 

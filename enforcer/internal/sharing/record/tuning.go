@@ -158,6 +158,9 @@ const (
 	// ackTimeout is the shortest time after which a frame counts as lost, and queryTimeout a Query.
 	ackTimeout, queryTimeout = 25 * limit.Millisecond, 10 * limit.Millisecond
 
+	// recallTimeout is queryTimeout for a recall. Larger: one lost frame makes a request miss the 20 ms that Envoy waits by default.
+	recallTimeout = 4 * limit.Millisecond
+
 	// silentAfter is how long an owner may owe an answer before nodes send their changes to the backup too.
 	silentAfter = 150 * limit.Millisecond
 
