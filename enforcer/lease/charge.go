@@ -215,6 +215,9 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 		h.lease.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
 	}
 	s := h.standalone
+	if *s.limit != *c.Params {
+		s.setLimit(now, c.Params, poolSize, n.firstShare(now, sh, h, poolSize))
+	}
 	_, admitted := s.params.Take(s.state, now, c.Cost)
 	c.Outcome = Denied
 	if admitted || c.OnUnreachable == Admit {
@@ -310,7 +313,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 			visible = n.records.LookAllowed(now, c.ID.Key, c.Rule)
 			left = left.Sub(c.Params.Used(visible, now))
 		}
-		if h != nil && now < h.answer.resetAt {
+		if h != nil && now < min(h.answer.resetAt, c.Params.WindowEnd(h.answer.at)) { // with a debt, the reset is in a later window
 			h.lease.expire(now)
 			told := min(left, max(0, h.answer.left.Add(h.lease.held())+c.Params.Burst()-h.lastAsk.burst))
 			visible = c.Params.Debit(visible, now, left-told)

@@ -24,6 +24,16 @@ func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.A
 	return s
 }
 
+// setLimit gives the bucket its part of another rate. It keeps the tokens that it has left, up to a number.
+func (s *standalone) setLimit(now limit.Instant, p *decide.Params, poolSize, most limit.Amount) {
+	left := s.params.Burst().Sub(s.params.Used(s.state, now))
+	next := newStandalone(now, p, poolSize, max(0, min(left, most)))
+	s.whole = decide.Rescale(s.whole, now, s.limit, p)
+	s.params = next.params
+	s.state = next.state
+	s.limit = p
+}
+
 // firstShare returns how many tokens this node starts with when it has to decide without the counter's owner. That is its
 // equal part of the last known level, but capped, because other nodes may have used those tokens since. The cap is its part of
 // a minute's refill or of 1 % of the burst, whichever is more. If the level is known, the cap is at least one token.
