@@ -178,6 +178,9 @@ func (n *Node) incompleteHandovers(v *view) map[int32]bool {
 // receiveLedger stores or merges a ledger from its owner (Copy) or previous owner (Handover). It ignores the ledger if the
 // frame number seq shows that a later version has arrived from the same peer. A Handover for another owner is forwarded.
 func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32, e *entry) {
+	sh := n.shardOf(e.id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
 	params, rule := n.rateOf(now, e.id, nil)
 	partition := ring.Partition(e.id.Key)
 	state := n.ownership(v, partition)
@@ -185,9 +188,6 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	if params == nil || fromDeposedOwner {
 		return
 	}
-	sh := n.shardOf(e.id.Key)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
 	l := n.ledger(now, sh, e.id, params, rule)
 	if l == nil { // the store is full
 		return

@@ -281,11 +281,24 @@ func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	if a.Want > 0 {
 		l.lastCost = a.Least.Add(a.held())
 	}
+	l.revokeExcess(now, b)
 	if b.leased() == 0 { // a long lease is over
 		b.expiresAt = min(b.expiresAt, now.Add(Term))
 	}
 	b.expiresAt = max(b.expiresAt, l.termEnd(now))
 	return l.grant(now, sinceLastAsk, b, a)
+}
+
+// revokeExcess ends the part of a node's lease that a lowered quota no longer covers. Otherwise each Ask would renew it. The
+// node may use some of these tokens before the Grant arrives, so they lapse.
+func (l *ledger) revokeExcess(now limit.Instant, b *balance) {
+	if l.rule == nil || !l.rule.IsLong() || l.params.ChargesAlways() {
+		return
+	}
+	recorded := l.params.Used(l.state, now).Sub(l.params.Used(l.lapsed, now))
+	if above := recorded.Add(l.leased).Sub(l.params.Burst()); above > 0 {
+		l.lapse(now, l.settle(b, uint64(above)))
+	}
 }
 
 // termEnd returns the end of a lease that begins now.

@@ -30,7 +30,8 @@ type Ask struct {
 	application record.Application // for an allowance, which the node prefers to leased tokens
 
 	// With rate.from, each client has its own number of requests per period, and its own day on which the period starts. The
-	// owner cannot derive them from the hashed key, so the Ask carries them. Both are 0 for other limits.
+	// owner cannot derive them from the hashed key, so the Ask carries them. So does an Ask for an override, see rates.go.
+	// Otherwise both are 0.
 	requests limit.Amount
 	startDay uint8
 }

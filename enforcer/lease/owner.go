@@ -176,7 +176,7 @@ func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Out
 // but does not know the count yet: the takeover is unconfirmed, or entries of the counter's record are missing.
 func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 	state := n.ownership(v, ring.Partition(id.Key))
-	lacksEntries := state == owned && !n.knows(now, id.Key, n.ruleOf(id))
+	lacksEntries := state == owned && !n.knows(now, id.Key, n.anyRuleOf(id))
 	return state == awaited || lacksEntries
 }
 
@@ -184,6 +184,9 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 // counter or does not know the limit yet, or if the Ask is outdated or must wait for recalled tokens. The sender then gets no
 // answer, and asks again. from is the sender's node number.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
 	params, rule := n.rateOf(now, id, a)
 	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent
 		return fullGrant(a, 0), true
@@ -194,9 +197,6 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	if n.lacksRecord(rule) {
 		return lackingGrant(a), true
 	}
-	sh := n.shardOf(id.Key)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
 	if a.Want > 0 {
 		n.lastWait = now
 	}

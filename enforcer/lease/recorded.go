@@ -23,39 +23,6 @@ import (
 // maxAskCells is the room for cells in an Ask, in bytes.
 const maxAskCells = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
 
-// ruleOf returns the rule by which package record counts a counter's usage, or nil if the counter has no record.
-func (n *Node) ruleOf(id estimate.ID) *record.Rule {
-	if n.rule == nil {
-		return nil
-	}
-	return n.rule(id.Limit, id.Variant)
-}
-
-// termsRevision is the first revision of the protocols whose Asks carry a client's own rate and start day (rate.from).
-const termsRevision = 9
-
-// rateOf looks up the parameters of a counter by its ID, and its rule if it has a record. The parameters are nil if this
-// node does not know the limit.
-//
-// With rate.from each client has its own rate, which the ID does not tell. The rate then comes from the Ask, if that carries
-// one and asks for tokens. Otherwise, or if a is nil, it is the client's last known rate.
-func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params, *record.Rule) {
-	params := n.params(now, id.Limit, id.Variant)
-	rule := n.ruleOf(id)
-	if params == nil || rule == nil || !rule.PerClient {
-		return params, rule
-	}
-	hasTerms := a != nil && a.requests > 0
-	if hasTerms {
-		rule = rule.With(a.requests, int(a.startDay))
-	}
-	hasCurrentTerms := hasTerms && (a.Want != 0 || a.Demand != 0) // a mere report may be about an earlier plan
-	if !hasCurrentTerms {
-		rule = n.records.LastKnown(now, id.Key, rule)
-	}
-	return &rule.Params, rule
-}
-
 // knows reports whether the owner knows enough to decide on a counter: the counter has no record (rule is nil), or this node
 // has all entries of the record. If not, package record starts to fetch them.
 func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
@@ -284,7 +251,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		a.application = n.records.Apply(now, h.id.Key, h.rule)
 		extra += maxApplicationSize
 	}
-	if h.rule.PerClient && p.Revision >= termsRevision {
+	if (h.rule.PerClient || h.id.Variant != 0) && p.Revision >= termsRevision {
 		a.requests = h.rule.Params.Requests()
 		a.startDay = uint8(h.rule.Params.StartDay())
 		extra += maxTermsSize

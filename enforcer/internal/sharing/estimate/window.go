@@ -73,14 +73,16 @@ func (w *Window) state(p *decide.Params, now limit.Instant) (decide.State, bool)
 }
 
 // apply returns what has become of a level since it was sent. For a sliding window, it also returns the
-// sender's state in place of s. It changes nothing if the clocks differ too much, or if the sender
-// has another period or algorithm.
+// sender's state in place of s. It changes nothing if the clocks differ too much. If the sender
+// has another period or algorithm, its level holds until this node's fixed window ends.
 func (w *Window) apply(p *decide.Params, s decide.State, level float64, now limit.Instant) (decide.State, float64) {
-	sent, ok := w.state(p, now)
-	if !ok {
-		return s, level
+	if sent, ok := w.state(p, now); ok {
+		return w.advance(p, sent, s, level, now)
 	}
-	return w.advance(p, sent, s, level, now)
+	if w.isRecent(p, now) && w.At < p.WindowStart(now) {
+		return s, float64(p.Burst())
+	}
+	return s, level
 }
 
 // advance is apply for a sender's state that this node can use.

@@ -7,9 +7,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// dropEarlyGossip deletes the plain counters of strict windows that lose their records by a new policy. Those counters come from
-// nodes that got the policy sooner. This node could not read the times of their algorithm, so all tokens count as just used,
-// which would deny a steady client for a period. The records have that usage with its times, and the nodes report the rest again.
+// dropEarlyGossip deletes the plain counters of limits that get another rate and lose their records by a new policy. Those counters
+// come from nodes that got the policy sooner, and this node has misread them under the old rate. For example, the level of a
+// smaller bucket looks like much usage. The records have the real usage, and the nodes report the rest again.
 func (e *Engine) dropEarlyGossip(now limit.Instant, old, next *ruleset.Rules) {
 	if old.Snapshot == nil || old.Snapshot == next.Snapshot {
 		return
@@ -17,7 +17,11 @@ func (e *Engine) dropEarlyGossip(now limit.Instant, old, next *ruleset.Rules) {
 	losesRecords := gained(next, old)
 	limits := map[uint64]bool{}
 	for i := range old.Snapshot.Meters {
-		if m := &old.Snapshot.Meters[i]; m.Params.Algorithm() == decide.Strict && losesRecords(m.Limit, 0) {
+		m := &old.Snapshot.Meters[i]
+		if !losesRecords(m.Limit, 0) {
+			continue
+		}
+		if ref, ok := e.store.Ref(m.Limit, m.Variant); ok && next.ByRef[ref].Params.Estimated(false) != m.Params.Estimated(false) {
 			limits[m.Limit] = true
 		}
 	}
