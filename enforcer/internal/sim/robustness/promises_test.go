@@ -48,7 +48,7 @@ var firstTable = []struct {
 	{"quota or budget, by default", Limit{Kind: Quota}, Bound, withElevenLeft, [4]cell{
 		{"Too much by two requests, or by those of a few milliseconds.", 11 + 2},
 		{"As when healthy.", 13},
-		{"Up to 1 s of the client's traffic too much.", 13 + 3 + 4},
+		{"Up to 1 s of the client's traffic too much, plus the calls that have queued at a paused enforcer.", 13 + 3 + 4},
 		{"Each side may admit what was left 0.5 s before it.", 13 + 17 + 3},
 	}},
 	{"quota or budget, `sharing: Exact`", Limit{Kind: Quota, Sharing: "Exact", OnUnreachable: "Deny"}, Bound, withElevenLeft, [4]cell{
@@ -124,6 +124,16 @@ func TestEachCellOfTheFirstTableIsALaw(t *testing.T) {
 					t.Errorf("%s, %q in column %d: %d calls break the law: %t, want %t", row.name, c.text, column+1, n, got, want)
 				}
 			}
+		}
+	}
+}
+
+// The reference promises more for a pause than the cell, which is also for a crash.
+func TestAPauseAllowsNoMoreThanACrash(t *testing.T) {
+	for _, row := range firstTable {
+		n := row.cells[oneCrash].most + 1
+		if h := withEvent(Pause, time.Second, historyOf(row.limit, row.calls(row.limit, n))); !breaks(h, row.law) {
+			t.Errorf("%s: %d calls break no law", row.name, n)
 		}
 	}
 }
