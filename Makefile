@@ -171,9 +171,13 @@ robustness: bin/local/suite ## Check the guarantees under faults with real enfor
 		-seeds $(or $(SEEDS),$(call length,4,20)) -first $(or $(FIRST),1) -script "$$SCRIPT" $(ROBUSTNESS)
 
 .PHONY: robustness-sim
-robustness-sim: ## Check the same in virtual time (about 2 s of CPU for each seed); the same variables, with SEEDS=2000
+robustness-sim: ## Check the same in virtual time (about 2 s of CPU for each seed); the same variables, with SEEDS=2000; ROBUSTNESS=-year adds a customer's year
 	go -C enforcer/internal/sim/robustness/simulated test -run TestSeeds -timeout 0 \
 		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),1) -script "$$SCRIPT" $(ROBUSTNESS)
+
+.PHONY: robustness-wave
+robustness-wave: ## Check only the counts of real enforcers whose clients all start at once (1 minute)
+	$(MAKE) robustness ROBUSTNESS='-wave -shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"limits":[{"kind":"quota"},{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"Deny","large":true},{"kind":"budget","sharing":"Exact"},{"kind":"slots"},{"kind":"small","asks":true,"seconds":3600}],"faults":[{"kind":"kill","count":1,"millis":2000}]}'
 
 .PHONY: robustness-rollout
 robustness-rollout: ## Check a rollout of real enforcers with 100,000 clients and 30,000 open slots (5 minutes)

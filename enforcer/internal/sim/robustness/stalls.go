@@ -34,6 +34,18 @@ type Verdict struct {
 	Excused    stall.Excused
 }
 
+// OfCounts returns the verdict without the goals of time, rate and availability. A run that has not completed still fails.
+func (v Verdict) OfCounts() (counts Verdict) {
+	for _, broken := range v.Violations {
+		isGoal := slices.Contains([]Law{Answered, Denial, Yield, InTime, Quiet}, broken.Law)
+		if !isGoal {
+			counts.Violations = append(counts.Violations, broken)
+		}
+	}
+	counts.Excused = v.Excused
+	return counts
+}
+
 // Voided is a goal of time, rate or availability that was missed while the machine stalled beyond the threshold.
 type Voided struct {
 	Detail string

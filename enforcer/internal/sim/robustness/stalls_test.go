@@ -178,3 +178,11 @@ func TestAllStallsAdmitAtMostAsMuchAsOnePause(t *testing.T) {
 		{"later than their cap", stallOften(banned(unsent + maxBanDelay + 1)), "failed"},
 	})
 }
+
+func TestAVerdictOfCountsIgnoresMissingAnswers(t *testing.T) {
+	rate := Limit{Kind: Rate, Sharing: "Exact"}
+	v := historyOf(rate, checks(perSecond+1), repeat(1, Call{Outcome: NoAnswer})).Verdict()
+	if got := v.OfCounts().Violations; len(v.Violations) != 2 || len(got) != 1 || got[0].Law != Bound {
+		t.Errorf("of the violations %v, %v are about counts, want only that of the bound", v.Violations, got)
+	}
+}

@@ -31,6 +31,7 @@ var (
 	enforcer = flag.String("enforcer", "", "absolute path of the enforcer to check (default: build the working tree)")
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
+	wave     = flag.Bool("wave", false, "start all clients at once, and judge only the counts")
 
 	binaries processes.Binaries
 	stalls   *stall.Meter
@@ -141,7 +142,7 @@ func previousIs(releases ...string) bool {
 // adapt removes from a script what real processes cannot do, and what the previous release is known to get wrong.
 func adapt(s robustness.Script) robustness.Script {
 	s.Static = true
-	s.Staggered = true
+	s.Staggered = !*wave
 	s.Slowdown = 0
 	if !s.Previous || !previousIs(release03, release04, release05) {
 		return s
@@ -181,6 +182,9 @@ func play(t *testing.T, s robustness.Script, excused *total) robustness.Result {
 	}
 	h, dir := run(t, s, binaries)
 	verdict := h.Verdict()
+	if *wave {
+		verdict = verdict.OfCounts()
+	}
 	excused.add(verdict.Excused)
 	for _, v := range verdict.Voided {
 		v.Stalls.Missed(t, "seed %d: %s", s.Seed, v.Detail)
