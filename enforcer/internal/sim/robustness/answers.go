@@ -53,7 +53,8 @@ func (h *History) mayMissHold(c *Call) bool {
 		return false
 	}
 	isLost := h.anyEvent(Interval{c.releases.From, c.To}, (*Event).losesBoth)
-	return h.excuses(holdMoved, h.anyEvent(c.Interval, func(e *Event) bool { return e.Kind == Overrides })) ||
+	hasTypo := h.accountOf(c.Limits[0], c.client).losesRecordsInTypo() && h.mayBeIn(Typo, c.widen(aftermath, 0))
+	return h.excuses(holdMoved, hasTypo || h.anyEvent(c.Interval, func(e *Event) bool { return e.Kind == Overrides })) ||
 		h.excuses(holdOutOfReach, h.mayLackOwner(c.releases) && h.anyEvent(c.Interval, (*Event).hidesNodes)) ||
 		h.excuses(lostHoldSought, isLost && h.anyEvent(c.widen(guestsReturn, 0), (*Event).movesOwners))
 }

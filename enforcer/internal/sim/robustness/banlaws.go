@@ -45,7 +45,7 @@ func (a *account) checkBan() string {
 		return "has never been denied"
 	}
 	for _, c := range a.calls {
-		if c.Outcome != Admitted || c.From <= since || a.mayLackBan(since, c) {
+		if c.Outcome != Admitted || c.From <= since || a.mayBeUnlimited(c) || a.mayLackBan(since, c) {
 			continue
 		}
 		if delay := a.stalled(Interval{denial.To, c.From}); c.From > since+min(delay, maxBanDelay) {
@@ -59,6 +59,9 @@ func (a *account) checkBan() string {
 // bannedFrom returns when all nodes must know the ban that a denial begins, or forever if they need not.
 func (a *account) bannedFrom(denial *Call) time.Duration {
 	if a.isExact() && a.excuses(banUnchecked, a.mayLackOwner(denial) || a.stalled(denial.Interval) > 0) {
+		return forever
+	}
+	if a.suspendsBans(denial) {
 		return forever
 	}
 	spreading := denial.widen(0, unsent)

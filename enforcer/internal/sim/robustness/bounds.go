@@ -105,10 +105,21 @@ type account struct {
 	position int // of the limit
 	clients  []*client
 	calls    []*Call
+
+	// These are for scripts with milestones.
+	optional map[*Call]int // admitted tokens that the pool need not count
+	previous *account      // of the period before this one, or nil
+	hasEnded bool          // the period was over before the audit
+
+	// lastInPause has the tokens that a paused Exact quota has admitted while other nodes may have held all that was left.
+	lastInPause float64
 }
 
-// tokens returns what a call has used of a limit with tokens, if the client got an answer.
-func (a *account) tokens(c *Call) int {
+// tokens returns what a limit with tokens must count for a call.
+func (a *account) tokens(c *Call) int { return a.admittedTokens(c) - a.optional[c] }
+
+// admittedTokens returns what a call has used, if the client got an answer.
+func (a *account) admittedTokens(c *Call) int {
 	switch {
 	case a.Kind == Always && !c.audit:
 		if c.Outcome == NoAnswer {

@@ -57,7 +57,7 @@ func (r *runner) changePolicy(f Fault) {
 	before := r.version
 	r.setVersion(before.after(f.Kind))
 	if f.Millis > 0 {
-		r.wait(time.Duration(f.Millis) * time.Millisecond)
+		r.wait(millis(f.Millis))
 		r.setVersion(before)
 	}
 	r.wait(2 * time.Second) // enforcers read their files once a second
@@ -66,14 +66,14 @@ func (r *runner) changePolicy(f Fault) {
 func (r *runner) setVersion(v version) {
 	r.version = v
 	r.changes = append(r.changes, change{r.cluster.Now(), v})
-	r.cluster.SetPolicy(policyOf(&r.Script, v))
+	r.cluster.SetPolicy(policyOf(&r.Script, v, r.cluster.Now()))
 }
 
 // factorsIn returns the lowest and the highest factor that any node may have had in an interval.
-func (h *History) factorsIn(in Interval) (lowest, highest float64) {
+func (a *account) factorsIn(in Interval) (lowest, highest float64) {
 	lowest = firstVersion.factor
 	highest = firstVersion.factor
-	for _, c := range h.changes {
+	for _, c := range a.changes {
 		switch {
 		case c.at+policyDelay < in.From:
 			lowest = c.factor
@@ -82,6 +82,12 @@ func (h *History) factorsIn(in Interval) (lowest, highest float64) {
 			lowest = min(lowest, c.factor)
 			highest = max(highest, c.factor)
 		}
+	}
+	if a.canBeRaised() && a.mayBeIn(Raise, in) {
+		highest *= raiseFactor
+	}
+	if a.canBeRaised() && a.mustBeIn(Raise, in) {
+		lowest *= raiseFactor
 	}
 	return lowest, highest
 }

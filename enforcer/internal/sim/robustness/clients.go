@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -32,11 +33,13 @@ type behaviour struct {
 	every  time.Duration // between two calls; 0: it is idle after its burst
 	burst  int           // calls at the beginning, one in each burstGap
 	cost   int           // of each call in the burst; later calls cost 1
+	again  time.Duration // after the start of the load; it repeats its burst then, unless this is 0
 
 	paced      bool // it keeps its average rate exactly, and waits once for each token
 	mixesCosts bool // its calls cost from 1 to maxMixedCost
 
-	slowUntil time.Duration // after the start of the load; until then, it makes a call in each slowGap
+	slowUntil  time.Duration // after the start of the load; until then, it makes a call in each slowGap
+	burstUntil time.Duration // after the start of the load; a burst that an outage has delayed ends then
 
 	parallel  int           // reservations at a time; 0: it only checks
 	estimate  int           // tokens that it reserves; 0: the real cost
@@ -118,14 +121,7 @@ func behaviours(l Limit) map[string]behaviour {
 		"honest": {honest: true, every: time.Second}, "newcomer": {honest: true, every: time.Second, begins: newcomer},
 	}
 	maps.Copy(all, subscribers(l, newcomer))
-	for name, b := range all {
-		if l.settlesCosts() {
-			b.parallel = 4
-			b.keeps = 100 * ms
-			b.estimate = estimated
-		}
-		all[name] = b
-	}
+	l.makeReserve(all)
 	if l.Large {
 		all["sudden"] = behaviour{every: 3 * ms, slowUntil: newcomer}
 	}
@@ -141,6 +137,19 @@ func behaviours(l Limit) map[string]behaviour {
 	return all
 }
 
+// makeReserve lets clients reserve an estimate and settle their cost, if the limit is used that way.
+func (l Limit) makeReserve(all map[string]behaviour) {
+	if !l.settlesCosts() {
+		return
+	}
+	for name, b := range all {
+		b.parallel = 4
+		b.keeps = 100 * time.Millisecond
+		b.estimate = estimated
+		all[name] = b
+	}
+}
+
 // starving is the client of FairSlots that arrives when all slots are in use, and obeys Retry-After.
 const starving = "patient"
 
@@ -151,6 +160,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	for i, l := range s.Limits {
 		byName := behaviours(l)
 		maps.Copy(byName, ordinaryClients(l))
+		maps.Copy(byName, clientsOfYear(s, l))
 		if s.Database && l.IsBilled() {
 			maps.Copy(byName, payers(l))
 		}
@@ -215,6 +225,10 @@ func (c *client) route(ready []int, r *rand.Rand) int {
 
 // due returns the cost of the client's next call, or 0 if none is due. The time is that since the load began.
 func (c *client) due(now time.Duration, r *rand.Rand) (cost int) {
+	if c.again > 0 && now >= c.again {
+		c.again = 0
+		c.sent = 0
+	}
 	if c.sent == 0 {
 		c.next = c.begins
 	}
@@ -223,7 +237,7 @@ func (c *client) due(now time.Duration, r *rand.Rand) (cost int) {
 	}
 	c.sent++
 	switch {
-	case c.sent <= c.burst:
+	case c.sent <= c.burst && now < cmp.Or(c.burstUntil, forever):
 		c.next = now + burstGap
 		return c.cost
 	case c.slowUntil > 0 && now < c.slowUntil:

@@ -148,7 +148,7 @@ func (r *runner) saveDatabase() {
 
 // injectOutage plays a fault of the database alone. It is no Event, so no bound allows for it.
 func (r *runner) injectOutage(f Fault) {
-	r.duringOutage(f.Kind, r.selected(f.Node, f.Count), func() { r.wait(time.Duration(f.Millis) * time.Millisecond) })
+	r.duringOutage(f.Kind, r.selected(f.Node, f.Count), func() { r.wait(millis(f.Millis)) })
 }
 
 // duringOutage calls play while the database has a fault. It adds the outage to the history, and returns it.

@@ -16,7 +16,7 @@
 //	lost       no usage, slot, hold or ban is lost
 //	doubled    no usage is counted twice, no returned slot stays in use, and a lower limit leaves no debt
 //	answered   every call is admitted or denied
-//	denied     no client within its limit is denied
+//	denied     no client within its limit is denied, and none while limits are paused
 //	yield      a greedy client gets its rate, and no slot stays free while a request waits
 //	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats
@@ -24,6 +24,9 @@
 //
 // promises.go has the first table of the manual: what a rollout, a crash or a split may add to a bound. Every other exception
 // is an Excuse, which checks its own cause. The checker prints how often each was needed.
+//
+// GenerateYear adds milestones to a seed, such as the end of a month or a rename. They run only in virtual time, and
+// yearlaws.go says what they mean for the laws.
 //
 // Real runs also have stalls of the machine. stalls.go has what they can explain.
 //

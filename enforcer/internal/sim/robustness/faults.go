@@ -43,7 +43,7 @@ func (r *runner) play(e *Event) {
 	f := e.Fault
 	size := e.Before
 	e.From = r.cluster.Now()
-	lasts := time.Duration(f.Millis) * time.Millisecond
+	lasts := millis(f.Millis)
 	switch f.Kind {
 	case Rollout:
 		r.rollout(e)
@@ -84,7 +84,7 @@ func (r *runner) pause(e *Event, lasts time.Duration) {
 		r.wait(takeover)
 		r.inject(Fault{Kind: Scale, Node: e.Node + 1, Count: e.ScalesTo})
 	}
-	r.wait(until - r.cluster.Now())
+	r.waitUntil(until)
 	r.avoided = nil
 }
 
@@ -155,14 +155,14 @@ func (r *runner) crash(e *Event, enforcers, guests []int) {
 		r.cluster.Kill(node)
 	}
 	e.Fewest = e.Before - len(enforcers)
-	r.wait(time.Duration(e.Millis) * time.Millisecond)
+	r.wait(millis(e.Millis))
 	if e.Volume != "" {
 		r.cluster.SetVolume(enforcers[0], e.Volume)
 		e.AwaitsVolume = e.Volume == OldVolume && r.anyEvent(e.start().widen(volumeWait, 0), (*Event).stopsAll)
 	}
 	for i, node := range enforcers {
 		if i > 0 && e.Gap > 0 {
-			r.wait(time.Duration(e.Gap) * time.Millisecond)
+			r.wait(millis(e.Gap))
 		}
 		r.cluster.Start(node, Enforcer)
 	}

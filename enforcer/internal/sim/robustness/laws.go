@@ -59,14 +59,14 @@ func (h *History) checks() []check {
 		h.openAccounts()
 	}
 	all := []check{h.checkCompletion, h.checkQuiet}
-	for _, a := range h.accounts {
+	for _, a := range h.byPeriod {
 		for law, find := range a.laws {
 			all = append(all, func() []Violation { return a.violations(law, find()) })
 		}
 		all = append(all, a.checkSettlements)
 	}
 	for _, c := range h.clients {
-		for _, checkClient := range []func(*client) []Violation{h.checkAnswers, h.checkDenials, h.checkWaits} {
+		for _, checkClient := range []func(*client) []Violation{h.checkAnswers, h.checkDenials, h.checkWaits, h.checkPause} {
 			all = append(all, func() []Violation { return checkClient(c) })
 		}
 	}
@@ -122,6 +122,7 @@ func (h *History) openAccounts() {
 	for _, a := range h.accounts {
 		slices.SortStableFunc(a.calls, func(x, y *Call) int { return cmp.Compare(x.From, y.From) })
 		a.findTimeouts()
+		h.byPeriod = append(h.byPeriod, a.splitByPeriod()...)
 	}
 }
 
@@ -151,6 +152,8 @@ func (a *account) laws(yield func(Law, func() string) bool) {
 	case a.Kind == Small:
 		_ = yield(Bound, a.checkVisits) && yield(Denial, a.checkDeniedVisits)
 	case a.clients[0].adjusts != pays: // see checkBills
+	case a.hasEnded:
+		yield(Bound, a.checkQuota)
 	case a.isLong():
 		_ = yield(Bound, a.checkQuota) && yield(Lost, a.checkLost) && yield(Doubled, a.checkDoubled) && yield(Doubled, a.checkDebt)
 	default:

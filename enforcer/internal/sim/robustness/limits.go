@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -130,8 +131,8 @@ func (l Limit) size() int {
 // entry that selects the limit, and whose value is the client.
 func LimitName(position int) string { return fmt.Sprint("l", position) }
 
-// policyOf returns one version of a script's limits.
-func policyOf(s *Script, v version) (all []policy.Limit) {
+// policyOf returns one version of a script's limits, with its milestones up to some time.
+func policyOf(s *Script, v version, t time.Duration) (all []policy.Limit) {
 	for i, l := range s.Limits {
 		size := int64(float64(l.size()) * v.factor)
 		out := policy.Limit{
@@ -183,7 +184,9 @@ func policyOf(s *Script, v version) (all []policy.Limit) {
 			out.Rate.Requests = smallSize
 		}
 		l.setTerms(&out, v.factor)
+		s.setPeriod(l, &out.Rate, t)
 		l.setPlans(&out)
+		s.setMilestones(l, &out, t)
 		if l.Table {
 			out.Rate.From.Requests = fmt.Sprintf("int(row['factor']) * %d", out.Rate.Requests)
 			out.Rate.Requests *= 10 // a client would notice this fallback

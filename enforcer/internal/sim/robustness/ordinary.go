@@ -197,6 +197,8 @@ func (a *account) checkYield() string {
 		case call.Op != Check || call.To > calm.To:
 		case call.Outcome == NoAnswer:
 			c.charge(call.To, call.Cost)
+		case a.optional[call] > 0:
+			c.state, _ = c.Take(c.state, c.instant(call.To), limit.Amount(call.Cost))
 		case call.To < calm.From:
 			c.charge(call.To, a.tokens(call))
 		case call.Outcome != Unavailable:

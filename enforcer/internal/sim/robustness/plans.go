@@ -133,6 +133,9 @@ func (r *runner) subscribe(call *Call) {
 		return
 	}
 	day := 1 + (r.Epoch.Day()+3+random.IntN(20))%28 // no period ends during the run
+	if r.Script.has(MonthEnd) {
+		day = 1
+	}
 	call.terms = []Entry{{"number", fmt.Sprint(call.number * l.unit())}, {"day", fmt.Sprint(day)}}
 }
 

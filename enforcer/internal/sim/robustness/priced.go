@@ -55,5 +55,5 @@ func (a *account) unknownEstimates() float64 {
 	if a.clients[0].quits == stays {
 		return 0
 	}
-	return a.tolerates(estimateStayed, (maxCost-1)*a.sum(always, isLoad))
+	return a.tolerates(estimateStayed, (maxCost-1)*(a.sum(always, isLoad)+a.optionalTokens()))
 }

@@ -12,7 +12,7 @@ import (
 // This file has the laws of quotas and budgets.
 
 const (
-	// quotaPeriod is so long that no token returns during a run.
+	// quotaPeriod is so long that no token returns during a run. Only a MonthEnd or a Typo returns any.
 	quotaPeriod = 365 * 24 * time.Hour
 
 	// extraRequests is how many requests a healthy pool may admit above a Gossip quota.
@@ -29,7 +29,7 @@ func (a *account) checkQuota() string {
 		e := &a.Events[i]
 		excesses[e] = a.excess(e) + a.unchecked(e)
 	}
-	tolerance := a.underestimated() + a.timeoutExcess()(always)
+	tolerance := a.underestimated() + a.timeoutExcess()(always) + a.uncountedInYear()
 	extra := 0
 	if !a.isExact() || a.excuses(costWasInFlight, a.Kind == Always) {
 		extra = extraRequests
@@ -64,7 +64,7 @@ func (a *account) inFlightAfterPause(by time.Duration) (requests float64) {
 
 func (a *account) checkLost() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
-	bound := max(0, a.sizeAt(forever)-used+a.total(always, a.unrecorded))
+	bound := max(0, a.sizeAt(forever)-used-a.leastDebt()+a.total(always, a.unrecorded)+a.uncountedInYear())
 	if !a.isExact() {
 		bound += extraRequests // of one token each
 	}
@@ -90,7 +90,8 @@ func (a *account) uncertain() float64 {
 			unanswered += float64(c.Cost)
 		}
 	}
-	return a.tolerates(answerLost, unanswered) + a.unknownEstimates() + a.total(always, a.unsettled)
+	ofMilestones := a.optionalTokens() + a.mostDebt() + a.movedInTypo() + a.total(always, a.overchargedInTypo)
+	return a.tolerates(answerLost, unanswered) + a.unknownEstimates() + a.total(always, a.unsettled) + ofMilestones
 }
 
 // checkDebt checks that a client of a bucket owes only tokens that were above its quota when it got them. So a lower quota
@@ -100,7 +101,7 @@ func (a *account) checkDebt() string {
 		return ""
 	}
 	last := a.calls[len(a.calls)-1]
-	debt := a.sizeAt(forever)*last.RetryAfter.Seconds()/quotaPeriod.Seconds() - float64(last.Cost)
+	debt := a.sizeAt(forever)*last.RetryAfter.Seconds()/a.Script.quotaPeriodAt(forever).Seconds() - float64(last.Cost)
 	used := a.uncertain()
 	bound := used
 	for _, c := range a.admissions(nil) {

@@ -24,6 +24,10 @@ func (h *History) Describe(violations []Violation) string {
 	for _, o := range h.Outages {
 		describe(o.Interval, o.Kind, o.Nodes)
 	}
+	for _, m := range h.Script.Milestones {
+		from := h.Script.timeOf(m.Kind).From
+		lines = append(lines, fmt.Sprintf("from %v to %v: %s", from, from+millis(m.Millis), m.Kind))
+	}
 	return strings.Join(append(lines, fmt.Sprintf("run it again: -script '%s'", h.Script)), "\n")
 }
 

@@ -46,6 +46,7 @@ type History struct {
 
 	// The state of the checks.
 	accounts  []*account
+	byPeriod  []*account // the same calls, see splitByPeriod
 	explained explained
 	search    *excuseSearch // nil outside NeededExcuses
 }
@@ -70,11 +71,13 @@ type runner struct {
 	*History
 	cluster  Cluster
 	database Database // nil unless the script has one
+	calendar Calendar // nil unless the cluster is one
 	rand     *rand.Rand
 	version  version // of the policy
 
 	faultAt     time.Duration // when the latest fault began; 0 before the first one
 	isLastFault bool
+	playedUntil time.Duration // see playMilestones
 
 	enforcers, guests []int // numbers of the nodes that the pool should have
 	avoided           []int // nodes that get no calls, although they are ready
@@ -102,8 +105,13 @@ func Run(s Script, c Cluster) *History {
 		r.problems = []string{`the script needs a database: give it "database":true, and run it with real enforcers`}
 		return r.History
 	}
+	r.calendar, _ = c.(Calendar)
+	if len(s.Milestones) > 0 && (r.calendar == nil || s.Crowd+s.CrowdSlots > 0) {
+		r.problems = []string{"the script has milestones: run it in virtual time, and without a crowd"}
+		return r.History
+	}
 	r.clients = clientsOf(&s, r.rand)
-	c.SetPolicy(policyOf(&s, r.version))
+	c.SetPolicy(policyOf(&s, r.version, 0))
 	r.startPool()
 	r.sendCrowd()
 	r.Load.From = c.Now() + s.leadIn()
@@ -112,16 +120,18 @@ func Run(s Script, c Cluster) *History {
 	if s.Database {
 		r.saveDatabase()
 	}
-	r.wait(r.Load.From + warmUp - c.Now())
+	r.waitUntil(r.Load.From + warmUp)
 	for _, node := range r.enforcers {
 		c.SaveVolume(node)
 	}
 	for i, f := range s.Faults {
+		r.waitUntil(r.Load.From + millis(f.At))
 		r.faultAt = c.Now()
 		r.isLastFault = i == len(s.Faults)-1
 		r.inject(f)
 		r.wait(recovery)
 	}
+	r.awaitMilestones()
 	if slices.ContainsFunc(s.Limits, Limit.isRate) {
 		r.wait(calmTime)
 	}
@@ -156,6 +166,9 @@ func (r *runner) startPool() {
 	}
 	r.start(Guest, r.guests...)
 	r.wait(2 * time.Second) // nodes that start together may still agree on the hash seed
+	if len(r.Script.Milestones) > 0 {
+		r.waitUntil(startTime)
+	}
 }
 
 func (r *runner) newNumber() int {
@@ -181,8 +194,10 @@ func (r *runner) framesPerSecond() float64 {
 }
 
 // wait lets time pass.
-func (r *runner) wait(d time.Duration) {
-	for until := r.cluster.Now() + d; r.cluster.Now() < until; {
+func (r *runner) wait(d time.Duration) { r.waitUntil(r.cluster.Now() + d) }
+
+func (r *runner) waitUntil(t time.Duration) {
+	for r.cluster.Now() < t {
 		r.step()
 	}
 }
@@ -199,6 +214,7 @@ func (r *runner) await(what string, done func() bool) {
 
 // step sends the calls that are due, and lets some milliseconds pass.
 func (r *runner) step() {
+	r.playMilestones()
 	ready := r.ready()
 	now := r.cluster.Now()
 	if len(ready) > 0 {

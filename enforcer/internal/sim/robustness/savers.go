@@ -46,10 +46,15 @@ func (r *runner) costOfSaver(c *client, now time.Duration) int {
 
 // restOf returns the tokens that a saver has left. An honest one assumes that calls without an answer have counted.
 func (r *runner) restOf(c *client) int {
-	rest := int(r.version.factor * float64(r.Script.Limits[c.limits[0]].size()))
+	l := r.Script.Limits[c.limits[0]]
+	rest := int(r.version.factor * float64(l.size()))
+	if r.Script.isIn(Raise, r.cluster.Now()) {
+		rest *= raiseFactor
+	}
+	began := r.periodBegan(l)
 	for _, call := range c.calls {
 		mayCount := c.honest && call.Outcome == NoAnswer
-		if call.Outcome == Admitted || mayCount {
+		if call.From >= began && (call.Outcome == Admitted || mayCount) {
 			rest -= call.Cost
 		}
 	}

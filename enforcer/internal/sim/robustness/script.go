@@ -42,6 +42,9 @@ type Script struct {
 
 	Limits []Limit `json:"limits"`
 	Faults []Fault `json:"faults"`
+
+	// Milestones are the events of a customer's year. They need virtual time, and a script without a crowd.
+	Milestones []Milestone `json:"milestones,omitempty"`
 }
 
 // String returns the script as JSON.
@@ -61,6 +64,7 @@ type Fault struct {
 	Node  int `json:"node,omitempty"`
 	Count int `json:"count,omitempty"`
 
+	At     int    `json:"at,omitempty"`     // it begins no earlier than so many milliseconds after the start of the load
 	Millis int    `json:"millis,omitempty"` // how long it lasts; a change of the policy is then reverted
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
 	Gap    int    `json:"gap,omitempty"`    // milliseconds between the starts of two enforcers after a Restart
@@ -222,6 +226,9 @@ func simplifications(s Script) (all []Script) {
 	}
 	for i := range s.Faults {
 		with(true, func(s *Script) { s.Faults = slices.Delete(slices.Clone(s.Faults), i, i+1) })
+	}
+	for i := range s.Milestones {
+		with(true, func(s *Script) { s.Milestones = slices.Delete(slices.Clone(s.Milestones), i, i+1) })
 	}
 	for i, f := range s.Faults {
 		with(f.Outage != "", func(s *Script) { s.Faults = slices.Clone(s.Faults); s.Faults[i].Outage = "" })

@@ -72,7 +72,7 @@ func (a *account) countSlots(open []slotUse, at time.Duration, lacksOwner func(*
 	var counted, withoutOwner float64
 	for _, o := range open {
 		switch {
-		case a.mayBeLost(o.reserve, at):
+		case a.mayBeLost(o.reserve, at), a.mayBeUnlimited(o.reserve):
 		case a.onUnreachable() != "Deny" && lacksOwner(o.reserve):
 			withoutOwner++
 		default:

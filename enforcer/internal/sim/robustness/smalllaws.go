@@ -75,7 +75,7 @@ func (a *account) checkVisits() string {
 		if a.Script.Previous || a.anyEvent(v.Interval, (*Event).movesOwners) {
 			bound = smallSize * int(a.nodesIn(v.Interval))
 		}
-		if v.outcomes[Admitted] > bound {
+		if v.outcomes[Admitted] > bound && !a.mayBeIn(PauseLimits, v.Interval) {
 			return fmt.Sprintf("got %d calls of a burst at %v; the bound is %d", v.outcomes[Admitted], v.From, bound)
 		}
 	}

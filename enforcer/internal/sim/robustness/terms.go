@@ -2,6 +2,7 @@ package robustness
 
 import (
 	"math/rand/v2"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -11,6 +12,9 @@ import (
 // hugeUnit is what one token of a Huge limit stands for. A doubled quota stays just below 10^15. The number is odd, so
 // rounding would show.
 const hugeUnit = 2_499_999_999_999
+
+// The time zone of a Zoned limit, and how far it is ahead of UTC.
+const zone, zoneOffset = "Asia/Kathmandu", 5*time.Hour + 45*time.Minute
 
 // vary changes some limits of a seed. It has its own random numbers, so the seed keeps its other limits and its faults.
 func vary(seed uint64, limits []Limit) {
@@ -42,7 +46,7 @@ func (l Limit) setTerms(out *policy.Limit, factor float64) {
 	out.Rate.Requests *= int64(l.unit())
 	if l.Zoned {
 		out.Rate.Per = "Month"
-		out.Rate.TimeZone = "Asia/Kathmandu"
+		out.Rate.TimeZone = zone
 		out.Rate.StartDay = 31
 		if factor > 1 {
 			out.Rate.TimeZone = "America/Los_Angeles"

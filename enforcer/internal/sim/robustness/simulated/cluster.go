@@ -20,9 +20,6 @@ const (
 	// step is the time that Advance lets pass.
 	step = 10 * time.Millisecond
 
-	// epoch is the time at which a run begins.
-	epoch = limit.Instant(1_700_000_000 * limit.Second)
-
 	maxKeys = 250_000 // Larger: more shards, whose timers take CPU.
 )
 
@@ -39,11 +36,17 @@ type Cluster struct {
 	maxKeys int
 	nodes   []*node
 	serving map[int]bool // the enforcers that discovery lists, by number
+	epoch   limit.Instant
+
+	// As in a policy.Document.
+	paused    bool
+	resumedAt int64
 }
 
 // New returns a Cluster without nodes.
 func New(t testing.TB, s robustness.Script) *Cluster {
-	c := &Cluster{t: t, script: s, world: sim.New(s.Seed, epoch), random: rand.New(rand.NewPCG(s.Seed, 2)), serving: map[int]bool{}}
+	epoch := limit.InstantOf(s.Epoch())
+	c := &Cluster{t: t, script: s, epoch: epoch, world: sim.New(s.Seed, epoch), random: rand.New(rand.NewPCG(s.Seed, 2)), serving: map[int]bool{}}
 	c.maxKeys = maxKeys
 	c.world.Link = func(string, string) sim.Link { return lan }
 	for number := 0; s.Static && number < s.Enforcers; number++ {
@@ -56,26 +59,37 @@ func New(t testing.TB, s robustness.Script) *Cluster {
 func (c *Cluster) Trace() uint64 { return c.world.Trace() }
 
 // Epoch implements robustness.Cluster.
-func (*Cluster) Epoch() time.Time { return time.Unix(0, int64(epoch)) }
+func (c *Cluster) Epoch() time.Time { return time.Unix(0, int64(c.epoch)) }
 
 // Now implements robustness.Cluster.
-func (c *Cluster) Now() time.Duration { return c.world.Now().Sub(epoch).Duration() }
+func (c *Cluster) Now() time.Duration { return c.world.Now().Sub(c.epoch).Duration() }
 
 // Advance implements robustness.Cluster.
 func (c *Cluster) Advance() { c.world.Run(limit.Span(step)) }
 
 // SetPolicy implements robustness.Cluster. The nodes get it within half a second.
 func (c *Cluster) SetPolicy(limits []policy.Limit) {
-	snapshot, err := policy.Compile(policy.New("default", []policy.Policy{{Namespace: "test", Name: robustness.Domain, Domain: robustness.Domain, Limits: limits}}))
+	document := policy.New("default", []policy.Policy{{Namespace: "test", Name: robustness.Domain, Domain: robustness.Domain, Limits: limits}})
+	document.Paused = c.paused
+	document.ResumedAt = c.resumedAt
+	snapshot, err := policy.Compile(document)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.policy = snapshot
 	for _, n := range c.nodes {
 		if p := n.process; p != nil {
-			n.machine.After(c.upTo(limit.Second/2), func() { p.engine.SetPolicy(p.now(), snapshot) })
+			n.machine.After(c.upTo(limit.Second/2), func() { p.load(c.policy) })
 		}
 	}
+}
+
+// PauseLimits implements robustness.Calendar.
+func (c *Cluster) PauseLimits(paused bool) {
+	if c.paused && !paused {
+		c.resumedAt = c.world.Now().Time().Unix()
+	}
+	c.paused = paused
 }
 
 func (c *Cluster) upTo(d limit.Span) limit.Span { return limit.Span(c.random.Int64N(int64(d))) }

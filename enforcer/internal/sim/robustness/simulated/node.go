@@ -69,7 +69,7 @@ func (n *node) start(role robustness.Role) {
 			return true
 		})
 	}
-	p.engine.SetPolicy(p.now(), c.policy)
+	p.load(c.policy)
 	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
 	began := p.now()

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // The costs of frames, about those of a real enforcer on one core. Without them, a node could answer any
@@ -67,6 +68,20 @@ func newProcess(n *node, o engine.Options) *process {
 }
 
 func (p *process) now() limit.Instant { return p.machine.Now() }
+
+// load puts policies in force, and ends their overrides on time, as package loader does.
+func (p *process) load(s *policy.Snapshot) {
+	s = s.At(p.now())
+	p.engine.SetPolicy(p.now(), s)
+	if s.NextEnd == limit.Never {
+		return
+	}
+	p.machine.After(s.NextEnd.Sub(p.now()), func() {
+		if p.engine.Snapshot() == s {
+			p.load(s)
+		}
+	})
+}
 
 // schedule makes the driver run at some time, or when it is free.
 func (p *process) schedule(at limit.Instant) {

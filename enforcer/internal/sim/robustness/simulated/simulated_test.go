@@ -12,6 +12,8 @@ import (
 
 var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 1, First: 1, Shrink: 40})
 
+var year = flag.Bool("year", false, "give each seed the events of a customer's year")
+
 // excuses counts those of the stored scripts and the fixed seeds.
 var excuses robustness.ExcuseCounts
 
@@ -27,7 +29,13 @@ func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64
 }
 
 // TestSeeds checks the seeds or the script that its flags select.
-func TestSeeds(t *testing.T) { driver.Run(t, robustness.Generate, play) }
+func TestSeeds(t *testing.T) {
+	generate := robustness.Generate
+	if *year {
+		generate = robustness.GenerateYear
+	}
+	driver.Run(t, generate, play)
+}
 
 // The soak goes on from the next seed.
 func TestTheFirstFiftySeeds(t *testing.T) {

@@ -159,7 +159,7 @@ func compareWithOneLimiter(t *testing.T, p *decide.Params, calls []*openCall) {
 	var ideal, actual decide.State
 	want := 0
 	for _, c := range calls {
-		now := epoch.Add(limit.Span(c.From) + clockError/2)
+		now := c.process.cluster.epoch.Add(limit.Span(c.From) + clockError/2)
 		fits := false
 		ideal, fits = p.Take(ideal, now, 1)
 		if fits {
