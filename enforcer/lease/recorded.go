@@ -251,7 +251,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		a.application = n.records.Apply(now, h.id.Key, h.rule)
 		extra += maxApplicationSize
 	}
-	if (h.rule.PerClient || h.id.Variant != 0) && p.Revision >= termsRevision {
+	if (h.rule.PerClient || h.rule.Variant != 0) && p.Revision >= termsRevision {
 		a.requests = h.rule.Params.Requests()
 		a.startDay = uint8(h.rule.Params.StartDay())
 		extra += maxTermsSize
