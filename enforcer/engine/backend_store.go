@@ -79,6 +79,9 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 	c.Meter = ref
 	c.Shadow = m.Quota.Shadow
 	c.Work = s.work
+	if m.Quota.Paused { // see reservesFor
+		c.Work = account.Reserved
+	}
 	c.Group = s.numberOf(m.Group)
 	c.SetCost(m.Cost)
 }

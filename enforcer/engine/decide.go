@@ -260,9 +260,6 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if s.rules.Bans != nil && !s.rules.Paused && e.checkBan(now, &s.decision, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
-		if m.Quota.Paused && e.addsDebt(now, s, m, r) {
-			r.kind = ruleset.Banned
-		}
 		if len(s.refusals) > 0 {
 			s.applyRefusal(i)
 		}

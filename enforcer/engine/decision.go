@@ -143,8 +143,10 @@ func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.
 func (s *decision) reserves() bool { return s.work == account.Reserved }
 
 // reservesFor reports whether the cost of a match is reserved in advance, rather than already incurred. A denied request does
-// not pay such a cost, even with charge: Always.
-func (s *decision) reservesFor(m *match.Charge) bool { return s.reserves() || m.ResponseCost }
+// not pay such a cost, even with charge: Always. A paused limit treats all costs that way, so that they leave no debt.
+func (s *decision) reservesFor(m *match.Charge) bool {
+	return s.reserves() || m.ResponseCost || m.Quota.Paused
+}
 
 // reservesSlots reports whether the request is a reservation, which holds its slots until it is settled. Only such a request
 // can queue for a slot.

@@ -35,13 +35,6 @@ func (s *scratch) pauseMatches() {
 	}
 }
 
-// addsDebt reports whether a paused limit with charge: Always would charge a counter that is used up. Enforced, it would have
-// stopped that work, and its debt would deny requests long after the pause.
-func (e *Engine) addsDebt(now limit.Instant, s *scratch, m *match.Charge, r *matchResult) bool {
-	isIncurred := s.meterOf(m) != nil && m.Cost > 0 && !s.reservesFor(m) && r.kind.CountsTokens() && e.paramsOf(r).ChargesAlways()
-	return isIncurred && e.backends.tokensLeft(now, s.rules, m) <= 0
-}
-
 // countWithoutOwner makes the charge of a paused quota count even if its owner does not answer, because the request passes in
 // any case. The last known level then says whether the client is within its limit. It returns the Waiter for the charge.
 func (b exactBackend) countWithoutOwner(now limit.Instant, x *exactCharge, w lease.Waiter) lease.Waiter {

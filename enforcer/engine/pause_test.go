@@ -124,6 +124,22 @@ func TestAPausedExactQuotaCountsWithoutItsOwner(t *testing.T) {
 	}
 }
 
+func TestAPausedBudgetCountsOnlyWhatFits(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		l := yearly("client", 100, sharing)
+		l.Charge = policy.Always
+		q := newQuotaPool(t, l)
+		q.setPaused(true)
+		q.passes(costing(500), 1)
+		q.passes(costing(25), 12)
+		q.expectTotals(100, 500+12*25)
+
+		q.setPaused(false)
+		q.passes(costing(25), 1)
+		q.expectTotals(125, 500+13*25)
+	}
+}
+
 func TestAPausedSharedRateKeepsItsCounter(t *testing.T) {
 	l := perClient("client", 10, "1m", 0)
 	l.Algorithm = policy.FairShare

@@ -193,7 +193,7 @@ func (a *account) optionalTokens() float64 {
 	}
 	pause := a.Script.timeOf(PauseLimits)
 	room := max(0, a.sizeIn(pause)-a.sum(Interval{0, pause.To}, nil)) + a.underestimated()
-	if !a.isExact() || a.Kind == Always {
+	if !a.isExact() {
 		room += extraRequests * maxCost
 	}
 	return tokens + min(beyondLimit, room)
