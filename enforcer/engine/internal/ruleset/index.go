@@ -1,6 +1,7 @@
 package ruleset
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -49,6 +50,9 @@ func (c *IndexCache) Of(rules *Rules) *Index {
 			x.add(domain)
 		}
 	}
+	for i := range rules.Snapshot.Document.Policies {
+		x.addFormerNames(&rules.Snapshot.Document.Policies[i])
+	}
 	c.last.Store(x)
 	return x
 }
@@ -64,10 +68,27 @@ func (x *Index) add(domain *policy.Domain) {
 	}
 }
 
+// addFormerNames lets callers go on using the names from before a rename, unless another limit has such a name now.
+func (x *Index) addFormerNames(p *policy.Policy) {
+	for i := range p.Limits {
+		if p.Limits[i].Formerly == nil {
+			continue
+		}
+		former := policy.CountsName(p, &p.Limits[i])
+		name := former.Policy + "/" + former.Limit
+		if slices.ContainsFunc(x.byName[name], func(l *IndexedLimit) bool { return l.Quota.Namespace == p.Namespace }) {
+			continue
+		}
+		if l := x.byID[policy.LimitID(p, &p.Limits[i])]; l != nil {
+			x.byName[name] = append(x.byName[name], l)
+		}
+	}
+}
+
 // ByID returns a limit, or nil.
 func (x *Index) ByID(id uint64) *IndexedLimit { return x.byID[id] }
 
-// ByName returns the limits with a name, of all namespaces.
+// ByName returns the limits with a present or former name, of all namespaces.
 func (x *Index) ByName(name string) []*IndexedLimit { return x.byName[name] }
 
 // MayLag reports whether a ticket may come from a policy that this node is about to get.

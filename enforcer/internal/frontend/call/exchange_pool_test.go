@@ -316,6 +316,18 @@ func TestAnItemizedSettlementThatDoesNotFitHasNoEffect(t *testing.T) {
 	p.expectUsed(32, 2, 0, 0)
 }
 
+func TestAnItemizedSettlementMayUseAFormerName(t *testing.T) {
+	l := daily(1000, "usage.output")
+	l.Formerly = &policy.FormerName{Policy: "api", Limit: "daily"}
+	p := newSimulatedPool(t, 2, compile(t, l))
+	for _, name := range []string{"api/daily", "web/limit-0"} {
+		if err := p.settleItemized(1, p.reserveAll(), request.Settlement{Costs: map[string]limit.Amount{name: 5}}); err != nil {
+			t.Error(err)
+		}
+	}
+	p.expectUsed(10)
+}
+
 func TestAnItemizedSettlementWhileThePolicyChanges(t *testing.T) {
 	first, second := daily(1000, "usage.output"), daily(1000, "usage.output")
 	p := newSimulatedPool(t, 2, compile(t, first))

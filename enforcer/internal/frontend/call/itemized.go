@@ -128,11 +128,16 @@ func (it *itemizer) addNamedCosts() error {
 			it.lostLimit = true
 			return
 		}
-		if cost, named := it.Costs[l.Name]; named {
+		for name, cost := range it.Costs {
+			if slices.Contains(it.limits.ByName(name), l) {
+				it.costs[id] = cost
+				delete(unused, name)
+			}
+		}
+		if cost, named := it.Costs[l.Name]; named { // it wins over the former name
 			it.costs[id] = cost
 		}
 		it.domain = l.Domain
-		delete(unused, l.Name)
 	}
 	for i := range it.holds.tickets {
 		add(hold.ID(it.holds.tickets[i].ID()), it.holds.tickets[i].Rule().Limit)
