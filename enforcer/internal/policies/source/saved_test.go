@@ -21,6 +21,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"a fence":               {"```yaml\n" + plain + "```\n", "line 1 of the file is a Markdown fence"},
 		"a no-break space":      {with("requests: ", "requests:\u00a0"), "line 7 of the file has a no-break space"},
 		"quotes":                {with("10", `"10"`), "remove the quotes"},
+		"a constant in from":    {with("per: 1s}", "per: Day, from: {requests: '20'}}\n    algorithm: FixedWindow"), ""},
 		"a leading zero":        {with("10", "010"), "remove the leading zero"},
 	} {
 		dir := t.TempDir()

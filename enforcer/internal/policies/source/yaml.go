@@ -39,6 +39,7 @@ func checkNumbersIn(n *yamlv3.Node, inLimits bool) (err error) {
 			field = n.Content[i-1].Value
 		}
 		switch {
+		case field == "from": // it has expressions, which are texts
 		case !inLimits || !numberFields.MatchString(field):
 			err = errors.Join(err, checkNumbersIn(value, inLimits || field == "limits"))
 		case value.Tag == "!!str" && digits.MatchString(value.Value):
