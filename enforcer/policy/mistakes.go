@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
@@ -61,9 +62,7 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 		if rate := l.Overrides[i].Rate; rate != nil {
 			checkCalendar(fmt.Sprintf(".overrides[%d].rate", i), rate, &l.Rate, add)
 		}
-		if l.Overrides[i].raisesOnlyRate(l) {
-			add(fmt.Sprintf(".overrides[%d]", i), "the raise lowers the burst from %d to its rate.requests: add a burst above %[1]d", l.Burst)
-		}
+		checkRaise(fmt.Sprintf(".overrides[%d]", i), &l.Overrides[i], l, add)
 	}
 	if out.Table != nil && len(out.Table.Key.Lookups()) == 0 && out.Table.Key.Mistake() != nil {
 		add("", "spec.table.key: %v", out.Table.Key.Mistake())
@@ -71,10 +70,30 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 	return all
 }
 
-// raisesOnlyRate reports whether a temporary raise has a smaller burst than its limit, because it leaves that field out.
-func (o *Override) raisesOnlyRate(l *Limit) bool {
-	isRaise := o.Until != "" && o.Rate != nil && o.Rate.Per == l.Rate.Per && o.Rate.Requests > l.Rate.Requests
-	return isRaise && o.Burst == 0 && o.Rate.Requests < l.Burst
+// checkRaise finds a temporary override with a rate that does something other than raise the limit.
+func checkRaise(field string, o *Override, l *Limit, add warner) {
+	if o.Until == "" || o.Rate == nil {
+		return
+	}
+	own := lengthOf(l.Rate.Per)
+	isHigher := o.Rate.Per == l.Rate.Per && o.Rate.Requests > l.Rate.Requests
+	switch {
+	case own >= limit.Day && lengthOf(o.Rate.Per) < own:
+		add(field+".rate.per", "its clients' usage expires with this shorter period, so they get a fresh quota afterwards: write per: %s", l.Rate.Per)
+	case isHigher && o.Rate.From.Requests != "" && o.Rate.From.Requests == l.Rate.From.Requests:
+		add(field+".rate", "the raise has no effect, because from.requests replaces its number: remove from.requests from the override")
+	case isHigher && o.Burst == 0 && o.Rate.Requests < l.Burst:
+		add(field, "the raise lowers the burst from %d to its rate.requests: add a burst above %[1]d", l.Burst)
+	}
+}
+
+// lengthOf returns the usual length of a period, or 0 if it is invalid.
+func lengthOf(per string) limit.Span {
+	length, calendar, _ := ParsePer(per)
+	if calendar != 0 {
+		return calendar.Nominal()
+	}
+	return length
 }
 
 // warner adds a warning about a field of a limit.

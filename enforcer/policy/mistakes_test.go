@@ -124,3 +124,25 @@ func TestARaiseThatLowersTheBurstGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestARaiseOfAPaidQuotaGetsAWarningUnlessItWorks(t *testing.T) {
+	from := policy.RateFrom{Requests: "int(request.headers['x-quota'])"}
+	for want, rate := range map[string]policy.Rate{
+		"":                     {Requests: 200, Per: "Month"},
+		"write per: Month":     {Requests: 200, Per: "24h"},
+		"remove from.requests": {Requests: 200, Per: "Month", From: from},
+	} {
+		p := plain()
+		p.Limits[0].Algorithm = policy.FixedWindow
+		p.Limits[0].Burst = 0
+		p.Limits[0].Rate = policy.Rate{Requests: 100, Per: "Month", From: from}
+		p.Limits[0].Overrides = []policy.Override{{Key: []string{"bob"}, Rate: &rate, Until: "2100-01-01T00:00:00Z"}}
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(s.Warnings(), "\n"); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%+v: the warnings are %q, want %q", rate, got, want)
+		}
+	}
+}
