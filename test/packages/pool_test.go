@@ -26,15 +26,24 @@ type pool struct {
 	unready   atomic.Pointer[program.Enforcer]
 }
 
-func startPool(t *testing.T) *pool { return startPoolWith(t, root+"/config/cookbook/vendor.yaml") }
+var cookbookVendor = root + "/config/cookbook/vendor.yaml"
 
-func startPoolWith(t *testing.T, vendorPolicy string) *pool {
+// policyFolder returns a new folder with the policies of all tests.
+func policyFolder(t *testing.T, vendorPolicy string) string {
 	t.Helper()
-	dir := t.TempDir()
 	policies := t.TempDir()
 	for _, path := range []string{"testdata/policies.yaml", root + "/config/samples/per-client.yaml", vendorPolicy} {
 		check(t, os.WriteFile(filepath.Join(policies, filepath.Base(path)), must(os.ReadFile(path)), 0o600))
 	}
+	return policies
+}
+
+func startPool(t *testing.T) *pool { return startPoolWith(t, cookbookVendor) }
+
+func startPoolWith(t *testing.T, vendorPolicy string) *pool {
+	t.Helper()
+	dir := t.TempDir()
+	policies := policyFolder(t, vendorPolicy)
 	binary, err := program.BuildEnforcer(t.Context(), root, dir)
 	check(t, err)
 	p := &pool{policies: policies, stage: must(program.NewStageIn(t.Context(), dir, io.Discard))}

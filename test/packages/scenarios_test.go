@@ -62,15 +62,21 @@ var scenarios = []struct {
 func TestPackages(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	project := newProject(t)
-	pool := startPool(t)
-	for _, f := range forms {
-		for _, scenario := range scenarios {
-			t.Run(f.name+"/"+scenario.name, func(t *testing.T) { scenario.play(&scene{t, project, f, pool}) })
+	// The examples install the packages again, so all forms must have ended by then.
+	t.Run("scenarios", func(t *testing.T) {
+		for _, f := range forms {
+			pool := startPool(t)
+			t.Run(f.name, func(t *testing.T) {
+				t.Parallel()
+				for _, scenario := range scenarios {
+					t.Run(scenario.name, func(t *testing.T) { scenario.play(&scene{t, project, f, pool}) })
+				}
+			})
 		}
-	}
+	})
 	// A lone enforcer waits for no peer, so a busy machine cannot make it refuse the examples, which do not wait.
 	t.Run("examples", func(t *testing.T) {
-		alone := enforcertest.Start(t, enforcer.Options{Node: "alone", Policies: pool.policies})
+		alone := enforcertest.Start(t, enforcer.Options{Node: "alone", Policies: policyFolder(t, cookbookVendor)})
 		project.tryExamples(t, "http://"+alone.Addresses().HTTP)
 		project.tryHabits(t, "http://"+alone.Addresses().HTTP)
 	})
