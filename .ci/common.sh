@@ -30,6 +30,8 @@ prepare() {
   [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch -q --unshallow
   # Each test runs, even if Go has cached its result.
   GOFLAGS="$(go env GOFLAGS) -count=1"
+  # GOFLAGS is split at spaces, so a clone with one in its path links each program again.
+  [[ $PWD == *[[:space:]]* ]] || GOFLAGS+=" -toolexec=$PWD/hack/linkcache.sh"
   export GOFLAGS
 }
 
@@ -57,12 +59,37 @@ check_names() {
 # show_help prints the comment at the top of the script.
 show_help() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' ".ci/$(basename "$0")"; }
 
-summary=()
+# overlap NAME... runs steps or parts two at a time, each with the flag --one of this script. Unlike jobs in the background,
+# they end at Ctrl-C.
+overlap() { printf '%s\n' "$@" | xargs -n 1 -P 2 bash ".ci/$(basename "$0")" --one; }
 
-# record SECONDS VERDICT NAME adds a line to the summary.
-record() { summary+=("$(printf '%5d s  %-6s  %s' "$@")"); }
+# measure NAME COMMAND... runs a command, and keeps its output and its times in bin/ci. It prints each line behind the name.
+measure() {
+  local TIMEFORMAT='%0R %0U %0S' line
+  { time "${@:2}" 2>&1; } 2>"bin/ci/$1.time" | tee "bin/ci/$1.log" | while IFS= read -r line || [[ $line ]]; do
+    printf '%s: %s\n' "$1" "$line"
+  done
+}
+
+# begin_summary makes a file for the verdicts of this run, and prints it at the end.
+begin_summary() {
+  SLUICE_SUMMARY=$(mktemp bin/ci/summary.XXXXXX)
+  export SLUICE_SUMMARY
+  trap print_summary EXIT
+}
+
+# record VERDICT NAME [DETAILS] adds a measured command to the summary.
+record() {
+  local took user system
+  read -r took user system <"bin/ci/$2.time"
+  printf '%5d s  %5d s  %-6s  %s\n%s' "$took" $((user + system)) "$1" "$2" "${3:+$3$'\n'}" >>"$SLUICE_SUMMARY"
+}
+
+has_verdict() { grep -Eqa "^ *[0-9]+ s +[0-9]+ s  $1 " "$SLUICE_SUMMARY"; }
 
 print_summary() {
-  printf '\n'
-  printf '%s\n' "${summary[@]}" "$(printf '%5d s  in total' $SECONDS)"
+  printf '\n   time      CPU\n'
+  cat "$SLUICE_SUMMARY"
+  printf '%5d s  in total\n' $SECONDS
+  rm "$SLUICE_SUMMARY"
 }

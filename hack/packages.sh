@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Builds or checks the packages for Python and TypeScript. It works on a copy in bin/packages, so the tree stays clean.
+# Builds or checks the packages for Python and TypeScript. It works on a copy in bin, so the tree stays clean.
 #
 #   hack/packages.sh build    write the wheel and the npm archive to bin/packages/dist
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
+if [[ ${1-} == lint ]]; then work+=-lint; fi # the gate lints while a test builds
 export PIP_DISABLE_PIP_VERSION_CHECK=1
 
 copy_sources() {
@@ -23,7 +24,7 @@ build() {
 }
 
 lint() {
-  "$work/venv/bin/pip" install -q -r test/packages/testdata/requirements.txt
+  "$work/venv/bin/pip" install -q --no-compile -r test/packages/testdata/requirements.txt
   cp test/packages/testdata/*.py "$work/python/src"
   cp test/packages/testdata/*.ts "$work/typescript" # the tests compile them against the installed package
   cd "$work/python"

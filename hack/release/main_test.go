@@ -22,6 +22,7 @@ func inRepository(t *testing.T) {
 		check(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS("../../"+folder)))
 	}
 	t.Chdir(dir)
+	t.Setenv("GOFLAGS", "-buildvcs=false") // with the gate's cache of links, a second build would only copy the first
 	t.Setenv("DOCKER_CONFIG", dir)
 	write(t, "config.json", "{}")
 	write(t, "go.mod", "module example.com/empty\n")
