@@ -217,6 +217,32 @@ func (p *pool) isBanned(key string) bool {
 	return p.answerTo(0, client(key), 1).Verdict.RetryAfter > 2*limit.Minute
 }
 
+func TestARaiseOfARateEndsForAClientThatStaysAtOneNode(t *testing.T) {
+	forEachNode(t, func(t *testing.T, node int) {
+		l := perClient("client", 20, "1s", 0)
+		l.Sharing = "Gossip"
+		l.Overrides = []policy.Override{overrideFor("a", 40, "1s")}
+		l.Overrides[0].Until = "2100-01-01T00:00:00Z"
+		p := newQuotaPool(t, l)
+		inFiveSeconds := func() (admitted int) {
+			for range 250 {
+				if p.answerTo(node, client("a"), 1).Outcome == request.Admitted {
+					admitted++
+				}
+				p.Run(20 * limit.Millisecond)
+			}
+			return admitted
+		}
+		raised := inFiveSeconds()
+		for _, e := range p.nodes {
+			e.SetPolicy(p.Now(), p.snapshot.At(p.snapshot.NextEnd))
+		}
+		if afterwards := inFiveSeconds(); raised < 200 || afterwards < 90 || afterwards > 110 {
+			t.Errorf("%d requests pass during the raise and %d afterwards, want at least 200 and about 100", raised, afterwards)
+		}
+	})
+}
+
 func TestUsageFromAPauseOrARaiseEarnsNoBan(t *testing.T) {
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		for _, isRaise := range []bool{false, true} {

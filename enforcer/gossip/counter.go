@@ -101,6 +101,7 @@ func (n *Node) reportToSelf(now limit.Instant, c *estimate.Counter, rep *estimat
 	}
 	n.selfSeq++
 	l, isNew := n.ledgers.open(now, c.ID, rep, c.Rule)
+	l.ID = c.ID // as in applyReport
 	switch {
 	case rep.Register && l.Knows(self): // the report charges new usage, which the estimate contains too
 		defer l.Seed(c.Params, c.Rule, c.Estimate, *c.State, now)
