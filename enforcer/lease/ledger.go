@@ -160,6 +160,18 @@ func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	}
 }
 
+// chargeLeased counts tokens of a lease as used. They exceed a fixed window only if it was lowered after their grant, which must
+// leave no debt for the next one. A record does that by itself.
+func (l *ledger) chargeLeased(now limit.Instant, tokens limit.Amount) {
+	l.charge(now, tokens)
+	if l.rule != nil || !l.params.IsFixed() || l.params.ChargesAlways() {
+		return
+	}
+	if above := min(tokens, l.params.Used(l.state, now)-l.params.Burst()); above > 0 {
+		l.state = l.params.Excuse(l.state, now, above)
+	}
+}
+
 // expireLeases charges the tokens of leases that have ended: their nodes may have used
 // them, at the latest just before the end.
 func (l *ledger) expireLeases(now limit.Instant) {
@@ -258,7 +270,7 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 	used = l.settle(b, excess(a.Settled, b.settled))
 	offset := min(used, limit.Amount(l.earlyRefund))
 	l.earlyRefund -= uint32(offset)
-	l.charge(now, used-offset)
+	l.chargeLeased(now, used-offset)
 	l.release(node, excess(a.Returned, b.returned))
 	refunded, b.refunded = limit.Amount(excess(a.Refunded, b.refunded)), max(b.refunded, a.Refunded)
 	l.keepEarlyRefund(now, refunded)

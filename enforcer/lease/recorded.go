@@ -126,7 +126,7 @@ func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
 // lapse charges tokens that a node may or may not have used, such as those of a lease that ended without a report. For a
 // counter with a record the charge is provisional: it is removed when the real usage is known.
 func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
-	l.charge(now, tokens)
+	l.chargeLeased(now, tokens)
 	if l.rule != nil && tokens > 0 {
 		l.lapsed = l.params.Debit(l.lapsed, now, tokens)
 		l.lapsedAt = now
