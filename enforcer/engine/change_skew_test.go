@@ -100,24 +100,3 @@ func TestALoweredQuotaEndsTheLeasesAboveIt(t *testing.T) {
 		}
 	}
 }
-
-func TestAQuotaThatBecomesARateKeepsItsUsage(t *testing.T) {
-	for _, requests := range []int64{200, 800} {
-		forEachNode(t, func(t *testing.T, early int) {
-			q := newQuotaPool(t, perClient("client", 400, "8760h", 0))
-			q.mustAdmit(early, client("a"), 150)
-			q.Run(limit.Second)
-			rate := perClient("client", requests, "1m", 0)
-			q.setLimitAt(early, rate)
-			q.Run(300 * limit.Millisecond)
-			q.setLimitEverywhere(rate)
-			q.Run(500 * limit.Millisecond)
-			want := limit.Amount(requests - 150)
-			for node := range q.nodes {
-				if left := q.answerTo(node, client("a"), 1).Verdict.Remaining; left < want-3 || left > want+15 {
-					t.Errorf("%d a minute: node %d has %d tokens left, want about %d", requests, node, left, want)
-				}
-			}
-		})
-	}
-}

@@ -220,3 +220,20 @@ func TestExactRecordsWithAnOwnerThatLacksTheRecord(t *testing.T) {
 		q.finish()
 	})
 }
+
+func TestACostBeyondALocalShareGetsAShortRetryAfter(t *testing.T) {
+	l := yearly("client", 1000, "Exact")
+	l.Charge = policy.Always
+	q := newQuotaPool(t, l)
+	q.passes(client("a"), 3)
+	_, others := q.roles()
+	q.Split([]string{q.addrs[others[0]]})
+	for range 20 {
+		q.answerTo(others[0], client("a"), 0)
+		q.Run(100 * limit.Millisecond)
+	}
+	q.answerTo(others[0], client("a"), 50)
+	if ans := q.answerTo(others[0], client("a"), 50); ans.Outcome != request.Denied || ans.Verdict.RetryAfter > limit.Second {
+		t.Errorf("the answer is %v with %+v, want a denial for at most a second", ans.Outcome, ans.Verdict)
+	}
+}

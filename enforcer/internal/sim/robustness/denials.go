@@ -50,19 +50,10 @@ func (a *account) mayDeny(c *Call) bool {
 	if a.isShortGossip() && (a.excuses(burstInPause, a.followsBurst(c)) || a.excuses(aboveShare, a.exceedsShareOfMinority(c))) {
 		return true
 	}
-	if a.Kind == Always && a.isExact() && a.excuses(costUnchecked, a.isUncheckedCost(c)) {
-		return true
-	}
 	if a.Kind == Rate && a.isExact() && a.excuses(leasedForBurst, a.mayBeUnlimited(c) && a.followsBurst(c)) {
 		return true
 	}
 	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))
-}
-
-// isUncheckedCost reports whether a call has brought a large cost of finished work to a node without the owner. Such a call gets
-// 429 instead of 503, because the cost has counted, and the client must not send it again.
-func (a *account) isUncheckedCost(c *Call) bool {
-	return c.Cost > 1 && c.RetryAfter <= time.Second && a.mayLackOwner(c)
 }
 
 // mayMissTurn reports whether a request that may wait has an excuse for getting no turn.

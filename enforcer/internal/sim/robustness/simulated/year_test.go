@@ -26,7 +26,7 @@ func TestEachMilestoneDuringACrash(t *testing.T) {
 	limits := []robustness.Limit{
 		{Kind: robustness.Quota, Sharing: "Exact", Algorithm: policy.FixedWindow, OnUnreachable: "Deny", Large: true},
 		{Kind: robustness.Always, Algorithm: policy.FixedWindow},
-		{Kind: robustness.Quota, Algorithm: policy.TokenBucket},
+		{Kind: robustness.Quota, Sharing: "Exact", Algorithm: policy.TokenBucket, Large: true},
 		{Kind: robustness.Banning},
 	}
 	crash := robustness.Fault{Kind: robustness.Kill, Count: 1, At: 4000, Millis: 2000}
