@@ -108,8 +108,8 @@ var (
 	// types are compared.
 	arbitrary = regexp.MustCompile(`(?i)\.(detail|title|error|message|hold|seed)$`)
 
-	// countdown matches the paths of values with a time at which tokens return.
-	countdown = regexp.MustCompile(`(?i)reset|retry|\.ratelimit(\.header)?$`)
+	// countdown matches the paths of values with a time at which tokens return, or a ban ends.
+	countdown = regexp.MustCompile(`(?i)reset|retry|bannedUntil|\.ratelimit(\.header)?$`)
 
 	// timeInValue matches a timestamp, a duration, the seconds in a RateLimit header, or a value that is only a number.
 	timeInValue = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-][\d:]+)|^"([\d.]+[hmµns]+)+"$|;[tw]=\d+|^"?\d+"?$`)
