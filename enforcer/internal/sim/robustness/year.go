@@ -238,8 +238,8 @@ func raiseOf(l *policy.Limit, until time.Time) policy.Override {
 	return o
 }
 
-// playMilestones publishes the policy if a milestone has changed it since the last call. Nobody tells the nodes that a month
-// or a raise has ended.
+// playMilestones publishes the policy if a milestone has changed it since the last call. The nodes notice the end of a
+// month or a raise by themselves.
 func (r *runner) playMilestones() {
 	passed := Interval{r.playedUntil + 1, r.cluster.Now()}
 	r.playedUntil = passed.To

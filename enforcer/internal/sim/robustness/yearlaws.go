@@ -165,7 +165,7 @@ func (a *account) mayChangePlanInTypo(earlier, later *Call) bool {
 }
 
 // roomInPause returns how many tokens of a call a paused limit must count. It either counts the whole cost, or is too full
-// for it. What a rate has counted soon returns.
+// for it. A rate's tokens soon return, so they need not count.
 func (a *account) roomInPause(c *Call, used int) int {
 	if !a.isLong() {
 		return 0
