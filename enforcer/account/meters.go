@@ -134,6 +134,20 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 	return refs
 }
 
+// Renumber says under which variants the counters of removed meters continue. Call it after SetMeters.
+func (s *Store) Renumber(newVariant func(limit uint64, variant uint16) uint16) {
+	s.base.mu.Lock()
+	defer s.base.mu.Unlock()
+	old := s.meters.Load()
+	next := &meterTable{rows: slices.Clone(old.rows), refs: old.refs}
+	for i := range next.rows {
+		if row := &next.rows[i]; row.retired != 0 {
+			row.id.variant = newVariant(row.id.limit, row.id.variant)
+		}
+	}
+	s.meters.Store(next)
+}
+
 // SetPrices says what one token usually takes from the counters of some meters, see Charge.SetPrice.
 // The sharing needs only a rough value, so the store ignores small changes.
 func (s *Store) SetPrices(prices iter.Seq2[Ref, float64]) {

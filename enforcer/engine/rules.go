@@ -31,6 +31,7 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.setBansLocked(now, rules)
 	e.records.SetOwnRules(rules.GlobalRules())
 	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
+	e.followOverridesLocked(e.meters.rules().Snapshot, snapshot)
 	e.setRulesLocked(now, rules)
 	e.queues.table.WakeAll()
 	e.holds.WakeQueued()

@@ -282,6 +282,13 @@ func (n *Node) dissolveLedgers(now limit.Instant) {
 	n.ledgers.clear()
 }
 
+// Renumber changes the variants of the ledgers after an edit has moved overrides.
+func (n *Node) Renumber(newVariant func(limit uint64, variant uint16) uint16) {
+	for _, l := range n.ledgers.list {
+		l.Variant = newVariant(l.Limit, l.Variant)
+	}
+}
+
 // Withdraw deletes the ledgers for which leaves returns true, because another protocol counts them from now on. It
 // passes their states to f.
 func (n *Node) Withdraw(now limit.Instant, leaves func(limit uint64, variant uint16) bool, f func(estimate.ID, *decide.Params, decide.State)) {

@@ -19,6 +19,17 @@ const termsRevision = 9
 // maxVariant is policy.MaxOverrides.
 const maxVariant = 256
 
+// Renumber changes the variants of the ledgers and leases after an edit has moved overrides.
+func (n *Node) Renumber(newVariant func(limit uint64, variant uint16) uint16) {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		sh.ledgers.each(0, sh.ledgers.slots, func(l *ledger) { l.id.Variant = newVariant(l.id.Limit, l.id.Variant) })
+		sh.holders.each(0, sh.holders.slots, func(h *holder) { h.id.Variant = newVariant(h.id.Limit, h.id.Variant) })
+		sh.mu.Unlock()
+	}
+}
+
 // ruleOf returns the rule by which package record counts a counter's usage, or nil if the counter has no record.
 func (n *Node) ruleOf(id estimate.ID) *record.Rule {
 	if n.rule == nil {

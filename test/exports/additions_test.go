@@ -17,7 +17,10 @@ import (
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
 var additions = map[string]string{
-	"enforcer/hold.Node.WakeQueued": "package engine calls it once a new policy is in force, which is after SetQueues",
+	"enforcer/account.Store.Renumber": "only package engine sees that overrides have moved, and the store names them by position",
+	"enforcer/gossip.Node.Renumber":   "the same, for the ledgers of Gossip rates",
+	"enforcer/lease.Node.Renumber":    "the same, for the ledgers and leases of Exact limits",
+	"enforcer/hold.Node.WakeQueued":   "package engine calls it once a new policy is in force, which is after SetQueues",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.
