@@ -50,8 +50,9 @@ type Writer struct {
 	wake chan struct{}
 
 	// These belong to Run.
-	connection postgres.Connection
-	problem    string
+	connection  postgres.Connection
+	problem     string
+	stopTimeout time.Duration
 
 	mu      sync.Mutex
 	rows    []row
@@ -60,7 +61,7 @@ type Writer struct {
 
 // New returns a Writer for the enforcers of a pool. It connects when it has something to write.
 func New(source postgres.Source, pool string, log *slog.Logger) *Writer {
-	return &Writer{pool: pool, log: log, wake: make(chan struct{}, 1), connection: postgres.Connection{Source: source}}
+	return &Writer{pool: pool, log: log, wake: make(chan struct{}, 1), connection: postgres.Connection{Source: source}, stopTimeout: stopTimeout}
 }
 
 // Add queues sums, and does not block. Those beyond maxRows become one row with the reason denial.Omitted.
@@ -89,7 +90,7 @@ func (w *Writer) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.stopTimeout)
 			defer cancel()
 			if err := w.writeAll(last); err != nil {
 				w.log.Warn("the enforcer stops before sluice.denials has its newest denials; the log has them", "error", postgres.Describe(err))

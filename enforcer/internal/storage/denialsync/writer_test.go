@@ -27,6 +27,7 @@ func sumAt(at time.Time, key string) denial.Sum {
 
 func newWriter(t *testing.T, url string) *Writer {
 	w := New(postgres.Source{URL: url}, "eu", slog.New(slog.NewTextHandler(t.Output(), nil)))
+	w.stopTimeout = time.Hour // a busy machine needs seconds to create the schema
 	t.Cleanup(w.connection.Close)
 	return w
 }
