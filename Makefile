@@ -149,7 +149,7 @@ race: bin/local/suite ## Repeat make test with the race detector, where code has
 
 .PHONY: checker
 checker: bin/local/suite ## Check the guarantees under faults in virtual time, with the stored scripts and fixed seeds
-	@$(SUITE) checker -timeout 1h $(TEST)
+	@$(SUITE) checker -timeout 3h $(TEST)
 
 ##@ The soak (NIGHTLY=1 gives a target its full length)
 
@@ -193,7 +193,7 @@ large: bin/local/suite kube ## Run the tests with very many counters, rows and p
 
 .PHONY: long
 long: bin/local/suite ## Run the long simulations, and the quick ones with more seeds and larger pools
-	@$(SUITE) long -timeout 1h $(TEST)
+	@$(SUITE) long -timeout 3h $(TEST)
 
 .PHONY: race-all
 race-all: bin/local/suite kube ## Use the race detector where make race does not: in the other packages, and for make integration

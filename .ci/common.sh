@@ -59,9 +59,14 @@ check_names() {
 # show_help prints the comment at the top of the script.
 show_help() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' ".ci/$(basename "$0")"; }
 
-# overlap NAME... runs steps or parts two at a time, each with the flag --one of this script. Unlike jobs in the background,
-# they end at Ctrl-C.
-overlap() { printf '%s\n' "$@" | xargs -n 1 -P 2 bash ".ci/$(basename "$0")" --one; }
+# overlap 'NAME...' 'NAME...' runs two lists of steps or parts at once, each with the flag --each of this script. The second list
+# gets only the CPU time that the first leaves, because tests with real servers can time out on an overloaded machine.
+# Unlike jobs in the background, both end at Ctrl-C.
+overlap() {
+  local script
+  script=.ci/$(basename "$0")
+  printf '%s\0' "bash $script --each $1" "nice -n 19 bash $script --each $2" | xargs -0 -n 1 -P 2 bash -c
+}
 
 # measure NAME COMMAND... runs a command, and keeps its output and its times in bin/ci. It prints each line behind the name.
 measure() {

@@ -40,10 +40,12 @@ func TestEachStepAndPartDecidesTheExitStatus(t *testing.T) {
 	}{
 		{".ci/run", "", 0, 6},
 		{".ci/run", `[ $1 != generated ]`, 1, 1},
-		{".ci/run", `[ $1 != checker ]`, 1, 6},
+		{".ci/run lint test race", `[ $1 != test ]`, 1, 2},
+		{".ci/run generated checker", `[ $1 != checker ]`, 1, 2},
 		{".ci/run generated", "", 0, 1},
 		{".ci/soak faults seeds fuzz", "", 0, 3},
 		{".ci/soak faults seeds fuzz", `[ $1 != robustness ]`, 1, 3},
+		{".ci/soak faults seeds fuzz", `[ $1 != robustness-sim ]`, 1, 3},
 		{".ci/soak faults seeds fuzz", `echo VOID: a stall`, 3, 3},
 		{".ci/soak faults seeds fuzz", `echo VOID: a stall; [ $1 != fuzz ]`, 1, 3},
 	} {
