@@ -272,8 +272,8 @@ func clientsOfYear(s *Script, l Limit) map[string]behaviour {
 	if !l.renews() || !s.has(MonthEnd) {
 		return all
 	}
-	const calls = quota / maxCost               // that use up the limit
-	const fewCalls = quota * 9 / 10 / estimated // whose estimates stay within it
+	const calls = quota / maxCost               // this many calls use up the limit
+	const fewCalls = quota * 9 / 10 / estimated // the estimates of this many calls fit into the limit
 	cost := l.size() / calls
 	midnight := millis(s.milestone(MonthEnd).At)
 	all["regular"] = behaviour{honest: true, burst: fewCalls, cost: cost, again: midnight + 2*clockError}
