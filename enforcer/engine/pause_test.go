@@ -140,6 +140,16 @@ func TestAPausedBudgetCountsOnlyWhatFits(t *testing.T) {
 	}
 }
 
+func TestAPauseDoesNotChangeTheSettlementOfAnEstimateThatFits(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		q := newQuotaPool(t, yearly("client", 100, "Gossip"))
+		q.setPaused(paused)
+		ticket := q.reserveTicket(0, costing(50))
+		q.nodes[1].SettleTicket(q.Now(), ticket, 130, nil)
+		q.expectTotals(130, 130)
+	}
+}
+
 func TestAPausedSharedRateKeepsItsCounter(t *testing.T) {
 	l := perClient("client", 10, "1m", 0)
 	l.Algorithm = policy.FairShare
