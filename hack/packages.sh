@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Builds or checks the packages for Python and TypeScript. It works on a copy in bin, so the tree stays clean.
+# Builds or checks the packages for Python and TypeScript. It works on a copy in bin/packages, so the tree stays clean.
 #
 #   hack/packages.sh build    write the wheel and the npm archive to bin/packages/dist
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
-if [[ ${1-} == lint ]]; then work+=-lint; fi # the gate lints while a test builds
 export PIP_DISABLE_PIP_VERSION_CHECK=1
 
 copy_sources() {
