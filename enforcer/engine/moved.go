@@ -45,8 +45,12 @@ func movedAsk(t *record.Ticket, a *hold.Ask) hold.Ask {
 
 // AskMovedHold settles or renews a ticket that may have become a token hold, by asking that hold's owner. It waits as AskHold
 // does. If inRecord is true, the hold has not moved, and the caller must update the ticket in its record.
+// A settlement must state its cost, even if that is the estimate.
 func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w hold.Waiter) (result hold.Result, inRecord bool) {
 	result = e.AskHold(now, movedAsk(t, &a), w)
+	if a.Op == hold.Settle && (result == hold.Done || result == hold.Settled) {
+		e.closeMovedTicket(now, t, a.Cost)
+	}
 	if result != hold.Unknown {
 		return result, false
 	}
@@ -58,6 +62,18 @@ func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w
 		return hold.NoAnswer, false
 	}
 	return result, now < t.Deadline() // it was settled before the move, or this node has an outdated policy
+}
+
+// closeMovedTicket writes the receipt for a ticket that was settled as a token hold. The bill needs it, and so does the quota
+// if the limit gets its records back.
+func (e *Engine) closeMovedTicket(now limit.Instant, t *record.Ticket, cost limit.Amount) {
+	if e.meters.rules().Records(t.Rule().Limit, 0) { // the hold's owner has added the difference to the record
+		cost = t.Estimate()
+	}
+	e.mu.Lock()
+	e.protocols.start(now, record.Version)
+	e.mu.Unlock()
+	e.records.Settle(now, t, cost, nil)
 }
 
 // LimitIndex finds the limits of one snapshot for settlements. It is immutable.

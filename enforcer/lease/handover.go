@@ -197,7 +197,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	}
 	n.noteLevel(sh, l)
 	e.summary = e.summary.arrived(params, now)
-	n.adoptUsed(now, l, &e.summary)
+	n.adoptUsed(now, l, &e.summary, e.kind == kindCopy)
 	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
 	l.copySource = from.Number
 	l.copySeq = seq

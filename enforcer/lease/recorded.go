@@ -270,9 +270,12 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 	return a
 }
 
-// adoptUsed handles a ledger from a node whose policy does not give the limit records yet, while this node's policy does. It
+// adoptUsed handles a ledger from a node whose policy does not give the limit records, while this node's policy does. It
 // moves the used tokens of s into the record, and leaves only the leased ones in s.
-func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
+//
+// If the sender has just left the record, s includes the newest cells, so a backup leaves those out. If the sender is about to
+// begin the record instead, it will write all its tokens there itself.
+func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary, isCopy bool) {
 	if l.rule == nil || s.used <= 0 {
 		return
 	}
@@ -281,6 +284,9 @@ func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
 	if p.Algorithm() == decide.Strict { // the ledger has no times for it, but the record has those of the previous copy
 		known := n.records.Look(now, l.id.Key, l.rule)
 		state = p.Move(known, now, s.used-p.Used(known, now))
+	}
+	if isCopy {
+		state = p.Move(state, now, -n.records.AboveRaise(now, l.id.Key, l.rule))
 	}
 	n.records.Raise(now, l.id.Key, l.rule, state)
 	*s = summary{leased: s.leased}

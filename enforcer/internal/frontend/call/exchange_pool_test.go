@@ -231,6 +231,29 @@ func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
 	}
 }
 
+func TestAKeptEstimateReachesTheRecordThatItsLimitHasLost(t *testing.T) {
+	forSharings(t, daily(1000, ""), func(t *testing.T, l policy.Limit) {
+		p := newSimulatedPool(t, 3, compile(t, l))
+		r := p.opening(1)
+		r.Request.Cost = 70
+		r.Reservation = engine.Reservation{Hold: r.Reservation.Hold, Timeout: limit.Hour}
+		if err := p.run(r); err != nil {
+			t.Fatal(err)
+		}
+		p.Run(limit.Second)
+		mistake := l
+		mistake.Rate.Per = "1s"
+		p.setPolicy(mistake)
+		p.Run(2 * limit.Second)
+		if err := p.run(newSettle(r.Engine, r.Holds(), keepEstimate, nil, p.Rand().Uint64())); err != nil {
+			t.Fatal(err)
+		}
+		p.Run(2 * limit.Second)
+		p.setPolicy(l)
+		p.expectUsed(70)
+	})
+}
+
 // Neither FairShare nor a pool with an earlier release has records.
 func TestResponseCostsWithoutRecords(t *testing.T) {
 	fair := policy.Limit{Algorithm: policy.FairShare, Rate: policy.Rate{Requests: 1000, Per: "24h"}, Key: []string{"request.host"}, Cost: "usage.output * 2"}

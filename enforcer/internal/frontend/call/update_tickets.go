@@ -21,13 +21,20 @@ type doubtfulTicket struct {
 func (u *Update) addTicket(t *record.Ticket) {
 	id := hold.ID(t.ID())
 	if u.engine.MayHaveMoved(t) {
-		u.toLocate = append(u.toLocate, doubtfulTicket{t, u.newAsk(id)})
+		u.toLocate = append(u.toLocate, doubtfulTicket{t, u.askWith(id, u.costOfTicket(t))})
 		return
 	}
 	if u.engine.MayHaveMovedUnseen(t) {
 		u.toNotify = append(u.toNotify, doubtfulTicket{t, u.newAsk(id)})
 	}
 	u.tickets = append(u.tickets, t)
+}
+
+func (u *Update) costOfTicket(t *record.Ticket) limit.Amount {
+	if cost := u.costOf(hold.ID(t.ID())); cost != keepEstimate {
+		return cost
+	}
+	return t.Estimate()
 }
 
 // locate finds out which tickets have become token holds, by sending the settlement or renewal to the nodes that would own those
@@ -101,17 +108,13 @@ func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bo
 
 func (u *Update) startTickets(now limit.Instant, w Waiter) error {
 	for _, t := range u.tickets {
-		cost := u.costOf(hold.ID(t.ID()))
-		if cost == keepEstimate {
-			cost = t.Estimate()
-		}
 		switch {
 		case t.Lapsed(now):
 			return errTicketLapsed
 		case u.op == hold.Renew:
 			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
 		default:
-			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
+			u.queries = append(u.queries, u.engine.SettleTicket(now, t, u.costOfTicket(t), w))
 		}
 	}
 	return nil

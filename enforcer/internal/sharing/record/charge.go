@@ -214,12 +214,28 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	since := max(now-now%limit.Instant(limit.Second)-limit.Instant(limit.Second), imported+1)
-	if !rule.Params.ChargesAlways() { // cells of the previous window would count on top of s; only a debt may
-		since = max(since, rule.Params.WindowStart(now))
-	}
+	since := raiseCutoff(now, rule)
 	c := entry{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
 	n.merge(now, sh, n.open(now, sh, key, rule), entries{c}, self)
+}
+
+// raiseCutoff returns the time from which cells count on top of the state of a Raise.
+func raiseCutoff(now limit.Instant, rule *Rule) limit.Instant {
+	since := max(now-now%limit.Instant(limit.Second)-limit.Instant(limit.Second), imported+1)
+	if !rule.Params.ChargesAlways() { // of the previous window, only a debt may count
+		since = max(since, rule.Params.WindowStart(now))
+	}
+	return since
+}
+
+// AboveRaise returns how many tokens of a record would count on top of the state of a Raise.
+func (n *Node) AboveRaise(now limit.Instant, key limit.Key, rule *Rule) limit.Amount {
+	recent := reading{now: now, validUntil: limit.Never}
+	n.inspect(key, func(_ *shard, r *record) {
+		recent.addCells(r.entries[r.entries.firstCell():], raiseCutoff(now, rule), limit.Never, nil, nil)
+	})
+	recent.convert(rule, now)
+	return rule.Params.Used(recent.state, now)
 }
 
 // Balance says how many tokens of one counter are used, reserved by open holds, and left.
