@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/pflag"
+	_ "golang.org/x/crypto/x509roots/fallback" // public CAs, for an image that has none
 
 	"github.com/sluice-dev/sluice/internal/version"
 )

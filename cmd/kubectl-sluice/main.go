@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/term"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // public CAs, for an image that has none
+
 	"github.com/sluice-dev/sluice/plugin"
 )
 
