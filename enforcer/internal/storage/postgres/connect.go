@@ -83,12 +83,26 @@ func prepare(ctx context.Context, conn *pgconn.PgConn) error {
 	return checkServer(version, string(row[1]) == "on")
 }
 
+const errReadOnly = unsuitableError("the database is read-only, like a replica: connect to the primary")
+
+// QueueIsPrimary makes a batch fail if the server has become read-only since Connect. A connection that only reads would
+// otherwise stay with the old primary after a failover.
+func QueueIsPrimary(b *pgx.Batch) {
+	b.Queue("SELECT current_setting('transaction_read_only')::bool").QueryRow(func(row pgx.Row) error {
+		var readOnly bool
+		if err := row.Scan(&readOnly); err != nil || !readOnly {
+			return err
+		}
+		return errReadOnly
+	})
+}
+
 func checkServer(version int, readOnly bool) error {
 	switch {
 	case version < oldestServer:
 		return unsuitableError(fmt.Sprintf("the server is PostgreSQL %d: use %d or later", version/1_0000, oldestServer/1_0000))
 	case readOnly:
-		return unsuitableError("the database is read-only, like a replica: connect to the primary")
+		return errReadOnly
 	}
 	return nil
 }

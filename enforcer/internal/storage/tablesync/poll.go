@@ -83,6 +83,7 @@ func (s *Syncer) notQueued(names []table.Name) (entries []*entry) {
 func (s *Syncer) readHeads(ctx context.Context, names []table.Name) (map[table.Name]position, error) {
 	namespaces, tables := split(names)
 	b := &pgx.Batch{}
+	postgres.QueueIsPrimary(b)
 	heads := map[table.Name]position{}
 	b.Queue(headsSQL, namespaces, tables).Query(func(rows pgx.Rows) error {
 		var name table.Name

@@ -309,3 +309,21 @@ func TestTheDatabaseReplacesTheRowsOfAPeer(t *testing.T) {
 		t.Errorf("after %d changes, the table has %q", e.changes.Load(), e.plans(customers))
 	}
 }
+
+// The announcement, which is a write, would notice it only after a minute.
+func TestAPollLeavesAServerThatHasBecomeReadOnly(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	server := pgtest.Start(t)
+	s := New(Options{Source: postgres.Source{URL: server.URL()}})
+	defer s.poller.Close()
+	if _, err := s.readHeads(t.Context(), []table.Name{customers}); err != nil {
+		t.Fatal(err)
+	}
+	server.Exec("ALTER SYSTEM SET default_transaction_read_only = on")
+	server.Exec("SELECT pg_reload_conf()")
+	wait.Until(t, "a poll to fail", func() bool {
+		_, err := s.readHeads(t.Context(), []table.Name{customers})
+		return err != nil && strings.Contains(postgres.Describe(err), "connect to the primary")
+	})
+}
