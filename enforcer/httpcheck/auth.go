@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -30,7 +31,8 @@ func (h *handler) readAuth(r *http.Request, s *scratch) error {
 	s.allowWait(wait)
 	s.req.Patience = min(cmp.Or(s.req.Patience, limit.Forever), proxyTimeout+s.req.MaxWait)
 	peer, _ := canonical.Address(r.RemoteAddr)
-	trusted := h.trusted(peer)
+	listed := h.trusted(peer)
+	trusted := listed || h.trustsAnyNetwork && placesItsClient(r, s.path)
 	if !trusted && reports(r.Header) {
 		h.report(UntrustedProxy, peer)
 	}
@@ -39,8 +41,11 @@ func (h *handler) readAuth(r *http.Request, s *scratch) error {
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: s.path, Client: r.RemoteAddr}
 	s.denial = http.StatusTooManyRequests
 	if s.path != "" {
-		if trusted {
+		switch {
+		case listed:
 			received.Client = h.client(r, h.options.TrustedHops)
+		case trusted:
+			received.Client = h.client(r, max(1, h.options.TrustedHops))
 		}
 		err := s.describe(&received, r)
 		s.query = canonical.Query(r.URL.RawQuery)
@@ -63,6 +68,19 @@ func (h *handler) readAuth(r *http.Request, s *scratch) error {
 		received.Target = "/"
 	}
 	return s.describe(&received, r)
+}
+
+// placesItsClient reports whether a call says which entry of X-Forwarded-For is the client, so that no list of networks is
+// needed. With an appended path the query is the visitor's, and the entry is the last one.
+//
+// A parameter hops counts even if the visitor's query has it too. Otherwise a visitor could hide the path from the limits by
+// repeating it. Method reported refuses such a call if the parameter would change the request.
+func placesItsClient(r *http.Request, path string) bool {
+	if path != "" {
+		return true
+	}
+	hops, err := strconv.Atoi(canonical.Query(r.URL.RawQuery).Get("hops"))
+	return err == nil && hops >= 1
 }
 
 // reportMissing reports each part of the request that a trusted proxy leaves out.

@@ -269,7 +269,7 @@ func TestProblemsAreReported(t *testing.T) {
 		"an appended path":            {proxy, "/v1/auth/shop/login", nil, nil},
 		"the path in another family":  {proxy, "/v1/auth/shop?headers=x-original", traefik, []string{"no_path 10.0.0.1"}},
 		"an untrusted proxy":          {stranger, "/v1/auth/shop", header{"X-Original-Url: /x"}, []string{"untrusted_proxy 203.0.113.9"}},
-		"an untrusted Envoy":          {stranger, "/v1/auth/shop/login", header{"X-Forwarded-For: 198.51.100.1"}, []string{"untrusted_proxy 203.0.113.9"}},
+		"a global Envoy":              {stranger, "/v1/auth/shop/login", header{"X-Forwarded-For: 198.51.100.1"}, nil},
 		"a client that asks directly": {stranger, "/v1/auth/shop", header{"X-Forwarded-Proto: https"}, nil},
 		"a link-local proxy":          {"[fe80::1%eth0]:80", "/v1/auth/shop", traefik, nil},
 	} {

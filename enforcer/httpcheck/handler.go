@@ -44,7 +44,7 @@ type Options struct {
 	Node string
 
 	// TrustedProxies are the networks whose X-Forwarded-* and X-Original-* fields are used. The
-	// default is DefaultTrustedProxies.
+	// default is DefaultTrustedProxies, and any other peer whose call has hops of at least 1, or an appended path.
 	TrustedProxies []netip.Prefix
 
 	// TrustedHops is the number of proxies between a client and this enforcer. The client's
@@ -102,6 +102,10 @@ func DefaultTrustedProxies() []netip.Prefix {
 type handler struct {
 	options Options
 	scratch sync.Pool
+
+	// trustsAnyNetwork is set without a list of proxies, because pods may have global addresses. That gives a caller
+	// nothing new: it can claim any address in a check.
+	trustsAnyNetwork bool
 }
 
 // scratch is the working memory of one call.
@@ -132,7 +136,8 @@ type scratch struct {
 // /v1/settle/{hold} and /v1/renew/{hold}. With Balances, it also answers POST /v1/balance/{domain}.
 // GET /v1/openapi.json describes all routes of an enforcer.
 func New(o Options) http.Handler {
-	if o.TrustedProxies == nil {
+	hasList := o.TrustedProxies != nil
+	if !hasList {
 		o.TrustedProxies = DefaultTrustedProxies()
 	}
 	if o.Status == nil {
@@ -141,7 +146,7 @@ func New(o Options) http.Handler {
 	if o.Authorizer == nil {
 		o.Authorizer = trustAll{}
 	}
-	h := &handler{options: o}
+	h := &handler{options: o, trustsAnyNetwork: !hasList}
 	h.scratch.New = func() any { return &scratch{keys: headerKeys{}, status: o.Status} }
 	return h
 }

@@ -37,7 +37,7 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), sitesName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
+	known := append(names(proxies), sitesName, globalName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
@@ -74,35 +74,13 @@ func run(ctx context.Context, opts options) error {
 		return err
 	}
 	defer s.close()
-	if err := s.checkSites(); err != nil {
-		return err
-	}
-	if err := s.checkFloods(); err != nil {
-		return err
-	}
-	if err := s.checkBursts(); err != nil {
-		return err
-	}
-	if err := s.checkHook(); err != nil {
-		return err
-	}
-	if err := s.checkLost(); err != nil {
-		return err
-	}
-	if err := s.checkQueue(); err != nil {
-		return err
-	}
-	if err := s.checkWaits(); err != nil {
-		return err
-	}
-	if err := s.checkReplay(); err != nil {
-		return err
-	}
-	if err := s.checkMesh(); err != nil {
-		return err
-	}
-	if err := s.checkPairs(); err != nil {
-		return err
+	for _, check := range []func() error{
+		s.checkSites, s.checkGlobalProxies, s.checkFloods, s.checkBursts, s.checkHook, s.checkLost,
+		s.checkQueue, s.checkWaits, s.checkReplay, s.checkMesh, s.checkPairs,
+	} {
+		if err := check(); err != nil {
+			return err
+		}
 	}
 	if len(opts.only) > 0 && !slices.ContainsFunc(names(proxies), func(name string) bool { return slices.Contains(opts.only, name) }) {
 		return os.RemoveAll(s.Dir)
