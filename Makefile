@@ -167,7 +167,7 @@ SEEDS_AT_ONCE = $$(($(CORES) < 4 ? 1 : $(CORES) < 10 ? $(CORES) / 2 : 5))
 
 .PHONY: robustness
 robustness: bin/local/suite ## Check the guarantees under faults with real enforcers (Linux); SEEDS=4 FIRST=1 or SCRIPT=JSON select runs, ROBUSTNESS adds flags
-	@$(SUITE) faults $(ALONE) -parallel $(SEEDS_AT_ONCE) -previous $(firstword $(RELEASES)) \
+	@$(SUITE) faults $(ALONE) -parallel $(SEEDS_AT_ONCE) $(if $(SCRIPT)$(FIRST),-run TestSeeds) -previous $(firstword $(RELEASES)) \
 		-seeds $(or $(SEEDS),$(call length,4,20)) -first $(or $(FIRST),1) -script "$$SCRIPT" $(ROBUSTNESS)
 
 .PHONY: robustness-sim
@@ -178,6 +178,11 @@ robustness-sim: ## Check the same in virtual time (about 2 s of CPU for each see
 .PHONY: robustness-wave
 robustness-wave: ## Check only the counts of real enforcers whose clients all start at once (1 minute)
 	$(MAKE) robustness ROBUSTNESS='-wave -shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"limits":[{"kind":"quota"},{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"Deny","large":true},{"kind":"budget","sharing":"Exact"},{"kind":"slots"},{"kind":"small","asks":true,"seconds":3600}],"faults":[{"kind":"kill","count":1,"millis":2000}]}'
+
+.PHONY: robustness-tcp
+robustness-tcp: ## Check real enforcers without UDP, and while UDP closes and opens (4 minutes)
+	$(MAKE) robustness ROBUSTNESS='-udp=false -shrink 0 $(ROBUSTNESS)' FIRST=2 SEEDS=$(call length,2,20)
+	$(MAKE) robustness ROBUSTNESS='-shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"guests":1,"udp":"closing","limits":[{"kind":"rate"},{"kind":"quota"},{"kind":"quota","sharing":"Exact","onUnreachable":"Deny"},{"kind":"slots"}],"faults":[{"kind":"split","count":1,"millis":2000},{"kind":"split","node":1,"count":1,"millis":2000}]}'
 
 .PHONY: robustness-rollout
 robustness-rollout: ## Check a rollout of real enforcers with 100,000 clients and 30,000 open slots (5 minutes)

@@ -126,7 +126,7 @@ type Options struct {
 	Callers []string
 
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* and X-Original-* headers
-	// are trusted. The default is loopback, link-local and private networks.
+	// are trusted. The default is loopback, link-local and private networks, and any proxy that sends hops or appends the path.
 	TrustedProxies []netip.Prefix
 
 	// TrustedHops is the number of proxies between clients and this enforcer, for forward auth.

@@ -2,14 +2,11 @@ package enforcer
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/peerdata"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
-	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -26,7 +23,7 @@ const (
 
 // ownData describes this enforcer to its peers.
 func (e *Enforcer) ownData() peerdata.Status {
-	own := peerdata.Status{Ready: e.ready() == nil, Seed: seedTag(e.engine.Seed().Value)}
+	own := peerdata.Status{Ready: e.ready() == nil, Seed: peerdata.SeedTag(e.engine.Seed().Value)}
 	own.Rejected = e.fileVersions().Rejected
 	own.LacksCounts = e.engine.Records().Lacking() // after the seed, whose change sets it
 	for _, s := range e.tables.synced() {
@@ -35,11 +32,6 @@ func (e *Enforcer) ownData() peerdata.Status {
 		}
 	}
 	return own
-}
-
-func seedTag(seed match.Seed) string {
-	sum := sha256.Sum256(seed[:])
-	return hex.EncodeToString(sum[:8])
 }
 
 // askPeers gets from the peers what this enforcer lacks, until ctx ends.
@@ -107,7 +99,7 @@ func (e *Enforcer) hearOfCounts() {
 	}
 	joined := e.engine.Joined() // read it first: once it is true, the seed is that of the pool
 	seed := e.engine.Seed().Value
-	if e.peerData.HaveCounts(seedTag(seed), joined) {
+	if e.peerData.HaveCounts(peerdata.SeedTag(seed), joined) {
 		e.engine.NoteStoredRecords(seed)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 )
 
 // listedPeers returns the source for a value of --peers: dns:NAME:PORT, or a list of addresses.
@@ -40,7 +41,7 @@ func (e *Enforcer) join() (err error) {
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
 		Revision: gossip.NewestRevision(), Guest: e.opts.PoliciesFromPeers,
-		Changed: e.peers.Views.Changed, Message: e.receive, Log: e.opts.Log,
+		Changed: e.membersChanged, Message: e.receive, Log: e.opts.Log,
 		Report: func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) },
 	})
 	return err
@@ -54,12 +55,24 @@ func (e *Enforcer) meet(ctx context.Context) error {
 	return e.membership.Run(ctx)
 }
 
-// setView gives a new view of the pool to the transport and the engine.
+// membersChanged takes a view from membership. The transport gets it at once, because membership itself may need TCP.
+func (e *Enforcer) membersChanged(v membership.View) {
+	var all, probed []string
+	for _, m := range v.Members {
+		all = append(all, m.Address)
+		if m.Revision >= transport.FallbackRevision {
+			probed = append(probed, m.Address)
+		}
+	}
+	e.transport.SetPeers(all, probed)
+	e.peers.Views.Changed(v)
+}
+
+// setView gives a new view of the pool to the engine.
 func (e *Enforcer) setView(v membership.View) {
-	var addresses, alive []string
+	var alive []string
 	othersServe := false
 	for _, m := range v.Members {
-		addresses = append(addresses, m.Address)
 		if m.State == membership.Alive {
 			alive = append(alive, m.Name)
 			othersServe = othersServe || !m.Guest
@@ -69,7 +82,6 @@ func (e *Enforcer) setView(v membership.View) {
 	e.enforcers.Store(&alive)
 	e.othersServe.Store(othersServe)
 	e.peerData.SetView(v)
-	e.transport.SetPeers(addresses)
 	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
 	e.reporter.CheckPool()
 }

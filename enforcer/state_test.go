@@ -48,3 +48,29 @@ spec:
 		}
 	})
 }
+
+// A guest passes the hash seed on to the next pool, but not the counts.
+func TestTheStateSaysSinceWhenThePoolCounts(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		a, b := enforcertest.FreeAddress(t), enforcertest.FreeAddress(t)
+		policies := enforcertest.PolicyFile(t, perHour(5))
+		run := func(address string) (state report.State, stop func()) {
+			e := start(t, enforcer.Options{Node: address, Policies: policies, GossipListen: address, Peers: a + "," + b})
+			if err := e.get("/v1/state", &state); err != nil {
+				t.Fatal(err)
+			}
+			return state, e.Stop
+		}
+		first, stopFirst := run(a)
+		start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: a + "," + b})
+		second, stopSecond := run(b)
+		if first.CountsID == "" || second.CountsID != first.CountsID || !second.CountsSince.Equal(first.Started) {
+			t.Errorf("an enforcer that joins has the counts %q since %v, want %q since %v", second.CountsID, second.CountsSince, first.CountsID, first.Started)
+		}
+		stopFirst()
+		stopSecond()
+		if next, _ := run(a); !next.CountsSince.Equal(next.Started) {
+			t.Errorf("the next pool counts since %v, want %v", next.CountsSince, next.Started)
+		}
+	})
+}

@@ -92,6 +92,7 @@ type Counts struct {
 
 	ExpressionErrors uint64
 	Peers            int // peers that sent a message in the last seconds
+	PeersOverTCP     int // peers that UDP does not reach
 	Digest           string
 	Version          string
 	Revision         string // the commit of the program
@@ -169,6 +170,7 @@ var (
 	paused      = desc("limits_paused", "1 while all limits of the enforcer are paused, so that they only count.")
 	failures    = desc("expression_errors_total", "Expressions that failed for a request. The limit still applied.")
 	peers       = desc("peers", "Peers that sent a message in the last 2 seconds.")
+	peersOnTCP  = desc("peers_over_tcp", "Peers that get all messages by TCP, because UDP does not pass. They share their counts as usual, at a higher CPU cost.")
 	document    = desc("document_info", "Digest of the policy document in force.", "digest")
 	build       = desc("build_info", "Version of this enforcer, and the commit that it was built from.", "version", "revision")
 )
@@ -178,7 +180,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
-		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, paused, failures, peers, document, build,
+		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, smallTaken, serverLost, journalFail, storageFail, stored, incomplete, minority, paused, failures, peers, peersOnTCP, document, build,
 		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
 		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable, slotsInUse, slotCapacity,
 	} {

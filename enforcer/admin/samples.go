@@ -120,6 +120,7 @@ func (n *Counts) collectHealth(out samples) {
 	out.gauge(paused, oneIf(n.Paused))
 	out.counter(failures, float64(n.ExpressionErrors))
 	out.gauge(peers, float64(n.Peers))
+	out.gauge(peersOnTCP, float64(n.PeersOverTCP))
 	out.gauge(document, 1, n.Digest)
 	out.gauge(build, 1, n.Version, n.Revision)
 }

@@ -28,6 +28,9 @@ type Endpoint struct {
 	// Zone is the zone of its node, or "" if it is unknown.
 	Zone string
 
+	// Node is the name of the Kubernetes node that runs the pod, or "" if it is unknown.
+	Node string
+
 	// Ready reports whether the endpoint works and is not about to stop. Send traffic to it.
 	Ready bool
 

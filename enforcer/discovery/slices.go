@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/utils/ptr"
 )
 
 // FromSlices returns the members in the EndpointSlices of one Service, ordered by name. The
@@ -13,7 +14,7 @@ import (
 //
 // A pod can be in several slices: in a dual-stack Service, while a slice is being split, or if
 // pods have different ports. It is then one member, with its IPv4 address if it has one. The
-// ports and the zone can come from any slice with that address. It is ready if it
+// ports, the zone and the node can come from any slice with that address. It is ready if it
 // is ready in one of them.
 //
 // The condition Ready of a slice is not enough, because publishNotReadyAddresses sets it for
@@ -64,16 +65,13 @@ func newRecord(slice *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint, ports 
 	if e.TargetRef != nil && e.TargetRef.Kind == "Pod" && e.TargetRef.Name != "" {
 		name = e.TargetRef.Name
 	}
-	zone := ""
-	if e.Zone != nil {
-		zone = *e.Zone
-	}
 	return record{
 		Endpoint: Endpoint{
 			Name:    name,
 			Host:    host,
 			Ports:   ports,
-			Zone:    zone,
+			Zone:    ptr.Deref(e.Zone, ""),
+			Node:    ptr.Deref(e.NodeName, ""),
 			Ready:   ready && serving && !terminating,
 			Serving: serving,
 		},
@@ -106,6 +104,7 @@ func merge(all []record) Endpoint {
 			continue
 		}
 		best.Zone = cmp.Or(best.Zone, r.Zone)
+		best.Node = cmp.Or(best.Node, r.Node)
 		for name, port := range r.Ports {
 			if _, known := best.Ports[name]; !known {
 				best.Ports[name] = port

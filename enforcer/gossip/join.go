@@ -82,6 +82,7 @@ func (n *Node) checkJoined(now limit.Instant) {
 	}
 	j.joined = true
 	n.stats.Incomplete = incomplete
+	n.stats.Founded = !slices.ContainsFunc(n.peers, func(p *peer) bool { return p != nil && p.joined && !p.Guest })
 	n.rebuildRing(now)
 	n.greetAll(now)
 }

@@ -35,6 +35,9 @@ type Stats struct {
 	// Incomplete reports whether this node joined without the counters of some peers, after joinWait.
 	Incomplete bool
 
+	// Founded means that no other enforcer had joined when this node did, as far as it knew.
+	Founded bool
+
 	// Over is the number of tokens that the pool admitted beyond each limit, of the counters
 	// that this node owns.
 	Over map[uint64]float64

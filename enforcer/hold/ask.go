@@ -19,6 +19,22 @@ const (
 	Keep                  // wait for a slot or for tokens, which the owner then keeps for a Take or Reserve with the same ID
 )
 
+// Remark tells the owner why an Ask was sent. Owners of earlier releases do not get it.
+type Remark uint8
+
+// The remarks. The exported ones change only the order of waiting requests.
+const (
+	Unanswered  Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
+	Withdrawn                     // in a Settle: the request is not lost, but continues elsewhere
+	Moved                         // in an Ask that may wait: the request has waited at another limit, until this one became the busiest
+	stillWanted                   // in a Take that has got Settled: a request waits for it, so it is no late frame
+
+	lastRemark = stillWanted
+)
+
+// stillWantedRevision is the first revision of the protocols with that remark.
+const stillWantedRevision = 14
+
 // Ask is an operation on one hold, which the hold's owner performs. The Number identifies the Ask, so that repeating it
 // has no further effect.
 type Ask struct {
@@ -292,7 +308,7 @@ func (n *Node) sendAsks(now limit.Instant) {
 			a.sends++
 			p.asks++
 			p.backoff.Sent(now)
-			if p.Revision < loadRevision {
+			if p.Revision < loadRevision || a.Remark == stillWanted && p.Revision < stillWantedRevision {
 				a.Remark = 0
 			}
 			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
@@ -332,6 +348,12 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 		p.backoff.Answered(now, a.sentAt)
 		if r := n.holds[a.Hold]; e.result == Unknown && r != nil && r.alone && r.open() && !r.slot {
 			return // the Ask has overtaken the hold, so it is repeated
+		}
+		if a.Op == Take && e.result == Settled { // an earlier request had the same ID
+			a.Remark = stillWanted
+			a.leaveWindow()
+			n.asks.examined = 0
+			return
 		}
 		n.finish(now, a, e.result, int(e.inUse))
 	}

@@ -36,8 +36,10 @@
 // ended it. The owner grants a hold when the backup has confirmed it. So a crash neither loses a hold, nor leads to more
 // requests in flight than a limit allows.
 //
-// Two late duplicates can keep a slot for longer, because the owner cannot tell them from new Asks: a Take that arrives
-// lateTime after its slot has returned, and a Renew that follows a later one or a change of the owner.
+// A request may have the ID of an earlier one, so a Take for a slot that has returned is either new or late. The owner answers
+// it with Settled, and grants it only if the asker replies that it is still wanted. Two late duplicates can keep a slot for
+// longer, because the owner cannot tell them from new Asks: that reply, if it arrives lateTime after the slot has returned
+// again, and a Renew that follows a later one or a change of the owner.
 //
 // # Waiting
 //

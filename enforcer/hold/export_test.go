@@ -21,10 +21,11 @@ const (
 
 // The constants that tests of the protocol depend on.
 const (
-	KeepRevision = keepRevision
-	SettleTime   = settleTime
-	CallTime     = callTime
-	PollTime     = pollTime
+	KeepRevision        = keepRevision
+	StillWantedRevision = stillWantedRevision
+	SettleTime          = settleTime
+	CallTime            = callTime
+	PollTime            = pollTime
 )
 
 // Carries reports whether a frame has a message of the given kind.

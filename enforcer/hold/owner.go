@@ -32,6 +32,9 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		if now.Sub(r.endedAt) < lateTime {
 			return Waiting
 		}
+		if p := n.peers[from]; p != nil && p.Revision >= stillWantedRevision && a.Remark != stillWanted {
+			return Settled
+		}
 		return n.takeSlot(now, a, from)
 	case r == nil && !n.decides(now, a.Hold):
 		return Waiting // another node may have the hold

@@ -44,6 +44,25 @@ func TestARepeatedMessageReopensNoHold(t *testing.T) {
 	}
 }
 
+// A Take for a slot that has returned is granted only if it is still wanted.
+func TestALateTakeGetsNoSlot(t *testing.T) {
+	p := newTrio(t)
+	p.revision = hold.StillWantedRevision
+	announce(changes{}, p.nodes...)
+	a := take(p.key, 1, 1)
+	late := p.world.Capture(t, p.third.sends(hold.KindAsk))
+	p.third.mustTake(a)
+	late.Stop()
+	p.backup.begin(hold.Ask{Hold: a.Hold}).expectSoon("the settlement", hold.Done)
+
+	late.Deliver()
+	p.world.Run(moment)
+	count := hold.Ask{Op: hold.Count, Hold: hold.Slot(p.key, 0), Most: 1}
+	p.backup.begin(count).expectSoon("a count after the late Take", hold.Done)
+	p.third.begin(a).expectSoon("another request with that ID", hold.Done)
+	p.backup.begin(count).expectSoon("a count after that request", hold.Full)
+}
+
 // A repeated message has no further effect, although the timeout of a Renew counts from its arrival.
 func TestARepeatedRenewDoesNotExtendAHold(t *testing.T) {
 	p := newTrio(t)

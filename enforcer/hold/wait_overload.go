@@ -12,18 +12,6 @@ import (
 // This file has what a queue does if it cannot serve all requests. Package queueing has the rules, see "Overload" and "A
 // full queue" there.
 
-// Remark tells a queue why an Ask was sent. It changes only the order of requests, and owners of earlier releases do not get it.
-type Remark uint8
-
-// The remarks.
-const (
-	Unanswered Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
-	Withdrawn                    // in a Settle: the request is not lost, but continues elsewhere
-	Moved                        // in an Ask that may wait: the request has waited at another limit, until this one became the busiest
-
-	lastRemark = Moved
-)
-
 // joinLine adds an Ask to the line of its client. The only request of a newcomer, or of any client of a rate, also joins a crowd.
 func (n *Node) joinLine(q *queue, e *queued) {
 	client := e.client()

@@ -74,6 +74,11 @@ type State struct {
 	// Guests are the enforcers outside the pool's pods that get their policies from this one.
 	Guests []Guest `json:"guests,omitempty"`
 
+	// CountsID identifies the hash seed of the counts, without revealing it. CountsSince is when counting began from zero, as far as
+	// this enforcer knows. Releases up to 0.6 report neither.
+	CountsID    string    `json:"countsID,omitempty"`
+	CountsSince time.Time `json:"countsSince,omitzero"`
+
 	// Storage describes the stored counts. It is nil if the enforcer does not store its counts.
 	Storage *Storage `json:"storage,omitempty"`
 
@@ -323,7 +328,10 @@ type Guest struct {
 // Peer is another enforcer of the pool, as this one sees it.
 type Peer struct {
 	Address string `json:"address"`
-	Zone    string `json:"zone,omitempty"` // zone that the peer reports
+	Zone    string `json:"zone,omitempty"` // zone that the peer reports; in a pool with one zone, its Kubernetes node
+
+	// OverTCP means that all messages to the peer go by TCP, because UDP does not pass.
+	OverTCP bool `json:"overTCP,omitempty"`
 
 	// Node is the peer's name, and LastHeard the time of its last message. They are empty until
 	// its first message.

@@ -21,6 +21,14 @@ var additions = map[string]string{
 	"enforcer/gossip.Node.Renumber":   "the same, for the ledgers of Gossip rates",
 	"enforcer/lease.Node.Renumber":    "the same, for the ledgers and leases of Exact limits",
 	"enforcer/hold.Node.WakeQueued":   "package engine calls it once a new policy is in force, which is after SetQueues",
+
+	"controllers/workload.Input.AssignedGroup": "package controllers reads it from the namespace",
+	"enforcer/admin.Counts.PeersOverTCP":       "a metric, which package state fills in",
+	"enforcer/discovery.Endpoint.Node":         "membership and the manager both need it",
+	"enforcer/gossip.Stats.Founded":            "only gossip knows it, and the state reports it",
+	"enforcer/report.Peer.OverTCP":             "a field of GET /v1/state",
+	"enforcer/report.State.CountsID":           "a field of GET /v1/state",
+	"enforcer/report.State.CountsSince":        "a field of GET /v1/state",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

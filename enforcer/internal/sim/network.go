@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"bytes"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // Link contains the properties of one direction of a network link.
 type Link struct {
@@ -13,6 +17,15 @@ type frame struct {
 	from, to *Node
 	data     []byte
 }
+
+// stoppedFrame is a frame in World.Backlog.
+type stoppedFrame struct {
+	frame
+	sentAt limit.Instant
+}
+
+// retransmission is how long after Heal the backlog arrives. It is the shortest timeout of Linux's TCP.
+const retransmission = 200 * limit.Millisecond
 
 // Attach starts a process at an address. Receive gets the frames to the address. A process that ran
 // there before has crashed, and its scheduled calls (Node.After, Node.Every) never run. If receive
@@ -54,6 +67,17 @@ func (w *World) Heal() {
 		n.group = 0
 		n.broken = nil
 	}
+	w.trimBacklog()
+	for _, f := range w.stopped {
+		w.travel(f.from, f.to, f.data, retransmission)
+	}
+	w.stopped = nil
+}
+
+func (w *World) trimBacklog() {
+	for len(w.stopped) > 0 && w.now.Sub(w.stopped[0].sentAt) > w.Backlog {
+		w.stopped = w.stopped[1:]
+	}
 }
 
 // Outbox sends frames from one address. It implements gossip.Outbox.
@@ -73,6 +97,10 @@ func (o Outbox) Send(to string, data []byte) {
 	dest := w.Node(to)
 	if w.intercept(from, dest, data) {
 		return
+	}
+	if w.Backlog > 0 && !from.Reaches(dest) {
+		w.trimBacklog()
+		w.stopped = append(w.stopped, stoppedFrame{frame{from, dest, bytes.Clone(data)}, w.now})
 	}
 	var link Link
 	if w.Link != nil {

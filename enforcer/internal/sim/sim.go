@@ -34,6 +34,11 @@ type World struct {
 	// loss and no delay.
 	Link func(from, to string) Link
 
+	// Backlog makes the network act like TCP. The frames that a Split or Break has stopped within this time before Heal
+	// are not lost, but arrive late.
+	Backlog limit.Span
+	stopped []stoppedFrame // the oldest first
+
 	// Frames and Bytes count what all nodes have sent, including lost frames.
 	Frames, Bytes uint64
 

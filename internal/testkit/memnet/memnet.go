@@ -23,7 +23,8 @@ type Network struct {
 	loss   float64 // fraction of datagrams lost, 0 to 1
 	links  map[string]*Link
 	ports  map[portKey]*port
-	cut    func(from, to string) bool // reports whether a link is broken; nil means none
+	cut    func(from, to string) bool           // reports whether a link is broken; nil means none
+	filter func(from, to string, size int) bool // reports whether a datagram is dropped; nil means none
 	random *rand.Rand
 }
 
@@ -49,6 +50,13 @@ func (n *Network) Sever(cut func(from, to string) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cut = cut
+}
+
+// DropDatagrams drops the datagrams between sockets for which drops is true, as a firewall does. Streams pass. Nil ends that.
+func (n *Network) DropDatagrams(drops func(from, to string, size int) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.filter = drops
 }
 
 // Lose sets the fraction of datagrams that are lost.
@@ -162,7 +170,7 @@ func (s *Link) Dial(ctx context.Context, address string) (net.Conn, error) {
 		wait := max(s.pause(), other.pause())
 		if wait == 0 {
 			near, far := net.Pipe()
-			other.streams <- far
+			other.streams <- accepted{far, net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))}
 			return near, nil
 		}
 		select {
@@ -172,6 +180,14 @@ func (s *Link) Dial(ctx context.Context, address string) (net.Conn, error) {
 		}
 	}
 }
+
+// accepted is a stream that knows the address at which it has arrived.
+type accepted struct {
+	net.Conn
+	at net.Addr
+}
+
+func (a accepted) LocalAddr() net.Addr { return a.at }
 
 // Packets implements membership.Link.
 func (s *Link) Packets() <-chan Datagram { return s.packets }

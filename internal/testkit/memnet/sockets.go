@@ -96,6 +96,13 @@ func (n *Network) severed(from, to string) bool {
 	return n.cut != nil && from != "" && to != "" && n.cut(from, to)
 }
 
+// filters reports whether DropDatagrams applies to a datagram.
+func (n *Network) filters(from, to netip.AddrPort, size int) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.filter != nil && n.filter(from.String(), to.String(), size)
+}
+
 // ListenPacket implements network.Network.
 func (n *Network) ListenPacket(address string) (network.PacketConn, error) {
 	p, err := n.bind("udp", address)
@@ -119,7 +126,7 @@ func (c packetConn) ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, e
 }
 
 func (c packetConn) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
-	if from := c.key.address; !c.network.lost() {
+	if from := c.key.address; !c.network.lost() && !c.network.filters(from, to, len(b)) {
 		c.network.deliver(from.String(), portKey{"udp", to}, parcel{data: bytes.Clone(b), from: from})
 	}
 	return len(b), nil

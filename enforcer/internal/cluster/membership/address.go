@@ -1,9 +1,11 @@
 package membership
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // host gives access to the network configuration of a machine.
@@ -16,26 +18,56 @@ type host struct {
 	route func(to netip.Addr) (netip.Addr, bool)
 }
 
-// Documentation addresses (RFC 5737, RFC 3849). The default route leads to them, and no machine
-// has them.
-var anywhere = []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}
+const (
+	// discoveryTimeout is how long an enforcer waits for discovery before it begins alone.
+	discoveryTimeout = 2 * time.Second
 
-// ownAddress returns the address at which the others reach an enforcer that listens at listen.
-// It uses the first of these that exists:
-//
-//   - the IP address in listen
-//   - a seed with the port of listen and an address of this machine
-//   - the source address of packets to a seed
-//   - the source address of the default route
-//   - the first address of an interface, IPv4 before IPv6
-//   - loopback
+	// addressRetry is the time after which an enforcer without an address looks up its peers again.
+	addressRetry = 500 * time.Millisecond
+)
+
+// awaitAddress returns the address to advertise, or false when ctx ends. A pod can have several addresses, and only
+// discovery or a call from a peer tells which one the pool uses. Until then the enforcer has nobody to talk to anyway,
+// and awaitAddress calls alone.
+func (m *Membership) awaitAddress(ctx context.Context, alone func()) (netip.AddrPort, bool) {
+	switch {
+	case m.opts.Advertise.IsValid():
+		return m.opts.Advertise, true
+	case !m.opts.Listen.Addr().IsUnspecified():
+		return m.opts.Listen, true
+	}
+	var calls <-chan net.Conn // nil in the first round, so that they wait for memberlist
+	for pause := discoveryTimeout; ; pause = addressRetry {
+		select {
+		case <-ctx.Done():
+			return netip.AddrPort{}, false
+		case conn := <-calls:
+			called, err := netip.ParseAddrPort(conn.LocalAddr().String())
+			_ = conn.Close() // the peer calls again
+			if err == nil {
+				return called, true
+			}
+		case <-m.listChanged:
+		case <-time.After(pause):
+		}
+		m.mu.Lock()
+		seeds := slices.Clone(m.roster.seeds)
+		m.mu.Unlock()
+		m.lookup(ctx, seeds)
+		if self, ok := ownAddress(m.opts.Listen, seeds, m.host); ok {
+			return self, true
+		}
+		alone()
+		calls = m.calls
+	}
+}
+
+// ownAddress returns the address at which the others reach an enforcer that listens at all addresses of its machine.
+// That is the seed with its port and one of those addresses, or else the source address of packets to a seed.
 //
 // Seeds with a loopback address count only if all have one, because a machine's own name may
 // resolve to loopback.
-func ownAddress(listen netip.AddrPort, seeds []seed, h host) netip.AddrPort {
-	if !listen.Addr().IsUnspecified() {
-		return listen
-	}
+func ownAddress(listen netip.AddrPort, seeds []seed, h host) (netip.AddrPort, bool) {
 	var targets, loopback []netip.AddrPort
 	for _, s := range seeds {
 		for _, a := range s.addrs {
@@ -52,25 +84,15 @@ func ownAddress(listen netip.AddrPort, seeds []seed, h host) netip.AddrPort {
 	local := h.local()
 	for _, a := range targets {
 		if a.Port() == listen.Port() && slices.Contains(local, a.Addr()) {
-			return a
+			return a, true
 		}
-	}
-	for _, a := range anywhere {
-		targets = append(targets, netip.AddrPortFrom(a, 0))
 	}
 	for _, to := range targets {
 		if a, ok := h.route(to.Addr()); ok {
-			return netip.AddrPortFrom(a, listen.Port())
+			return netip.AddrPortFrom(a, listen.Port()), true
 		}
 	}
-	for _, v6 := range []bool{false, true} {
-		for _, a := range local {
-			if a.Is6() == v6 && a.IsGlobalUnicast() {
-				return netip.AddrPortFrom(a, listen.Port())
-			}
-		}
-	}
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), listen.Port())
+	return netip.AddrPort{}, false
 }
 
 // selfMatcher returns a function that reports whether an address leads to the enforcer that

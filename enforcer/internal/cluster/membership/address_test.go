@@ -13,9 +13,6 @@ func TestOwnAddress(t *testing.T) {
 		routes map[string]string // from an address to the one that packets leave from
 		want   string
 	}{
-		"an address in listen": {
-			listen: "10.0.0.7:7946", seeds: []string{"10.0.0.1:7946"}, local: []string{"10.0.0.1"}, want: "10.0.0.7:7946",
-		},
 		"a seed with the port and an address of this machine": {
 			listen: "0.0.0.0:7947", seeds: []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.1:7947"}, local: []string{"127.0.0.1", "10.0.0.1"},
 			want: "10.0.0.1:7947",
@@ -38,20 +35,12 @@ func TestOwnAddress(t *testing.T) {
 			listen: "[::]:7946", seeds: []string{"10.9.0.2:7946"}, local: []string{"10.0.0.1", "10.9.0.1"},
 			routes: map[string]string{"192.0.2.1": "10.0.0.1", "10.9.0.2": "10.9.0.1"}, want: "10.9.0.1:7946",
 		},
-		"without seeds: the default route": {
-			listen: "[::]:7946", local: []string{"127.0.0.1", "10.9.0.1", "10.0.0.1"},
-			routes: map[string]string{"192.0.2.1": "10.0.0.1", "2001:db8::1": "fd00::1"}, want: "10.0.0.1:7946",
+		"IPv6 pods with IPv4 for outgoing traffic": {
+			listen: "[::]:7946", seeds: []string{"[2001:db8::2]:7946"}, local: []string{"169.254.172.2", "2001:db8::1"},
+			routes: map[string]string{"192.0.2.1": "169.254.172.2", "2001:db8::2": "2001:db8::1"}, want: "[2001:db8::1]:7946",
 		},
-		"the default route of IPv6": {
-			listen: "[::]:7946", routes: map[string]string{"2001:db8::1": "fd00::1"}, want: "[fd00::1]:7946",
-		},
-		"without routes: the first address": {
-			listen: "0.0.0.0:7946", local: []string{"127.0.0.1", "fe80::1", "fd00::1", "10.9.0.1"}, want: "10.9.0.1:7946",
-		},
-		"without routes and IPv4: the first IPv6 address": {
-			listen: "[::]:7946", local: []string{"::1", "fe80::1", "fd00::1"}, want: "[fd00::1]:7946",
-		},
-		"without a network: loopback": {listen: "[::]:7946", local: []string{"127.0.0.1"}, want: "127.0.0.1:7946"},
+		"without seeds":             {listen: "[::]:7946", local: []string{"10.0.0.1", "fd00::1"}, routes: map[string]string{"192.0.2.1": "10.0.0.1"}},
+		"without a route to a seed": {listen: "[::]:7946", seeds: []string{"[fd00::2]:7946"}, local: []string{"10.0.0.1"}},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +60,7 @@ func TestOwnAddress(t *testing.T) {
 			for _, s := range tc.seeds {
 				seeds = append(seeds, seed{addrs: []netip.AddrPort{netip.MustParseAddrPort(s)}})
 			}
-			if got := ownAddress(netip.MustParseAddrPort(tc.listen), seeds, h); got.String() != tc.want {
+			if got, known := ownAddress(netip.MustParseAddrPort(tc.listen), seeds, h); known != (tc.want != "") || known && got.String() != tc.want {
 				t.Errorf("own address %v, want %v", got, tc.want)
 			}
 		})

@@ -24,3 +24,11 @@ func (s slowTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, err
 	time.Sleep(s.pause)
 	return s.transport.FinalAdvertiseAddr(ip, port)
 }
+
+// SetAddresses replaces the addresses of the machine, which then has no routes. Call it before Run.
+func (m *Membership) SetAddresses(local ...netip.Addr) {
+	m.host = host{
+		local: func() []netip.Addr { return local },
+		route: func(netip.Addr) (netip.Addr, bool) { return netip.Addr{}, false },
+	}
+}

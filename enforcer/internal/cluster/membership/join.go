@@ -40,13 +40,10 @@ func (m *Membership) setSeeds(members []discovery.Endpoint) {
 		}
 	}
 	m.roster.seeds = seedsOf(members, m.opts.Port, resolved)
-	m.zoneChanged = m.roster.updateZone() || m.zoneChanged
-	m.mu.Unlock()
-	select {
-	case <-m.discovered:
-	default:
-		close(m.discovered) // calls do not overlap, so it is closed only once
+	if m.roster.updateZone() && m.roster.self.address.IsValid() { // otherwise its first message has the zone
+		signal(m.zoneChanged)
 	}
+	m.mu.Unlock()
 	m.wake()
 	signal(m.listChanged)
 }
@@ -55,15 +52,13 @@ func (m *Membership) setSeeds(members []discovery.Endpoint) {
 // that were looked up before.
 func seedsOf(members []discovery.Endpoint, port string, resolved map[string][]netip.Addr) []seed {
 	var seeds []seed
+	byNode := inOneZone(members)
 	for _, e := range members {
 		number, ok := e.Ports[port]
 		if !ok {
 			continue
 		}
-		s := seed{host: e.Host, port: uint16(number), serving: e.Serving}
-		if len(e.Zone) <= maxZone {
-			s.zone = e.Zone
-		}
+		s := seed{host: e.Host, port: uint16(number), serving: e.Serving, zone: zoneOf(e, byNode)}
 		if a, err := netip.ParseAddr(e.Host); err == nil {
 			s.addrs = []netip.AddrPort{netip.AddrPortFrom(a.Unmap(), s.port)}
 		} else {
@@ -79,13 +74,9 @@ func seedsOf(members []discovery.Endpoint, port string, resolved map[string][]ne
 	return seeds
 }
 
-// rejoin looks for missing members until ctx ends. It also announces a new zone of this
-// enforcer.
+// rejoin looks for missing members until ctx ends.
 func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	for pause := minRejoinPause; ; pause = min(2*pause, maxRejoinPause) {
-		if m.takeZoneChanged() {
-			_ = m.broadcast(ctx, (*memberlist.Memberlist).UpdateNode) // resyncInterval repairs what was lost
-		}
 		if targets, unknown := m.targets(); len(targets) > 0 {
 			m.lookup(ctx, targets)
 			m.lookup(ctx, unknown)
@@ -99,16 +90,6 @@ func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 		case <-time.After(pause + rand.N(pause/4)): //nolint:gosec // no secret
 		}
 	}
-}
-
-// takeZoneChanged reports whether the others may not know the zone of this enforcer, and resets
-// that.
-func (m *Membership) takeZoneChanged() (changed bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	changed = m.zoneChanged
-	m.zoneChanged = false
-	return changed
 }
 
 // targets selects the members to contact in this round.

@@ -27,14 +27,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
-const (
-	// discoveryTimeout is how long an enforcer waits for discovery to learn its own address.
-	discoveryTimeout = 2 * time.Second
-
-	// broadcastTimeout limits a broadcast to the others, if the caller sets no shorter
-	// deadline.
-	broadcastTimeout = time.Second
-)
+// broadcastTimeout limits a broadcast to the others, if the caller sets no shorter deadline.
+const broadcastTimeout = time.Second
 
 // Options configure a Membership.
 type Options struct {
@@ -54,7 +48,7 @@ type Options struct {
 	// Advertise is where the others reach this enforcer. Zero means Listen, if that has an IP
 	// address. Otherwise the enforcer takes the seed that has Listen's port and an address of
 	// this machine. Without such a seed it takes the source address of packets to the seeds, or
-	// of the default route.
+	// the address at which a peer calls it.
 	Advertise netip.AddrPort
 
 	// Source lists where enforcers should be. This enforcer may be in the list. Each must be
@@ -65,7 +59,7 @@ type Options struct {
 	// Port is the name of the gossip port in Source.
 	Port string
 
-	// Changed receives the first View as soon as this enforcer has an address, and then every
+	// Changed receives the first View as soon as this enforcer has an address or begins alone, and then every
 	// new one. Calls never overlap. A call that takes long delays the next one, which then has
 	// the newest View. The slice belongs to Changed. Changed is required.
 	Changed func(View)
@@ -121,11 +115,12 @@ type Membership struct {
 	opts  Options
 	pad   int // padding of this enforcer's metadata, in bytes
 	adapt func(self netip.AddrPort) transport
+	calls <-chan net.Conn // the incoming streams of the Link
 	host  host
 
 	woken       chan struct{} // holds a token when the view may have changed
 	listChanged chan struct{} // holds a token when discovery has sent a new list
-	discovered  chan struct{} // closed after the first list from discovery
+	zoneChanged chan struct{} // holds a token when the others may not know the zone of this enforcer
 	done        chan struct{} // closed when Run has returned
 
 	ctx    context.Context // ends with Stop, and ends Run
@@ -142,7 +137,6 @@ type Membership struct {
 	conflicts   conflicts
 	reports     []error // for Options.Report
 	selfUnknown bool    // the others may not know this enforcer
-	zoneChanged bool    // the others may not know the zone of this enforcer
 	running     bool    // Run was called
 }
 
@@ -155,10 +149,11 @@ func New[P Packet](link Link[P], o Options) (*Membership, error) {
 		opts:        o,
 		pad:         rand.IntN(maxPad + 1), //nolint:gosec // no secret
 		adapt:       func(self netip.AddrPort) transport { return adapt(link, self) },
+		calls:       link.Streams(),
 		host:        thisHost,
 		woken:       make(chan struct{}, 1),
 		listChanged: make(chan struct{}, 1),
-		discovered:  make(chan struct{}),
+		zoneChanged: make(chan struct{}, 1),
 		done:        make(chan struct{}),
 		listToken:   make(chan struct{}, 1),
 	}
@@ -176,6 +171,7 @@ func (m *Membership) Run(ctx context.Context) error {
 	defer close(m.done)
 	m.mu.Lock()
 	m.running = true
+	m.roster.isSelf = selfMatcher(m.opts.Listen, m.host)
 	m.mu.Unlock()
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -191,55 +187,40 @@ func (m *Membership) Run(ctx context.Context) error {
 			return nil
 		})
 	}
+	spawn := func(task func(context.Context)) {
+		tasks.Go(func() error {
+			defer panics.Recover()
+			task(ctx)
+			return nil
+		})
+	}
+	publish := sync.OnceFunc(func() { spawn(m.publishViews) })
 	tasks.Go(func() error {
 		defer panics.Recover()
-		self := m.ownAddress(ctx)
-		if ctx.Err() != nil {
+		self, known := m.awaitAddress(ctx, publish)
+		if !known || ctx.Err() != nil {
 			return nil
 		}
 		list, err := m.start(self)
 		if err != nil {
 			return fmt.Errorf("membership: %w", err)
 		}
-		tasks.Go(func() error {
-			defer panics.Recover()
-			m.rejoin(ctx, list)
-			return nil
-		})
-		m.publishViews(ctx)
+		publish()
+		spawn(m.announceZones)
+		spawn(func(ctx context.Context) { m.rejoin(ctx, list) })
+		<-ctx.Done()
 		return m.shutdown(list)
 	})
 	return tasks.Wait()
-}
-
-// ownAddress returns the address to advertise.
-func (m *Membership) ownAddress(ctx context.Context) netip.AddrPort {
-	if m.opts.Advertise.IsValid() {
-		return m.opts.Advertise
-	}
-	var seeds []seed
-	if m.opts.Source != nil && m.opts.Listen.Addr().IsUnspecified() {
-		ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
-		defer cancel()
-		select {
-		case <-ctx.Done():
-		case <-m.discovered:
-			m.mu.Lock()
-			seeds = m.roster.missing()
-			m.mu.Unlock()
-			m.lookup(ctx, seeds)
-		}
-	}
-	return ownAddress(m.opts.Listen, seeds, m.host)
 }
 
 // start creates the memberlist, which begins to send.
 func (m *Membership) start(self netip.AddrPort) (*memberlist.Memberlist, error) {
 	m.mu.Lock()
 	m.roster.self.address = self
-	m.roster.isSelf = selfMatcher(m.opts.Listen, m.host)
 	m.roster.updateZone()
 	m.mu.Unlock()
+	m.wake()
 	<-m.listToken
 	defer signal(m.listToken)
 	transport := m.adapt(self)

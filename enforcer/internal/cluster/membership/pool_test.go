@@ -46,17 +46,18 @@ func (l *listed) Watch(ctx context.Context, changed func([]discovery.Endpoint)) 
 	}
 }
 
-// set lists the addresses. A leading "!" means not serving, and "@" precedes a zone.
+// set lists the addresses. A leading "!" means not serving, "@" precedes a zone, and "/" a node.
 func (l *listed) set(addresses ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.members = nil
 	for _, a := range addresses {
 		address, down := strings.CutPrefix(a, "!")
+		address, node, _ := strings.Cut(address, "/")
 		address, zone, _ := strings.Cut(address, "@")
 		to := netip.MustParseAddrPort(address)
 		l.members = append(l.members, discovery.Endpoint{
-			Name: address, Host: to.Addr().String(), Ports: map[string]int{"gossip": int(to.Port())}, Zone: zone, Serving: !down,
+			Name: address, Host: to.Addr().String(), Ports: map[string]int{"gossip": int(to.Port())}, Zone: zone, Node: node, Serving: !down,
 		})
 	}
 	for woken := range l.watchers {

@@ -1,10 +1,12 @@
 package membership_test
 
 import (
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
@@ -30,4 +32,32 @@ func TestAnEnforcerReadsNothingUntilItHasRegisteredItself(t *testing.T) {
 		list.set(append(addressesOf(peers), address)...)
 		holdsWithin(t, 10*time.Second, "p01 reports the conflict", func() bool { return len(peers[0].conflicts()) > 0 })
 	})
+}
+
+// The first pods of a pool start before their EndpointSlice lists any.
+func TestAnEnforcerWithTwoAddressesWaitsToLearnWhichOneCounts(t *testing.T) {
+	const own, other = "[2001:db8::1]:7946", "[2001:db8::2]:7946"
+	for _, isListed := range []bool{true, false} { // otherwise the peer calls it
+		synctest.Test(t, func(t *testing.T) {
+			n := memnet.New(t, 1)
+			ownList := &listed{}
+			a := newPeer(t, n, ownList, "a", own, func(o *membership.Options) { o.Listen = netip.MustParseAddrPort("[::]:7946") })
+			a.SetAddresses(netip.MustParseAddr("169.254.172.2"), netip.MustParseAddr("2001:db8::1"))
+			a.run(t)
+			awaitOthers(t, time.Millisecond, map[*peer]string{a: "of 1"})
+			time.Sleep(time.Minute)
+
+			otherList := &listed{}
+			b := join(t, n, otherList, "b", other)
+			if isListed {
+				ownList.set(own, other)
+			} else {
+				otherList.set(own, other)
+			}
+			awaitOthers(t, time.Second, map[*peer]string{a: "b of 2", b: "a of 2"})
+			if got := b.view().Members[0].Address; got != own {
+				t.Errorf("a advertises %s, want %s", got, own)
+			}
+		})
+	}
 }

@@ -38,7 +38,8 @@ type Member struct {
 	// Name is the name of the enforcer, unique in the pool.
 	Name string
 
-	// Address is where it receives gossip: ip:port, with an IPv6 address in brackets.
+	// Address is where it receives gossip: ip:port, with an IPv6 address in brackets. It is empty for
+	// the enforcer itself until it knows of a peer.
 	Address string
 
 	// State is never Unreachable for the enforcer itself.
@@ -46,7 +47,7 @@ type Member struct {
 
 	// Zone is the zone that the enforcer announces, or empty if unknown. It learns its zone
 	// from discovery. The others use the announced zone, so all agree even when their discovery
-	// differs.
+	// differs. In a pool with one zone, it stands for the enforcer's Kubernetes node.
 	Zone string
 
 	// Revision and Guest are those of its Options.

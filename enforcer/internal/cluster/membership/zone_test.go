@@ -45,9 +45,7 @@ func TestZonesAreKnownToAll(t *testing.T) {
 			{[]string{"10.0.0.3:7946@" + strings.Repeat("z", 64)}, "p01@c p02@b p03@"},
 		} {
 			list.set(step.lists...)
-			// An enforcer announces its zone after its attempts to join others. Those from the
-			// start of the pool may take 2 s, since the others did not run yet.
-			awaitZones(t, 3*time.Second, peers, step.want)
+			awaitZones(t, 1500*time.Millisecond, peers, step.want)
 		}
 		list.set("10.0.0.1:7946@c", "10.0.0.4:7946@d")
 		peers = append(peers, join(t, n, list, "p04", "10.0.0.4:7946"))
@@ -75,5 +73,32 @@ func TestAllAgreeOnZonesIfDiscoveryDiffers(t *testing.T) {
 		awaitZones(t, 10*time.Second, peers, "p01@a p02@b p03@")
 		withoutZones.set("10.0.0.3:7946@c")
 		awaitZones(t, 2*time.Second, peers, "p01@a p02@b p03@c")
+	})
+}
+
+func TestNodesStandForZonesUntilThereIsASecondZone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers, list := form(t, memnet.New(t, 1), 3)
+		oneZone := []string{"10.0.0.1:7946@a/x", "10.0.0.2:7946@a/y", "10.0.0.3:7946@a/y"}
+		for _, step := range []struct {
+			lists []string
+			want  string
+		}{
+			{[]string{"10.0.0.1:7946/u", "10.0.0.2:7946/v", "10.0.0.3:7946@a/w"}, "p01@u p02@v p03@w"},
+			{append(oneZone, "!10.0.0.4:7946@a/z"), "p01@x p02@y p03@y"}, // that pod never answers, which must delay nothing
+			{append(oneZone, "!10.0.0.4:7946@b/z"), "p01@a p02@a p03@a"},
+			{oneZone, "p01@x p02@y p03@y"},
+		} {
+			time.Sleep(time.Second)
+			list.set(step.lists...)
+			awaitZones(t, 200*time.Millisecond, peers, step.want)
+		}
+
+		long := strings.Repeat("n", 100)
+		list.set("10.0.0.1:7946/"+long+"1", "10.0.0.2:7946/"+long+"2", "10.0.0.3:7946/"+long+"2")
+		holdsWithin(t, 2*time.Second, "long names stay apart", func() bool {
+			v := peers[2].view()
+			return strings.Count(zones(peers[2]), "@nnn") == 3 && v.Members[0].Zone != v.Self.Zone && v.Members[1].Zone == v.Self.Zone
+		})
 	})
 }

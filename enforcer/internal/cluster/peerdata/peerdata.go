@@ -3,6 +3,8 @@
 package peerdata
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -36,9 +38,15 @@ type Status struct {
 	Tables []Copy
 
 	LacksCounts bool   // the database may have counts that the pool lacks
-	Seed        string // identifies the hash seed of the counts, without revealing it
+	Seed        string // the SeedTag of the counts
 
 	Rejected []string // identify the versions of files that are not in force, because they look like mistakes
+}
+
+// SeedTag identifies a hash seed without revealing it.
+func SeedTag(seed [16]byte) string {
+	sum := sha256.Sum256(seed[:])
+	return hex.EncodeToString(sum[:8])
 }
 
 // Copy is an enforcer's version of a table.

@@ -21,9 +21,11 @@ type Channel byte
 const (
 	Gossip     Channel = 1 // frames of enforcer/gossip
 	Membership Channel = 2 // membership probes and updates
+	Probe      Channel = 3 // datagrams that find out whether UDP reaches a peer
+	Packets    Channel = 4 // a stream with a record for each datagram of Membership
 )
 
-func (c Channel) known() bool { return c == Gossip || c == Membership }
+func (c Channel) known() bool { return Gossip <= c && c <= Packets }
 
 // A datagram has one of these forms:
 //

@@ -40,7 +40,7 @@ const (
 // After working, the driver is batching if it has read a datagram in the last millisecond and no
 // request waits for frames. Otherwise it is listening.
 //
-// The driver also returns to working when a Tick is due, and after interrupt. The 1 ms is
+// The driver also returns to working when a Tick or a probe is due, and after interrupt. The 1 ms is
 // gossip.Urgent.
 //
 // Batching saves CPU: waking the process costs several times as much as handling a frame. For
@@ -51,6 +51,7 @@ type driver struct {
 	linkCtx context.Context // ends the links
 
 	peers      peerTable
+	probed     map[netip.AddrPort]*peer
 	warnedOpen bool // has logged that there are no keys
 
 	opener *seal.Opener
@@ -58,6 +59,7 @@ type driver struct {
 	out    []byte // buffer for the datagram that is being sent
 
 	nextTick   time.Time
+	nextProbe  time.Time // no probe is due before it
 	batchUntil time.Time // end of the batching state
 	datagrams  int       // read since the last wait
 	received   bool      // the node received a frame since the last wait
@@ -82,7 +84,9 @@ func (d *driver) run(ctx context.Context) error {
 		d.runTasks()
 		err := d.readAvailable()
 		if err == nil {
-			d.tickOrFlush()
+			now := time.Now()
+			d.sendProbes(now)
+			d.tickOrFlush(now)
 			err = d.wait()
 		}
 		if err != nil {
@@ -103,15 +107,12 @@ func (d *driver) runTasks() {
 	default:
 	}
 	if list := d.newPeers.Swap(nil); list != nil {
-		d.setPeers(*list)
+		d.setPeers(list.all)
+		d.setProbed(list.probed)
 	}
-	for {
-		select {
-		case task := <-d.tasks:
-			task(d)
-		default:
-			return
-		}
+	for range len(d.tasks) { // later ones wait, so that busy streams cannot hold up a Tick
+		task := <-d.tasks
+		task(d)
 	}
 }
 
@@ -156,8 +157,7 @@ func (d *driver) read() error {
 // tickOrFlush calls Tick if it is due or requested. It also does so if an idle node has received
 // a frame: the frame may have given it work that its last Tick did not expect. Otherwise it calls
 // Flush if a request may wait for frames.
-func (d *driver) tickOrFlush() {
-	now := time.Now()
+func (d *driver) tickOrFlush(now time.Time) {
 	left := d.nextTick.Sub(now)
 	mayHaveWork := d.gotWork && left > gossip.Interval.Duration()
 	flush := d.flushRequested.Swap(false)
@@ -186,18 +186,19 @@ func (d *driver) wait() error {
 	d.datagrams = 0
 	d.received = false
 	d.gotWork = false
-	if !now.Before(d.nextTick) {
+	until := earlier(d.nextTick, d.nextProbe)
+	if !now.Before(until) {
 		return nil
 	}
 	if canProbe && now.Before(d.batchUntil) && !d.awaited() {
-		d.timer.Reset(min(d.nextTick.Sub(now), d.batchUntil.Sub(now)))
+		d.timer.Reset(earlier(until, d.batchUntil).Sub(now))
 		select {
 		case <-d.timer.C:
 		case <-d.interrupted:
 		}
 		return nil
 	}
-	if err := d.socket.SetReadDeadline(d.nextTick); err != nil {
+	if err := d.socket.SetReadDeadline(until); err != nil {
 		return err
 	}
 	// This line replaced the deadline of an earlier interrupt, but the channel still has it. A
@@ -230,6 +231,8 @@ func (d *driver) handle(from netip.AddrPort, b []byte) {
 		d.log.warn("datagram dropped", from, err)
 	case channel == seal.Membership:
 		d.channel.enqueuePacket(from, payload, size)
+	case channel == seal.Probe:
+		d.receiveProbe(from, payload)
 	default:
 		d.counters.receivedUDP.count(size)
 		d.receive(from, payload)
@@ -253,9 +256,12 @@ func (d *driver) Send(to string, frame []byte) {
 	case err != nil:
 		d.counters.drop(sendFailed)
 		d.log.warn("gossip frame dropped: the peer's address is not ip:port", netip.AddrPort{}, err)
-	case len(frame) <= MaxDatagram:
-		d.out = d.sealer.Seal(d.out[:0], seal.Gossip, frame)
-		if err := d.socket.writeTo(d.out, p.address); err != nil {
+	case len(frame) <= MaxDatagram && p.path.state != overTCP:
+		p.path.frames++
+		if p.path.frames == busyFrames {
+			d.scheduleProbe(p)
+		}
+		if err := d.sendDatagram(seal.Gossip, frame, p.address); err != nil {
 			d.counters.drop(sendFailed)
 			return
 		}
@@ -263,14 +269,25 @@ func (d *driver) Send(to string, frame []byte) {
 	case len(frame) > MaxFrame:
 		d.counters.drop(tooLong)
 	default:
-		if p.link == nil {
-			p.link = newLink(d.Transport, p.address)
-			d.streams.Go(panics.Func(func() { p.link.run(d.linkCtx) }))
+		if p.frames == nil {
+			p.frames = d.startLink(p, seal.Gossip)
 		}
-		if !p.link.enqueue(frame) {
+		if !p.frames.enqueue(frame) {
 			d.counters.drop(queueFull)
 		}
 	}
+}
+
+// sendDatagram seals a payload into d.out, and sends it.
+func (d *driver) sendDatagram(channel seal.Channel, payload []byte, to netip.AddrPort) error {
+	d.out = d.sealer.Seal(d.out[:0], channel, payload)
+	return d.socket.writeTo(d.out, to)
+}
+
+func (d *driver) startLink(p *peer, channel seal.Channel) *link {
+	l := newLink(d.Transport, p.address, channel)
+	d.streams.Go(panics.Func(func() { l.run(d.linkCtx) }))
+	return l
 }
 
 func (d *driver) setPeers(list []string) {
@@ -287,15 +304,12 @@ func (d *driver) setPeers(list []string) {
 // disconnect, which closes them at once.
 func (d *driver) closeLinks(disconnect func()) {
 	defer time.AfterFunc(flushTime, panics.Func(disconnect)).Stop()
+	var ending []*link
 	for _, p := range d.peers.byAddress {
-		if p.link != nil {
-			p.link.end()
-		}
+		ending = append(ending, p.endLinks()...)
 	}
-	for _, p := range d.peers.byAddress {
-		if p.link != nil {
-			<-p.link.ended
-		}
+	for _, l := range ending {
+		<-l.ended
 	}
 }
 

@@ -58,7 +58,7 @@ func (t *Transport) BreakConnections() {
 // Link is a link that does not run.
 type Link struct{ l *link }
 
-func NewLink() Link                      { return Link{newLink(nil, netip.AddrPort{})} }
+func NewLink() Link                      { return Link{newLink(nil, netip.AddrPort{}, 0)} }
 func (l Link) Enqueue(frame []byte) bool { return l.l.enqueue(frame) }
 func (l Link) Queued() (frames, b int)   { return l.l.frames, l.l.bytes }
 

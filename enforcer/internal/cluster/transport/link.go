@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -15,27 +16,33 @@ import (
 
 const (
 	// maxQueuedFrames and maxQueuedBytes limit the queue of one link. 32 of the longest frames fit.
-	maxQueuedFrames = 256
+	maxQueuedFrames = 4096
 	maxQueuedBytes  = 32 * MaxFrame
 
 	// writeTimeout is how long one write may block before the link closes the connection.
 	writeTimeout = 2 * time.Second
 
-	// minBackoff is the time between the first two attempts to connect to a peer. It doubles with
-	// each attempt, up to maxBackoff. Until the link is connected, it drops all frames: the node
-	// sends current ones later.
-	minBackoff = 100 * time.Millisecond
-	maxBackoff = 5 * time.Second
+	// ackTimeout is how long the peer's machine may leave data unacknowledged before the connection ends. TCP alone
+	// doubles its pauses, so it would stay silent for many seconds after a split, and then deliver outdated frames.
+	ackTimeout = time.Second
 
-	// maxIdleBytes is the size of the largest buffer that an empty queue keeps.
-	maxIdleBytes = 256 << 10
+	// connectTimeout ends an attempt to connect that gets no reply. TCP alone would wait a second before it tries again.
+	connectTimeout = 400 * time.Millisecond
+
+	// minBackoff is the time between two attempts to connect to a peer. While a peer has answered neither by UDP nor
+	// by TCP, it grows to a part of the link's age, up to maxBackoff. Meanwhile the link drops all frames: the node sends current
+	// ones later.
+	minBackoff  = 150 * time.Millisecond
+	maxBackoff  = 5 * time.Second
+	backoffPart = 32
 )
 
-// link sends frames to one peer over a TCP connection. It connects for the first frame, and again
-// after the connection has failed. The peer sends its own frames over another connection.
+// link sends frames, or packets of membership, to one peer over a TCP connection. It connects at once, and again
+// after the connection has failed. The peer sends its own over another connection.
 type link struct {
-	t  *Transport
-	to netip.AddrPort
+	t       *Transport
+	to      netip.AddrPort
+	channel seal.Channel
 
 	mu     sync.Mutex // guards the next four fields
 	queued queue
@@ -47,20 +54,15 @@ type link struct {
 	ended   chan struct{} // closed at the end of run
 
 	// Only run uses these.
-	conn       *seal.Conn   // nil while not connected
-	peerClosed *atomic.Bool // the peer has closed conn
-	backoff    time.Duration
-	retryAt    time.Time // earliest next attempt to connect
+	conn         *seal.Conn   // nil while not connected
+	peerClosed   *atomic.Bool // the peer has closed conn
+	retryAt      time.Time    // earliest next attempt to connect
+	createdAt    time.Time
+	hasConnected bool
 }
 
-// queue holds frames in one buffer.
-type queue struct {
-	bytes []byte // all frames, one after the other
-	sizes []int
-}
-
-func newLink(t *Transport, to netip.AddrPort) *link {
-	return &link{t: t, to: to, changed: make(chan struct{}, 1), ended: make(chan struct{})}
+func newLink(t *Transport, to netip.AddrPort, channel seal.Channel) *link {
+	return &link{t: t, to: to, channel: channel, changed: make(chan struct{}, 1), ended: make(chan struct{}), createdAt: time.Now()}
 }
 
 // enqueue queues a frame to be sent. It returns false if the queue is full, and never blocks.
@@ -68,8 +70,7 @@ func (l *link) enqueue(frame []byte) bool {
 	l.mu.Lock()
 	ok := l.frames < maxQueuedFrames && l.bytes+len(frame) <= maxQueuedBytes && !l.ending
 	if ok {
-		l.queued.bytes = append(l.queued.bytes, frame...)
-		l.queued.sizes = append(l.queued.sizes, len(frame))
+		l.queued.add(frame)
 		l.frames++
 		l.bytes += len(frame)
 	}
@@ -86,12 +87,7 @@ func (l *link) end() {
 	l.signal()
 }
 
-func (l *link) signal() {
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
-}
+func (l *link) signal() { signal(l.changed) }
 
 // run sends queued frames. After end or the end of ctx, it returns when the queue
 // is empty.
@@ -109,22 +105,29 @@ func (l *link) run(ctx context.Context) {
 			if ending || ctx.Err() != nil {
 				return
 			}
-			<-l.changed
+			l.idle(ctx)
 			continue
 		}
-		rest := sending.bytes
-		for _, size := range sending.sizes {
-			l.send(ctx, rest[:size])
-			rest = rest[size:]
+		for frame := range sending.frames {
+			l.send(ctx, frame)
 			l.mu.Lock()
 			l.frames--
-			l.bytes -= size
+			l.bytes -= len(frame)
 			l.mu.Unlock()
 		}
-		sending = queue{sending.bytes[:0], sending.sizes[:0]}
-		if cap(sending.bytes) > maxIdleBytes {
-			sending = queue{}
-		}
+		sending.reset()
+	}
+}
+
+// idle waits for a change. Without a connection it tries to open one, and waits only until the next attempt.
+func (l *link) idle(ctx context.Context) {
+	var retry <-chan time.Time
+	if _, err := l.connect(ctx); err != nil {
+		retry = time.After(time.Until(l.retryAt))
+	}
+	select {
+	case <-l.changed:
+	case <-retry:
 	}
 }
 
@@ -142,7 +145,7 @@ func (l *link) send(ctx context.Context, frame []byte) {
 			err = l.conn.WriteRecord(frame)
 		}
 		if err == nil {
-			l.t.counters.sentTCP.count(len(frame) + seal.RecordOverhead)
+			l.sent().count(len(frame) + seal.RecordOverhead)
 			return
 		}
 		l.disconnect()
@@ -151,6 +154,14 @@ func (l *link) send(ctx context.Context, frame []byte) {
 			return
 		}
 	}
+}
+
+// sent returns the counter for what the link sends.
+func (l *link) sent() *traffic {
+	if l.channel == seal.Packets {
+		return &l.t.counters.membershipSent
+	}
+	return &l.t.counters.sentTCP
 }
 
 var errBackingOff = errors.New("waiting before the next attempt to connect")
@@ -167,20 +178,24 @@ func (l *link) connect(ctx context.Context) (isNew bool, err error) {
 	if time.Now().Before(l.retryAt) {
 		return false, errBackingOff
 	}
-	conn, err := l.t.dial(ctx, seal.Gossip, l.to.String())
+	conn, err := l.t.dial(ctx, net.Dialer{Timeout: connectTimeout, Control: setAckTimeout}, l.channel, l.to.String())
 	if err != nil {
-		l.backoff = min(max(2*l.backoff, minBackoff), maxBackoff)
-		l.retryAt = time.Now().Add(l.backoff/2 + rand.N(l.backoff))
+		backoff := minBackoff
+		if l.channel == seal.Packets && !l.hasConnected {
+			backoff = min(max(time.Since(l.createdAt)/backoffPart, minBackoff), maxBackoff)
+		}
+		l.retryAt = time.Now().Add(backoff/2 + rand.N(backoff))
 		if ctx.Err() == nil {
-			l.t.log.warn("no TCP connection to a peer: only frames that fit into a datagram reach it", l.to, err)
+			l.t.log.warn("cannot connect to a peer: it is down, or a firewall blocks its port", l.to, err)
 		}
 		return false, err
 	}
 	closed := &atomic.Bool{} // a new one for each connection, because watch may outlast it
-	l.backoff = 0
+	l.hasConnected = true
 	l.conn = conn
 	l.peerClosed = closed
 	l.t.streams.Go(panics.Func(func() { watch(conn, closed) }))
+	l.t.enqueue(func(d *driver) { d.noteConnection(l) })
 	return true, nil
 }
 

@@ -62,6 +62,12 @@ func (c *Channel) WriteTo(b []byte, address string) (time.Time, error) {
 	if c.isClosed() {
 		return time.Time{}, net.ErrClosed
 	}
+	if l, overTCP := c.t.packetLinks.Load(unmap(to)); overTCP {
+		if !l.(*link).enqueue(b) {
+			c.t.counters.drop(queueFull)
+		}
+		return time.Now(), nil // after an error, membership would not suspect a dead peer
+	}
 	c.out = c.t.sealer.Seal(c.out[:0], seal.Membership, b)
 	if err := c.t.socket.writeTo(c.out, to); err != nil {
 		c.t.counters.drop(sendFailed)
@@ -79,7 +85,7 @@ func (c *Channel) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if c.isClosed() {
 		return nil, net.ErrClosed
 	}
-	conn, err := c.t.dial(ctx, seal.Membership, address)
+	conn, err := c.t.dial(ctx, net.Dialer{}, seal.Membership, address)
 	if err != nil {
 		return nil, err // conn would be an interface with a nil pointer, which is not nil
 	}

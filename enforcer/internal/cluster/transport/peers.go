@@ -14,7 +14,24 @@ const maxUnlisted = 1024
 type peer struct {
 	address netip.AddrPort // unmapped
 	name    string         // address as text
-	link    *link          // nil until a frame does not fit into a datagram
+	path    path
+
+	// Membership has its own link, so that its probes never wait behind a hand-over.
+	frames  *link // nil until a frame needs TCP
+	packets *link // nil while the path is overUDP
+}
+
+// endLinks makes the links send their queues and end, and returns them.
+func (p *peer) endLinks() (ending []*link) {
+	for _, l := range []*link{p.frames, p.packets} {
+		if l != nil {
+			l.end()
+			ending = append(ending, l)
+		}
+	}
+	p.frames = nil
+	p.packets = nil
+	return ending
 }
 
 // peerTable finds peers by name when the node sends frames, and by address when they arrive. Only
@@ -64,8 +81,8 @@ func (t *peerTable) replace(names []string) error {
 	}
 	t.listed = len(t.byName)
 	for address, p := range old {
-		if t.byAddress[address] == nil && p.link != nil {
-			p.link.end()
+		if t.byAddress[address] == nil {
+			p.endLinks()
 		}
 	}
 	return failed

@@ -60,3 +60,10 @@ func lostOf(control []byte) (uint32, bool) {
 	}
 	return binary.NativeEndian.Uint32(control[at:]), true
 }
+
+// setAckTimeout applies ackTimeout to a TCP socket. A sandbox may lack the option; a link then recovers more slowly.
+func setAckTimeout(_, _ string, raw syscall.RawConn) error {
+	return raw.Control(func(fd uintptr) {
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds()))
+	})
+}

@@ -5,6 +5,7 @@ package transport
 import (
 	"net"
 	"net/netip"
+	"syscall"
 )
 
 // canProbe reports whether probe.ready works on this system.
@@ -36,3 +37,6 @@ func (d *datagrams) writeTo(b []byte, to netip.AddrPort) error {
 	_, err := d.conn.WriteToUDPAddrPort(b, to)
 	return err
 }
+
+// setAckTimeout does nothing on these systems.
+func setAckTimeout(_, _ string, _ syscall.RawConn) error { return nil }

@@ -72,11 +72,11 @@ func (t *Transport) disconnect() {
 }
 
 // dial opens a stream to an address, host:port, and proves that this side has a key.
-func (t *Transport) dial(ctx context.Context, channel seal.Channel, address string) (*seal.Conn, error) {
+func (t *Transport) dial(ctx context.Context, dialer net.Dialer, channel seal.Channel, address string) (*seal.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	local := t.Addr()
-	conn, err := dialFrom(ctx, local, address)
+	conn, err := dialFrom(ctx, dialer, local, address)
 	if err != nil {
 		return nil, err
 	}
@@ -96,11 +96,10 @@ func (t *Transport) dial(ctx context.Context, channel seal.Channel, address stri
 }
 
 // dialFrom opens a TCP connection for a transport that listens at local.
-func dialFrom(ctx context.Context, local netip.AddrPort, address string) (net.Conn, error) {
+func dialFrom(ctx context.Context, dialer net.Dialer, local netip.AddrPort, address string) (net.Conn, error) {
 	if n := network.Replacement(); n != nil {
 		return n.Dial(local.String(), address)
 	}
-	var dialer net.Dialer
 	if ip := local.Addr(); !ip.IsUnspecified() {
 		// Peers identify this node by the source address of its datagrams.
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0))
@@ -166,34 +165,27 @@ func (t *Transport) serveStream(c *tracked) {
 	case stream.Channel() == seal.Membership:
 		t.channel.enqueueStream(stream)
 	default:
-		t.receiveFrames(stream, netip.AddrPortFrom(from.Addr(), stream.PeerPort()))
+		t.receiveLink(stream, netip.AddrPortFrom(from.Addr(), stream.PeerPort()))
 	}
 }
 
-// receiveFrames passes the frames of a stream to the node. It reads the next one when the node has
-// handled the last, so a peer cannot send faster than the node receives.
-func (t *Transport) receiveFrames(stream *seal.Conn, from netip.AddrPort) {
-	defer func() { _ = stream.Close() }() // only peers send frames over it
-	handled := make(chan struct{}, 1)
-	var frame []byte
-	receive := func(d *driver) {
-		d.receive(from, frame)
-		handled <- struct{}{}
-	}
+// receiveLink passes what a peer's link sends to the node, or to membership.
+func (t *Transport) receiveLink(stream *seal.Conn, from netip.AddrPort) {
+	defer func() { _ = stream.Close() }() // only the peer sends over it
+	frames := &inbox{from: from, taken: make(chan struct{}, 1)}
 	for {
-		var err error
-		frame, err = stream.ReadRecord()
+		record, err := stream.ReadRecord()
 		if err != nil {
 			t.countError(from, err)
 			return
 		}
-		t.counters.receivedTCP.count(len(frame) + seal.RecordOverhead)
-		if !t.enqueue(receive) {
-			return
+		size := len(record) + seal.RecordOverhead
+		if stream.Channel() == seal.Packets {
+			t.channel.enqueuePacket(from, record, size)
+			continue
 		}
-		select {
-		case <-handled:
-		case <-t.ended:
+		t.counters.receivedTCP.count(size)
+		if !frames.put(t, record) {
 			return
 		}
 	}

@@ -2,7 +2,10 @@
 // peers send, passes them to the node with the time, and calls the node's Tick.
 //
 // A frame goes by UDP if it fits into one datagram, otherwise over a TCP connection to the same
-// port number. Each peer has one such connection. Membership shares the sockets (see Channel).
+// port number. Membership shares the sockets (see Channel).
+//
+// The transport probes each peer by UDP. While a peer accepts TCP but answers no probe, all its frames and the
+// packets of membership go by TCP (see path). Neither the node nor membership can tell.
 //
 // All data is sealed with the pool's keys (package seal). Without keys it has only a checksum.
 package transport
@@ -97,9 +100,12 @@ type Transport struct {
 	interrupted chan struct{}      // of size 1; filled by interrupt
 	ended       chan struct{}      // closed when the driver has ended
 
-	newPeers       atomic.Pointer[[]string] // from SetPeers, until the driver takes it
+	newPeers       atomic.Pointer[peerList] // from SetPeers, until the driver takes it
 	tickState      atomic.Int32             // tickSoon, tickLater or tickRequested
 	flushRequested atomic.Bool              // since the last Flush or Tick
+
+	// packetLinks maps the netip.AddrPort of each peer on TCP to its *link for membership. Only the driver changes it.
+	packetLinks sync.Map
 
 	streams    sync.WaitGroup // goroutines of TCP connections
 	handshakes chan struct{}  // semaphore for incoming connections without a proven key
@@ -118,7 +124,7 @@ func Listen(o Options) (*Transport, error) {
 	t := &Transport{
 		opts: o, socket: socket, listener: listener,
 		sealer: seal.NewSealer(o.Keys), log: limitedLog{log: o.Log},
-		tasks: make(chan func(*driver), 16), interrupted: make(chan struct{}, 1), ended: make(chan struct{}),
+		tasks: make(chan func(*driver), maxConnections), interrupted: make(chan struct{}, 1), ended: make(chan struct{}),
 		handshakes: make(chan struct{}, maxHandshakes), conns: map[*tracked]struct{}{},
 	}
 	t.channel = newChannel(t)
@@ -180,11 +186,15 @@ func (t *Transport) Membership() *Channel { return t.channel }
 
 // SetPeers replaces the list of peers, each ip:port. It ends TCP connections to peers that are
 // no longer in the list. It does not block, and may be called before Run.
-func (t *Transport) SetPeers(addresses []string) {
-	list := slices.Clone(addresses)
-	t.newPeers.Store(&list)
+//
+// Probed are those of the peers that have FallbackRevision. The others stay on UDP.
+func (t *Transport) SetPeers(all, probed []string) {
+	t.newPeers.Store(&peerList{slices.Clone(all), slices.Clone(probed)})
 	t.interrupt()
 }
+
+// peerList has the arguments of SetPeers.
+type peerList struct{ all, probed []string }
 
 // Values of Transport.tickState.
 const (
@@ -212,11 +222,16 @@ func (t *Transport) RequestFlush() {
 
 // interrupt ends the driver's current wait, or prevents the next one.
 func (t *Transport) interrupt() {
+	signal(t.interrupted)
+	_ = t.socket.SetReadDeadline(longAgo) // fails only if the socket is closed
+}
+
+// signal fills a channel of size 1, unless it is full.
+func signal(c chan<- struct{}) {
 	select {
-	case t.interrupted <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
-	_ = t.socket.SetReadDeadline(longAgo) // fails only if the socket is closed
 }
 
 // longAgo is a deadline that has passed.

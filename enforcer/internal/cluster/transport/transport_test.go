@@ -149,7 +149,7 @@ func TestMissingKeyIsLoggedOnce(t *testing.T) {
 		ta := run(t, a, logTo(&log), keys(ring(t, c.keys...)))
 		for i := range 5 {
 			list := []string{fmt.Sprintf("127.0.0.1:%d", i+1)}
-			ta.SetPeers(list)
+			ta.SetPeers(list, nil)
 			wait.Until(t, "the new list", func() bool { got, _ := ta.Peers(); return slices.Equal(got, list) })
 		}
 		if got := strings.Count(log.String(), "gossip is not authenticated"); got != c.want {

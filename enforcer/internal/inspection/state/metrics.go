@@ -55,6 +55,7 @@ func (e *Reporter) counts() admin.Counts {
 		OpenHolds: r.Holds.Open, ExpiredHolds: r.Holds.Expired, RefusedHolds: r.Holds.Refused,
 		PacketsSent: t.MembershipSent.Frames, PacketsReceived: t.MembershipReceived.Frames,
 		FramesDropped: dropped, FramesPassedOn: r.Gossip.Passed, GossipKeys: len(e.Keys.Ring().Keys()),
+		PeersOverTCP:     len(e.Transport.PeersOverTCP()),
 		APIServerLost:    e.APIServer.Problem() != "",
 		JournalFailed:    e.Cache.Failed(),
 		Minority:         r.Minority,

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/peerdata"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/certificate"
@@ -95,8 +96,15 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	if r.Snapshot != nil {
 		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
 	}
+	seed := e.Engine.Seed()
+	s.CountsID = peerdata.SeedTag(seed.Value)
+	s.CountsSince = seed.Born.Time()
+	if r.Gossip.Founded && s.Storage == nil { // the seed may be from a guest of the last pool
+		s.CountsSince = s.Started
+	}
+	overTCP := e.Transport.PeersOverTCP()
 	for _, p := range r.Peers {
-		peer := report.Peer{Address: p.Address, Zone: p.Zone}
+		peer := report.Peer{Address: p.Address, Zone: p.Zone, OverTCP: slices.Contains(overTCP, p.Address)}
 		if p.Heard {
 			peer.Node = string(p.Name)
 			peer.LastHeard = new(time.Time)

@@ -22,6 +22,9 @@ type Script struct {
 	// Previous starts the enforcers with the previous release. Enforcers that start later run this release.
 	Previous bool `json:"previous,omitempty"`
 
+	// UDP is what a firewall does to datagrams. Simulated enforcers have no transport: with Closed, they only get late frames.
+	UDP Firewall `json:"udp,omitempty"`
+
 	// Crowd is the number of further clients that use each quota once, and CrowdSlots the number that keep a
 	// slot. They make hand-overs large.
 	Crowd      int `json:"crowd,omitempty"`
@@ -55,6 +58,15 @@ func (s Script) String() string {
 
 // stores reports whether counts outlast all enforcers.
 func (s Script) stores() bool { return s.Storage || s.Database }
+
+// Firewall says when datagrams are dropped although TCP passes. The zero value means never.
+type Firewall string
+
+// The firewalls.
+const (
+	Closed  Firewall = "closed"  // all the time
+	Closing Firewall = "closing" // between all nodes, in place of each Split or Link
+)
 
 // Fault is one event in a script. The pool has recovered before the next one begins.
 type Fault struct {

@@ -60,6 +60,9 @@ func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *stall.Met
 	var err error
 	c.stage, err = program.NewStageIn(t.Context(), dir, io.Discard)
 	c.must(err)
+	if s.UDP == robustness.Closed {
+		c.must(c.subnet.dropUDP(true))
+	}
 	if s.Database {
 		c.must(c.startDatabase())
 	}
@@ -171,6 +174,10 @@ func (c *Cluster) Pause(number int, d time.Duration) {
 
 // Cut implements robustness.Cluster.
 func (c *Cluster) Cut(between func(a, b int) bool) {
+	if c.script.UDP == robustness.Closing {
+		c.must(c.subnet.dropUDP(between != nil))
+		return
+	}
 	var links [][2]int
 	for a := range c.nodes {
 		for b := range c.nodes {

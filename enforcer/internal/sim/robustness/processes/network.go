@@ -101,6 +101,15 @@ func (s *subnet) host(node int) string { return fmt.Sprint(s.prefix, node+1) }
 
 func (s *subnet) address(node, port int) string { return fmt.Sprintf("%s:%d", s.host(node), port) }
 
+// dropUDP begins or ends dropping all datagrams in the subnet.
+func (s *subnet) dropUDP(drops bool) error {
+	verb := "del"
+	if drops {
+		verb = "add"
+	}
+	return ip(fmt.Sprintf("rule %s priority 10 to %s0/24 ipproto udp lookup 1\n", verb, s.prefix))
+}
+
 // cut drops the packets on some links, and repairs the others that were broken. Enforcers send from their gossip
 // address. Clients are not affected, because a connection to a local address comes from that same address.
 func (s *subnet) cut(broken *[][2]int, links [][2]int) error {

@@ -32,6 +32,7 @@ var (
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
 	wave     = flag.Bool("wave", false, "start all clients at once, and judge only the counts")
+	udp      = flag.Bool("udp", true, "let UDP pass; without it, no seed starts with the previous release")
 
 	binaries processes.Binaries
 	stalls   *stall.Meter
@@ -93,7 +94,10 @@ func (t *total) add(e stall.Excused) {
 // has them among its own.
 func generate(seed uint64) robustness.Script {
 	s := robustness.Generate(seed)
-	s.Previous = *previous != "" && seed%4 == 0 && !*database
+	s.Previous = *previous != "" && seed%4 == 0 && !*database && *udp
+	if !*udp {
+		s.UDP = robustness.Closed
+	}
 	switch {
 	case s.Previous:
 	case seed%5 == 1:

@@ -49,6 +49,9 @@ func New(t testing.TB, s robustness.Script) *Cluster {
 	c := &Cluster{t: t, script: s, epoch: epoch, world: sim.New(s.Seed, epoch), random: rand.New(rand.NewPCG(s.Seed, 2)), serving: map[int]bool{}}
 	c.maxKeys = maxKeys
 	c.world.Link = func(string, string) sim.Link { return lan }
+	if s.UDP == robustness.Closed {
+		c.world.Backlog = limit.Second // then the transport gives up on a connection
+	}
 	for number := 0; s.Static && number < s.Enforcers; number++ {
 		c.serving[number] = true
 	}

@@ -12,7 +12,10 @@ import (
 
 var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 1, First: 1, Shrink: 40})
 
-var year = flag.Bool("year", false, "give each seed the events of a customer's year")
+var (
+	year = flag.Bool("year", false, "give each seed the events of a customer's year")
+	udp  = flag.Bool("udp", true, "let UDP pass; without it, frames arrive late after a split")
+)
 
 // excuses counts those of the stored scripts and the fixed seeds.
 var excuses robustness.ExcuseCounts
@@ -30,11 +33,18 @@ func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64
 
 // TestSeeds checks the seeds or the script that its flags select.
 func TestSeeds(t *testing.T) {
-	generate := robustness.Generate
-	if *year {
-		generate = robustness.GenerateYear
-	}
 	driver.Run(t, generate, play)
+}
+
+func generate(seed uint64) robustness.Script {
+	s := robustness.Generate(seed)
+	if *year {
+		s = robustness.GenerateYear(seed)
+	}
+	if !*udp {
+		s.UDP = robustness.Closed
+	}
+	return s
 }
 
 // The soak goes on from the next seed.
