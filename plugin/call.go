@@ -119,8 +119,8 @@ type enforcer struct {
 	url    string // URL of its admin port, or of the API server's proxy for it
 	client *http.Client
 	tokens *tokens
+	route  *podRoute // nil unless url is at the API server
 
-	proxied   bool // url is at the API server
 	protected bool // it is known to need a token
 	team      bool // the command needs only what it shows about the namespace of the policies
 }
@@ -135,6 +135,14 @@ func (e enforcer) call(ctx context.Context, method, path string, body, into any)
 		return fmt.Errorf("enforcer %s: %w", e.name, err)
 	}
 	return nil
+}
+
+// deliver is the function send for a path of the enforcer.
+func (e enforcer) deliver(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
+	if e.route != nil {
+		return e.route.send(ctx, e.client, method, path, header, body)
+	}
+	return send(ctx, e.client, method, e.url+path, header, body)
 }
 
 // askAll calls all enforcers at once. It returns their answers in the same order, with nil for

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -28,12 +29,15 @@ const (
 
 // cluster reaches the enforcers through an API server, with the permissions of the user.
 type cluster struct {
+	config      *rest.Config
 	client      *http.Client
 	base        *url.URL
 	namespace   string // of the policies
 	pools       string // namespace of the pools
 	defaultPool string // pool to ask if no policy selects one
 	tokens      *tokens
+
+	forwarded sync.Map // the *podRoute by port, for those that use a port-forward
 }
 
 // kubeconfig returns the kubeconfig with the overrides of the options.
@@ -58,7 +62,7 @@ func newCluster(o *Options) (*cluster, error) {
 		return nil, fmt.Errorf("find the namespace: %w", err)
 	}
 	config.Timeout = patience
-	c := &cluster{namespace: namespace, pools: o.PoolNamespace, defaultPool: o.Pool}
+	c := &cluster{config: config, namespace: namespace, pools: o.PoolNamespace, defaultPool: o.Pool}
 	c.tokens = &tokens{cluster: func() (*cluster, error) { return c, nil }}
 	if c.client, err = rest.HTTPClientFor(config); err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
@@ -175,10 +179,13 @@ func (c *cluster) endpoints(ctx context.Context, pool string) ([]enforcer, error
 	return all, nil
 }
 
-// enforcer returns a pod behind the API server's proxy. Port is [https:]POD:NUMBER.
+// enforcer returns a pod behind the API server. Port is [https:]POD:NUMBER.
 func (c *cluster) enforcer(pod, port string) enforcer {
-	proxy := c.base.JoinPath("api/v1/namespaces", c.pools, "pods", port, "proxy")
-	return enforcer{name: pod, url: proxy.String(), client: c.client, tokens: c.tokens, proxied: true}
+	route := &podRoute{cluster: c, pod: pod, port: port}
+	if known, ok := c.forwarded.Load(port); ok { // top looks up the pods again and again
+		route = known.(*podRoute)
+	}
+	return enforcer{name: pod, url: route.proxyURL(), client: c.client, tokens: c.tokens, route: route}
 }
 
 // pods returns the ready pods in EndpointSlices, without duplicates and ordered by name.

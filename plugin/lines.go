@@ -42,9 +42,9 @@ func readLines[L any](ctx context.Context, e enforcer, path string, f func(*L) e
 	}
 }
 
-// reason returns why the context ended, if it has, and otherwise the error of the call.
+// reason returns why the context ended, unless it has not, or the error of the call says more.
 func reason(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); cause != nil {
+	if cause := context.Cause(ctx); cause != nil && !errors.Is(err, errNoRoute) {
 		return cause
 	}
 	return err

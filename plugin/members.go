@@ -23,6 +23,9 @@ type member struct {
 
 	// Connected is the number of other members that it hears. Guests do not report it.
 	Connected *int `json:"connected,omitempty"`
+
+	// OverTCP has the members to which it sends by TCP, because UDP does not pass. Guests do not report it.
+	OverTCP []string `json:"overTCP,omitempty"`
 }
 
 func (Members) run(ctx context.Context, o *Options) error {
@@ -38,7 +41,7 @@ func (Members) run(ctx context.Context, o *Options) error {
 	case o.Output == outputJSON:
 		return o.writeJSON(all)
 	default:
-		text := memberTable(all)
+		text := memberTable(all) + noteOnTCP(all)
 		if problem != nil {
 			text += fmt.Sprintf("\nNo answer: %v\n", problem)
 		}
@@ -59,6 +62,9 @@ func membersOf(states []*report.State) (all []member) {
 		for _, p := range s.Peers {
 			if p.LastHeard != nil {
 				heard++
+			}
+			if p.OverTCP {
+				m.OverTCP = append(m.OverTCP, cmp.Or(p.Node, p.Address))
 			}
 		}
 		m.Connected = &heard
@@ -91,4 +97,17 @@ func memberTable(all []member) string {
 	}
 	_ = table.Flush() // to a strings.Builder
 	return out.String()
+}
+
+// noteOnTCP names the members that some enforcer reaches only by TCP, or returns "".
+func noteOnTCP(all []member) string {
+	var names []string
+	for _, m := range all {
+		names = append(names, m.OverTCP...)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return fmt.Sprintf("\nThese members share counts by TCP, because UDP does not pass: %s\n", printable(strings.Join(slices.Compact(names), ", ")))
 }

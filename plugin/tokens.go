@@ -94,7 +94,7 @@ func (c *cluster) createToken(ctx context.Context, namespace, account string) (s
 	return request.Status.Token, err
 }
 
-// send is the function send for an enforcer. It adds a token if the enforcer needs one.
+// send delivers a call, and adds a token if the enforcer needs one.
 func (e enforcer) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
 	header := http.Header{}
 	write := method == http.MethodPut
@@ -106,10 +106,10 @@ func (e enforcer) send(ctx context.Context, method, path string, body any) (*htt
 		}
 		header.Set(v1alpha1.AdminTokenHeader, token)
 	}
-	if write && (e.protected || e.proxied) {
+	if write && (e.protected || e.route != nil) {
 		header.Set(v1alpha1.AdminUserHeader, printable(e.tokens.userName(ctx)))
 	}
-	resp, err := send(ctx, e.client, method, e.url+path, header, body)
+	resp, err := e.deliver(ctx, method, path, header, body)
 	if r, ok := errors.AsType[*refusal](err); ok && !e.protected && !r.apiServer && r.code == http.StatusUnauthorized {
 		e.tokens.asked.Store(e.url, true)
 		return e.send(ctx, method, path, body)
