@@ -86,9 +86,9 @@ func rejection(pool *v1alpha1.EnforcerPool, namespace *metav1.PartialObjectMetad
 	return fmt.Sprintf("EnforcerPool %s %s: name another pool in spec.poolRef, or ask its administrator to change spec.allowedNamespaces", pool.Name, why)
 }
 
-// poolsWithSelector returns a request for each pool that selects namespaces by labels, or has rejected a domain that
+// poolsThatRead returns a request for each pool that is in a namespace, selects namespaces by labels, or has rejected a domain that
 // is named after the namespace.
-func (r *poolReconciler) poolsWithSelector(ctx context.Context, namespace client.Object) (requests []reconcile.Request) {
+func (r *poolReconciler) poolsThatRead(ctx context.Context, namespace client.Object) (requests []reconcile.Request) {
 	var list v1alpha1.EnforcerPoolList
 	if err := r.client.List(ctx, &list, client.InNamespace(r.collector.namespace), client.UnsafeDisableDeepCopy); err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot list the pools that select namespaces")
@@ -97,7 +97,8 @@ func (r *poolReconciler) poolsWithSelector(ctx context.Context, namespace client
 	for i := range list.Items {
 		pool := &list.Items[i]
 		allowed := pool.Spec.AllowedNamespaces
-		if allowed != nil && allowed.From == v1alpha1.NamespacesFromSelector || r.cache.get(pool.Name).result.hasConflictIn(namespace.GetName()) {
+		selects := allowed != nil && allowed.From == v1alpha1.NamespacesFromSelector
+		if selects || pool.Namespace == namespace.GetName() || r.cache.get(pool.Name).result.hasConflictIn(namespace.GetName()) {
 			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(pool)})
 		}
 	}

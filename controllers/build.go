@@ -56,11 +56,12 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 		return nil, unchangedKeys(pool), err
 	}
 	name, err := a.postgresPoolName(ctx, pool)
-	if err := errors.Join(checkReadable(pool), err); err != nil {
+	group, groupErr := a.assignedGroup(ctx, pool.Namespace)
+	if err := errors.Join(checkReadable(pool), err, groupErr); err != nil {
 		return current.after(appliedVersion{}, "").with(replaced), unchangedKeys(pool), err
 	}
 	in := workload.Input{
-		Pool: pool, Image: a.image, PullPolicy: a.pullPolicy, PostgresPoolName: name,
+		Pool: pool, Image: a.image, PullPolicy: a.pullPolicy, PostgresPoolName: name, AssignedGroup: group,
 		New: current == nil, Replaced: replaced.asReplaced(pool),
 	}
 	wanted, obsolete := workload.Objects(in)

@@ -25,6 +25,8 @@ var (
 		[]string{"pool", "condition", "status", "reason"}, nil)
 	poolConditionsDesc = prometheus.NewDesc("sluice_pool_conditions",
 		"Conditions of each pool, with their status and reason. The value is 1.", []string{"pool", "condition", "status", "reason"}, nil)
+	countsLostDesc = prometheus.NewDesc("sluice_pool_counts_lost",
+		"1 for a day after a pool with quotas has lost its counts, or until they are restored. 0 otherwise.", []string{"pool"}, nil)
 )
 
 // conditionSeries has the labels of a sample.
@@ -34,6 +36,7 @@ type conditionSeries struct{ pool, condition, status, reason string }
 func (m conditionMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- policyConditionsDesc
 	ch <- poolConditionsDesc
+	ch <- countsLostDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -61,6 +64,11 @@ func (m conditionMetrics) Collect(ch chan<- prometheus.Metric) {
 	for i := range pools.Items {
 		exists[pools.Items[i].Name] = true
 		countConditions(ofPools, pools.Items[i].Name, pools.Items[i].Status.Conditions)
+		lost := 0.0
+		if lostAt(pools.Items[i].Status.Counts) != nil { // the reason of Warning names only one problem
+			lost = 1
+		}
+		ch <- prometheus.MustNewConstMetric(countsLostDesc, prometheus.GaugeValue, lost, pools.Items[i].Name)
 	}
 	for i := range policies.Items {
 		pool := policies.Items[i].Pool()

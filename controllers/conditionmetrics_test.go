@@ -24,6 +24,7 @@ func TestConditionMetrics(t *testing.T) {
 	}
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: "default"}}
 	pool.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Ready"}}
+	pool.Status.Counts = &v1alpha1.CountsStatus{LostAt: new(metav1.Now())}
 	elsewhere := pool.DeepCopy()
 	elsewhere.Namespace = "shop"
 	elsewhere.Name = "misplaced"
@@ -51,6 +52,7 @@ func TestConditionMetrics(t *testing.T) {
 		`sluice_policy_conditions{condition="Accepted",pool="",reason="PoolNotFound",status="False"} 2`,
 		`sluice_policy_conditions{condition="Accepted",pool="default",reason="Invalid",status="False"} 2`,
 		`sluice_pool_conditions{condition="Ready",pool="default",reason="Ready",status="True"} 1`,
+		`sluice_pool_counts_lost{pool="default"} 1`,
 	}
 	if diff := cmp.Diff(want, samples()); diff != "" {
 		t.Errorf("samples (-want +got):\n%s", diff)

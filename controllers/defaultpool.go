@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/configmap"
 )
 
 const (
@@ -27,6 +28,10 @@ const (
 	// replaceTime is how long the default pool may be missing. `kubectl replace --force` and
 	// GitOps tools delete a pool and create it again, which fails if another one exists meanwhile.
 	replaceTime = 5 * time.Second
+
+	// restoreTime is how long a starting manager waits for a restore to bring the default pool back. Larger: a backup
+	// without the pool leaves policies unpublished for longer. Smaller: a slow restore loses the pool's settings.
+	restoreTime = 10 * time.Minute
 
 	// defaultPoolManager is the field manager that owns the fields of Options.DefaultPoolSpec.
 	defaultPoolManager = "sluice-default-pool"
@@ -44,6 +49,8 @@ type defaultPoolKeeper struct {
 	spec      map[string]any // see Options.DefaultPoolSpec
 
 	applied metav1.ObjectMeta // the UID and the generation of a pool that needs no further apply
+
+	restoreEnds time.Time // until when a restore may be under way; zero once the pool has existed
 }
 
 // Start implements manager.Runnable. It runs on the leader until ctx ends.
@@ -52,11 +59,13 @@ func (k *defaultPoolKeeper) Start(ctx context.Context) error {
 	defer ticker.Stop()
 	missing := replaceTime // so the first check creates it at once
 	problem := ""
+	k.restoreEnds = time.Now().Add(restoreTime)
 	for {
 		exists, err := k.ensure(ctx, missing >= replaceTime)
 		missing += defaultPoolInterval
 		if exists {
 			missing = 0
+			k.restoreEnds = time.Time{}
 		}
 		if text := errorText(err); text != problem && ctx.Err() == nil {
 			problem = text
@@ -83,6 +92,9 @@ func (k *defaultPoolKeeper) ensure(ctx context.Context, create bool) (exists boo
 	if !apierrors.IsNotFound(err) || !create {
 		return false, client.IgnoreNotFound(err)
 	}
+	if err := k.checkRestore(ctx); err != nil {
+		return false, err
+	}
 	if len(k.spec) == 0 {
 		err = k.client.Create(ctx, pool, client.FieldOwner(fieldManager))
 	} else {
@@ -100,6 +112,21 @@ func (k *defaultPoolKeeper) ensure(ctx context.Context, create bool) (exists boo
 	k.events.Eventf(pool, nil, corev1.EventTypeNormal, "Created", "Create",
 		"EnforcerPool %s did not exist, so the manager created it; to run no enforcers, set spec.replicas to 0", pool.Name)
 	return true, nil
+}
+
+// checkRestore returns an error while the pool may be about to come back from a backup. Velero restores ConfigMaps without
+// their owners, then the manager's pod, and only then the pool, which it skips if one exists.
+func (k *defaultPoolKeeper) checkRestore(ctx context.Context) error {
+	if time.Now().After(k.restoreEnds) {
+		return nil
+	}
+	var document corev1.ConfigMap
+	err := k.client.Get(ctx, client.ObjectKey{Namespace: k.namespace, Name: configmap.IndexName(v1alpha1.DefaultPool)}, &document)
+	if err != nil || len(document.OwnerReferences) > 0 {
+		return client.IgnoreNotFound(err)
+	}
+	return fmt.Errorf("ConfigMap %s has no owner, as during a restore, so the manager waits for EnforcerPool default until %s: if no restore is under way, apply the pool yourself",
+		document.Name, k.restoreEnds.UTC().Format(time.RFC3339))
 }
 
 // update applies the settings, unless the pool is unchanged since the last apply.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr/funcr"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -91,6 +92,34 @@ func TestTheDefaultPoolIsKept(t *testing.T) {
 			t.Error("the pool did not come back after the CRD")
 		}
 	})
+}
+
+func TestTheDefaultPoolWaitsForARestore(t *testing.T) {
+	for _, isRestored := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			options, err := ManagerOptions(defaultPool.Namespace)
+			if err != nil {
+				t.Fatal(err)
+			}
+			document := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: "sluice-default"}}
+			c := fake.NewClientBuilder().WithScheme(options.Scheme).WithObjects(document).Build()
+			keeper := &defaultPoolKeeper{client: c, namespace: defaultPool.Namespace, events: events.NewFakeRecorder(10)}
+			go func() { _ = keeper.Start(t.Context()) }()
+			pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: defaultPool.Name}}
+			time.Sleep(restoreTime / 2)
+			returnsIn := restoreTime / 2
+			if isRestored { // and later deleted with --cascade=orphan
+				err = c.Create(t.Context(), pool)
+				time.Sleep(2 * defaultPoolInterval)
+				err = errors.Join(err, c.Delete(t.Context(), pool))
+				returnsIn = replaceTime
+			}
+			time.Sleep(returnsIn + 2*defaultPoolInterval)
+			if err := errors.Join(err, c.Get(t.Context(), defaultPool, pool)); err != nil {
+				t.Errorf("restored %v: %v", isRestored, err)
+			}
+		})
+	}
 }
 
 // TestInformersAwaitTheirKind checks that an informer finds a kind soon, even if it was missing for

@@ -33,6 +33,8 @@ type poolReconciler struct {
 	events         events.EventRecorder
 	now            func() time.Time
 
+	counts sync.Map // the last *v1alpha1.CountsStatus by pool name, also of deleted pools
+
 	mu     sync.Mutex
 	memory map[string]*poolMemory // by pool name
 }
@@ -50,6 +52,7 @@ type poolMemory struct {
 	expiry      time.Time // of the last certificate with an event CertificateExpires
 	copied      keyCopies
 	removals    removals
+	nodeSearch  nodeSearch
 }
 
 // poolScope is the data of one pass. Its phases fill in the facts for the status.
@@ -72,12 +75,13 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 	}
 	// Deferred, so that the status also has the reason of an error.
 	defer func() {
+		toNodes := r.checkCrowding(ctx, s)
 		again, failed := r.writeStatus(ctx, s)
 		err = errors.Join(err, failed)
 		toWarning := r.warnOfExpiry(s)
 		if err == nil {
 			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd)
-			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, s.toNextCopy()))
+			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, toNodes, toEndOfLoss(s.facts.counts, r.now()), s.toNextCopy()))
 		}
 	}()
 	s.facts.workloadError = r.reconcileWorkload(ctx, s)
@@ -113,6 +117,7 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 		s.facts.unobserved = false
 		s.facts.enforcers = o.enforcers
 		s.facts.guests = o.guests
+		s.facts.origin = o.origin
 	}
 	if plan := r.cache.lastPlan().Pools[pool.Name]; plan.UID == pool.UID {
 		s.facts.gateways = &plan

@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -42,6 +43,11 @@ type poolFacts struct {
 
 	postgresPoolName string // "" without a database, or if it is unknown
 	removed          []v1alpha1.RemovedQuota
+
+	origin    countsOrigin
+	counts    *v1alpha1.CountsStatus
+	hasQuotas bool
+	crowding  string // see checkCrowding
 }
 
 // writeStatus writes the status of a pool if it changed. It returns the time until the next pass,
@@ -53,6 +59,7 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 	}
 	f.published = s.memory.published
 	f.removed = s.memory.removals.quotas
+	r.followCounts(s)
 	if left := settleTime - r.now().Sub(s.memory.publishedAt); left > 0 && f.publishError == nil {
 		f.settling = true
 		again = left
@@ -93,6 +100,8 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	status.GossipKeyRotation = f.rotation
 	status.PostgresPoolName = f.postgresPoolName
 	status.RemovedQuotas = f.removed
+	status.Counts = f.counts.DeepCopy()
+	status.Advice = f.advice(pool)
 	status.Document = nil
 	if p := f.published; p != nil {
 		status.Document = &v1alpha1.DocumentStatus{Digest: p.digest, Policies: int32(len(p.document.Policies)), Bytes: p.bytes}
@@ -131,7 +140,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	setConditions(&status.Conditions, pool.Generation, now, all...)
 	setHealth(&status.Conditions, pool.Generation, now, f.obstacle(pool, ready))
 	f.setGateways(pool, &status, now)
-	f.setWarning(&status, now)
+	f.setWarning(pool, &status, now)
 	return status
 }
 
@@ -192,7 +201,7 @@ func (f *poolFacts) readyCondition(parts []metav1.Condition, lagging []string) m
 		c.Message += "; " + enumerate(f.rejectingGuests())
 	case len(f.disconnected()) > 0:
 		c.Reason = v1alpha1.ReasonApart
-		c.Message += "; " + enumerate(f.disconnected())
+		c.Message += "; " + enumerate(f.disconnected()) + "; " + f.howToConnect()
 	default:
 		c.Status = metav1.ConditionTrue
 		c.Reason = v1alpha1.ReasonReady
@@ -228,6 +237,12 @@ func (f *poolFacts) disconnected() (all []string) {
 		}
 	}
 	return all
+}
+
+// howToConnect names the port between the enforcers.
+func (f *poolFacts) howToConnect() string {
+	const defaultPort = 7946
+	return fmt.Sprintf("let TCP port %d pass between the enforcers, and with release 0.6 or earlier also UDP", cmp.Or(f.enforcers[0].gossipPort, defaultPort))
 }
 
 // lagging describes the enforcers that do not run the published document.

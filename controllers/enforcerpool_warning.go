@@ -13,28 +13,28 @@ import (
 )
 
 // setWarning collects the problems that Ready leaves out, so that kubectl get shows them. The first one gives the reason.
-func (f *poolFacts) setWarning(status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.EnforcerPoolStatus, now time.Time) {
 	warning := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
 	var messages []string
-	if f.pause != "" {
-		warning.Reason = v1alpha1.ReasonLimitsPaused
-		messages = append(messages, f.pause)
+	warn := func(reason, message string) {
+		if message != "" {
+			warning.Reason = cmp.Or(warning.Reason, reason)
+			messages = append(messages, message)
+		}
 	}
+	warn(v1alpha1.ReasonLimitsPaused, f.pause)
 	if slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return e.sidecarDenies }) {
-		warning.Reason = cmp.Or(warning.Reason, v1alpha1.ReasonDeniedByMesh)
-		messages = append(messages, "the Istio sidecars of the enforcers deny calls, so requests may fail or pass unchecked: "+
+		warn(v1alpha1.ReasonDeniedByMesh, "the Istio sidecars of the enforcers deny calls, so requests may fail or pass unchecked: "+
 			"let your AuthorizationPolicies allow all proxies to call the ports 8080 and 8081")
 	}
 	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
 		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {
-			warning.Reason = cmp.Or(warning.Reason, c.Reason)
-			messages = append(messages, "see the condition "+kind)
+			warn(c.Reason, "see the condition "+kind)
 		}
 	}
-	if len(status.RemovedQuotas) > 0 {
-		warning.Reason = cmp.Or(warning.Reason, v1alpha1.ReasonQuotaRemoved)
-		messages = append(messages, describeRemoved(status.RemovedQuotas))
-	}
+	warn(v1alpha1.ReasonCountsLost, f.describeLoss(pool))
+	warn(v1alpha1.ReasonQuotaRemoved, describeRemoved(status.RemovedQuotas))
+	warn(v1alpha1.ReasonCrowdedNode, f.crowding)
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, warning.Type)
 		return

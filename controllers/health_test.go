@@ -140,7 +140,7 @@ func TestAPoolWarnsOfAMissingGateway(t *testing.T) {
 	var s v1alpha1.EnforcerPoolStatus
 	for _, reason := range []string{v1alpha1.ReasonTargetNotFound, v1alpha1.ReasonReconciling} {
 		setConditions(&s.Conditions, 1, day, metav1.Condition{Type: v1alpha1.ConditionGatewaysProgrammed, Status: metav1.ConditionFalse, Reason: reason})
-		new(poolFacts).setWarning(&s, day)
+		new(poolFacts).setWarning(&v1alpha1.EnforcerPool{}, &s, day)
 		if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionWarning) != (reason == v1alpha1.ReasonTargetNotFound) {
 			t.Errorf("%s: the pool has %v", reason, s.Conditions)
 		}
@@ -156,7 +156,7 @@ func TestAPoolWarnsWhileASidecarDeniesCalls(t *testing.T) {
 		if _, pool := last.changed(next, nil); !pool {
 			t.Errorf("denies %v: the pool is not reconciled", denies)
 		}
-		(&poolFacts{enforcers: next.enforcers}).setWarning(&s, day)
+		(&poolFacts{enforcers: next.enforcers}).setWarning(&v1alpha1.EnforcerPool{}, &s, day)
 		if meta.IsStatusConditionTrue(s.Conditions, v1alpha1.ConditionWarning) != denies {
 			t.Errorf("denies %v: the pool has %v", denies, s.Conditions)
 		}

@@ -41,6 +41,7 @@ type observation struct {
 	guests    []enforcer // those outside the pool's pods, ordered by name
 	usage     map[types.UID]policyUsage
 	oldest    reader // of the enforcers and guests
+	origin    countsOrigin
 
 	recordsOff   bool // an old node keeps the pool from recording
 	approvalsOff bool // an old enforcer keeps small limits from asking their owner
@@ -53,6 +54,8 @@ type observation struct {
 // enforcer is the last known state of one enforcer.
 type enforcer struct {
 	name         string
+	node         string // of Kubernetes; "" if it is unknown
+	gossipPort   int    // 0 if it is unknown
 	problem      string // why its state is unknown; "" if it is known
 	version      string // of its program
 	maxVersion   int    // of the documents that it reads; 0 if it has never answered
@@ -166,7 +169,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		if r.state != nil {
 			t.record(record, now, r)
 		}
-		e := enforcer{name: displayName(m, record.state), maxVersion: record.maxVersion}
+		e := enforcer{name: displayName(m, record.state), node: m.Node, gossipPort: m.Ports["gossip"], maxVersion: record.maxVersion}
 		if record.state != nil && now.Sub(record.lastAnswer) < r.grace() {
 			unanswered = unanswered || r.state == nil
 			complete = complete && r.policies != nil
@@ -182,6 +185,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		o.enforcers[i].setPeers(now, records[m.Name], states)
 	}
 	o.guests = guestsOf(states)
+	o.origin = originOf(states)
 	o.recordsOff = recordsOff(states)
 	o.approvalsOff = approvalsOff(states)
 	o.traffic = trafficOf(states)
@@ -303,11 +307,11 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		return slices.Collect(maps.Keys(all)), true
 	}
 	same := func(a, b enforcer) bool {
-		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
+		return a.name == b.name && a.node == b.node && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
 			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies
 	}
-	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
+	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest || o.origin != next.origin
 	arrived := next.traffic.namespacesBeyond(o.traffic)
 	for name, policy := range all {
 		runsDifferently := pool && !slices.EqualFunc(o.enforcers, next.enforcers, func(a, b enforcer) bool {

@@ -6,6 +6,9 @@ import networkingv1 "k8s.io/api/networking/v1"
 // are the peers of a NetworkPolicy's `from`. A peer without a namespaceSelector
 // is in the pool's namespace. Leave a list out to allow every client.
 //
+// With any list, the tunnels of Linkerd and of Istio's ambient mode are closed,
+// because they lead to all ports. In those meshes, use the mesh's own policies.
+//
 // An allowed client can also refund tokens: with a negative cost at the ports rls
 // and http, and with PUT /v1/keys at the port admin.
 //

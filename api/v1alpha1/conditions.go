@@ -40,13 +40,13 @@ const (
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
-	// with the reason LimitsPaused, DeniedByMesh or QuotaRemoved, or that of
-	// GatewaysProgrammed or CountsStored.
+	// with the reason LimitsPaused, CountsLost, DeniedByMesh, QuotaRemoved or
+	// CrowdedNode, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
-	// LimitsPaused, OverrideEnded.
+	// LimitsPaused, OverrideEnded, CountsLost, CrowdedNode.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -349,8 +349,17 @@ const (
 	ReasonRestricted = "Restricted"
 
 	// ReasonApart: some enforcers have not received anything from each other for
-	// seconds, so they do not share their counts. The message names them.
+	// seconds, so they do not share their counts. The message names them, and the
+	// port that must be open.
 	ReasonApart = "Apart"
+
+	// ReasonCountsLost: all enforcers of a pool with quotas have started from zero.
+	// The warning ends after a day, or when a backup of the lost counts is restored.
+	ReasonCountsLost = "CountsLost"
+
+	// ReasonCrowdedNode: one node runs more than half of the enforcers, although the
+	// labels and taints of another node allow them. The message names a pod to delete.
+	ReasonCrowdedNode = "CrowdedNode"
 
 	// ReasonWrongNamespace: the pool is not in the namespace of the operator, so
 	// no enforcers run for it. The message names that namespace.

@@ -234,9 +234,9 @@ type EnforcerPoolSpec struct {
 	ServiceMesh ServiceMesh `json:"serviceMesh,omitempty"`
 
 	// PodSecurityContext is the security context of the pods. Without it,
-	// runAsUser, runAsGroup and fsGroup are 65532. With it, the pods have only the
-	// IDs that it sets, so a platform such as OpenShift can assign them. With
-	// storage, most volumes need an fsGroup.
+	// runAsUser, runAsGroup and fsGroup are 65532, or on OpenShift those of the
+	// namespace. With it, the pods have only the IDs that it sets. With storage,
+	// most volumes need an fsGroup.
 	//
 	// Unless you set them, runAsNonRoot is true and seccompProfile is
 	// RuntimeDefault.
@@ -307,8 +307,10 @@ type EnforcerPoolSpec struct {
 	Tables []TableBudget `json:"tables,omitempty"`
 
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* headers are
-	// trusted. The default is loopback and private networks. A list replaces the
-	// default, so include the network of the proxies in the cluster.
+	// trusted. The default is loopback and private networks, and any proxy whose
+	// call has hops of at least 1 or an appended path, as with all shipped files.
+	// A list replaces the default, so include the network of the proxies in the
+	// cluster.
 	//
 	// +optional
 	// +listType=atomic

@@ -33,6 +33,7 @@ import (
 // +kubebuilder:printcolumn:name="Status",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`
 // +kubebuilder:printcolumn:name="Stalled",type=string,JSONPath=`.status.conditions[?(@.type=="Stalled")].reason`
 // +kubebuilder:printcolumn:name="Warning",type=string,JSONPath=`.status.conditions[?(@.type=="Warning")].reason`
+// +kubebuilder:printcolumn:name="Advice",type=string,JSONPath=`.status.advice.summary`
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 48 && !self.metadata.name.contains('.')",message="the name of a pool has at most 48 characters and no '.': it becomes part of other names"
 // +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('(^|-)enforcers$')",message="the name of a pool is not 'enforcers' and does not end with '-enforcers': Service sluice-x-enforcers would be of this pool and of pool sluice-x; use another word"
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 42 || !has(self.spec) || !has(self.spec.storage) || has(self.spec.storage.postgres)",message="the name of a pool with spec.storage has at most 42 characters, because the names of its pods are longer: remove storage, set storage.postgres, or create a pool with a shorter name"
@@ -153,12 +154,35 @@ type EnforcerPoolStatus struct {
 	// +kubebuilder:validation:MaxItems=64
 	RemovedQuotas []RemovedQuota `json:"removedQuotas,omitempty"`
 
+	// Counts identifies the counts of the pool. It causes the warning CountsLost.
+	//
+	// +optional
+	Counts *CountsStatus `json:"counts,omitempty"`
+
+	// Advice names settings that work, but are risky. It affects no condition.
+	//
+	// +optional
+	Advice *Advice `json:"advice,omitempty"`
+
 	// GossipKeyRotation is the value of spec.gossipKeyRotation of the last
 	// completed rotation.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	GossipKeyRotation string `json:"gossipKeyRotation,omitempty"`
+}
+
+// Advice names the risks in the settings of a pool.
+type Advice struct {
+	// Summary has their names, separated by commas: NoStorage, Open and
+	// LowCPULimit.
+	Summary string `json:"summary"`
+
+	// Messages say for each of them what can happen, and what to set.
+	//
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Messages []string `json:"messages"`
 }
 
 // WorkloadStatus counts the pods of a pool.

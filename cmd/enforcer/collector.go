@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"runtime/debug"
+	"strconv"
 
 	"github.com/sluice-dev/sluice/internal/heap"
 )
@@ -31,4 +33,22 @@ func gcPercent(use heap.Use) int64 {
 	)
 	garbage := max(minGarbage, min(use.Scanned, use.Live))
 	return max(minPercent, 100*garbage/max(use.Live, minHeap))
+}
+
+// memoryVariable has the memory limit of the enforcer's container, in bytes. The manager sets it.
+const memoryVariable = "SLUICE_MEMORY_LIMIT"
+
+// fitMemoryLimit lowers Go's memory limit to 90 % of the container's. The program itself and the buffers of the kernel need the rest.
+func fitMemoryLimit(env environment) error {
+	text, _ := env(memoryVariable)
+	if text == "" {
+		return nil
+	}
+	bytes, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || bytes <= 0 {
+		return fmt.Errorf("%s is %q: write a number of bytes", memoryVariable, text)
+	}
+	current := debug.SetMemoryLimit(-1)
+	debug.SetMemoryLimit(min(current, bytes/10*9))
+	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"runtime/debug"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/heap"
@@ -19,6 +20,18 @@ func TestGCPercent(t *testing.T) {
 	} {
 		if got := gcPercent(use); got != want {
 			t.Errorf("%+v: %d %%, want %d", use, got, want)
+		}
+	}
+}
+
+func TestGoStaysWithinTheRealMemoryLimit(t *testing.T) {
+	const planned = 900 << 30
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	for value, want := range map[string]int64{"": planned, "500000000000": 450e9, "5000000000000": planned, "1Gi": planned} {
+		debug.SetMemoryLimit(planned)
+		err := fitMemoryLimit(func(string) (string, bool) { return value, true })
+		if got := debug.SetMemoryLimit(-1); got != want || (err != nil) != (value == "1Gi") {
+			t.Errorf("with %q the limit is %d (%v), want %d", value, got, err, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/pflag"
+	_ "golang.org/x/crypto/x509roots/fallback" // public CAs, for an image that has none
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/version"
@@ -50,6 +51,9 @@ func run(ctx context.Context, args []string, env environment, stdout, stderr io.
 	f.options.Traces = true
 	if len(ignored) > 0 {
 		f.options.Log.Warn("these settings of envoyproxy/ratelimit have no effect", "variables", ignored)
+	}
+	if err := fitMemoryLimit(env); err != nil {
+		f.options.Log.Warn("the memory limit is ignored", "error", err)
 	}
 	e, err := enforcer.New(ctx, f.options)
 	if err == nil {

@@ -11,7 +11,12 @@ spec:
     metadata: {labels: *labels}
     spec:
       serviceAccountName: sluice-manager
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+      # The image sets the user, so that OpenShift can assign another.
+      securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      # Leave a lost node after 30 s instead of 5 minutes: no change takes effect meanwhile.
+      tolerations:
+      - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
       - name: manager
         image: ghcr.io/sluice-dev/manager

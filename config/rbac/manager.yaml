@@ -15,8 +15,12 @@ rules:
   resources: [ratelimitpolicies/status, enforcerpools/status]
   verbs: [update, patch]  # update: managers up to release 0.3
 - apiGroups: [""]
-  resources: [namespaces]  # their labels, for spec.allowedNamespaces of pools
+  resources: [namespaces]  # their labels, for spec.allowedNamespaces of pools, and the IDs that OpenShift assigns
   verbs: [get, list, watch]
+# For the warning CrowdedNode of pools. All else works without it.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list]
 # For inFlight.perEndpointOf of policies. All else works without it.
 - apiGroups: [discovery.k8s.io]
   resources: [endpointslices]

@@ -17,6 +17,7 @@ import (
 const Container = "enforcer"
 
 const (
+	journalVolume = "journal"
 	journalFolder = "/var/lib/sluice"
 	keyFolder     = "/etc/sluice/gossip"
 
@@ -58,12 +59,12 @@ func (in Input) pod() corev1.PodSpec {
 		ImagePullSecrets:              spec.ImagePullSecrets,
 		NodeSelector:                  spec.NodeSelector,
 		Tolerations:                   spec.Tolerations,
-		Affinity:                      spec.Affinity,
+		Affinity:                      in.affinity(),
 		PriorityClassName:             spec.PriorityClassName,
 		TopologySpreadConstraints:     in.topologySpread(),
 		Containers:                    []corev1.Container{in.container()},
 		Volumes: slices.Concat([]corev1.Volume{
-			{Name: "journal", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
+			{Name: journalVolume, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
 			{Name: "gossip-keys", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
 				SecretName: KeySecret(in.Pool), DefaultMode: in.secretMode(),
 			}}},
@@ -80,7 +81,7 @@ func (in Input) container() corev1.Container {
 		Args:            in.args(),
 		Env: slices.Concat([]corev1.EnvVar{{
 			Name: variableName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}},
-		}}, goRuntime(resources), in.drainVariables(), in.meshVariables(), in.Pool.Spec.Env, in.replacedVariables()),
+		}, actualMemoryLimit()}, goRuntime(resources), in.drainVariables(), in.meshVariables(), in.Pool.Spec.Env, in.replacedVariables()),
 		Ports: []corev1.ContainerPort{
 			{Name: portRLS, ContainerPort: numberRLS, Protocol: corev1.ProtocolTCP},
 			{Name: portHTTP, ContainerPort: numberHTTP, Protocol: corev1.ProtocolTCP},
@@ -99,7 +100,7 @@ func (in Input) container() corev1.Container {
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		SecurityContext:          in.securityContext(),
 		VolumeMounts: slices.Concat([]corev1.VolumeMount{
-			{Name: "journal", MountPath: journalFolder},
+			{Name: journalVolume, MountPath: journalFolder},
 			{Name: "gossip-keys", MountPath: keyFolder, ReadOnly: true},
 		}, in.tlsMounts(), in.storageMounts(), in.postgresMounts()),
 	}

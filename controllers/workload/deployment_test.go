@@ -54,7 +54,7 @@ func TestTheSpecReachesThePods(t *testing.T) {
 		Image: "mine:2", ImagePullPolicy: corev1.PullNever, ImagePullSecrets: []corev1.LocalObjectReference{{Name: "registry"}},
 		NodeSelector:      map[string]string{"disk": "fast"},
 		Tolerations:       []corev1.Toleration{{Key: "edge", Operator: corev1.TolerationOpExists}},
-		Affinity:          &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{}},
+		Affinity:          &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{}, PodAntiAffinity: &corev1.PodAntiAffinity{}},
 		PriorityClassName: "high",
 	}
 	_, pod, c := deploymentOf(spec)
@@ -135,6 +135,32 @@ func TestSpread(t *testing.T) {
 		}
 		if diff := cmp.Diff(tc.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestPodsPreferDifferentNodesUnlessThePoolPlacesThem(t *testing.T) {
+	for name, c := range map[string]struct {
+		spec v1alpha1.EnforcerPoolSpec
+		want bool
+	}{
+		"the default":       {want: true},
+		"a choice of nodes": {spec: v1alpha1.EnforcerPoolSpec{Affinity: &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{}}}, want: true},
+		"near other pods":   {spec: v1alpha1.EnforcerPoolSpec{Affinity: &corev1.Affinity{PodAffinity: &corev1.PodAffinity{}}}},
+		"own constraints":   {spec: v1alpha1.EnforcerPoolSpec{TopologySpreadConstraints: []corev1.TopologySpreadConstraint{{}}}},
+	} {
+		got := Input{Pool: pool("default", c.spec)}.pod().Affinity
+		if apart := got != nil && got.PodAntiAffinity != nil; apart != c.want {
+			t.Errorf("%s: the affinity is %v", name, got)
+		}
+	}
+}
+
+func TestANodeAutoscalerMayDiscardTheJournal(t *testing.T) {
+	for own, want := range map[string]string{"": "journal", "cache": "cache,journal"} {
+		in := Input{Pool: pool("default", v1alpha1.EnforcerPoolSpec{PodAnnotations: map[string]string{evictableVolumes: own}})}
+		if got := in.podAnnotations()[evictableVolumes]; got != want {
+			t.Errorf("the evictable volumes are %q, want %q", got, want)
 		}
 	}
 }

@@ -22,7 +22,9 @@ func TestGossipBypassesTheServiceMesh(t *testing.T) {
 	} {
 		before := maps.Clone(c.own)
 		pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceMesh: c.mesh, PodAnnotations: c.own}}
-		if got := (Input{Pool: pool}).podTemplate().Annotations; !maps.Equal(got, c.want) || !maps.Equal(c.own, before) {
+		got := Input{Pool: pool}.podTemplate().Annotations
+		delete(got, evictableVolumes)
+		if !maps.Equal(got, c.want) || !maps.Equal(c.own, before) {
 			t.Errorf("%s: the pods have the annotations %v, want %v; the pool now has %v", name, got, c.want, c.own)
 		}
 	}
@@ -34,6 +36,23 @@ func TestEnforcersWatchOnlyASidecarOfIstio(t *testing.T) {
 		env := (Input{Pool: pool}).podTemplate().Spec.Containers[0].Env
 		if slices.ContainsFunc(env, func(v corev1.EnvVar) bool { return v.Name == variableSidecar }) != want {
 			t.Errorf("with the mesh %q, the variables are %v", mesh, env)
+		}
+	}
+}
+
+func TestTunnelsAreOpenUnlessClientsAreRestricted(t *testing.T) {
+	for allowed, want := range map[*v1alpha1.AllowedClients]int{nil: 2, {}: 0} {
+		in := Input{Pool: pool("default", v1alpha1.EnforcerPoolSpec{AllowedClients: allowed})}
+		open := 0
+		for _, rule := range in.networkPolicy().Spec.Ingress {
+			for _, p := range rule.Ports {
+				if number := p.Port.IntValue(); rule.From == nil && (number == 4143 || number == 15008) {
+					open++
+				}
+			}
+		}
+		if open != want {
+			t.Errorf("with allowedClients %v, %d tunnels are open, want %d", allowed, open, want)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (in Input) networkPolicy() *networkingv1.NetworkPolicy {
 			NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: g.Namespace}},
 		})
 	}
-	return &networkingv1.NetworkPolicy{ObjectMeta: in.meta(), Spec: networkingv1.NetworkPolicySpec{
+	policy := &networkingv1.NetworkPolicy{ObjectMeta: in.meta(), Spec: networkingv1.NetworkPolicySpec{
 		PodSelector: *in.podSelector(),
 		PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress},
 		Ingress: []networkingv1.NetworkPolicyIngressRule{
@@ -88,6 +88,11 @@ func (in Input) networkPolicy() *networkingv1.NetworkPolicy {
 			},
 		},
 	}}
+	if in.Pool.Spec.AllowedClients == nil { // a tunnel would let proxies reach the admin port
+		tunnels := []networkingv1.NetworkPolicyPort{policyPort(numberLinkerd, tcp), policyPort(numberAmbient, tcp)}
+		policy.Spec.Ingress = append(policy.Spec.Ingress, networkingv1.NetworkPolicyIngressRule{Ports: tunnels})
+	}
+	return policy
 }
 
 // gatewayPeers returns the proxies of the pool's Gateways, with the labels and in the namespaces that each

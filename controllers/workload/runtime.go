@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 // goMemoryFraction is the part of the memory limit for memory that Go manages. The program itself
@@ -15,6 +16,7 @@ const (
 	variableName    = "SLUICE_NODE_NAME"
 	variableCores   = "GOMAXPROCS"
 	variableMemory  = "GOMEMLIMIT"
+	variableLimit   = "SLUICE_MEMORY_LIMIT"
 	variableDrain   = "SLUICE_DRAIN_TIME"
 	variableSidecar = "SLUICE_SIDECAR_ADMIN"
 )
@@ -34,4 +36,11 @@ func goRuntime(r corev1.ResourceRequirements) (env []corev1.EnvVar) {
 		env = append(env, corev1.EnvVar{Name: variableMemory, Value: strconv.FormatInt(int64(goMemoryFraction*float64(limit.Value())), 10)})
 	}
 	return env
+}
+
+// actualMemoryLimit tells the enforcer the limit that its container really has, in bytes. Admission may lower the limit of a
+// pod, and leave GOMEMLIMIT as it is. Enforcers up to release 0.6 ignore the variable.
+func actualMemoryLimit() corev1.EnvVar {
+	limit := &corev1.ResourceFieldSelector{Resource: string(corev1.ResourceLimitsMemory), Divisor: resource.MustParse("1")}
+	return corev1.EnvVar{Name: variableLimit, ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: limit}}
 }

@@ -109,12 +109,31 @@ func (in Input) topologySpread() []corev1.TopologySpreadConstraint {
 // spreadOver returns a constraint that spreads the pods over the values of a label of nodes, if
 // possible. It ignores the old pods during a rollout, because they are deleted soon.
 func (in Input) spreadOver(topology string) corev1.TopologySpreadConstraint {
-	revision := appsv1.DefaultDeploymentUniqueLabelKey
-	if in.Pool.HasVolumes() {
-		revision = appsv1.StatefulSetRevisionLabel
-	}
 	return corev1.TopologySpreadConstraint{
 		MaxSkew: 1, TopologyKey: topology, WhenUnsatisfiable: corev1.ScheduleAnyway,
-		MatchLabelKeys: []string{revision},
+		MatchLabelKeys: []string{in.revisionLabel()},
 	}
+}
+
+// affinity returns that of the pool. Unless the pool places its pods itself, it adds a preference for different nodes. The default
+// constraints do nothing in a cluster without zones, because the scheduler skips nodes that lack one of their labels.
+func (in Input) affinity() *corev1.Affinity {
+	spec := &in.Pool.Spec
+	all := cmp.Or(spec.Affinity.DeepCopy(), &corev1.Affinity{})
+	if spec.TopologySpreadConstraints != nil || all.PodAffinity != nil || all.PodAntiAffinity != nil {
+		return spec.Affinity
+	}
+	apart := corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: in.podSelector(), MatchLabelKeys: []string{in.revisionLabel()}}
+	all.PodAntiAffinity = &corev1.PodAntiAffinity{
+		PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100, PodAffinityTerm: apart}},
+	}
+	return all
+}
+
+// revisionLabel returns the name of the label in which old and new pods differ.
+func (in Input) revisionLabel() string {
+	if in.Pool.HasVolumes() {
+		return appsv1.StatefulSetRevisionLabel
+	}
+	return appsv1.DefaultDeploymentUniqueLabelKey
 }

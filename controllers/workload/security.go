@@ -12,9 +12,11 @@ const enforcerUser int64 = 65532
 // podSecurityContext returns that of the pool. It fills in what the Pod Security level "restricted"
 // requires, so that a pool that only changes the user is still admitted.
 func (in Input) podSecurityContext() *corev1.PodSecurityContext {
-	s := cmp.Or(in.Pool.Spec.PodSecurityContext.DeepCopy(), &corev1.PodSecurityContext{
-		RunAsUser: new(enforcerUser), RunAsGroup: new(enforcerUser), FSGroup: new(enforcerUser),
-	})
+	ids := &corev1.PodSecurityContext{RunAsUser: new(enforcerUser), RunAsGroup: new(enforcerUser), FSGroup: new(enforcerUser)}
+	if in.AssignedGroup != nil {
+		ids = &corev1.PodSecurityContext{FSGroup: in.AssignedGroup}
+	}
+	s := cmp.Or(in.Pool.Spec.PodSecurityContext.DeepCopy(), ids)
 	s.RunAsNonRoot = cmp.Or(s.RunAsNonRoot, new(true))
 	s.SeccompProfile = cmp.Or(s.SeccompProfile, &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault})
 	return s

@@ -34,6 +34,7 @@ func TestStorageAddsOnlyAVolume(t *testing.T) {
 	for i := range want.Spec.TopologySpreadConstraints {
 		want.Spec.TopologySpreadConstraints[i].MatchLabelKeys = []string{"controller-revision-hash"}
 	}
+	want.Spec.Affinity.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm.MatchLabelKeys = []string{"controller-revision-hash"}
 	if diff := cmp.Diff(want, with.Spec.Template); diff != "" {
 		t.Errorf("pods (-want +got):\n%s", diff)
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // Ports of an enforcer. Their names are the same in pods and Services. Traffic between enforcers
-// has two: one for datagrams, and one for streams, for messages that do not fit in a datagram.
+// has two: one for datagrams, and one for streams, which carry everything where UDP does not pass.
 const (
 	portRLS       = "rls"
 	portHTTP      = "http"
@@ -35,6 +35,10 @@ const (
 	numberGossip = 7946
 
 	numberAdminTLS = 9443 // of the Service only; pods use numberAdmin
+
+	// Meshes deliver the traffic for all ports of a pod to these.
+	numberLinkerd = 4143
+	numberAmbient = 15008 // of Istio
 )
 
 // Names of labels that all objects have.
@@ -56,6 +60,9 @@ type Input struct {
 
 	// PostgresPoolName is the name of the pool in its database. A pool with spec.storage.postgres needs it.
 	PostgresPoolName string
+
+	// AssignedGroup is the fsGroup of the namespace on a platform that assigns user IDs itself, as OpenShift does. It is nil elsewhere.
+	AssignedGroup *int64
 
 	// New reports whether the pool has no Deployment yet, or with volumes no StatefulSet. A
 	// new one needs a number of replicas also if the spec of the pool has none. Later, others may

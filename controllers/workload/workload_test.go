@@ -224,7 +224,7 @@ func TestPortsExistInTheContainer(t *testing.T) {
 				}
 			}
 		}
-		want := map[string]bool{}
+		want := map[string]bool{"TCP4143": true, "TCP15008": true} // the tunnels of meshes
 		for name, p := range open {
 			want[fmt.Sprint(p.Protocol, p.ContainerPort)] = !strings.HasPrefix(name, "gossip")
 		}

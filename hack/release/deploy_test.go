@@ -37,9 +37,11 @@ const (
 	cannotPull = `"containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull", "message": "401 Unauthorized"}}}]`
 )
 
+// managerPod returns a pod whose image admission has rewritten for a mirror.
 func managerPod(image, status string) string {
 	return fmt.Sprintf(`{"kind": "Pod", "metadata": {"name": "m", "labels": {"app.kubernetes.io/component": "manager"}},
-		"spec": {"containers": [{"image": %q}]}, "status": {%s}}`, image, status)
+		"spec": {"containers": [{"image": "mirror/manager", "env": [{"name": "ENFORCER_IMAGE", "value": %q}]}]}, "status": {%s}}`,
+		strings.Replace(image, "/manager:", "/enforcer:", 1), status)
 }
 
 func defaultPool(spec, image, status string) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -18,7 +19,7 @@ type object struct {
 		Generation int64
 	}
 	Spec struct {
-		Containers         []struct{ Image string }
+		Containers         []struct{ Env []variable }
 		Image, ServiceName string
 	}
 	Status struct {
@@ -31,6 +32,19 @@ type object struct {
 			}
 		}
 	}
+}
+
+type variable struct{ Name, Value string }
+
+// has reports whether a container of a pod has an environment variable. That identifies a build even if admission has
+// rewritten the pod's image for a mirror, or put a sidecar first.
+func (it *object) has(v variable) bool {
+	for _, c := range it.Spec.Containers {
+		if slices.Contains(c.Env, v) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitRollout waits until the manager and its enforcers run this build. Unlike kubectl wait, it
@@ -68,7 +82,7 @@ func (o *options) rolledOut(objects []object) error {
 	for _, it := range objects {
 		switch {
 		case it.Kind == "Pod" && it.Metadata.Labels["app.kubernetes.io/component"] == "manager":
-			if manager != nil && it.Spec.Containers[0].Image == o.image("manager") {
+			if manager != nil && it.has(variable{"ENFORCER_IMAGE", o.image("enforcer")}) {
 				manager = it.ready()
 			}
 		case it.Kind == "EnforcerPool" && it.Metadata.Name == "default":

@@ -50,13 +50,14 @@ manager:
   # Serves Go's profiles at 127.0.0.1:6060 in the pod, for kubectl port-forward.
   profiling: false
   nodeSelector: {}
+  # Unless these say otherwise, the manager leaves a lost node after 30 s.
   tolerations: []
   affinity: {}
   # A PriorityClass. The default is that of the cluster.
   priorityClassName: ""
   podLabels: {}
   podAnnotations: {}
-  # Any setting here removes the default user 65532: on OpenShift, write {runAsNonRoot: true}.
+  # The image runs as user 65532, unless you or OpenShift choose another.
   # Unless you set them, runAsNonRoot is true and seccompProfile is RuntimeDefault.
   podSecurityContext: {}
   # Of the container. Unless you set them, allowPrivilegeEscalation is false,

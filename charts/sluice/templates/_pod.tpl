@@ -16,16 +16,19 @@ annotations: {{ toJson . }}
 {{- $values := include "sluice.values" . | fromJson -}}
 serviceAccountName: sluice-manager
 {{- $restricted := fromYaml "{runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}" }}
-securityContext: {{ $values.manager.podSecurityContext | default (dict "runAsUser" 65532) | mergeOverwrite $restricted | toJson }}
+securityContext: {{ $values.manager.podSecurityContext | mergeOverwrite $restricted | toJson }}
 {{- with $values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
 {{- with $values.manager.nodeSelector }}
 nodeSelector: {{ toJson . }}
 {{- end }}
-{{- with $values.manager.tolerations }}
-tolerations: {{ toJson . }}
+{{- /* Kubernetes uses the first toleration that matches a taint, so those of the user win. */}}
+{{- $tolerations := $values.manager.tolerations | default list }}
+{{- range list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable" }}
+{{- $tolerations = append $tolerations (dict "key" . "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 30) }}
 {{- end }}
+tolerations: {{ toJson $tolerations }}
 {{- with $values.manager.priorityClassName }}
 priorityClassName: {{ . }}
 {{- end }}

@@ -66,6 +66,13 @@ tests:
   - {series: 'sluice_limits_paused{pool="good", pod="b"}', values: 1x10 0x10}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceLimitsPaused"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceLimitsPaused", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceCountsLost
+  interval: 1m
+  input_series:
+  - {series: 'sluice_pool_counts_lost{pool="bad"}', values: 0x10 1x10}
+  - {series: 'sluice_pool_counts_lost{pool="good"}', values: 1x10 0x10}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceCountsLost"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceCountsLost", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceManagerDown, because the only one waits for the API server
   interval: 1m
   input_series:

@@ -62,6 +62,9 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Warning")].reason
       name: Warning
       type: string
+    - jsonPath: .status.advice.summary
+      name: Advice
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -2041,9 +2044,9 @@ spec:
               podSecurityContext:
                 description: |-
                   PodSecurityContext is the security context of the pods. Without it,
-                  runAsUser, runAsGroup and fsGroup are 65532. With it, the pods have only the
-                  IDs that it sets, so a platform such as OpenShift can assign them. With
-                  storage, most volumes need an fsGroup.
+                  runAsUser, runAsGroup and fsGroup are 65532, or on OpenShift those of the
+                  namespace. With it, the pods have only the IDs that it sets. With storage,
+                  most volumes need an fsGroup.
 
                   Unless you set them, runAsNonRoot is true and seccompProfile is
                   RuntimeDefault.
@@ -3048,8 +3051,10 @@ spec:
               trustedProxies:
                 description: |-
                   TrustedProxies are the networks of proxies whose X-Forwarded-* headers are
-                  trusted. The default is loopback and private networks. A list replaces the
-                  default, so include the network of the proxies in the cluster.
+                  trusted. The default is loopback and private networks, and any proxy whose
+                  call has hops of at least 1 or an appended path, as with all shipped files.
+                  A list replaces the default, so include the network of the proxies in the
+                  cluster.
                 items:
                   description: Network is a range of addresses in CIDR notation.
                   maxLength: 64
@@ -3123,6 +3128,27 @@ spec:
               observedGeneration: -1
             description: Status is the current state of the pool.
             properties:
+              advice:
+                description: Advice names settings that work, but are risky. It affects
+                  no condition.
+                properties:
+                  messages:
+                    description: Messages say for each of them what can happen, and
+                      what to set.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  summary:
+                    description: |-
+                      Summary has their names, separated by commas: NoStorage, Open and
+                      LowCPULimit.
+                    type: string
+                required:
+                - messages
+                - summary
+                type: object
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
@@ -3187,6 +3213,35 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              counts:
+                description: Counts identifies the counts of the pool. It causes the
+                  warning CountsLost.
+                properties:
+                  id:
+                    description: ID is the same for a pool and its backups. It reveals
+                      no secret.
+                    maxLength: 64
+                    type: string
+                  lostAt:
+                    description: |-
+                      LostAt is when all quotas were reset. It is present while the pool has the
+                      warning CountsLost.
+                    format: date-time
+                    type: string
+                  lostID:
+                    description: LostID is the ID of the lost counts. The warning
+                      ends when they are restored.
+                    maxLength: 64
+                    type: string
+                  since:
+                    description: Since is the latest time at which an enforcer began
+                      to count from zero.
+                    format: date-time
+                    type: string
+                required:
+                - id
+                - since
+                type: object
               document:
                 description: Document describes the published document.
                 properties:

@@ -34,6 +34,14 @@ spec:
         summary: The limits of pool {{ $labels.pool }} are paused
         description: Requests pass without limits until somebody turns them on again.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicelimitspaused
+    - alert: SluiceCountsLost
+      expr: max by (pool) (sluice_pool_counts_lost) == 1
+      for: 1m
+      labels: {severity: warning}
+      annotations:
+        summary: Pool {{ $labels.pool }} has lost its counts, so all quotas and bans were reset
+        description: Restore a backup with kubectl sluice restore, and give the pool storage.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicecountslost
     - alert: SluiceManagerDown
       expr: absent(sluice_pool_enforcers) # the manager that works exports it; others wait
       for: 5m

@@ -1,0 +1,144 @@
+package controllers
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// startSpread is how much earlier than the founder of a pool its other enforcers may have started. One that is older still
+// has the counts, and the founder has only failed to reach it.
+const startSpread = 30 * time.Second
+
+// countsOrigin says where the counts of a pool come from. The zero value means that this is not known yet.
+// Times are in seconds since 1970, as the status keeps them.
+type countsOrigin struct {
+	id      string
+	since   int64 // the latest report.State.CountsSince
+	started int64 // of the oldest enforcer
+}
+
+// originOf returns the origin on which all running enforcers agree.
+func originOf(states map[string]*report.State) (o countsOrigin) {
+	for _, s := range states {
+		if s.CountsID == "" || s.CountsID != cmp.Or(o.id, s.CountsID) || awaitsStoredCounts(s.Storage) {
+			return countsOrigin{}
+		}
+		o.id = s.CountsID
+		o.since = max(o.since, s.CountsSince.Unix())
+		o.started = min(cmp.Or(o.started, s.Started.Unix()), s.Started.Unix())
+	}
+	return o
+}
+
+func awaitsStoredCounts(s *report.Storage) bool {
+	return s != nil && (s.EarlierCounts == report.Restoring || s.Database != nil && s.Database.LacksCounts)
+}
+
+// replaces reports whether the enforcers have begun from zero since the known counts. A restore changes the ID too, but to older
+// counts. And if guests outlive all enforcers, the ID stays although the counts are gone.
+func (o countsOrigin) replaces(known *v1alpha1.CountsStatus) bool {
+	areYounger := min(o.started, o.since) > known.Since.Unix()
+	beganTogether := o.started <= o.since && time.Duration(o.since-o.started)*time.Second <= startSpread
+	return areYounger && (o.id != known.ID || beganTogether)
+}
+
+// nextCounts returns status.counts after an observation. Known is nil for a new pool.
+func nextCounts(known *v1alpha1.CountsStatus, o countsOrigin, hasQuotas bool, now time.Time) *v1alpha1.CountsStatus {
+	since := metav1.Unix(o.since, 0)
+	if known == nil {
+		if o.id == "" {
+			return nil
+		}
+		return &v1alpha1.CountsStatus{ID: o.id, Since: since}
+	}
+	next := known.DeepCopy()
+	next.ID = cmp.Or(o.id, known.ID)
+	if since.After(known.Since.Time) {
+		next.Since = since
+	}
+	isRestored := next.ID != known.ID && next.ID == known.LostID
+	if hasQuotas && o.replaces(known) {
+		next.LostAt = &since
+		next.LostID = cmp.Or(known.LostID, known.ID)
+	}
+	if isRestored || toEndOfLoss(next, now) == 0 {
+		next.LostAt = nil
+		next.LostID = ""
+	}
+	return next
+}
+
+// lostAt returns when the counts were lost, or nil. Counts may be nil.
+func lostAt(counts *v1alpha1.CountsStatus) *metav1.Time {
+	if counts == nil {
+		return nil
+	}
+	return counts.LostAt
+}
+
+// toEndOfLoss returns the time until the warning ends, or 0.
+func toEndOfLoss(counts *v1alpha1.CountsStatus, now time.Time) time.Duration {
+	if at := lostAt(counts); at != nil {
+		return max(0, at.Add(oneDay).Sub(now))
+	}
+	return 0
+}
+
+// followCounts sets the facts about the counts, and writes an event if they were lost. It remembers them beyond the end of
+// the pool, because deleting a pool and applying it again resets its quotas too.
+func (r *poolReconciler) followCounts(s *poolScope) {
+	f := &s.facts
+	known := s.pool.Status.Counts
+	if last, ok := r.counts.Load(s.pool.Name); ok {
+		known = last.(*v1alpha1.CountsStatus)
+	}
+	f.counts = known
+	if f.published == nil { // whether the pool has quotas is not known yet
+		return
+	}
+	f.hasQuotas = hasQuotas(f.published.document)
+	f.counts = nextCounts(known, f.origin, f.hasQuotas, r.now())
+	r.counts.Store(s.pool.Name, f.counts)
+	if at := lostAt(f.counts); at != nil && !at.Equal(lostAt(known)) {
+		r.events.Eventf(s.pool, nil, corev1.EventTypeWarning, v1alpha1.ReasonCountsLost, "Observe", "%s", f.describeLoss(s.pool))
+	}
+}
+
+// describeLoss returns the warning about lost counts, or "".
+func (f *poolFacts) describeLoss(pool *v1alpha1.EnforcerPool) string {
+	at := lostAt(f.counts)
+	if at == nil {
+		return ""
+	}
+	remedy := "check that the pool still has its volumes, or its database and poolName"
+	if f.lacksStorage(pool) {
+		remedy = "to prevent this, " + howToStore(pool)
+	}
+	return fmt.Sprintf("the pool lost its counts at %s, so all quotas and bans were reset: "+
+		"if you have a backup, run kubectl sluice restore FILE --replace --pool %s; %s", at.UTC().Format(time.RFC3339), pool.Name, remedy)
+}
+
+func howToStore(pool *v1alpha1.EnforcerPool) string {
+	if pool.BuiltByOperator() {
+		return "set spec.storage"
+	}
+	return "start the enforcers with --storage or --postgres-url"
+}
+
+// hasQuotas reports whether a limit of a document counts for more than a minute.
+func hasQuotas(d *policy.Document) bool {
+	for _, l := range limitsIn(d) {
+		if longestPeriod(l) > time.Minute {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,57 @@
+package controllers
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+func TestLostCounts(t *testing.T) {
+	at := func(seconds int64) time.Time { return time.Unix(1_800_000_000+seconds, 0) }
+	counting := func(id string, since, started int64) *report.State {
+		return &report.State{CountsID: id, CountsSince: at(since), Started: at(started)}
+	}
+	withoutDatabase := counting("b", 500, 500)
+	withoutDatabase.Storage = &report.Storage{Database: &report.Database{LacksCounts: true}}
+	type polls = [][]*report.State
+	restart := polls{{}, {counting("b", 500, 500)}}
+	for name, c := range map[string]struct {
+		polls    polls // after one with the counts "a" since 0
+		now      int64
+		noQuotas bool
+		isLost   bool
+	}{
+		"a first start":                     {},
+		"its enforcers agree on other ones": {polls: polls{{counting("b", 0, 0), counting("b", 2, 2)}}},
+		"a rollout":                         {polls: polls{{counting("a", 0, 500)}}},
+		"a rollback to 0.6":                 {polls: polls{{{Started: at(500)}}}},
+		"an enforcer that starts cut off":   {polls: polls{{counting("a", 0, 100), counting("b", 500, 500)}, {counting("a", 0, 100), counting("a", 500, 500)}, {counting("a", 500, 500)}}},
+		"a restart with storage":            {polls: polls{{}, {counting("a", 1, 500)}}},
+		"the same during an outage":         {polls: polls{{withoutDatabase}}},
+		"the restore of another pool":       {polls: polls{{counting("b", -3600, 100)}}},
+		"a restart":                         {polls: restart, isLost: true},
+		"a restart that guests outlive":     {polls: polls{{counting("a", 501, 501), counting("a", 0, 500)}}, isLost: true},
+		"a restart and an unseen rollout":   {polls: polls{{counting("b", 100, 500)}}, isLost: true},
+		"a restart without quotas":          {polls: restart, noQuotas: true},
+		"a restart almost a day ago":        {polls: restart, now: 499 + 86400, isLost: true},
+		"a restart a day ago":               {polls: restart, now: 500 + 86400},
+		"a restart and a restore":           {polls: append(restart, []*report.State{counting("a", 500, 500)})},
+	} {
+		var counts *v1alpha1.CountsStatus
+		for _, poll := range append(polls{{counting("a", 0, 0)}}, c.polls...) {
+			states := map[string]*report.State{}
+			for i, s := range poll {
+				states[fmt.Sprint(i)] = s
+			}
+			for range 2 { // a repeated poll changes nothing
+				counts = nextCounts(counts, originOf(states), !c.noQuotas, at(max(c.now, 600)))
+			}
+		}
+		if isLost := lostAt(counts) != nil; isLost != c.isLost {
+			t.Errorf("%s: status.counts is %+v, want a loss: %v", name, counts, c.isLost)
+		}
+	}
+}
