@@ -17,6 +17,11 @@
 #   hack/cluster/cluster.sh start NAME             start it again
 #   hack/cluster/cluster.sh cut NODE NODE          drop all packets between the pods of two nodes
 #   hack/cluster/cluster.sh heal NODE NODE         undo cut
+#   hack/cluster/cluster.sh block udp|ipv4         drop UDP, or IPv4, between the pods of different nodes
+#   hack/cluster/cluster.sh block admin            drop what the host and the API server send to port 9090 of pods
+#   hack/cluster/cluster.sh unblock WHAT           undo block
+#
+# All nodes are in one zone. ZONES=3 spreads them over three.
 #
 # The kubeconfig, the logs and the disks of the nodes are in bin/sluice-cluster, or in
 # CLUSTER_DIR/sluice-cluster. COMMAND gets KUBECONFIG, and kubectl in its PATH. README.md
@@ -88,7 +93,7 @@ is_node() { [[ $1 =~ ^n[0-9]+$ ]]; }
 command=${1:-help}
 shift || true
 case $command in
-  run | up | down | preflight | install | load | cut | heal) "$command" "$@" ;;
+  run | up | down | preflight | install | load | cut | heal | block | unblock) "$command" "$@" ;;
   kill) if is_node "$1"; then kill_node "$1"; else kill_processes "$1"; fi ;;
   start) if is_node "$1"; then start_node "$1"; else start_part "$1"; fi ;;
   help | --help | -h) usage ;;

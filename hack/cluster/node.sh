@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The first process of a node, which runs in its own namespaces:
-#   node.sh NAME ADDRESS FOLDER BINARIES
+#   node.sh NAME ADDRESS FOLDER BINARIES ZONE
 # It starts containerd, kubelet and kube-proxy, and reaps orphaned processes of pods.
 set -euo pipefail
-name=$1 address=$2 dir=$3 kube=$4
+name=$1 address=$2 dir=$3 kube=$4 zone=$5
 cd /
 hostname "$name"
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TMPDIR=$dir/tmp
@@ -29,7 +29,7 @@ done
 containerd --config "$dir/containerd.toml" &
 until ctr --address "$dir/containerd.sock" version >/dev/null 2>&1; do sleep 0.1; done
 "$kube/kubelet" --config="$dir/kubelet.yaml" --kubeconfig="$dir/kubeconfig" --hostname-override="$name" --node-ip="$address" \
-  --root-dir="$dir/kubelet" --cert-dir="$dir/kubelet/pki" --node-labels="topology.kubernetes.io/zone=zone-$name" &
+  --root-dir="$dir/kubelet" --cert-dir="$dir/kubelet/pki" --node-labels="topology.kubernetes.io/zone=$zone" &
 "$kube/kube-proxy" --config="$dir/kube-proxy.yaml" &
 while :; do
   sleep 3600 &

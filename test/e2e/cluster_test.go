@@ -44,6 +44,8 @@ const root = "../.."
 type cluster struct {
 	*kubernetes.Clientset
 	ready *endpoints
+
+	crowded bool // two enforcers must share a node, because the third node is cordoned
 }
 
 // connect connects to the cluster in KUBECONFIG. Without a cluster the test fails instead of
@@ -177,6 +179,9 @@ func (c *cluster) awaitSettled(ctx context.Context, n int) error {
 // spread moves enforcers until each is on its own node. The scheduler does not guarantee that,
 // and after scaling down two may share a node.
 func (c *cluster) spread(ctx context.Context) error {
+	if c.crowded {
+		return nil
+	}
 	return await(ctx, "each enforcer on its own node", func() error {
 		pods, err := c.pods(ctx, pool)
 		if err != nil {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -66,7 +68,7 @@ func (c *cluster) install(t *testing.T) release {
 }
 
 // zones returns nil once each enforcer has the right zone for each of the others. Exact sharing
-// keeps the backup of a counter in another zone.
+// keeps the backup of a counter in another zone. If there is only one, each node stands for a zone.
 func (c *cluster) zones(ctx context.Context) error {
 	pods, err := c.pods(ctx, pool)
 	if err != nil {
@@ -81,6 +83,11 @@ func (c *cluster) zones(ctx context.Context) error {
 		zone[pods[i].Name] = node.Labels[corev1.LabelTopologyZone]
 		if zone[pods[i].Name] == "" {
 			return fmt.Errorf("node %s has no zone", node.Name)
+		}
+	}
+	if len(slices.Compact(slices.Sorted(maps.Values(zone)))) == 1 {
+		for i := range pods {
+			zone[pods[i].Name] = pods[i].Spec.NodeName
 		}
 	}
 	for i := range pods {

@@ -99,7 +99,7 @@ func (c *cluster) runWithTLS(t *testing.T, r *results) {
 		present(after)
 		return errors.Join(err, kubectl(ctx, "wait", "--for=jsonpath={.status.gossipKeyRotation}=e2e", "epool/tls", "-n", system, "--timeout=90s"))
 	}}
-	proxies := &cluster{c.Clientset, watchEndpoints(t, c.Clientset, ofTLSPool, credentials.NewTLS(trusting))}
+	proxies := &cluster{Clientset: c.Clientset, ready: watchEndpoints(t, c.Clientset, ofTLSPool, credentials.NewTLS(trusting))}
 	if err := proxies.awaitReady(ctx, len(pods)); err != nil {
 		t.Fatal(err)
 	}

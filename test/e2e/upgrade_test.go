@@ -33,10 +33,16 @@ func previousReleases(t *testing.T) (all []release) {
 
 // upgrade removes Sluice and installs the previous release. Then it changes the manager and the
 // enforcers to this release and back, in different orders. Neighbouring releases must work
-// together in each combination.
+// together in each combination. Two enforcers share a node, as after the drain of another.
 func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 	ctx := t.Context()
 	c.uninstall(t, current)
+	shell(t, "kubectl cordon n3")
+	c.crowded = true
+	defer func() {
+		c.crowded = false
+		shell(t, "kubectl uncordon n3")
+	}()
 	if err := errors.Join(previous.load(ctx), previous.apply(ctx), c.awaitSettled(ctx, poolSize)); err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +50,10 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 		t.Fatal(err)
 	}
 	c.applyLimits(t)
+	check := func(*testing.T, string) {}
+	if previous == previousReleases(t)[0] { // the first releases have no balances
+		check = c.newCustomers(t, v1alpha1.DefaultPool).check
+	}
 	before, err := policies(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -57,6 +67,7 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 	for _, step := range steps {
 		s := scenario{previous.name() + ": " + step.name, planned, step.install}
 		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
+		check(t, step.name)
 	}
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })

@@ -9,6 +9,9 @@ services=198.19.0.0/16
 host=198.18.255.1         # the control plane; node i is 198.18.255.(i+1)
 bridge=sluice0
 
+# Nodes and pods also have IPv6, from the range for network tests (RFC 5180). The host has none.
+services6=2001:2:0:fffe::/112
+
 parts=(kube-scheduler kube-controller-manager kube-apiserver etcd)
 group=sluice-cluster      # the cgroup of all processes of the cluster
 kube=${KUBEBUILDER_ASSETS:-$root/bin/k8s/current}
@@ -17,6 +20,8 @@ node_names() { seq -f 'n%.0f' "$1"; }
 nodes_up() { find "$state" -maxdepth 1 -name 'n[0-9]*' -type d -printf '%f\n' 2>/dev/null | sort; }
 node_ip() { echo "198.18.255.$((${1#n} + 1))"; }
 node_pods() { echo "198.18.${1#n}.0/24"; }
+node_ip6() { echo "2001:2:0:ffff::${1#n}"; }
+node_pods6() { echo "2001:2:0:${1#n}::/64"; }
 namespace() { echo "sluice-$1"; }
 kubectl() { timeout 30 "$kube/kubectl" --kubeconfig "$state/kubeconfig" "$@" </dev/null; }
 

@@ -17,7 +17,7 @@ start_part() {
     ) ;;
     kube-apiserver) flags=(
       --etcd-servers=http://127.0.0.1:12379 --bind-address="$host" --advertise-address="$host" --secure-port=6443
-      --service-cluster-ip-range="$services" --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction
+      --service-cluster-ip-range="$services,$services6" --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction
       --client-ca-file="$pki/ca.crt" --tls-cert-file="$pki/kube-apiserver.crt" --tls-private-key-file="$pki/kube-apiserver.key"
       --service-account-issuer=https://kubernetes.default.svc
       --service-account-key-file="$pki/service-accounts.key" --service-account-signing-key-file="$pki/service-accounts.key"

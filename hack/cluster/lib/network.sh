@@ -23,10 +23,13 @@ node_network() {
   ip link set "$net" master "$bridge"
   ip -n "$net" link set lo up
   ip -n "$net" addr add "$(node_ip "$n")/24" dev eth0
+  in_network "$n" sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.{default,eth0}.accept_dad=0
+  ip -n "$net" addr add "$(node_ip6 "$n")/64" dev eth0
   ip -n "$net" link set eth0 up
   ip -n "$net" route add "$services" via "$host" # needed so that the kernel applies the rules of kube-proxy
   for other in $(node_names "$2"); do
     [[ $other == "$n" ]] || ip -n "$net" route add "$(node_pods "$other")" via "$(node_ip "$other")"
+    [[ $other == "$n" ]] || ip -n "$net" route add "$(node_pods6 "$other")" via "$(node_ip6 "$other")"
   done
   ip route add "$(node_pods "$n")" via "$(node_ip "$n")"
   in_network "$n" sysctl -qw net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1
@@ -51,4 +54,23 @@ heal() { between -D "$@"; }
 between() {
   in_network "$2" iptables "$1" FORWARD -s "$(node_pods "$3")" -j DROP
   in_network "$2" iptables "$1" FORWARD -d "$(node_pods "$3")" -j DROP
+  in_network "$2" ip6tables "$1" FORWARD -s "$(node_pods6 "$3")" -j DROP
+  in_network "$2" ip6tables "$1" FORWARD -d "$(node_pods6 "$3")" -j DROP
+}
+
+# block WHAT makes each node drop some packets on their way to its pods, like the firewall of a cloud.
+block() { firewall -I "$1"; }
+unblock() { firewall -D "$1"; }
+
+firewall() {
+  local n program programs=(iptables) match
+  case $2 in
+    udp) match=(-p udp) programs+=(ip6tables) ;;
+    ipv4) match=(-s "$pods") ;;
+    admin) match=(-s "$host" -p tcp --dport 9090) ;;
+    *) say "cannot block $2: write udp, ipv4 or admin"; return 2 ;;
+  esac
+  for n in $(nodes_up); do
+    for program in "${programs[@]}"; do in_network "$n" "$program" "$1" FORWARD -i eth0 "${match[@]}" -j DROP; done
+  done
 }

@@ -32,7 +32,7 @@ start_node() {
   ip link set "$(namespace "$1")" up
   launch "$1" "$1/system" nsenter --net="/run/netns/$(namespace "$1")" \
     unshare --mount --propagation private --uts --ipc --pid --fork --kill-child --mount-proc \
-    bash "$here/node.sh" "$1" "$(node_ip "$1")" "$state/$1" "$kube"
+    bash "$here/node.sh" "$1" "$(node_ip "$1")" "$state/$1" "$kube" "zone-$(((${1#n} - 1) % ${ZONES:-1} + 1))"
 }
 
 node_ready() { [[ $(kubectl get node "$1" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}') == True ]]; }

@@ -23,6 +23,7 @@ preflight() {
     [[ -z $unified ]] || needs "a top cgroup without processes: hack/cluster/cluster.sh install moves them one level down" may_pass_on
     must "overlay file systems in this kernel" grep -qw overlay /proc/filesystems
     must "bridge and veth devices in this kernel" unshare --net sh -c 'ip link add name try0 type bridge && ip link add name try1 type veth'
+    must "IPv6 in this kernel" unshare --net ip6tables -L
     must "address translation in this kernel (iptables -t nat)" unshare --net iptables -t nat -L
     needs "the network $everything, which is in use: stop an earlier cluster with hack/cluster/cluster.sh down" network_free
   fi

@@ -1,0 +1,109 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+// There are enough customers for each pair of enforcers to keep the counts of some. Each has used customerCost.
+const (
+	customerCount = 300
+	customerCost  = 60
+)
+
+// customerPolicy has quotas that return nothing during a test, whatever the date.
+const customerPolicy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: customers-%[1]s, namespace: shop}
+spec:
+  domain: customers
+  poolRef: {name: %[1]s}
+  limits:
+  - {name: default, key: ["request.headers['customer']"], algorithm: SlidingWindow, rate: {requests: 1000, per: 24h}}
+  - {name: exact, key: ["request.headers['customer']"], algorithm: SlidingWindow, rate: {requests: 1000, per: 24h}, sharing: Exact, onUnreachable: Deny}
+`
+
+// customers use their quotas once, and are then idle. So not even a crash may lose any of their usage.
+type customers struct {
+	cluster *cluster
+	pool    string
+}
+
+func (c *cluster) newCustomers(t *testing.T, pool string) customers {
+	t.Helper()
+	c.apply(t, fmt.Sprintf(customerPolicy, pool))
+	shell(t, "kubectl wait --for=condition=Ready --timeout=90s -n shop rlp/customers-"+pool)
+	t.Cleanup(func() {
+		if err := kubectl(context.WithoutCancel(t.Context()), "delete", "-n", "shop", "rlp/customers-"+pool); err != nil {
+			t.Error(err)
+		}
+	})
+	all := customers{c, pool}
+	pods := all.enforcers(t)
+	for i := range customerCount {
+		askFor(t, i, &pods[i%len(pods)], "check")
+	}
+	if err := sleep(t.Context(), time.Second); err != nil { // a crash may lose the usage of its last second
+		t.Fatal(err)
+	}
+	return all
+}
+
+func (c customers) enforcers(t *testing.T) []corev1.Pod {
+	t.Helper()
+	pods, err := c.cluster.pods(t.Context(), v1alpha1.LabelPool+"="+c.pool)
+	if err != nil || len(pods) == 0 {
+		t.Fatalf("pool %s has no pods (%v)", c.pool, err)
+	}
+	return pods
+}
+
+// check compares the balances of all customers with what they have used.
+func (c customers) check(t *testing.T, after string) {
+	t.Helper()
+	pods := c.enforcers(t)
+	usage := map[int]int{}
+	for i := range customerCount {
+		for _, l := range askFor(t, i, &pods[(i+1)%len(pods)], "balance").Limits {
+			usage[l.Used]++
+		}
+	}
+	t.Logf("after %s, the quotas by their usage: %v", after, usage)
+	if usage[customerCost] != 2*customerCount {
+		t.Errorf("want a usage of %d in all %d", customerCost, 2*customerCount)
+	}
+}
+
+type balances struct{ Limits []struct{ Used int } }
+
+// askFor repeats a call for a customer until it gets 200.
+func askFor(t *testing.T, customer int, pod *corev1.Pod, call string) (answer balances) {
+	t.Helper()
+	url := fmt.Sprintf("http://%s/v1/%s/customers", net.JoinHostPort(pod.Status.PodIP, "8080"), call)
+	body := fmt.Sprintf(`{"headers": {"customer": "%d"}, "cost": %d}`, customer, customerCost)
+	client := http.Client{Timeout: 10 * time.Second}
+	if err := await(t.Context(), url, func() error {
+		resp, err := client.Post(url, "application/json", strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("customer %d gets %s", customer, resp.Status)
+		}
+		return json.NewDecoder(resp.Body).Decode(&answer)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return answer
+}
