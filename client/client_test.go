@@ -60,7 +60,7 @@ func TestAgainstAnEnforcer(t *testing.T) {
 			}
 
 			var denied *client.DeniedError
-			if err := c.WaitN(ctx, alice, 11); !errors.As(err, &denied) || denied.Error() != "the limit web/per-user denies the request, and always will" {
+			if err := c.WaitN(ctx, alice, 11); !errors.As(err, &denied) || denied.Error() != "the limit web/per-user denies the request, and always will: it costs 11, but the burst is 10" {
 				t.Errorf("waits for more than the burst: %v", err)
 			}
 			testHolds(t, c, name)

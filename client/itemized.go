@@ -24,6 +24,7 @@ type Response struct {
 	Headers, Trailers http.Header
 
 	// Aborted means that the response has not reached its end. A cost that is unknown then is at least the estimate.
+	// Without a Status, a limit with inFlight.keepAbandoned also keeps the slot.
 	Aborted bool
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -59,6 +60,8 @@ type Decision struct {
 
 	slots  bool // the limit is on requests in flight
 	answer *limitsv1.HTTPAnswer
+
+	excessiveCost, burst int64 // 0 unless the cost can never fit
 }
 
 // DeniedError is the error of functions that cannot continue without tokens.
@@ -74,6 +77,9 @@ func (e *DeniedError) Error() string {
 		text = "the rate limit cannot be checked now"
 	case e.Limit == "":
 		text = "the request is denied, because no enforcer answers"
+	}
+	if e.excessiveCost > 0 {
+		return fmt.Sprintf("%s, and always will: it costs %d, but the burst is %d", text, e.excessiveCost, e.burst)
 	}
 	switch e.RetryAfter {
 	case 0:
@@ -113,6 +119,10 @@ func decisionOf(m *limitsv1.Decision) Decision {
 	d := Decision{
 		Admitted: m.GetAdmitted(), Unavailable: m.GetUnavailable(), Limit: m.GetLimit(), Remaining: m.GetRemaining(),
 		ResetAfter: time.Duration(m.GetResetAfterUs()) * time.Microsecond, slots: m.GetInFlight(), answer: m.GetHttp(),
+	}
+	if m.GetExcessiveCost() > 0 {
+		d.excessiveCost = m.GetExcessiveCost()
+		d.burst = m.GetRate().GetBurst()
 	}
 	if !d.Admitted {
 		d.RetryAfter = Never

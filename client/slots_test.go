@@ -17,6 +17,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -245,4 +246,32 @@ func TestCloseWaitsForSlotsToReturn(t *testing.T) {
 			t.Errorf("the slot is in use after Close (%v)", err)
 		}
 	})
+}
+
+func TestMiddlewareReportsAnAbandonedRequest(t *testing.T) {
+	const keeping = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: uploads, namespace: shop}
+spec:
+  domain: uploads
+  limits:
+  - {name: parallel, key: [request.path], inFlight: {requests: 1, timeout: 1h, keepAbandoned: 20s}}
+`
+	for name, serve := range middlewares {
+		t.Run(name, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				c := connect(t, client.Options{Enforcer: startWith(t, enforcer.Options{}, keeping)})
+				serve(t.Context(), c, "/", func() {})
+				awaitFreeSlot(t, c)
+
+				ctx, disconnect := context.WithCancel(t.Context())
+				serve(ctx, c, "/", disconnect)
+				time.Sleep(19 * time.Second) // in virtual time
+				if slotIsFree(t, c) {
+					t.Error("the slot has returned early")
+				}
+				awaitFreeSlot(t, c)
+			})
+		})
+	}
 }

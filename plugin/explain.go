@@ -349,6 +349,9 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("startDay", f.StartDay)
 	add("strict", f.Strict)
 	add("ban", f.Ban)
+	if f.KeepAbandoned != "" {
+		add("keepAbandoned", f.KeepAbandoned+": a request that ends before its response begins keeps its slot until that long after its admission")
+	}
 	if f.PerEndpointOf != "" {
 		add("perEndpointOf", f.PerEndpointOf+": the rate is that of one endpoint; to count them, ask the cluster without -f")
 	}

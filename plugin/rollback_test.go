@@ -75,3 +75,15 @@ func TestBlockersFindsBlocksThatARollbackWouldEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockersKnowsKeepAbandoned(t *testing.T) {
+	s := serve(t, map[string]string{
+		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies": `{"items": [{"metadata": {"namespace": "shop", "name": "web"}, "spec": {
+			"limits": [{"name": "l", "key": ["request.path"], "inFlight": {"requests": 2, "timeout": "1m", "keepAbandoned": "30s"}}]}}]}`,
+		"GET /apis/sluice.dev/v1alpha1/enforcerpools": `{"items": []}`,
+	})
+	out, err := run(t, plugin.Options{Kubeconfig: s.kubeconfig(t)}, plugin.Blockers{Release: "0.6"})
+	if err == nil || !strings.Contains(out, "inFlight.keepAbandoned") {
+		t.Errorf("the error is %v after\n%s", err, out)
+	}
+}

@@ -2,6 +2,8 @@ package v1alpha1
 
 // InFlight limits how many requests a client has at the same time, over all
 // enforcers. It is never exceeded, unless onUnreachable of the limit allows that.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.keepAbandoned) || !has(self.slot)",message="a call that returns a named slot cannot say that its client has left: remove slot and use ext_proc, or remove keepAbandoned",fieldPath=".keepAbandoned"
 type InFlight struct {
 	// Requests is the highest number of requests in flight. Each takes a slot.
 	//
@@ -31,6 +33,17 @@ type InFlight struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')",message="use a duration of hours, minutes, seconds and milliseconds such as 10m or 1h30m"
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || (duration(self) >= duration('100ms') && duration(self) <= duration('24h'))",message="use a duration from 100ms to 24h"
 	Timeout string `json:"timeout"`
+
+	// KeepAbandoned protects a server that goes on working after its client has
+	// left. If a client leaves or the proxy times out before the response begins,
+	// the slot stays taken until this long after the request was admitted. Use the
+	// longest time that the work takes, such as 30s. By default, the slot returns at
+	// once. It needs a key, and does not go with algorithm FairShare or with slot.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') && duration(self) >= duration('100ms') && duration(self) <= duration('24h')",message="use the longest time that the work takes, from 100ms to 24h, such as 30s"
+	KeepAbandoned string `json:"keepAbandoned,omitempty"`
 
 	// Slot is a string expression that identifies a request, such as
 	// descriptor['request_id']. A call with a cost of 1 then takes a slot, and a

@@ -79,7 +79,7 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	}
 	if f := l.InFlight; f != nil { // the pool's defaults for sharing do not apply
 		out.FirstBurst = ""
-		out.InFlight = &policy.InFlight{Requests: f.Requests, Timeout: f.Timeout}
+		out.InFlight = &policy.InFlight{Requests: f.Requests, Timeout: f.Timeout, KeepAbandoned: f.KeepAbandoned}
 		if f.Slot != nil {
 			out.InFlight.Slot = string(*f.Slot)
 		}

@@ -87,6 +87,7 @@ func copyVerdict(to, v *request.Verdict) {
 	to.ResetAfter = v.ResetAfter
 	to.NextAfter = v.NextAfter
 	to.RetryAfter = v.RetryAfter
+	to.ExcessiveCost = v.ExcessiveCost
 	to.Doubt = v.Doubt
 }
 
@@ -99,12 +100,16 @@ func setVerdict(v *request.Verdict, m *match.Charge, r *decide.Reading, admits b
 	v.Unavailable = false
 	v.Remaining = r.Remaining
 	v.ResetAfter = r.ResetAfter
+	v.ExcessiveCost = 0
 	if admits {
 		v.NextAfter = r.RetryAfter
 		v.RetryAfter = 0
 	} else {
 		v.NextAfter = 0
 		v.RetryAfter = r.RetryAfter
+		if r.RetryAfter == limit.Forever && m.Cost > m.Quota.Burst && m.Quota.Burst > 0 {
+			v.ExcessiveCost = m.Cost
+		}
 	}
 }
 

@@ -28,6 +28,7 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.startedAt.CompareAndSwap(0, int64(now))
 	e.memory.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
+	e.holds.SetKeepAbandoned(abandonedTimes(snapshot))
 	e.setBansLocked(now, rules)
 	e.records.SetOwnRules(rules.GlobalRules())
 	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters()))
@@ -78,6 +79,17 @@ func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capaci
 		return nil
 	}
 	return capacities
+}
+
+// abandonedTimes returns the times of inFlight.keepAbandoned, by limit ID.
+func abandonedTimes(s *policy.Snapshot) map[uint64]limit.Span {
+	all := map[uint64]limit.Span{}
+	for i := range s.Meters {
+		if m := &s.Meters[i]; m.InFlight && m.Quota.KeepAbandoned > 0 {
+			all[m.Limit] = m.Quota.KeepAbandoned
+		}
+	}
+	return all
 }
 
 // setQueuesLocked applies the queue settings of a snapshot. This node's table of waiting requests gets all of them. Package

@@ -22,18 +22,32 @@ const (
 // Remark tells the owner why an Ask was sent. Owners of earlier releases do not get it.
 type Remark uint8
 
-// The remarks. The exported ones change only the order of waiting requests.
+// The remarks. The first three change only the order of waiting requests.
 const (
 	Unanswered  Remark = iota + 1 // in the Settle of a slot: the caller has left before its response began
 	Withdrawn                     // in a Settle: the request is not lost, but continues elsewhere
 	Moved                         // in an Ask that may wait: the request has waited at another limit, until this one became the busiest
 	stillWanted                   // in a Take that has got Settled: a request waits for it, so it is no late frame
+	Abandoned                     // like Unanswered, and the work may go on, see SetKeepAbandoned
 
-	lastRemark = stillWanted
+	lastRemark = Abandoned
 )
 
-// stillWantedRevision is the first revision of the protocols with that remark.
+// stillWantedRevision is the first revision of the protocols with that remark, and with Abandoned.
 const stillWantedRevision = 14
+
+// knownTo returns the closest remark that a peer of some revision knows.
+func (r Remark) knownTo(revision uint8) Remark {
+	switch {
+	case revision >= stillWantedRevision:
+		return r
+	case revision < loadRevision, r == stillWanted:
+		return 0
+	case r == Abandoned:
+		return Unanswered
+	}
+	return r
+}
 
 // Ask is an operation on one hold, which the hold's owner performs. The Number identifies the Ask, so that repeating it
 // has no further effect.
@@ -308,9 +322,7 @@ func (n *Node) sendAsks(now limit.Instant) {
 			a.sends++
 			p.asks++
 			p.backoff.Sent(now)
-			if p.Revision < loadRevision || a.Remark == stillWanted && p.Revision < stillWantedRevision {
-				a.Remark = 0
-			}
+			a.Remark = a.Remark.knownTo(p.Revision)
 			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
 		}
 	}

@@ -12,6 +12,9 @@
 // A hold is open until it is settled or expires. If it expires, its slot returns. So do its tokens, unless it has
 // Terms.StaysCharged or comes from a file, see Restore. An ended hold is remembered for a while, to recognize late messages.
 //
+// A slot that is settled as Abandoned may stay open, see SetKeepAbandoned. It is then copied and stored like any other, but no
+// Settle or Renew changes it.
+//
 // # Roles
 //
 // Each hold has an owner and a backup among the nodes, like a counter (see ring.Table). The owner

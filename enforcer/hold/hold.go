@@ -122,6 +122,8 @@ type Node struct {
 	shares     map[uint64]*fair.Slots // who uses the slots of each capacity, by limit
 	denied     uint64                 // number of the Ask that shares have just denied, see unavailableTo
 
+	abandonedTimes map[uint64]limit.Span // see SetKeepAbandoned
+
 	queues
 	loads
 	lastEpoch  uint32 // the highest queueEpoch given to any peer

@@ -47,6 +47,8 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return r.resultAfterEnd(a)
 	case a.Op == Take || a.Op == Reserve:
 		return n.granted(r)
+	case a.Op == Renew && r.terms.abandoned:
+		return Settled
 	case a.Op == Renew && a.Number == r.renewedBy: // repeated
 	case a.Op == Renew:
 		next := *r

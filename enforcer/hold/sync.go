@@ -211,7 +211,7 @@ func (n *Node) merge(now limit.Instant, next *hold, from int32) bool {
 }
 
 // replaces reports whether r should overwrite old, another version of the same hold. The higher revision wins. At equal
-// revisions, as after a network split, an ended version beats an open one. A reservation always beats the note that a Settle
+// revisions, as after a network split, a settled version beats an open one. A reservation always beats the note that a Settle
 // found no hold, because that Settle has corrected no counter.
 func (r *hold) replaces(old *hold) bool {
 	switch {
@@ -220,7 +220,8 @@ func (r *hold) replaces(old *hold) bool {
 	case r.endedBy == unknown && !old.slot:
 		return false
 	case r.revision == old.revision:
-		return old.open() && !r.open()
+		isSettled := !r.open() || r.terms.abandoned && !old.terms.abandoned
+		return old.open() && isSettled
 	}
 	return r.revision > old.revision
 }

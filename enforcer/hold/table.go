@@ -20,6 +20,8 @@ type hold struct {
 	endedAt  limit.Instant // at the latest; only valid after the end
 	since    limit.Instant // when this node got the hold
 
+	formerEnd limit.Instant // of an abandoned slot, before it was settled
+
 	position  int // in Node.all; -1 after its removal
 	heapIndex int // in Node.expiries, while it is open
 
@@ -119,6 +121,9 @@ func (n *Node) store(next *hold, from int32) *hold {
 	if !r.open() {
 		r.since = next.since
 	}
+	if next.terms.abandoned && !r.terms.abandoned {
+		r.formerEnd = r.endsAt
+	}
 	n.close(r)
 	r.slot = next.slot
 	r.parts = next.parts
@@ -198,11 +203,16 @@ func (n *Node) remove(r *hold) {
 
 // settle ends a hold with the real cost in the Settle a. With KeepEstimate, the reserved tokens stay charged instead.
 func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
+	if r.terms.abandoned { // only the first settlement counts
+		return
+	}
 	if a.keepsEstimate && !r.slot {
 		r.parts = nil // nothing to correct
 	}
 	n.noteSettledSlot(now, r, a.Remark)
-	n.end(now, r, a.Cost, a.Number)
+	if a.Remark != Abandoned || !n.keepAbandoned(now, r) {
+		n.end(now, r, a.Cost, a.Number)
+	}
 }
 
 // end ends a hold, and adds a Correction from the reserved tokens to the real cost for each of its counters. by is the
@@ -215,8 +225,8 @@ func (n *Node) end(now limit.Instant, r *hold, cost limit.Amount, by uint64) {
 	}
 	n.noteEnd(now, r)
 	forgetAt := now.Add(endedTime)
-	if r.stray && r.endsAt > now { // until that copy has expired too
-		forgetAt = r.endsAt.Add(endedTime)
+	if lastEnd := max(r.endsAt, r.formerEnd); r.stray && lastEnd > now { // until that copy has expired too
+		forgetAt = lastEnd.Add(endedTime)
 	}
 	n.store(&hold{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endedAt: now, endsAt: forgetAt}, self)
 	n.forgetEnded(now)
@@ -226,7 +236,7 @@ func (n *Node) end(now limit.Instant, r *hold, cost limit.Amount, by uint64) {
 func (n *Node) expire(now limit.Instant) {
 	for len(n.expiries) > 0 && n.expiries[0].endsAt <= now {
 		switch r := n.expiries[0]; {
-		case n.decides(now, r.id), r.alone && !r.offered:
+		case n.decides(now, r.id), r.alone && (!r.offered || r.terms.abandoned):
 			if r.awaitsSettlement() {
 				n.expiredHolds++
 			}

@@ -5,7 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Terms are the options of a hold of tokens. Each option that is set is encoded as an extra Part, called a mark, and so
+// Terms are the options of a hold. Each option that is set is encoded as an extra Part, called a mark, and so
 // counts toward MaxParts.
 type Terms struct {
 	// Limit is the ID of the limit whose memory a hold without Parts uses, or 0.
@@ -17,6 +17,9 @@ type Terms struct {
 	// fromQueue means that the owner charges the tokens, when their request has its turn. Nobody settles such a hold
 	// unless the request is denied after all.
 	fromQueue bool
+
+	// abandoned means that a slot is settled, and stays taken until it expires.
+	abandoned bool
 }
 
 // Frames and files have no field for Terms. So each term travels as a mark after the last Part: a Part that names no limit,
@@ -25,6 +28,7 @@ const (
 	staysChargedMark = 1 + iota // a frame with a zero key is malformed
 	limitMark
 	fromQueueMark
+	abandonedMark
 )
 
 func mark(kind, value uint64) Part {
@@ -33,7 +37,7 @@ func mark(kind, value uint64) Part {
 
 // marks returns how many placeholder Parts it takes to encode t in a frame or file: one for each field that is set.
 func (t Terms) marks() int {
-	return int(bit(t.Limit != 0) + bit(t.StaysCharged) + bit(t.fromQueue))
+	return int(bit(t.Limit != 0) + bit(t.StaysCharged) + bit(t.fromQueue) + bit(t.abandoned))
 }
 
 // appendMarks appends a placeholder Part to b for each term that is set, because frames and files have no field for Terms.
@@ -46,6 +50,9 @@ func (t Terms) appendMarks(b []byte) []byte {
 	}
 	if t.fromQueue {
 		b = appendPart(b, mark(fromQueueMark, 0))
+	}
+	if t.abandoned {
+		b = appendPart(b, mark(abandonedMark, 0))
 	}
 	return b
 }
@@ -61,6 +68,8 @@ func (t *Terms) cutMarks(parts []Part) []Part {
 			t.Limit = last.Counter.Key.Hi
 		case mark(fromQueueMark, 0):
 			t.fromQueue = true
+		case mark(abandonedMark, 0):
+			t.abandoned = true
 		default:
 			return parts
 		}

@@ -147,7 +147,7 @@ func (n *Node) noteSettledSlot(now limit.Instant, r *hold, remark Remark) {
 	case q == nil:
 	case remark == 0:
 		q.noteSuccess(now, client.Key, r.waited)
-	case remark == Unanswered && r.waited != nil:
+	case (remark == Unanswered || remark == Abandoned) && r.waited != nil:
 		n.unanswered[client.Limit]++
 		n.noteLoss(now, r.waited)
 		for _, rate := range r.waited.ask.Parts[1:] { // they do not see the end of a request, but one may decide the order

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -109,6 +110,10 @@ func readReserve(r *http.Request, s *scratch) error {
 
 // writeReserve is writeCheck with the hold.
 func writeReserve(w http.ResponseWriter, s *scratch) {
+	if s.ans.Outcome == request.NotLimited && slices.ContainsFunc(s.ans.Applied, isPausedSlot) {
+		s.ans.Outcome = request.Admitted                      // some callers settle only such holds
+		defer func() { s.ans.Outcome = request.NotLimited }() // for the metrics
+	}
 	writeAnswer(w, s, func(body []byte) []byte {
 		if s.hold == "" {
 			return body
@@ -117,9 +122,14 @@ func writeReserve(w http.ResponseWriter, s *scratch) {
 		if timeout, ok := s.ans.SlotTimeout(&s.req); ok {
 			body = strconv.AppendQuote(append(body, `,"slotTimeout":`...), timeout.Duration().String())
 		}
+		if s.ans.KeepsAbandoned() {
+			body = append(body, `,"keepsAbandoned":true`...)
+		}
 		return append(strconv.AppendQuote(append(body, `,"hold":`...), s.hold), '}')
 	})
 }
+
+func isPausedSlot(v request.Verdict) bool { return v.Quota.Paused && v.Quota.InFlight && !v.Denied }
 
 // hold answers POST /v1/settle/{hold} and /v1/renew/{hold}.
 func (h *handler) hold(w http.ResponseWriter, r *http.Request) {

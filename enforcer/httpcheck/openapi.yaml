@@ -497,6 +497,7 @@ components:
         <<: *decisionFields
         hold: {type: string, description: Opaque text that is safe in a URL.}
         slotTimeout: {type: string, description: "When the first slot of the hold returns unless it is renewed, such as 30s. It is absent without slots."}
+        keepsAbandoned: {type: boolean, description: "A limit has inFlight.keepAbandoned. If the work times out and may go on, settle with an aborted response without a status."}
     Done:
       type: object
       required: [outcome]

@@ -109,6 +109,9 @@ type Finding struct {
 	Scope         string `json:"scope,omitempty"`
 	KeyVisibility string `json:"keyVisibility,omitempty"`
 
+	// KeepAbandoned is the duration of inFlight.keepAbandoned.
+	KeepAbandoned string `json:"keepAbandoned,omitempty"`
+
 	// PerEndpointOf is the Service of inFlight.perEndpointOf, for policies from files. Rate is then that of one endpoint.
 	PerEndpointOf string `json:"perEndpointOf,omitempty"`
 

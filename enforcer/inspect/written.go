@@ -63,6 +63,7 @@ func (f *Finding) addWritten(l *policy.Limit) {
 	f.TimeZone = rate.TimeZone
 	f.StartDay = cmp.Or(f.StartDay, rate.StartDay)
 	if l.InFlight != nil {
+		f.KeepAbandoned = l.InFlight.KeepAbandoned
 		f.PerEndpointOf = l.InFlight.PerEndpointOf
 	}
 	if l.Wait == nil || f.Shadow { // a shadow limit never delays a request

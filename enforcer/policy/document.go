@@ -32,8 +32,8 @@ import (
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
 // Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
 // Version 15 added Override.Reserved, Override.Until and Limit.Formerly. Its readers also know Document.Paused, and accept
-// Limit.Wait with a cost from the response.
-func NewestVersion() int { return 15 }
+// Limit.Wait with a cost from the response. Version 16 added InFlight.KeepAbandoned.
+func NewestVersion() int { return 16 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -177,6 +177,8 @@ type InFlight struct {
 	Requests int64  `json:"requests"`
 	Timeout  string `json:"timeout"`        // a duration such as 10m
 	Slot     string `json:"slot,omitempty"` // an expression that identifies the request
+
+	KeepAbandoned string `json:"keepAbandoned,omitempty"` // a duration
 
 	// PerEndpointOf is the Service by whose endpoints the writer of the document has multiplied Requests, or "". It is not
 	// encoded: enforcers of all releases need only the product.

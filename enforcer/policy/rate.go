@@ -18,6 +18,7 @@ func limitParams(f *faults, field string, l *Limit) decide.Params {
 	if l.InFlight == nil {
 		return rateParams(f, field, l, l.Rate, l.Burst)
 	}
+	checkKeepAbandoned(f, field+".inFlight.keepAbandoned", l)
 	timeout, calendar, err := ParsePer(l.InFlight.Timeout)
 	if err != nil || calendar != 0 {
 		f.add(field+".inFlight", "timeout is %q: use a duration such as 10m", l.InFlight.Timeout)

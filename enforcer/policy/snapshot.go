@@ -326,7 +326,7 @@ func quota(p *Policy, l *Limit, params *decide.Params) *request.Quota {
 	return &request.Quota{
 		Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 		Requests: params.Requests(), Burst: params.Burst(), Per: params.Per(), Calendar: params.Calendar().String(),
-		Shadow: l.onlyCounts(), InFlight: l.InFlight != nil,
+		Shadow: l.onlyCounts(), InFlight: l.InFlight != nil, KeepAbandoned: keepAbandonedOf(l),
 	}
 }
 

@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{16, "inFlight.keepAbandoned", func(l *Limit) bool { return l.InFlight != nil && l.InFlight.KeepAbandoned != "" }},
 		{sharesVersion, "onInvalidCost", func(l *Limit) bool { return l.DeniesInvalidCost }},
 		{sharesVersion, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
 		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {

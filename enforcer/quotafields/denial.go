@@ -168,6 +168,9 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		return append(b, refundAdvice...)
 	case v.Unavailable:
 		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
+	case v.ExcessiveCost > 0 && show.shows(v.Quota):
+		b = strconv.AppendInt(append(b, " has no room for this request, and never will have: it costs "...), int64(v.ExcessiveCost), 10)
+		return strconv.AppendInt(append(b, ", but the burst is "...), int64(v.Quota.Burst), 10)
 	case v.RetryAfter == limit.Forever:
 		return append(b, " has no room for this request, and never will have"...)
 	}

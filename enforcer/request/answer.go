@@ -142,6 +142,9 @@ type Verdict struct {
 	// above the burst or the client is banned.
 	RetryAfter limit.Span
 
+	// ExcessiveCost is the cost of a request that is denied because it exceeds the burst. Otherwise it is 0.
+	ExcessiveCost limit.Amount
+
 	// Doubt is nil unless the content of the request was unclear to the limit.
 	Doubt *Doubt
 }
@@ -162,6 +165,9 @@ type Quota struct {
 
 	// OnDeny is nil unless the limit has that field.
 	OnDeny *OnDeny
+
+	// KeepAbandoned is how long after its grant the slot of an abandoned request stays taken, or 0.
+	KeepAbandoned limit.Span
 
 	// InFlight means that Requests is a number of requests in flight, and Per the timeout after which
 	// one no longer counts.
@@ -204,4 +210,9 @@ func (a *Answer) SlotTimeout(req *Request) (first limit.Span, ok bool) {
 		}
 	}
 	return first, ok
+}
+
+// KeepsAbandoned reports whether a reservation has a slot that stays taken if its request is abandoned.
+func (a *Answer) KeepsAbandoned() bool {
+	return slices.ContainsFunc(a.Applied, func(v Verdict) bool { return v.Quota.KeepAbandoned > 0 && !v.Denied })
 }

@@ -29,6 +29,14 @@ var additions = map[string]string{
 	"enforcer/report.Peer.OverTCP":             "a field of GET /v1/state",
 	"enforcer/report.State.CountsID":           "a field of GET /v1/state",
 	"enforcer/report.State.CountsSince":        "a field of GET /v1/state",
+
+	"enforcer/hold.Abandoned":                "front ends send this remark",
+	"enforcer/hold.Node.SetKeepAbandoned":    "package engine sets it from the policy",
+	"enforcer/inspect.Finding.KeepAbandoned": "a field of the answer to explain",
+	"enforcer/policy.InFlight.KeepAbandoned": "a field of the document",
+	"enforcer/request.Answer.KeepsAbandoned": "three front ends ask it",
+	"enforcer/request.Quota.KeepAbandoned":   "front ends know a limit only by its Quota",
+	"enforcer/request.Verdict.ExcessiveCost": "only the engine knows a computed cost, and front ends name it",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

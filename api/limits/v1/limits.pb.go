@@ -346,6 +346,8 @@ type Decision struct {
 	// Present if Request.reports_response has reserved for a limit. The hold then has these estimates
 	// too. They stay charged unless an ItemizedSettlement replaces them.
 	ResponseReads *ResponseReads `protobuf:"bytes,18,opt,name=response_reads,json=responseReads,proto3" json:"response_reads,omitempty"`
+	// The cost of a request that can never be admitted because it exceeds the burst. Then rate is set.
+	ExcessiveCost int64 `protobuf:"varint,19,opt,name=excessive_cost,json=excessiveCost,proto3" json:"excessive_cost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -504,6 +506,13 @@ func (x *Decision) GetResponseReads() *ResponseReads {
 		return x.ResponseReads
 	}
 	return nil
+}
+
+func (x *Decision) GetExcessiveCost() int64 {
+	if x != nil {
+		return x.ExcessiveCost
+	}
+	return 0
 }
 
 // ResponseReads lists what costs read beside the status and the usage of a response.
@@ -2046,7 +2055,7 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe4\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x8b\x06\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -2067,7 +2076,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
 	"send_again\x18\x10 \x01(\bR\tsendAgain\x128\n" +
 	"\aapplied\x18\x11 \x03(\v2\x1e.sluice.limits.v1.AppliedLimitR\aapplied\x12F\n" +
-	"\x0eresponse_reads\x18\x12 \x01(\v2\x1f.sluice.limits.v1.ResponseReadsR\rresponseReadsB\x11\n" +
+	"\x0eresponse_reads\x18\x12 \x01(\v2\x1f.sluice.limits.v1.ResponseReadsR\rresponseReads\x12%\n" +
+	"\x0eexcessive_cost\x18\x13 \x01(\x03R\rexcessiveCostB\x11\n" +
 	"\x0f_retry_after_us\"\x91\x01\n" +
 	"\rResponseReads\x121\n" +
 	"\aheaders\x18\x01 \x01(\v2\x17.sluice.limits.v1.NamesR\aheaders\x123\n" +

@@ -269,6 +269,21 @@ spec:
                       description: InFlight is how many requests a client may have
                         at the same time.
                       properties:
+                        keepAbandoned:
+                          description: |-
+                            KeepAbandoned protects a server that goes on working after its client has
+                            left. If a client leaves or the proxy times out before the response begins,
+                            the slot stays taken until this long after the request was admitted. Use the
+                            longest time that the work takes, such as 30s. By default, the slot returns at
+                            once. It needs a key, and does not go with algorithm FairShare or with slot.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: use the longest time that the work takes, from
+                              100ms to 24h, such as 30s
+                            rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') &&
+                              duration(self) >= duration('100ms') && duration(self)
+                              <= duration('24h')
                         perEndpointOf:
                           description: |-
                             PerEndpointOf makes requests the number for each ready endpoint of a Service,
@@ -329,6 +344,12 @@ spec:
                       - requests
                       - timeout
                       type: object
+                      x-kubernetes-validations:
+                      - fieldPath: .keepAbandoned
+                        message: 'a call that returns a named slot cannot say that
+                          its client has left: remove slot and use ext_proc, or remove
+                          keepAbandoned'
+                        rule: '!has(self.keepAbandoned) || !has(self.slot)'
                     key:
                       description: |-
                         Key identifies the client: requests with the same values of these string
@@ -1126,6 +1147,13 @@ spec:
                       and a rate with the others: change the override, or the algorithm'
                     rule: '!has(self.overrides) || self.overrides.all(o, self.algorithm
                       == ''FairShare'' ? !has(o.rate) : !has(o.weight) && !has(o.minimum))'
+                  - fieldPath: .inFlight.keepAbandoned
+                    message: 'one client could keep the slots of all: move keepAbandoned
+                      to a limit for each client, which has a key and no algorithm
+                      FairShare'
+                    rule: '!has(self.inFlight) || !has(self.inFlight.keepAbandoned)
+                      || has(self.key) && size(self.key) > 0 && self.algorithm !=
+                      ''FairShare'''
                   - message: 'a limit with inFlight has no tokens to refund, and slots
                       can always be returned: remove refunds'
                     rule: '!has(self.inFlight) || !has(self.refunds)'

@@ -264,6 +264,9 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 		return
 	}
 	f := x.frontend
+	if x.bodies.Awaited() && x.bodies.HoldsRequest() {
+		x.NoteRefusal()
+	}
 	x.bodies.record() // in case its body has not ended
 	if x.second != nil {
 		x.second.EndWithCost(cost, req, resp)
@@ -306,15 +309,13 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 		}
 	}
 	u := newSettle(e, holds, common, costs, random)
-	if holds.waited {
-		u.noteResponse(resp)
-	}
+	u.setRemark(holds.remarkOfEnd(resp))
 	return u
 }
 
 // Needs returns the parts of the response that the holds of a reservation read.
 func (h Holds) Needs() request.Needs {
-	all := request.Needs{End: len(h.slots) > 0, Headers: h.waited}
+	all := request.Needs{End: len(h.slots) > 0, Headers: h.waited || h.keepsAbandoned}
 	for i := range h.responses {
 		all = union(all, h.responses[i].Limit.Needs)
 	}

@@ -37,6 +37,8 @@ type Holds struct {
 
 	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
 	waited    bool     // for a slot, so its queue needs to know whether a response begins; not in a handle
+
+	keepsAbandoned bool // one of the slots does; not in a handle
 }
 
 // responseMark announces response holds in a handle. It is the zero key, with which no ticket begins, so enforcers of earlier

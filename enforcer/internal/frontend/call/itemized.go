@@ -102,7 +102,7 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 		common = holds.callerCost(*s.Cost)
 	}
 	u := newSettle(e, holds, common, it.costs, random)
-	u.noteResponse(s.Response)
+	u.setRemark(remarkOf(s))
 	return u, nil
 }
 

@@ -52,6 +52,8 @@ func (g *group) served() float64 { return g.answers / (g.answers + g.failures) }
 type population struct {
 	*crowd
 	start, from, to limit.Instant // the results cover the time between the last two
+
+	serve func(*caller) // plays another service for admitted requests; may be nil
 }
 
 // trial is one seed of a scenario.
@@ -188,6 +190,10 @@ func (c *caller) decided() {
 	if !v.granted {
 		c.add(&g.denials, 1)
 		c.tell(false)
+		return
+	}
+	if c.serve != nil {
+		c.serve(c)
 		return
 	}
 	response := &request.Response{Status: 200, Usage: request.Usage{Input: g.usage, Seen: true, Final: true}}

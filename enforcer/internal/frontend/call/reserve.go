@@ -94,6 +94,7 @@ func (r *Reserve) Holds() Holds {
 	}
 	holds := holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
 	holds.waited = len(holds.slots) > 0 && HasWaited(r.Answer)
+	holds.keepsAbandoned = len(holds.slots) > 0 && r.Answer.KeepsAbandoned()
 	return holds
 }
 

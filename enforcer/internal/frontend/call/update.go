@@ -10,7 +10,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // updateTimeout is how long a caller waits while the pool replaces the owner of its hold or count.
@@ -108,16 +107,6 @@ func newUpdate(e *engine.Engine, holds Holds, t terms, random uint64) *Update {
 		u.addTicket(&ticket)
 	}
 	return u
-}
-
-// noteResponse tells the queues of the slots if the caller has left before its response began. resp is nil if that is unknown.
-func (u *Update) noteResponse(resp *request.Response) {
-	if resp == nil || !resp.Aborted || resp.Status != 0 {
-		return
-	}
-	for i := range u.owned {
-		u.owned[i].ask.Remark = hold.Unanswered
-	}
 }
 
 func (t *terms) costOf(id hold.ID) limit.Amount {

@@ -70,6 +70,7 @@ func (x *exchange) follow() error {
 	defer x.allowStop()
 	defer x.settle()
 	if err := x.stream.SendMsg(x.admit()); err != nil {
+		x.open.NoteRefusal()
 		return err
 	}
 	x.noteAnswer(requestHeaders)
@@ -227,6 +228,7 @@ func (x *exchange) goesOn(next call.Action) bool {
 // deny ends the request, and returns the message that ends it in Envoy. If the response has begun, Envoy resets it.
 func (x *exchange) deny() *extprocv3.ProcessingResponse {
 	x.ended = false // so it counts as aborted
+	x.open.NoteRefusal()
 	x.settle()
 	x.ended = true
 	return x.server.denial(x.w)

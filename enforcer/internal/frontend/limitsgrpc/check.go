@@ -245,7 +245,7 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	d.Hold = s.callers.Bind(c.hold, c.namespace)
 	if c.hold != "" && c.in.GetReportsResponse() {
 		d.ResponseReads = responseReadsOf(s.frontend.ResponseLimits(c.hold))
-		if d.ResponseReads == nil && call.HasWaited(&c.ans) { // its queue needs to know whether a response begins
+		if d.ResponseReads == nil && (call.HasWaited(&c.ans) || c.ans.KeepsAbandoned()) { // its owner needs to know whether a response begins
 			d.ResponseReads = &limitsv1.ResponseReads{}
 		}
 	}
@@ -331,7 +331,8 @@ func (c *check) decision() *limitsv1.Decision {
 	if q := v.Quota; q.Per > 0 {
 		d.Remaining = int64(v.Remaining)
 		d.ResetAfterUs = v.ResetAfter.Duration().Microseconds()
-		if c.in.GetWithRate() {
+		d.ExcessiveCost = int64(v.ExcessiveCost)
+		if c.in.GetWithRate() || v.ExcessiveCost > 0 {
 			d.Rate = rateOf(q)
 		}
 	}

@@ -161,6 +161,9 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		byName := behaviours(l)
 		maps.Copy(byName, ordinaryClients(l))
 		maps.Copy(byName, clientsOfYear(s, l))
+		if l.KeepsAbandoned {
+			byName["abandoning"] = abandoner
+		}
 		if s.Database && l.IsBilled() {
 			maps.Copy(byName, payers(l))
 		}

@@ -31,6 +31,8 @@ type Limit struct {
 
 	Wait bool `json:"wait,omitempty"` // a TokenBucket, a FairRate or a limit with slots has a queue
 
+	KeepsAbandoned bool `json:"keepsAbandoned,omitempty"` // Slots have that field, and a client that abandons its requests
+
 	// Paired means that further clients wait both at this limit and at the first capacity with a queue.
 	Paired bool `json:"paired,omitempty"`
 
@@ -155,6 +157,9 @@ func policyOf(s *Script, v version, t time.Duration) (all []policy.Limit) {
 		}
 		if s.Database && l.IsBilled() {
 			out.Overrides = billedOverrides(l, v.factor > 1)
+		}
+		if l.KeepsAbandoned {
+			out.InFlight.KeepAbandoned = abandonedTime.String()
 		}
 		if l.Wait {
 			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: l.queueLength()}

@@ -150,6 +150,7 @@ func Generate(seed uint64) Script {
 	addChanges(&s)
 	addSmallLimits(&s)
 	varySharedQueues(&s)
+	addAbandoning(&s)
 	return s
 }
 

@@ -18,7 +18,7 @@ func (a *account) slotUses() (uses []slotUse) {
 	released := map[*Call]time.Duration{}
 	for _, c := range slices.Backward(a.calls) {
 		if c.Op == Settle {
-			released[c.releases] = c.From
+			released[c.releases] = a.earliestReturn(c)
 		}
 	}
 	for _, c := range a.calls {

@@ -63,7 +63,7 @@ func (c *openCall) prepare(random *rand.Rand) {
 		var holds call.Holds
 		holds, c.refused = call.ParseHandle(c.process.now(), e, c.Hold)
 		c.operation = call.NewSettle(e, holds, req.Cost, random.Uint64())
-		if c.Priced && c.refused == nil {
+		if (c.Priced || c.Aborted) && c.refused == nil {
 			c.itemize(random)
 		}
 	}
