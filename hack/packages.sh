@@ -3,6 +3,7 @@
 #
 #   hack/packages.sh build    write the wheel and the npm archive to bin/packages/dist
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
+#   hack/packages.sh python   only install the servers and libraries of the tests in bin/packages/venv
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
@@ -13,8 +14,12 @@ copy_sources() {
   rm -rf "$work"/{python,typescript/{src,dist}}
   cp -R packages/. "$work"
   npm install --prefix "$work/typescript" --include=dev --no-package-lock --ignore-scripts --no-audit --no-fund --loglevel error
-  [[ -x $work/venv/bin/pip ]] || python3 -m venv "$work/venv"
+  make_venv
 }
+
+make_venv() { [[ -x $work/venv/bin/pip ]] || python3 -m venv "$work/venv"; }
+
+install_libraries() { "$work/venv/bin/pip" install -q --no-compile -r test/packages/testdata/requirements.txt; }
 
 build() {
   rm -rf "$work/dist"
@@ -23,8 +28,8 @@ build() {
 }
 
 lint() {
-  "$work/venv/bin/pip" install -q --no-compile -r test/packages/testdata/requirements.txt
-  cp test/packages/testdata/*.py "$work/python/src"
+  install_libraries
+  cp test/packages/testdata/*.py hack/queue/servers/*.py "$work/python/src"
   cp test/packages/testdata/*.ts "$work/typescript" # the tests compile them against the installed package
   cd "$work/python"
   ../venv/bin/ruff check --no-respect-gitignore src
@@ -35,5 +40,6 @@ lint() {
 
 case ${1-} in
   build | lint) copy_sources; "$1" ;;
-  *) echo "usage: $0 build|lint" >&2; exit 2 ;;
+  python) make_venv; install_libraries ;;
+  *) echo "usage: $0 build|lint|python" >&2; exit 2 ;;
 esac

@@ -59,6 +59,11 @@ func shareModel(t *testing.T, p project) {
 	p.run(t, pip, "install", "--no-compile", "openai==3.76.1")
 	p.run(t, "npm", "install", "--no-audit", "--ignore-scripts", "openai@6.49.0")
 	p.compile(t, "model.ts")
+	t.Run("a prompt above the burst", func(t *testing.T) {
+		env := []string{"SLUICE_URL=" + startPoolWith(t, p.tokenPolicy(t)).url, "OPENAI_BASE_URL=" + serve(t, model(func() {})), "OPENAI_API_KEY=test", "NO_PROXY=127.0.0.1"}
+		p.start(t, env, python, "-c", `import model; print(model.ask("word " * 30000))`).prints("hello", "hello")
+		p.start(t, env, "node", "-e", `import("./model.js").then((m) => m.ask("word ".repeat(30000))).then(console.log)`).prints("hello", "hello")
+	})
 	for takes, most := range map[time.Duration]float64{50 * time.Millisecond: 8, time.Second: vendorSlots / .9} {
 		t.Run(fmt.Sprint("calls of ", takes), func(t *testing.T) {
 			v := &vendor{}

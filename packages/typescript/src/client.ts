@@ -60,6 +60,6 @@ export class Client {
 
   /** Returns a fetch for an SDK. It holds a turn around each attempt, until its body has ended. */
   fetch(domain: string, options: AnyHeaders<FetchOptions>): typeof fetch {
-    return limitedFetch(this, domain, options);
+    return limitedFetch(this, domain, options, this.#pool);
   }
 }

@@ -1,4 +1,6 @@
 import type { Client } from "./client.js";
+import { DeniedError } from "./errors.js";
+import type { Pool } from "./pool.js";
 import { Tokens } from "./tokens.js";
 import type { AnyHeaders, FetchOptions, Hold } from "./types.js";
 
@@ -10,6 +12,7 @@ export function limitedFetch(
   client: Client,
   domain: string,
   options: AnyHeaders<FetchOptions>,
+  pool: Pool,
 ): typeof fetch {
   const { estimate, base = globalThis.fetch, ...holdOptions } = options;
   return async (input, init) => {
@@ -27,7 +30,12 @@ export function limitedFetch(
         const isComplete = await pass(response, resolve, tokens);
         if (tokens) hold.report(tokens.report(response.status, isComplete));
       };
-      client.hold(domain, { ...holdOptions, cost, signal }, attempt).catch(reject);
+      client.hold(domain, { ...holdOptions, cost, signal }, attempt).catch((error) => {
+        // An SDK hides the reason behind its own "Connection error".
+        const isFinal = error instanceof DeniedError && error.retryAfterMs === undefined;
+        if (isFinal) pool.warnRarely("a call cannot be sent", error.message);
+        reject(error);
+      });
     });
   };
 }

@@ -2,11 +2,15 @@ import { setTimeout } from "node:timers/promises";
 import type { Decide } from "./decide.js";
 import type { Result } from "./pool.js";
 import { Backoff, formatDuration, parseDuration } from "./time.js";
+import { mayLeaveWork } from "./timeouts.js";
 import type { Decision, Hold, Report, Request } from "./types.js";
 
 const renewalsPerLifetime = 3; // so that there is time for retries
 const settlePatienceMs = 10_000; // a pool replaces a crashed enforcer sooner
 const usageFields = ["input", "cachedInput", "cacheWrite", "output", "model"];
+
+// Only its name tells whether a limit is meant to count tokens or calls.
+const limitOfTokens = /\/.*(tokens|tpm)/;
 
 /** Throws if a report is invalid, or too late. */
 export function checkReport(report: Report, isSettled: boolean): void {
@@ -90,7 +94,7 @@ export class Reservation implements Hold {
     try {
       return await work(this);
     } catch (error) {
-      if (error instanceof Error && ["AbortError", "TimeoutError"].includes(error.name)) this.#abandon();
+      this.#noteError(error);
       throw error;
     } finally {
       if (this.lost) this.#warn("was not renewed in time, so its work lost its slots");
@@ -99,11 +103,13 @@ export class Reservation implements Hold {
     }
   }
 
-  /** Tells the queue that the work was wasted, so that it can detect an overload. */
-  #abandon(): void {
+  /** Tells the pool of abandoned work, so that a limit keeps its slot, or a queue detects an overload. */
+  #noteError(error: unknown): void {
     const call = this.#call;
+    const gaveUp = error instanceof Error && ["AbortError", "TimeoutError"].includes(error.name);
+    const isAbandoned = call.answer.keepsAbandoned ? mayLeaveWork(error) : call.waits && gaveUp;
     const hasReport = Object.keys(this.#settlement).length > 1 || this.#settlement.cost !== call.cost;
-    if (!call.waits || !call.answer.slotTimeout || hasReport) return;
+    if (!isAbandoned || !call.answer.slotTimeout || hasReport) return;
     const response = { status: 0, aborted: true };
     this.report({ response });
   }
@@ -137,9 +143,18 @@ export class Reservation implements Hold {
       this.#warn(`has an invalid report, so only the cost counts: ${result.description}`);
       result = await this.#update("settle", onlyCost, patience); // the slots must return
     }
-    const warning = !this.#hasRealCost && "answer" in result && result.answer.warning;
-    if (warning) this.#call.pool.warnRarely(`a report for ${JSON.stringify(this.#call.domain)}`, warning);
+    if ("answer" in result && result.answer.warning) this.#warnOfUnreadUsage(result.answer.warning);
     if (result.status !== 200) this.#warn(`cannot be settled, so its estimate counts: ${result.description}`);
+  }
+
+  #warnOfUnreadUsage(warning: string): void {
+    const { pool, domain, answer, cost } = this.#call;
+    const ofTokens = answer.limits?.find(({ limit }) => limitOfTokens.test(limit));
+    if (!this.#hasRealCost) {
+      pool.warnRarely(`a report for ${JSON.stringify(domain)}`, warning);
+    } else if (ofTokens && cost === 1 && this.#settlement.cost === 1) {
+      pool.warnOnce(`limit ${ofTokens.limit} counts each call as 1 token: give the fetch an estimate`);
+    }
   }
 
   /** Renews or settles. Both are safe to repeat. */

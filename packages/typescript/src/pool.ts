@@ -34,6 +34,8 @@ export interface Answer {
   onDeny?: DeniedError["onDeny"];
   hold?: string;
   slotTimeout?: string;
+  keepsAbandoned?: boolean;
+  limits?: { limit: string }[];
   warning?: string;
   limits?: (Omit<Balance, "resetAt"> & { resetAt?: string })[];
 }
@@ -190,6 +192,12 @@ export class Pool {
       this.warnRarely("cannot read the token file, so the last token is used", String(error));
     }
     return this.#token;
+  }
+
+  warnOnce(message: string): void {
+    if (this.#warnedAt.has(message)) return;
+    this.#warnedAt.set(message, performance.now());
+    this.warn(message);
   }
 
   warnRarely(message: string, detail: string): void {

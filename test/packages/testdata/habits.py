@@ -3,7 +3,7 @@
 import asyncio
 import os
 import unittest
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import httpx
@@ -96,6 +96,40 @@ class Habits(unittest.TestCase):
         transport = self.limits.transport("model", self.request, wait=PATIENCE)
         httpx.Client(transport=transport, timeout=PATIENCE).post(VENDOR)
         self.assertEqual(self.used("model"), [7])
+
+    def test_a_transport_warns_once_of_a_missing_estimate(self) -> None:
+        def post(domain: str, estimate: Callable[[bytes], int] | None = None) -> None:
+            transport = self.limits.transport(domain, self.request, wait=PATIENCE, estimate=estimate)
+            httpx.Client(transport=transport, timeout=PATIENCE).post(VENDOR, content="{}")
+
+        with self.assertNoLogs("sluice_client"):
+            post("slot")
+            post("stubborn", len)
+        with self.assertLogs("sluice_client") as logs:
+            post("stubborn")
+            post("stubborn")
+        self.assertEqual(["stubborn/tokens" in line for line in logs.output], [True])
+
+    def test_a_cost_that_never_fits(self) -> None:
+        with self.assertRaisesRegex(DeniedError, "costs 11, but the burst is 10"):
+            self.limits.check("quota", self.request, cost=11, wait=PATIENCE)
+
+    def test_only_a_timeout_keeps_a_slot(self) -> None:
+        @AsyncClient(timeout=PATIENCE).hold("stubborn", self.request, wait=PATIENCE)
+        async def fail(error: Exception) -> None:
+            raise error
+
+        for error, kept in [
+            (ValueError(), 0),
+            (httpx.ConnectError(""), 0),
+            (httpx.ConnectTimeout(""), 0),
+            (httpx.ReadTimeout(""), 2),
+            (TimeoutError(), 4),
+        ]:
+            with self.assertRaises(RuntimeError), self.limits.hold("stubborn", self.request, wait=PATIENCE):
+                raise RuntimeError("as an SDK wraps it") from error
+            self.assertRaises(type(error), asyncio.run, fail(error))
+            self.assertEqual(self.used("stubborn")[0], kept, repr(error))
 
     def test_the_balance_of_an_unknown_domain(self) -> None:
         self.assertRaises(UnknownDomainError, self.limits.balance, "misspelled")

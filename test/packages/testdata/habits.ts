@@ -75,3 +75,29 @@ test("a program for release 0.5 can read the headers of its options", () => {
   const options: CheckOptions = { headers: { "x-work": "Old" } };
   assert.equal(options.headers?.["x-work"]?.toLowerCase(), "old");
 });
+
+test("only a timeout keeps a slot", async () => {
+  const headers = { "x-work": "timeouts" };
+  const failure = (name: string) => new TypeError("fetch failed", { cause: new DOMException("", name) });
+  for (const [error, kept] of [
+    [new Error("a bug"), 0],
+    [failure("ConnectTimeoutError"), 0],
+    [failure("HeadersTimeoutError"), 1],
+    [new DOMException("", "TimeoutError"), 2],
+  ] as const) {
+    const work = () => Promise.reject(error);
+    await assert.rejects(limits.hold("stubborn", { headers, waitMs: patienceMs }, work));
+    assert.equal((await limits.balance("stubborn", { headers }))[0]?.used, kept);
+  }
+});
+
+test("warnings about estimates", async () => {
+  const warnings: string[] = [];
+  const client = new Client({ timeoutMs: patienceMs, warn: (text) => warnings.push(text) });
+  const options = { headers: { "x-work": "estimates" }, waitMs: patienceMs };
+  for (const domain of ["slot", "stubborn", "stubborn"]) {
+    await client.hold(domain, options, (hold) => hold.report({ cost: 1, usage: { input: 7 } }));
+  }
+  await assert.rejects(client.fetch("quota", { ...options, estimate: () => 11 })(vendor, { method: "POST" }));
+  assert.match(warnings.join("\n"), /^limit stubborn.tokens .*\n.* costs 11, but the burst is 10$/);
+});

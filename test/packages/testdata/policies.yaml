@@ -40,3 +40,12 @@ spec:
   usage: {format: OpenAI}
   limits:
   - {name: yearly, key: ["request.headers['x-work']"], rate: {requests: 10, per: 8760h}, cost: usage.total}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: stubborn, namespace: shop}
+spec:
+  domain: stubborn
+  limits:
+  - {name: slot, key: ["request.headers['x-work']"], inFlight: {requests: 9, timeout: 1h, keepAbandoned: 1h}}
+  - {name: tokens, key: ["request.headers['x-work']"], rate: {requests: 1000, per: 8760h}}

@@ -81,9 +81,9 @@ class AsyncClient:
         renewals = asyncio.create_task(self._renew(reservation))
         try:
             yield Hold(reservation)
-        except (asyncio.CancelledError, asyncio.TimeoutError, TimeoutError):
-            if call.waits:
-                reservation.abandon()
+        except BaseException as error:
+            gave_up = isinstance(error, asyncio.CancelledError | asyncio.TimeoutError | TimeoutError)
+            reservation.note_error(error, wastes_turn=call.waits and gave_up)
             raise
         finally:
             reservation.end()

@@ -143,6 +143,9 @@ class Client:
         try:
             threading.Thread(target=self._renew, args=(reservation, done), daemon=True).start()
             yield Hold(reservation)
+        except BaseException as error:
+            reservation.note_error(error)
+            raise
         finally:
             reservation.end()
             done.set()

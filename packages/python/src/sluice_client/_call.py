@@ -65,6 +65,11 @@ class Pool:
             self.warn_rarely("cannot read the token file, so the last token is used", error)
         return self._token
 
+    def warn_once(self, message: str) -> None:
+        if message not in self._warned_at:
+            self._warned_at[message] = time.monotonic()
+            log.warning("%s", message)
+
     def warn_rarely(self, message: str, detail: object) -> None:
         now = time.monotonic()
         if now >= self._warned_at.get(message, -math.inf) + WARNING_INTERVAL:

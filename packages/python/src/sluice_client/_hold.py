@@ -1,5 +1,6 @@
 """Holds, with their renewals and their settlement."""
 
+import re
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -9,11 +10,15 @@ import httpx
 from ._call import Call, Result, body_of, describe, log, parse_duration
 from ._decide import Decide
 from ._errors import RejectedError
+from ._timeouts import may_leave_work
 
 RENEWALS_PER_LIFETIME = 3  # so that there is time for retries
 SETTLE_PATIENCE = 10.0  # seconds; a pool replaces a crashed enforcer sooner
 
 USAGE_FIELDS = ["input", "cachedInput", "cacheWrite", "output", "model"]
+
+# Only its name tells whether a limit is meant to count tokens or calls.
+LIMIT_OF_TOKENS = re.compile("/.*(tokens|tpm)")
 
 
 class Reservation:
@@ -43,10 +48,11 @@ class Reservation:
         self.expires_at = since + self.lifetime
         self.renewal_interval = self.lifetime / RENEWALS_PER_LIFETIME
 
-    def abandon(self) -> None:
-        """Tells the queue that the work was wasted, so that it can detect an overload."""
+    def note_error(self, error: BaseException, *, wastes_turn: bool = False) -> None:
+        """Reports abandoned work, so that a limit keeps its slot, or a queue detects an overload."""
+        is_abandoned = may_leave_work(error) if self.call.answer.get("keepsAbandoned") else wastes_turn
         has_report = self.settlement != {"cost": self.call.cost}
-        if "slotTimeout" in self.call.answer and not has_report:
+        if is_abandoned and "slotTimeout" in self.call.answer and not has_report:
             self.settlement |= {"response": {"aborted": True}, "request": self.call.fields}
 
     def end(self) -> None:
@@ -177,6 +183,13 @@ class Settle(Call):
         log.warning("a report for %r is invalid, so only the cost counts: %s", domain, reason)
         self._body = self._cost
 
+    def _warn_of_missing_estimate(self) -> None:
+        for verdict in self._reservation.call.answer.get("limits", []):
+            if LIMIT_OF_TOKENS.search(name := verdict["limit"]):
+                self.pool.warn_once(
+                    f"limit {name} counts each call as 1 token: give the transport an estimate"
+                )
+
     def read(self, result: Result) -> float | None:
         domain = self._reservation.call.domain
         status = 503 if isinstance(result, httpx.TransportError) else result.status_code
@@ -184,6 +197,8 @@ class Settle(Call):
         warning = isinstance(result, httpx.Response) and body_of(result).get("warning")
         if warning and not self._reservation.has_real_cost:
             self.pool.warn_rarely(f"a report for {domain!r}", warning)
+        elif warning and self._cost["cost"] == self._reservation.call.cost == 1:
+            self._warn_of_missing_estimate()
         if status == 200 or pause is not None:
             return pause
         if status == 400 and self._body != self._cost:

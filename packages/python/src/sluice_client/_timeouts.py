@@ -1,0 +1,25 @@
+"""Recognizes the timeouts of other libraries. They share no base class, so their names have to tell."""
+
+import re
+
+NOT_SENT = re.compile("(Connect|Connection|Pool)Timeout")
+SENT = re.compile("(Read|Write)Timeout")
+GAVE_UP = re.compile("Timeout|DeadlineExceeded|CancelledError")
+
+MAX_CAUSES = 10  # they can form a cycle
+
+
+def may_leave_work(error: BaseException | None) -> bool:
+    """Reports whether a call has stopped waiting for a server that may still be working."""
+    gave_up = False
+    for _ in range(MAX_CAUSES):
+        if error is None:
+            break
+        names = " ".join(kind.__name__ for kind in type(error).__mro__)
+        if NOT_SENT.search(names) or isinstance(error, ConnectionRefusedError):
+            return False
+        if SENT.search(names):
+            return True
+        gave_up = gave_up or bool(GAVE_UP.search(names))
+        error = error.__cause__ or error.__context__
+    return gave_up
