@@ -218,9 +218,15 @@ keys: bin/local/suite ## Simulate exact limits of a million clients on a thousan
 	@bin/local/suite -packages enforcer/lease long $(ALONE) -run SharesTheKeysEvenly -nodes 1000 -keys 1000000
 
 .PHONY: queue
-queue: build ## Measure how real enforcers share 20 workers or a rate, beside HAProxy and an ideal queue; needs nginx (6 minutes); QUEUE=--help lists the flags
+queue: build $(if $(QUEUE),,queue-servers) ## Measure how real enforcers share 20 workers or a rate, beside HAProxy and an ideal queue; needs nginx (6 minutes); QUEUE=--help lists the flags
 	go build -o bin/local/queue ./hack/queue
 	@exec bin/local/queue $(QUEUE)
+
+.PHONY: queue-servers
+queue-servers: build module ## The part of make queue with real gunicorn and uvicorn, which do not cancel work; needs pip and nginx (1 minute)
+	hack/packages.sh python
+	go build -o bin/local/queue-servers ./hack/queue/servers
+	@exec bin/local/queue-servers "$$(hack/proxies/install.sh envoy)" "$$(hack/proxies/install.sh nginx)"
 
 .PHONY: envoy
 envoy: build module ## Check the module in a real Envoy: counts, failures, load (2 minutes); ENVOY=--help lists the flags
