@@ -18,8 +18,9 @@ func TestBystandersShareNoEmptyKey(t *testing.T) {
 		}
 		for _, p := range file.Document.Policies {
 			for _, l := range p.Limits {
-				// A FairShare divides a capacity, which requests without a key use too.
-				if l.Algorithm != policy.FairShare {
+				// A FairShare divides a capacity, which requests without a key use too. And if they could skip keepAbandoned,
+				// a client would take all workers by leaving out its key.
+				if l.Algorithm != policy.FairShare && (l.InFlight == nil || l.InFlight.KeepAbandoned == "") {
 					checkBystanders(t, p, l)
 				}
 			}
