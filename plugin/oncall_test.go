@@ -36,7 +36,7 @@ func (v visitor) admitted(t *testing.T, e *enforcertest.Enforcer, policy string)
 		sub = ""
 	}
 	body := fmt.Sprintf(`{"source": {"address": %[2]q}, "host": %[3]q, "path": "/v1/items/%[1]s", "route": {"rule": %[1]q},
-		"headers": {"x-work": %[1]q, "cookie": "session=%[1]s"}, "json": {"model": "any"},
+		"headers": {"x-work": %[1]q, "x-api-key": %[1]q, "cookie": "session=%[1]s"}, "json": {"model": "any"},
 		"jwt": {"sub": %[4]q, "account": %[1]q, "app": %[1]q, "store": %[1]q, "mode": %[1]q, "org": %[1]q, "project": %[1]q},
 		"descriptors": [{"entries": [{"key": "app", "value": %[1]q}, {"key": "name", "value": %[1]q}, {"key": "registered_domain", "value": %[1]q}]}]}`,
 		v.name, v.address, v.host(), sub)

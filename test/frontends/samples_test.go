@@ -46,6 +46,7 @@ var named = map[string]frontEnds{
 	"cookbook/consecutive-failures.yaml": application,
 	"cookbook/query-points.yaml":         application,
 	"cookbook/vendor.yaml":               application,
+	"cookbook/workers.yaml":              {capability.ExtProc, capability.Module},
 }
 
 func TestNoSampleGetsAWarningBehindItsFrontEnd(t *testing.T) {

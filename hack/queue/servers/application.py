@@ -31,17 +31,17 @@ def wsgi(environ: dict[str, str], start_response: Callable[..., object]) -> list
 def asgi() -> Any:
     """Returns the application for uvicorn. With SLUICE_URL, it extends the example of the guide."""
     from anyio import CancelScope  # here, so that the workers of gunicorn stay small
-    from fastapi import FastAPI
+    from fastapi import APIRouter, FastAPI
     from fastapi.responses import StreamingResponse
 
-    app: FastAPI = importlib.import_module("guide").app if os.environ["SLUICE_URL"] else FastAPI()
+    router: APIRouter = importlib.import_module("guide").limited if os.environ["SLUICE_URL"] else APIRouter()
 
-    @app.get("/work/{client}/{seconds}")
+    @router.get("/work/{client}/{seconds}")
     async def work(client: str, seconds: float) -> None:
         with counted(client), CancelScope(shield=True):
             await asyncio.sleep(seconds)
 
-    @app.get("/stream/{client}/{seconds}")
+    @router.get("/stream/{client}/{seconds}")
     async def stream(client: str, seconds: float) -> StreamingResponse:
         async def chunks() -> AsyncIterator[bytes]:
             yield b"begun"
@@ -50,4 +50,6 @@ def asgi() -> Any:
 
         return StreamingResponse(chunks())
 
+    app = FastAPI()
+    app.include_router(router)
     return app

@@ -35,7 +35,6 @@ export interface Answer {
   hold?: string;
   slotTimeout?: string;
   keepsAbandoned?: boolean;
-  limits?: { limit: string }[];
   warning?: string;
   limits?: (Omit<Balance, "resetAt"> & { resetAt?: string })[];
 }

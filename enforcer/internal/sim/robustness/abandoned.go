@@ -22,3 +22,15 @@ func (l Limit) earliestReturn(settle *Call) time.Duration {
 	}
 	return settle.From
 }
+
+// latestReturn returns the time by which a settlement must have freed its slot. A new owner does not know when the slot was
+// granted, and may count from the settlement.
+func (a *account) latestReturn(settle *Call) time.Duration {
+	switch {
+	case !a.KeepsAbandoned || !settle.Aborted:
+		return settle.To
+	case a.anyEvent(Interval{settle.releases.From, settle.To}, (*Event).movesOwners):
+		return settle.To + abandonedTime
+	}
+	return max(settle.To, settle.releases.To+abandonedTime)
+}

@@ -203,7 +203,7 @@ func (a *account) shortages() []Interval {
 		case c.Op == Reserve && c.Outcome == Admitted:
 			changes = append(changes, change{c.To, 1})
 		case c.Op == Settle && (c.Outcome == Admitted || c.Outcome == Unknown):
-			changes = append(changes, change{c.To, -1})
+			changes = append(changes, change{a.latestReturn(c), -1})
 		}
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.at, b.at) })
