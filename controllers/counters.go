@@ -31,8 +31,9 @@ type limitCounters struct {
 	notShared                                   bool // report.Usage.Apart
 	losesCosts                                  bool // report.Usage.Uncounted is not 0
 	full, resets                                bool
-	waiting                                     int32
-	shares                                      *report.Shares
+	matching
+	waiting int32
+	shares  *report.Shares
 }
 
 // policyReports collects the policies of a report one by one, while it is read. The whole list
@@ -64,7 +65,7 @@ func (r *policyReports) add(p *report.Policy) {
 		if l.Queue != nil {
 			waiting = int32(min(l.Queue.Waiting, math.MaxInt32))
 		}
-		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Resets, waiting, l.Shares})
+		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Resets, matching{l.HasTraffic, l.HasMatched()}, waiting, l.Shares})
 	}
 }
 

@@ -67,7 +67,7 @@ func (r *poolReconciler) checkCrowding(ctx context.Context, s *poolScope) (again
 	if last.found != "" {
 		pod := f.enforcers[slices.IndexFunc(f.enforcers, func(e enforcer) bool { return e.node == crowded })].name
 		f.crowding = fmt.Sprintf("node %s runs %d of %d enforcers, so its loss would disrupt the limits, although node %s could take one: "+
-			"run kubectl delete pod -n %s %s", crowded, places[crowded], len(f.enforcers), last.found, s.pool.Namespace, pod)
+			"if it has room, run kubectl delete pod -n %s %s", crowded, places[crowded], len(f.enforcers), last.found, s.pool.Namespace, pod)
 	}
 	return nodesInterval
 }

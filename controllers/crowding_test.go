@@ -25,7 +25,7 @@ func TestACrowdedNode(t *testing.T) {
 		"spread":        {places: "abc"},
 		"one enforcer":  {places: "a"},
 		"half":          {places: "aabb"},
-		"after drains":  {places: "abb", want: "although node c could take one: run kubectl delete pod -n system pod-1"},
+		"after drains":  {places: "abb", want: "although node c could take one: if it has room, run kubectl delete pod -n system pod-1"},
 		"cordoned":      {places: "abb", spare: corev1.NodeSpec{Unschedulable: true}},
 		"tainted":       {places: "abb", spare: tainted},
 		"tolerated":     {places: "abb", spare: tainted, pod: corev1.PodSpec{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}, want: "node c could"},

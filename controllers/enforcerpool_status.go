@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
@@ -59,7 +60,9 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 	}
 	f.published = s.memory.published
 	f.removed = s.memory.removals.quotas
-	r.followCounts(s)
+	if err := r.followCounts(ctx, s); err != nil {
+		logf.FromContext(ctx).Error(err, "A restore of the cluster may reset quotas without a warning", "annotation", countsAnnotation)
+	}
 	if left := settleTime - r.now().Sub(s.memory.publishedAt); left > 0 && f.publishError == nil {
 		f.settling = true
 		again = left

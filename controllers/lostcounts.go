@@ -2,6 +2,8 @@ package controllers
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,6 +25,7 @@ type countsOrigin struct {
 	id      string
 	since   int64 // the latest report.State.CountsSince
 	started int64 // of the oldest enforcer
+	crash   int64 // the latest confirmed report.State.DoubleCrash, or 0
 }
 
 // originOf returns the origin on which all running enforcers agree.
@@ -33,9 +36,24 @@ func originOf(states map[string]*report.State) (o countsOrigin) {
 		}
 		o.id = s.CountsID
 		o.since = max(o.since, s.CountsSince.Unix())
+		if isConfirmed(s, states) {
+			o.crash = max(o.crash, s.DoubleCrash.Unix())
+		}
 		o.started = min(cmp.Or(o.started, s.Started.Unix()), s.Started.Unix())
 	}
 	return o
+}
+
+// isConfirmed reports whether two enforcers have started soon after the DoubleCrash of a witness. After a split, none does.
+func isConfirmed(witness *report.State, states map[string]*report.State) bool {
+	const longestReplacement = 10 * time.Minute // by default, Kubernetes gives up on a node after five
+	started := 0
+	for _, s := range states {
+		if after := s.Started.Sub(witness.DoubleCrash); after > 0 && after < longestReplacement {
+			started++
+		}
+	}
+	return started >= 2
 }
 
 func awaitsStoredCounts(s *report.Storage) bool {
@@ -69,6 +87,9 @@ func nextCounts(known *v1alpha1.CountsStatus, o countsOrigin, hasQuotas bool, no
 		next.LostAt = &since
 		next.LostID = cmp.Or(known.LostID, known.ID)
 	}
+	if hasQuotas && next.LostAt == nil && o.crash > 0 {
+		next.LostAt = new(metav1.Unix(o.crash, 0))
+	}
 	if isRestored || toEndOfLoss(next, now) == 0 {
 		next.LostAt = nil
 		next.LostID = ""
@@ -94,15 +115,18 @@ func toEndOfLoss(counts *v1alpha1.CountsStatus, now time.Time) time.Duration {
 
 // followCounts sets the facts about the counts, and writes an event if they were lost. It remembers them beyond the end of
 // the pool, because deleting a pool and applying it again resets its quotas too.
-func (r *poolReconciler) followCounts(s *poolScope) {
+func (r *poolReconciler) followCounts(ctx context.Context, s *poolScope) (err error) {
 	f := &s.facts
 	known := s.pool.Status.Counts
 	if last, ok := r.counts.Load(s.pool.Name); ok {
 		known = last.(*v1alpha1.CountsStatus)
 	}
+	if known == nil {
+		known, err = savedCounts(ctx, r.client, s.pool)
+	}
 	f.counts = known
 	if f.published == nil { // whether the pool has quotas is not known yet
-		return
+		return err
 	}
 	f.hasQuotas = hasQuotas(f.published.document)
 	f.counts = nextCounts(known, f.origin, f.hasQuotas, r.now())
@@ -110,6 +134,7 @@ func (r *poolReconciler) followCounts(s *poolScope) {
 	if at := lostAt(f.counts); at != nil && !at.Equal(lostAt(known)) {
 		r.events.Eventf(s.pool, nil, corev1.EventTypeWarning, v1alpha1.ReasonCountsLost, "Observe", "%s", f.describeLoss(s.pool))
 	}
+	return errors.Join(err, saveCounts(ctx, r.client, s.pool, f.counts))
 }
 
 // describeLoss returns the warning about lost counts, or "".
@@ -121,6 +146,10 @@ func (f *poolFacts) describeLoss(pool *v1alpha1.EnforcerPool) string {
 	remedy := "check that the pool still has its volumes, or its database and poolName"
 	if f.lacksStorage(pool) {
 		remedy = "to prevent this, " + howToStore(pool)
+	}
+	if f.counts.LostID == "" {
+		return fmt.Sprintf("two enforcers crashed together at %s, so some quotas may have been reset: "+
+			"if you have a backup, run kubectl sluice restore FILE --pool %s; %s", at.UTC().Format(time.RFC3339), pool.Name, remedy)
 	}
 	return fmt.Sprintf("the pool lost its counts at %s, so all quotas and bans were reset: "+
 		"if you have a backup, run kubectl sluice restore FILE --replace --pool %s; %s", at.UTC().Format(time.RFC3339), pool.Name, remedy)

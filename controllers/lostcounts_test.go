@@ -5,6 +5,10 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -16,6 +20,9 @@ func TestLostCounts(t *testing.T) {
 	}
 	withoutDatabase := counting("b", 500, 500)
 	withoutDatabase.Storage = &report.Storage{Database: &report.Database{LacksCounts: true}}
+	survivor := counting("a", 0, 0)
+	survivor.DoubleCrash = at(500)
+	crashed := []*report.State{survivor, counting("a", 0, 510), counting("a", 0, 520)}
 	type polls = [][]*report.State
 	restart := polls{{}, {counting("b", 500, 500)}}
 	for name, c := range map[string]struct {
@@ -38,6 +45,10 @@ func TestLostCounts(t *testing.T) {
 		"a restart without quotas":          {polls: restart, noQuotas: true},
 		"a restart almost a day ago":        {polls: restart, now: 499 + 86400, isLost: true},
 		"a restart a day ago":               {polls: restart, now: 500 + 86400},
+		"a double crash and a rollout":      {polls: polls{crashed, {counting("a", 0, 550)}}, isLost: true},
+		"a split":                           {polls: polls{{survivor, counting("a", 0, 0), counting("a", 0, 0)}}},
+		"a double crash a day ago":          {polls: polls{crashed}, now: 500 + 86400},
+		"a double crash without quotas":     {polls: polls{crashed}, noQuotas: true},
 		"a restart and a restore":           {polls: append(restart, []*report.State{counting("a", 500, 500)})},
 	} {
 		var counts *v1alpha1.CountsStatus
@@ -53,5 +64,16 @@ func TestLostCounts(t *testing.T) {
 		if isLost := lostAt(counts) != nil; isLost != c.isLost {
 			t.Errorf("%s: status.counts is %+v, want a loss: %v", name, counts, c.isLost)
 		}
+	}
+}
+
+func TestARestoredPoolKnowsItsEarlierCounts(t *testing.T) {
+	c := fake.NewClientBuilder().WithObjects(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "sluice-default"}}).Build()
+	s := &poolScope{pool: &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Name: "default"}}} // without a status
+	if err := saveCounts(t.Context(), c, s.pool, &v1alpha1.CountsStatus{ID: "a"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := (&poolReconciler{client: c}).followCounts(t.Context(), s); err != nil || s.facts.counts == nil || s.facts.counts.ID != "a" {
+		t.Errorf("the counts are %+v: %v", s.facts.counts, err)
 	}
 }

@@ -183,7 +183,7 @@ func TestObservationChanged(t *testing.T) {
 		}}}
 	}
 	withUsage := observe("1", "", 1, 1)
-	withUsage.usage = map[types.UID]policyUsage{"ub": {{"l", 1, 1, 1, 0, 1, 1, false, false, false, 0, nil}}}
+	withUsage.usage = map[types.UID]policyUsage{"ub": {{"l", 1, 1, 1, 0, 1, 1, false, false, false, matching{}, 0, nil}}}
 
 	tests := map[string]struct {
 		before, after *observation

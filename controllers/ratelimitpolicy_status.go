@@ -61,6 +61,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 		status.Domain = ""
 	}
 	status.Enforcers = enforcerCount(f.runningCount(policy.Generation), len(f.enforcers))
+	f.setUsage(policy, &status)
 
 	accepted := f.acceptedCondition()
 	if accepted.Status != metav1.ConditionTrue && f.outcome.InForce != 0 {
@@ -69,6 +70,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	programmed := f.programmedCondition(policy.Generation, accepted)
 	if programmed.Status == metav1.ConditionTrue {
 		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits) + f.storageAdvice(policy.Spec.Limits)
+		programmed.Message += neverMatchedText(status.Limits)
 	}
 	programmed.Message += f.scopeAdvice()
 	ready := readyCondition(accepted, programmed)
@@ -88,7 +90,6 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	all = slices.Concat(all, table, f.setValuesMissing(&status.Conditions), warning)
 	setConditions(&status.Conditions, policy.Generation, now, all...)
 	setHealth(&status.Conditions, policy.Generation, now, f.obstacle(ready))
-	f.setUsage(policy, &status)
 	return status
 }
 
@@ -264,7 +265,7 @@ func (f *policyFacts) usageOf(limit string, shown []v1alpha1.LimitStatus) v1alph
 	u := f.measured(limit)
 	return v1alpha1.LimitStatus{
 		Name: limit, ActiveKeys: u.activeKeys, AdmittedPerSecond: u.admitted, LimitedPerSecond: u.limited,
-		OverAdmission: percent(u.overAdmitted), Full: u.full, Waiting: u.waiting, Shares: sharesStatus(u.shares),
+		OverAdmission: percent(u.overAdmitted), Full: u.full, Waiting: u.waiting, Shares: sharesStatus(u.shares), Matched: u.matchedStatus(shown),
 	}
 }
 

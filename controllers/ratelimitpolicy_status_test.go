@@ -216,7 +216,7 @@ func TestPolicyStatusIsStable(t *testing.T) {
 }
 
 func TestPolicyStatusUsage(t *testing.T) {
-	measured := policyUsage{{"per-client", 7, 98, 391, 12, 49, 195, false, false, false, 0, nil}, {"trial", 7, 10, 20, 0, 5, 9, false, false, false, 0, nil}}
+	measured := policyUsage{{"per-client", 7, 98, 391, 12, 49, 195, false, false, false, matching{}, 0, nil}, {"trial", 7, 10, 20, 0, 5, 9, false, false, false, matching{}, 0, nil}}
 	limits := []v1alpha1.LimitStatus{
 		{Name: "per-client", ActiveKeys: 7, AdmittedPerSecond: 98, LimitedPerSecond: 391, OverAdmission: "1.2%"},
 		{Name: "trial", ActiveKeys: 7, AdmittedPerSecond: 10, LimitedPerSecond: 20, OverAdmission: "0.0%"},
@@ -282,7 +282,7 @@ func TestPolicyStatusUsage(t *testing.T) {
 func TestAPolicyWithoutTrialWouldDenyNothing(t *testing.T) {
 	policy := policyAt(4)
 	policy.Spec.Limits = policy.Spec.Limits[:1]
-	facts := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4), usage: policyUsage{{"per-client", 7, 98, 391, 12, 49, 195, false, false, false, 0, nil}}}
+	facts := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4), usage: policyUsage{{"per-client", 7, 98, 391, 12, 49, 195, false, false, false, matching{}, 0, nil}}}
 	if s := policyStatus(policy, facts, day); s.WouldDenyPerSecond != nil {
 		t.Errorf("wouldDenyPerSecond is %d, want none: kubectl then shows an empty column", *s.WouldDenyPerSecond)
 	}

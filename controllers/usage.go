@@ -50,6 +50,8 @@ type limitUsage struct {
 
 	full, resets bool // at some enforcer, see report.Usage
 
+	matching
+
 	waiting int64 // requests, at the last sample
 
 	shares *report.Shares // nil unless clients share the limit
@@ -156,12 +158,13 @@ type total struct {
 	admitted, limited, overAdmitted float64
 	admittedCalls, limitedCalls     float64
 	losesCosts, full, resets        bool
-	shares                          *report.Shares
+	matching
+	shares *report.Shares
 }
 
 func (t *total) round() limitUsage {
 	whole := func(v float64) int64 { return int64(math.Round(min(v, 1<<62))) }
-	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.resets, t.waiting, t.shares}
+	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.resets, t.known(), t.waiting, t.shares}
 }
 
 // overAdmission returns the over-admitted part of the admitted tokens, in thousandths.
@@ -191,6 +194,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 	t.losesCosts = t.losesCosts || now.losesCosts
 	t.full = t.full || now.full
 	t.resets = t.resets || now.resets
+	t.matching = t.or(now.matching)
 	t.waiting += int64(now.waiting)
 	t.shares = cmp.Or(now.shares, t.shares)
 	return totals
@@ -211,7 +215,7 @@ func (u policyUsage) differs(shown policyUsage) bool {
 		return a.name == b.name && similar(a.activeKeys, b.activeKeys) && similar(a.admitted, b.admitted) &&
 			similar(a.limited, b.limited) && similar(a.admittedCalls, b.admittedCalls) && similar(a.limitedCalls, b.limitedCalls) &&
 			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && a.resets == b.resets &&
-			similar(a.waiting, b.waiting) && similarShares(a.shares, b.shares)
+			a.matching == b.matching && similar(a.waiting, b.waiting) && similarShares(a.shares, b.shares)
 	})
 }
 

@@ -38,46 +38,46 @@ func TestRates(t *testing.T) {
 		"a rate is the difference by the clock of the enforcer": {
 			before: map[string]*counters{"a": countersAt(-100, 0, 1, 1000, 50)},
 			after:  map[string]*counters{"a": countersAt(-100, 5, 2, 1050, 50)},
-			want:   policyUsage{{"l", 2, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 2, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"rates add up, shared clients do not": {
 			before: map[string]*counters{"a": countersAt(-100, 0, 7, 0, 0), "b": countersAt(-100, 0, 7, 0, 0)},
 			after:  map[string]*counters{"a": countersAt(-100, 5, 7, 50, 5), "b": countersAt(-100, 5, 6, 100, 10)},
-			want:   policyUsage{{"l", 7, 30, 3, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 7, 30, 3, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"over-admission of all enforcers": {
 			before: map[string]*counters{"a": withOverAdmission(countersAt(-100, 0, 1, 0, 0), 0), "b": withOverAdmission(countersAt(-100, 0, 1, 0, 0), 500)},
 			after:  map[string]*counters{"a": withOverAdmission(countersAt(-100, 5, 1, 500, 0), 2500), "b": withOverAdmission(countersAt(-100, 5, 1, 500, 0), 1000)},
-			want:   policyUsage{{"l", 1, 200, 0, 3, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 200, 0, 3, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a restarted enforcer counts from its start": {
 			before: map[string]*counters{"a": countersAt(-100, 0, 1, 1000, 0)},
 			after:  map[string]*counters{"a": countersAt(2, 5, 1, 30, 0)},
-			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a new enforcer counts from its start": {
 			after: map[string]*counters{"a": countersAt(0, 5, 1, 50, 0)},
-			want:  policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:  policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a counter that decreased started again at zero": {
 			before: map[string]*counters{"a": countersAt(-100, 0, 1, 1000, 1000)},
 			after:  map[string]*counters{"a": countersAt(-100, 5, 1, 50, 0)},
-			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a new limit counts from zero": {
 			before: map[string]*counters{"a": {day.Add(-time.Minute), day, nil, nil}},
 			after:  map[string]*counters{"a": countersAt(-60, 5, 1, 50, 0)},
-			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a limit has another position in the document": {
 			before: map[string]*counters{"a": {day.Add(-time.Minute), day, []limitID{{"u0", "l"}, {"u1", "l"}}, []limitCounters{{admitted: 5}, {admitted: 1000}}}},
 			after:  map[string]*counters{"a": countersAt(-60, 5, 1, 1050, 0)},
-			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 10, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"a removed enforcer does not count": {
 			before: map[string]*counters{"a": countersAt(-100, 0, 1, 0, 0), "b": countersAt(-100, 0, 1, 0, 0)},
 			after:  map[string]*counters{"b": countersAt(-100, 5, 1, 5, 0)},
-			want:   policyUsage{{"l", 1, 1, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:   policyUsage{{"l", 1, 1, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 		"an enforcer without newer counters does not count": {
 			before: map[string]*counters{"a": countersAt(-100, 5, 1, 5, 0)},
@@ -85,7 +85,7 @@ func TestRates(t *testing.T) {
 		},
 		"a rate is an average of at least a second": {
 			after: map[string]*counters{"a": {day, day.Add(time.Millisecond), countersAt(0, 0, 1, 5, 0).limits, countersAt(0, 0, 1, 5, 0).counts}},
-			want:  policyUsage{{"l", 1, 5, 0, 0, 0, 0, false, false, false, 0, nil}},
+			want:  policyUsage{{"l", 1, 5, 0, 0, 0, 0, false, false, false, matching{}, 0, nil}},
 		},
 	}
 	for name, tc := range tests {

@@ -137,11 +137,28 @@ func checkFrontEnd(front *capability.FrontEnd, r *testfile.Request, limits []*po
 		return fmt.Errorf("%s does not report the rule of a route: remove it from the target, or change frontEnd", front.Title)
 	}
 	for _, l := range limits {
-		if why := unsupported(front, l.Quota.Limit, l.Features()); why != "" && !front.Lacks(l.Features()).Has(kinds) {
+		if why := unsupported(front, l.Quota.Limit, l.Features()&^capability.RawHeaders); why != "" && !front.Lacks(l.Features()).Has(kinds) {
 			return fmt.Errorf("policy %s/%s: %s", l.Quota.Namespace, l.Quota.Policy, why)
 		}
 	}
 	return nil
+}
+
+// hiddenHeaders returns a warning for each limit of a test that reads a header which the front end hides. That is no error,
+// because such tests pass with earlier releases.
+func (s *suite) hiddenHeaders(t *testfile.Test) (warnings []string) {
+	for i := range t.Steps {
+		domain := s.snapshot.Domain(t.Steps[i].Request.Domain)
+		if domain == nil || s.FrontEnd == capability.RateLimitProtocol { // there, such a limit is for other callers
+			continue
+		}
+		for _, l := range domain.Limits {
+			if why := unsupported(s.FrontEnd, l.Quota.Limit, l.Features()&capability.RawHeaders); why != "" {
+				warnings = append(warnings, why)
+			}
+		}
+	}
+	return distinct(warnings)
 }
 
 func hasRule(domain string) bool {

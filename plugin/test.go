@@ -96,7 +96,7 @@ func (c Test) runFile(ctx context.Context, o *Options, path string, given *polic
 		if c.Run != nil && !c.Run.MatchString(t.Name) {
 			continue
 		}
-		r := testResult{Result: testPassed, File: path, Line: t.Line, Name: t.Name}
+		r := testResult{Result: testPassed, File: path, Line: t.Line, Name: t.Name, Warnings: s.hiddenHeaders(t)}
 		switch failure, err := files.RunTest(ctx, s.snapshot, t); {
 		case err != nil:
 			r.Result = testError
@@ -105,7 +105,7 @@ func (c Test) runFile(ctx context.Context, o *Options, path string, given *polic
 			r.Result = testFailed
 			r.Line = failure.Step.Line
 			r.Failure = s.describe(failure)
-		case c.Strict && t.Doubts != nil:
+		case c.Strict && (t.Doubts != nil || r.Warnings != nil):
 			r.Result = testFailed
 		}
 		for _, doubt := range t.Doubts {

@@ -138,6 +138,8 @@ const red, green, plain = "\x1b[31m", "\x1b[32m", "\x1b[0m"
 func (u *Usage) load() (part float64, label, colour string) {
 	requested := u.Admitted + u.Limited
 	switch {
+	case u.NeverMatched:
+		label = "never matched"
 	case u.Shares != nil:
 		used := u.Admitted
 		if u.Shares.InFlight {

@@ -29,6 +29,10 @@ type Usage struct {
 	// Shares describes a limit with algorithm FairShare.
 	Shares *report.Shares `json:"shares,omitempty"`
 
+	// NeverMatched means that the limit has applied to no request of its domain since the enforcers started.
+	NeverMatched bool `json:"neverMatched,omitempty"`
+
+	matched   bool    // at some enforcer
 	over      float64 // tokens per second admitted above the limit
 	plainKeys bool    // the limit has keyVisibility: Plain
 }
@@ -107,6 +111,8 @@ func (s *sums) add(scope *scope, before, after *report.State) {
 			went := l.Since(counted[name])
 			u.Capacity = float64(l.Capacity) / 1000
 			u.plainKeys = u.plainKeys || l.PlainKeys
+			u.matched = u.matched || l.HasMatched()
+			u.NeverMatched = (u.NeverMatched || l.HasTraffic) && !u.matched
 			u.Shares = cmp.Or(l.Shares, u.Shares)
 			u.ActiveKeys = l.AddKeys(u.ActiveKeys)
 			u.Admitted += perSecond(went.Admitted, elapsed)

@@ -13,13 +13,14 @@ type CountsStatus struct {
 	// Since is the latest time at which an enforcer began to count from zero.
 	Since metav1.Time `json:"since"`
 
-	// LostAt is when all quotas were reset. It is present while the pool has the
+	// LostAt is when quotas were reset. It is present while the pool has the
 	// warning CountsLost.
 	//
 	// +optional
 	LostAt *metav1.Time `json:"lostAt,omitempty"`
 
 	// LostID is the ID of the lost counts. The warning ends when they are restored.
+	// It is absent if only some counts may be lost.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=64

@@ -117,6 +117,13 @@ type LimitStatus struct {
 	// +kubebuilder:validation:MaxLength=8
 	OverAdmission string `json:"overAdmission,omitempty"`
 
+	// Matched says whether the limit has ever applied to a request. It is absent
+	// until the limit's domain has had traffic. If it stays false, check the
+	// conditions with kubectl sluice explain.
+	//
+	// +optional
+	Matched *bool `json:"matched,omitempty"`
+
 	// Full is true for ten minutes after an enforcer has had no room for a counter,
 	// a hold or a slot of the limit. The limit then forgets the usage of some
 	// clients, or denies their requests.

@@ -32,7 +32,9 @@ static_resources:
               transport_api_version: V3
               failure_mode_allow: true              # fail open; false: clients get status_on_error
               status_on_error: {code: ServiceUnavailable}
-              allowed_headers: {patterns: [{exact: x-api-key}]}  # each header that a policy reads
+              allowed_headers: {patterns: [{safe_regex: {regex: ".*"}}]}  # cookies too
+              disallowed_headers:          # with these, a visitor could steer the call itself
+                patterns: [{prefix: sluice-}, {exact: connection}, {exact: upgrade}, {safe_regex: {regex: "x-envoy-(upstream|retr|max|hedge).*"}}]
               encode_raw_headers: true              # or Envoy joins a repeated header, and it names a new client
               http_service:
                 authorization_request:

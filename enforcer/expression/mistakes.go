@@ -97,8 +97,11 @@ func (r *Requirement) describe() string {
 }
 
 // quote returns a literal for a message: short, and without control characters.
-func quote(text string) string {
-	escaped := fmt.Sprintf("%.60q", text)
+func quote(text string) string { return quoteAll(fmt.Sprintf("%.60s", text)) }
+
+// quoteAll is quote for a text that must not be cut.
+func quoteAll(text string) string {
+	escaped := fmt.Sprintf("%q", text)
 	return "'" + strings.ReplaceAll(escaped[1:len(escaped)-1], "'", `\'`) + "'"
 }
 

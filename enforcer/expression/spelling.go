@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/google/cel-go/common/ast"
@@ -113,6 +114,8 @@ func (c comparison) forTarget(variable string) string {
 	}
 	switch {
 	case c.literal == "*" && c.isWhole(): // OPTIONS *
+	case c.isStart() && c.literal[0] == '/' && pathParameter.MatchString(c.literal):
+		return fmt.Sprintf("it is compared as plain text: write %s.matches(%s)", variable, c.asPattern())
 	case pattern >= 0 && c.isStart() && strings.HasPrefix(start, "/"):
 		return fmt.Sprintf("it is compared as plain text: write %s.startsWith(%s), or use matches", variable, quote(strings.TrimSuffix(start, ".")))
 	case pattern >= 0 && (c.isStart() || c.literal[pattern] == '*'):
@@ -125,6 +128,22 @@ func (c comparison) forTarget(variable string) string {
 		return "the path of a request begins with a slash: write " + quote("/"+c.literal)
 	}
 	return ""
+}
+
+// pathParameter matches a placeholder of a router, as in /users/{id}.
+var pathParameter = regexp.MustCompile(`\{[^/{}]*\}`)
+
+// asPattern returns a literal with a regular expression for a path with placeholders.
+func (c comparison) asPattern() string {
+	parts := pathParameter.Split(c.literal, -1)
+	for i := range parts {
+		parts[i] = strings.ReplaceAll(regexp.QuoteMeta(parts[i]), `\*`, ".*")
+	}
+	pattern := "^" + strings.Join(parts, "[^/]+")
+	if c.isWhole() {
+		pattern += "$"
+	}
+	return quoteAll(pattern)
 }
 
 func (c comparison) forPath() string {

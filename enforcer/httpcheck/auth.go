@@ -33,11 +33,12 @@ func (h *handler) readAuth(r *http.Request, s *scratch) error {
 	peer, _ := canonical.Address(r.RemoteAddr)
 	listed := h.trusted(peer)
 	trusted := listed || h.trustsAnyNetwork && placesItsClient(r, s.path)
-	if !trusted && reports(r.Header) {
+	s.req.UntrustedProxy = !trusted && reports(r.Header)
+	if s.req.UntrustedProxy {
 		h.report(UntrustedProxy, peer)
 	}
 	s.req.ForwardAuth = true
-	s.req.SourceIsProxy = trusted && last(r.Header["X-Forwarded-For"]) == "" || !trusted && reports(r.Header)
+	s.req.SourceIsProxy = trusted && last(r.Header["X-Forwarded-For"]) == "" || s.req.UntrustedProxy
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: s.path, Client: r.RemoteAddr}
 	s.denial = http.StatusTooManyRequests
 	if s.path != "" {

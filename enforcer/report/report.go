@@ -79,6 +79,10 @@ type State struct {
 	CountsID    string    `json:"countsID,omitempty"`
 	CountsSince time.Time `json:"countsSince,omitzero"`
 
+	// DoubleCrash is when two peers last stopped answering together, in a pool without storage. Unless they were only cut off,
+	// some counts have lost both copies.
+	DoubleCrash time.Time `json:"doubleCrash,omitzero"`
+
 	// Storage describes the stored counts. It is nil if the enforcer does not store its counts.
 	Storage *Storage `json:"storage,omitempty"`
 
@@ -227,6 +231,11 @@ type Usage struct {
 	// count them. It needs charge: Always.
 	Uncounted int64 `json:"uncounted,omitempty"`
 
+	// HasTraffic means that requests have arrived for the limit's domain, and Matched that it has applied to one. Read the
+	// latter with HasMatched. Releases up to 0.6 set neither.
+	HasTraffic bool `json:"hasTraffic,omitempty"`
+	Matched    bool `json:"matched,omitempty"`
+
 	// Full means that the limit has lacked room on this enforcer in the last ten minutes.
 	Full bool `json:"full,omitempty"`
 
@@ -256,6 +265,11 @@ type Calls struct {
 // Since returns the calls between before and c, as Usage.Since does.
 func (c Calls) Since(before Calls) Calls {
 	return Calls{increase(before.Admitted, c.Admitted), increase(before.Limited, c.Limited)}
+}
+
+// HasMatched reports whether the limit has applied to a request, as far as this enforcer knows.
+func (u Usage) HasMatched() bool {
+	return u.Matched || u.Admitted > 0 || u.Limited > 0 || u.ActiveKeys > 0
 }
 
 // AddKeys returns the number of active clients in the pool. Others is the number for the
@@ -320,6 +334,9 @@ type Guest struct {
 	Traffic    []Traffic    `json:"traffic,omitempty"`
 	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
 	SlotsTaken []string     `json:"slotsTaken,omitempty"`
+
+	// Unmatched has the IDs of some limits that have traffic, and have applied to no request. It too is only for the host.
+	Unmatched []uint64 `json:"unmatched,omitempty"`
 
 	// LastHeard is the time of its last message to the enforcer that reports it.
 	LastHeard time.Time `json:"lastHeard,omitzero"`

@@ -66,6 +66,9 @@ type Request struct {
 	// that it has not named the client, so HTTP.Source is its own address. Neither affects the decision.
 	ForwardAuth, SourceIsProxy bool
 
+	// UntrustedProxy means that a proxy has described the request, but is not believed. It does not affect the decision either.
+	UntrustedProxy bool
+
 	// Counted selects limits that don't apply: they have counted this request before a proxy redirected it, or the front
 	// end does not support them. It is usually nil.
 	Counted func(*Quota) bool

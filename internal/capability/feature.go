@@ -13,6 +13,7 @@ package capability
 import (
 	"iter"
 	"math/bits"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 )
@@ -35,10 +36,14 @@ const (
 	NamedSlots                        // inFlight with slot, which a second call can return
 	WaitForTokens                     // wait, with a rate
 	WaitForSlot                       // wait, with inFlight
+	RawHeaders                        // the client's own values of rawHeaders
 
 	// Everything has all features.
 	Everything Feature = 1<<iota - 1
 )
+
+// rawHeaders are the headers that a proxy removes or replaces when it asks with forward auth.
+var rawHeaders = []string{"content-length", "upgrade", "x-forwarded-for"}
 
 // Limit is what decides the features that a limit needs.
 type Limit struct {
@@ -69,6 +74,8 @@ func (l Limit) Needs() (needs Feature) {
 	add(NamedSlots, l.InFlight && l.Slot)
 	add(WaitForTokens, l.Wait && !l.InFlight)
 	add(WaitForSlot, l.Wait && l.InFlight)
+	headers, _ := l.Lookups.Names(expression.Header)
+	add(RawHeaders, slices.ContainsFunc(headers, func(name string) bool { return slices.Contains(rawHeaders, name) }))
 	return needs
 }
 
@@ -135,5 +142,9 @@ func (f Feature) wording() wording {
 		{"named slots", "has inFlight", "take no slots", "it limits nothing", "write rate instead of inFlight"},
 		{"waiting for tokens", "has wait", "cannot wait", "it denies them at once", "remove wait"},
 		{"waiting for a slot", "has wait", "cannot wait", "it denies them at once", "remove wait"},
+		{
+			"raw headers", "reads Content-Length, Upgrade or X-Forwarded-For", "lack the client's values of these headers", "it cannot see them",
+			"read source.address for the client and the header sec-websocket-key for a WebSocket",
+		},
 	}[bits.TrailingZeros16(uint16(f))]
 }

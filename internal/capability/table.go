@@ -6,7 +6,7 @@ var (
 		Name:     "envoy-gateway",
 		Title:    "Envoy Gateway",
 		Attaches: true,
-		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots,
+		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots | RawHeaders,
 		Setup: map[Feature]string{
 			Identity:      "let the Gateway verify client certificates, with Envoy Gateway 1.9 or newer",
 			Claims:        "add a SecurityPolicy with `jwt`",
@@ -19,7 +19,7 @@ var (
 		Name:     "istio",
 		Title:    "Istio",
 		Attaches: true,
-		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots,
+		Gives:    Request | Address | Route | Rule | Body | Response | Slots | NamedSlots | RawHeaders,
 		Setup: map[Feature]string{
 			Identity:      "verify client certificates with `spec.tls.frontend` of the Gateway",
 			Claims:        "add a RequestAuthentication",
@@ -39,7 +39,7 @@ var (
 	ExtProc = &FrontEnd{
 		Name:  "ext-proc",
 		Title: "ext_proc",
-		Gives: Request | Address | Body | Response | Slots | NamedSlots,
+		Gives: Request | Address | Body | Response | Slots | NamedSlots | RawHeaders,
 		Setup: map[Feature]string{
 			Identity:      "let Envoy verify client certificates, and send the attribute `connection.uri_san_peer_certificate`",
 			Claims:        "let Envoy verify tokens before it asks Sluice",
@@ -50,7 +50,7 @@ var (
 	Module = &FrontEnd{
 		Name:  "module",
 		Title: "the Envoy module",
-		Gives: Request | Address | Route | Body | Response | Slots | NamedSlots | WaitForTokens | WaitForSlot,
+		Gives: Request | Address | Route | Body | Response | Slots | NamedSlots | WaitForTokens | WaitForSlot | RawHeaders,
 		Setup: map[Feature]string{
 			Identity: "let Envoy verify client certificates, and add the filter `sluice-identity`",
 			Claims:   "let Envoy verify tokens, and add the filter `sluice-claims`",
@@ -75,7 +75,7 @@ var (
 	HTTPAPI = &FrontEnd{
 		Name:  "http-api",
 		Title: "the HTTP API",
-		Gives: Request | Descriptors | Address,
+		Gives: Request | Descriptors | Address | RawHeaders,
 		Setup: map[Feature]string{
 			Identity:      "send `source.principal`",
 			Route:         "send `route`",
@@ -92,7 +92,7 @@ var (
 	GoClient = &FrontEnd{
 		Name:  "go-client",
 		Title: "the Go client",
-		Gives: Request | Address,
+		Gives: Request | Address | RawHeaders,
 		Setup: map[Feature]string{
 			Descriptors:   "call `Allow` or `Reserve`",
 			Response:      "call `Reserve`, and settle with the response",

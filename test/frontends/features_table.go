@@ -21,6 +21,7 @@ var featureTitles = map[capability.Feature]string{
 	capability.NamedSlots:    "`inFlight` with `slot`",
 	capability.WaitForTokens: "`wait` for tokens",
 	capability.WaitForSlot:   "`wait` for a slot",
+	capability.RawHeaders:    "`Content-Length`, `Upgrade`, the client's `X-Forwarded-For`",
 }
 
 // FeaturesMarkdown returns the table of package capability for the docs, and a table of its setups.

@@ -44,6 +44,7 @@ var probes = map[capability.Feature]probe{
 	capability.Rule:        {reads: capability.Request, key: "route.rule", limit: oneADay, judge: countsApart(visit{path: buyPath})},
 	capability.Claims:      {reads: capability.Request, key: "jwt['sub']", limit: oneADay, judge: countsApart(visit{user: "bob"})},
 	capability.Body:        {reads: capability.Request, key: "request.json['model']", limit: oneADay, judge: countsApart(visit{model: "large"})},
+	capability.RawHeaders:  {reads: capability.Request, key: "request.headers['content-length']", limit: oneADay, judge: countsApart(visit{model: "a longer name"})},
 	capability.Response: {
 		limit: fmt.Sprintf(`rate: {requests: %d, per: 24h}, cost: "int(response.headers['%s'])"`, budget, costHeader),
 		judge: chargesTheRealCost,

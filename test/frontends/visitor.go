@@ -84,6 +84,7 @@ func (v *visitor) send(to visit) answer {
 	}
 	r.RemoteAddr = net.JoinHostPort(cmp.Or(to.address, "127.0.0.2"), "0")
 	r.Header.Set("Authorization", "Bearer "+tokenOf(cmp.Or(to.user, "alice")))
+	r.Header.Set("Content-Length", strconv.Itoa(len(body))) // for the front ends in this process
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-Api-Key", v.key)
 	r.Header.Set("X-Forwarded-Client-Cert", "URI=spiffe://cluster.local/ns/shop/sa/"+rand.Text()) // no front end may believe it

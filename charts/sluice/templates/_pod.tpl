@@ -25,8 +25,10 @@ nodeSelector: {{ toJson . }}
 {{- end }}
 {{- /* Kubernetes uses the first toleration that matches a taint, so those of the user win. */}}
 {{- $tolerations := $values.manager.tolerations | default list }}
+{{- if not (has (dict "operator" "Exists") $tolerations) }}
 {{- range list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable" }}
 {{- $tolerations = append $tolerations (dict "key" . "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 30) }}
+{{- end }}
 {{- end }}
 tolerations: {{ toJson $tolerations }}
 {{- with $values.manager.priorityClassName }}

@@ -3224,13 +3224,14 @@ spec:
                     type: string
                   lostAt:
                     description: |-
-                      LostAt is when all quotas were reset. It is present while the pool has the
+                      LostAt is when quotas were reset. It is present while the pool has the
                       warning CountsLost.
                     format: date-time
                     type: string
                   lostID:
-                    description: LostID is the ID of the lost counts. The warning
-                      ends when they are restored.
+                    description: |-
+                      LostID is the ID of the lost counts. The warning ends when they are restored.
+                      It is absent if only some counts may be lost.
                     maxLength: 64
                     type: string
                   since:

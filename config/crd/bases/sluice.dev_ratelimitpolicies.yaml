@@ -1858,6 +1858,12 @@ spec:
                         limit in mode Shadow, it is how many would have been denied.
                       format: int64
                       type: integer
+                    matched:
+                      description: |-
+                        Matched says whether the limit has ever applied to a request. It is absent
+                        until the limit's domain has had traffic. If it stays false, check the
+                        conditions with kubectl sluice explain.
+                      type: boolean
                     name:
                       description: Name of the limit.
                       type: string

@@ -23,6 +23,8 @@ type roster struct {
 	// fixed list always does.
 	left map[netip.AddrPort]bool
 
+	crashes crashes
+
 	// isSelf reports whether an address leads to this enforcer, besides the advertised one. Nil
 	// means that no other address does.
 	isSelf func(netip.AddrPort) bool
@@ -76,6 +78,9 @@ func (r *roster) update(name string, address netip.AddrPort, alive bool, m meta,
 	if n.alive != alive {
 		n.alive = alive
 		n.since = now
+		if !alive && !m.leaving && !m.guest {
+			r.crashes.add(n)
+		}
 	}
 	n.meta = m
 }

@@ -96,7 +96,7 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 	for i := range shares {
 		for _, u := range shares[i].Limits {
 			if usage[u.Name] == nil {
-				usage[u.Name] = &Usage{Name: u.Name}
+				usage[u.Name] = &Usage{Name: u.Name, NeverMatched: true}
 			}
 			usage[u.Name].add(&u)
 		}
@@ -127,6 +127,7 @@ func (u *Usage) add(o *Usage) {
 	u.Limited += o.Limited
 	u.AdmittedTotal += min(o.AdmittedTotal, math.MaxInt64-u.AdmittedTotal)
 	u.LimitedTotal += min(o.LimitedTotal, math.MaxInt64-u.LimitedTotal)
+	u.NeverMatched = u.NeverMatched && o.NeverMatched
 	u.Fullest = u.Fullest.fuller(o.Fullest)
 }
 

@@ -61,6 +61,9 @@ type Usage struct {
 	AdmittedTotal int64 `json:"admitted"` // tokens since the enforcer started
 	LimitedTotal  int64 `json:"limited"`
 
+	// NeverMatched means that its domain has had requests, and that it has applied to none.
+	NeverMatched bool `json:"neverMatched,omitempty"`
+
 	// Fullest is the usage of the client with the least quota left, among the busiest ones.
 	Fullest Use `json:"fullest,omitzero"`
 }
@@ -152,7 +155,7 @@ func sharedWindows(d *policy.Document) map[inspect.Name]bool {
 // meter measures rates between two states of an enforcer.
 type meter struct{ before, last *report.State }
 
-// measure returns the limits that have been used, and whether their rates are known.
+// measure returns the limits with traffic, and whether their rates are known.
 func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 	if m.last == nil || now.Now.Sub(m.last.Now) >= minMeasured {
 		m.before = m.last
@@ -169,10 +172,10 @@ func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 		elapsed = now.Now.Sub(base.Now).Seconds()
 	}
 	each(now, func(name inspect.Name, u report.Usage) {
-		if u.Admitted == 0 && u.Limited == 0 && u.Shares == nil { // the owner of a capacity may get no requests itself
+		if u.Admitted == 0 && u.Limited == 0 && !u.HasTraffic && u.Shares == nil { // the owner of a capacity may get no requests itself
 			return
 		}
-		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited}
+		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited, NeverMatched: u.HasTraffic && !u.HasMatched()}
 		if elapsed > 0 {
 			went := u.Since(counted[name])
 			out.Admitted = float64(went.Admitted) / elapsed

@@ -56,11 +56,13 @@ func (c *decided) evidence(l *policy.CompiledLimit, ofDomain capability.Feature)
 		return 0, 0
 	case needs.Has(kinds &^ has):
 		return lacks & kinds, 0
+	case c.req.UntrustedProxy: // its other problems may follow from that
+		return needs & capability.Request, 0
 	}
 	// These count even if the limit did not apply, because its conditions may read them.
 	shown = needs & (capability.Route | capability.Claims | capability.Identity | capability.Body)
 	if c.req.ForwardAuth {
-		shown |= needs & capability.Address
+		shown |= needs & (capability.Address | capability.RawHeaders)
 	}
 	if has.Has(capability.Route) {
 		shown |= needs & capability.Rule

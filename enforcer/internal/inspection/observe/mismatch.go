@@ -225,7 +225,7 @@ func (e *evidence) warnings(name policy.Name) (all []report.Unsupplied) {
 	}
 	if e.proxied.holds {
 		add(report.ProxyAddress, "counts by address, but most requests seem to have the address of a proxy, so its clients share a counter: "+
-			"set gateways[].trustedHops of the pool for a Gateway, or let your proxy trust the load balancer as in docs/proxies.md")
+			"set gateways[].trustedHops of the pool for a Gateway, or let your proxy trust the load balancer, as with kubectl sluice config --balancer")
 	}
 	return all
 }

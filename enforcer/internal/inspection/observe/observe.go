@@ -51,6 +51,7 @@ type Observer struct {
 	unread    unreadUsage
 	skips     skips
 	doubts    doubts
+	matches   matches
 
 	unavailable atomic.Int64
 }
@@ -96,7 +97,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 			o.unknownDomain(req.Domain, kept)
 		}
 		o.noteFeatures(&decided{frontend, frontEndOf(frontend, req), req, ans}, kept)
-		if len(ans.Applied) > 0 && o.requests.Sample(req.Domain) {
+		if len(ans.Applied) > 0 && !req.UntrustedProxy && o.requests.Sample(req.Domain) {
 			o.noteKeys(req)
 		}
 	}
@@ -122,6 +123,7 @@ func (o *Observer) noteFeatures(c *decided, sampled bool) {
 		return
 	}
 	if domain := o.domainOf(c.req); domain != nil {
+		o.matches.add(o.engine.Snapshot(), domain, c.ans)
 		o.skips.add(o.now(), domain, c.req)
 		for _, u := range o.supplies.add(o.now(), domain, c) {
 			o.warn(u.String())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -39,8 +40,9 @@ type supply struct {
 	present, absent limit.Instant
 
 	// These describe the last call without it.
-	frontEnd *capability.FrontEnd
-	noFormat bool // the front end sees the response, but the policy has no spec.usage
+	frontEnd  *capability.FrontEnd
+	noFormat  bool   // the front end sees the response, but the policy has no spec.usage
+	untrusted string // the address of a proxy that is not trusted
 }
 
 func (e supply) isLacking(now limit.Instant) bool { return e.absent > now && e.present <= now }
@@ -67,6 +69,9 @@ func (s *supplies) add(now limit.Instant, domain *policy.Domain, c *decided) (be
 				e.absent = now.Add(suppliedFor)
 				e.frontEnd = c.frontEnd
 				e.noFormat = f == capability.Response && c.ans.AwaitsResponse
+				if c.req.UntrustedProxy && f == capability.Request && !wasLacking { // each change of the text would write the status
+					e.untrusted = strings.Clone(c.req.HTTP.Source)
+				}
 			}
 			s.entries[key] = e
 			if e.isLacking(now) && !wasLacking {
@@ -161,6 +166,11 @@ func (e supply) warning(key supplyKey, l *policy.CompiledLimit) report.Unsupplie
 	u := report.Unsupplied{
 		Namespace: key.limit.Namespace, Policy: key.limit.Policy, Limit: key.limit.Limit,
 		Value: reportedValue(key.feature, l, e.frontEnd), Frontend: key.label, Message: e.frontEnd.Explain(key.limit.Limit, key.feature),
+	}
+	if e.untrusted != "" {
+		u.Value = report.ProxyAddress
+		u.Message = fmt.Sprintf("the proxy %s is not trusted, so limit %s does not get the client's address, and may not get its method, host and path: "+
+			"add the proxy's network to trustedProxies of the pool, or to --trusted-proxies", e.untrusted, u.Limit)
 	}
 	if e.noFormat {
 		u.Message = fmt.Sprintf("limit %s reads usage, but the policy has no format for responses, so each request costs only an estimate: set spec.usage.format", u.Limit)

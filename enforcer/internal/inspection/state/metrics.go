@@ -130,7 +130,7 @@ func refundsOf(r *engine.Report) (all []admin.Refunds) {
 
 // limitsOf returns the usage of each limit in force.
 func limitsOf(now limit.Instant, r *engine.Report) (all []admin.Usage) {
-	for i, p := range policiesOf(now, r) {
+	for i, p := range policiesOf(now, r, nil) {
 		written := &r.Snapshot.Document.Policies[i]
 		for j, l := range p.Limits {
 			id := policy.LimitID(written, &written.Limits[j])

@@ -32,12 +32,12 @@ func TestAQuotaThatResetsClientsSaysSo(t *testing.T) {
 	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "limit=quota resets=3") {
 		t.Errorf("the log is %q", got)
 	}
-	for _, l := range policiesOf(now, r)[0].Limits {
+	for _, l := range policiesOf(now, r, nil)[0].Limits {
 		if !l.Full || l.Resets != (l.Name == "quota") {
 			t.Errorf("limit %s has full %v and resets %v", l.Name, l.Full, l.Resets)
 		}
 	}
-	if policiesOf(now.Add(fullTime), r)[0].Limits[0].Resets {
+	if policiesOf(now.Add(fullTime), r, nil)[0].Limits[0].Resets {
 		t.Error("the report does not end")
 	}
 }

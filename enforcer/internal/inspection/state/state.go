@@ -80,15 +80,15 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	if s.SidecarDenies {
 		s.Warnings = append(s.Warnings, sidecar.Warning)
 	}
-	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
-		s.Policies = policiesOf(now, &r)
-	}
 	recording, _ := e.Engine.Recording()
 	s.GossipKeys = e.keyNames()
 	s.RecordsOff = !recording
 	s.AsksOwners = !approval.HasOldEnforcer(e.Engine.Members().Peers)
 	if e.Host != nil {
 		s.Guests = withVersions(e.Host.Guests(), &r)
+	}
+	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
+		s.Policies = policiesOf(now, &r, e.matches(s.Guests))
 	}
 	e.addObserved(&s)
 	s.Storage = e.storage()
@@ -101,6 +101,9 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	s.CountsSince = seed.Born.Time()
 	if r.Gossip.Founded && s.Storage == nil { // the seed may be from a guest of the last pool
 		s.CountsSince = s.Started
+	}
+	if e.Membership != nil && s.Storage == nil {
+		s.DoubleCrash = e.Membership.DoubleCrash()
 	}
 	overTCP := e.Transport.PeersOverTCP()
 	for _, p := range r.Peers {
@@ -139,6 +142,7 @@ func (e *Reporter) Guest() report.Guest {
 	g.Traffic = someOf(e.Observer.Traffic())
 	g.Unsupplied = firstOfEachNamespace(e.Observer.Unsupplied())
 	g.SlotsTaken = someOf(e.Observer.SlotsTaken())
+	g.Unmatched = e.unmatched()
 	return g
 }
 
@@ -192,8 +196,8 @@ func (e *Reporter) report() engine.Report {
 	return r
 }
 
-// policiesOf lists the policies in force, with the usage of each limit.
-func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
+// policiesOf lists the policies in force, with the usage of each limit. Matches is as in Observer.Matches, or nil.
+func policiesOf(now limit.Instant, r *engine.Report, matches map[uint64]bool) []report.Policy {
 	all := []report.Policy{}
 	if r.Snapshot == nil {
 		return all
@@ -209,12 +213,14 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 		for j := range p.Limits {
 			id := policy.LimitID(p, &p.Limits[j])
 			u := r.Usage[id]
+			matched, hasTraffic := matches[id]
 			entry.Limits = append(entry.Limits, report.Usage{
 				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: hasOneOwner(&p.Limits[j]), Admitted: u.Admitted, Limited: u.Limited,
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
 				Shares: sharesOf(r, id, &p.Limits[j]), Full: isFull(now, r, id), Resets: resets[id] != nil,
 				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain, Queue: queueOf(r, id, &p.Limits[j]),
+				HasTraffic: hasTraffic, Matched: matched,
 			})
 		}
 		all = append(all, entry)

@@ -24,6 +24,7 @@ func (e *Reporter) addObserved(s *report.State) {
 		g.Traffic = nil
 		g.Unsupplied = nil
 		g.SlotsTaken = nil
+		g.Unmatched = nil
 	}
 	slices.Sort(s.SlotsTaken)
 	s.SlotsTaken = slices.Compact(s.SlotsTaken)
@@ -33,6 +34,30 @@ func (e *Reporter) addObserved(s *report.State) {
 	})
 	s.Traffic = slices.Compact(s.Traffic)
 	s.Unsupplied = firstOfEachNamespace(s.Unsupplied)
+}
+
+// matches is Observer.Matches with the traffic of some guests.
+func (e *Reporter) matches(guests []report.Guest) map[uint64]bool {
+	all := e.Observer.Matches()
+	for i := range guests {
+		for _, id := range guests[i].Unmatched {
+			if _, known := all[id]; !known {
+				all[id] = false
+			}
+		}
+	}
+	return all
+}
+
+// unmatched returns report.Guest.Unmatched.
+func (e *Reporter) unmatched() (ids []uint64) {
+	for id, matched := range e.Observer.Matches() {
+		if !matched {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids[:min(len(ids), maxListed)]
 }
 
 // firstOfEachNamespace sorts a list, and shortens it to maxListed. Namespaces with the most entries lose theirs first.

@@ -148,6 +148,7 @@ function use(used, allowed, unit, prefix) {
 }
 
 function usedOfLimit(l) {
+  if (l.neverMatched) return { kind: "wide", ...text("never matched", "quiet") };
   const fullest = l.fullest || {};
   if (!latest.measured && !fullest.allowed) return pending; // rates and samples begin when the page opens
   if (l.capacityPerSecond) return use(l.admittedPerSecond, l.capacityPerSecond, "/s");
@@ -200,7 +201,7 @@ function showTrials(f) {
     const share = total ? (100 * l.limited / total).toLocaleString("en", { maximumFractionDigits: 1 }) : 0;
     return [nameCell(l), plotCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), { kind: "wide", parts: total
       ? [{ part: l.limited / total, full: true }, { text: `${plain(l.limited)} of ${plain(total)} (${share} %)`, kind: "sub" }]
-      : [{ text: "no requests yet", kind: "quiet" }] }];
+      : [{ text: l.neverMatched ? "never matched" : "no requests yet", kind: "quiet" }] }];
   }));
 }
 

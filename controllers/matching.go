@@ -1,0 +1,44 @@
+package controllers
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+// matching says whether a limit's domain has had requests, and whether the limit has applied to one.
+type matching struct{ hasTraffic, matched bool }
+
+func (m matching) or(o matching) matching {
+	return matching{m.hasTraffic || o.hasTraffic, m.matched || o.matched}
+}
+
+// known drops what the status does not show.
+func (m matching) known() matching { return matching{m.hasTraffic, m.hasTraffic && m.matched} }
+
+// matchedStatus returns LimitStatus.Matched. The last status remembers what enforcers forget when they restart.
+func (u *limitUsage) matchedStatus(shown []v1alpha1.LimitStatus) *bool {
+	m := u.matching
+	if i := slices.IndexFunc(shown, func(s v1alpha1.LimitStatus) bool { return s.Name == u.name }); i >= 0 && shown[i].Matched != nil {
+		m = m.or(matching{hasTraffic: true, matched: *shown[i].Matched})
+	}
+	if !m.hasTraffic {
+		return nil
+	}
+	return &m.matched
+}
+
+// neverMatchedText returns an addition to a condition's message, or "". It is no warning, because some limits rarely apply.
+func neverMatchedText(limits []v1alpha1.LimitStatus) string {
+	var names []string
+	for i := range limits {
+		if matched := limits[i].Matched; matched != nil && !*matched {
+			names = append(names, limits[i].Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; never matched a request: " + strings.Join(names, ", ")
+}
