@@ -238,7 +238,7 @@ proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy a
 	@mkdir -p bin/proxies
 	hack/proxies/install.sh >bin/proxies/programs
 	go build -o bin/local/proxies ./hack/proxies
-	@exec bin/local/proxies $(PROXIES)
+	@exec bin/local/proxies --previous $(firstword $(RELEASES)) $(PROXIES)
 
 .PHONY: models
 models: build module ## Drive the SDKs of OpenAI and Anthropic through a real Envoy; needs pip; MODELS=--help lists the flags
@@ -330,7 +330,7 @@ manifests: ## Generate the CRDs from the types, and copy them, the roles and the
 	cp config/monitoring/podmonitor.yaml config/monitoring/rules.yaml config/monitoring/dashboard.json charts/sluice/files/monitoring/
 
 .PHONY: docs
-docs: build bin/crd-ref-docs ## Generate docs/reference from the programs and the API types
+docs: build bin/crd-ref-docs ## Generate docs/reference from the programs and the API types, and config/proxies from its templates
 	go run ./hack/docs
 	bin/crd-ref-docs --log-level ERROR --config hack/docs/api/config.yaml --templates-dir hack/docs/api \
 		--source-path api/v1alpha1 --renderer markdown --output-path docs/reference/api.md

@@ -24,6 +24,9 @@ type command struct {
 	offline   bool      // it needs no cluster, and has --namespace only if namespace is set
 	complete  completer // nil if there are no arguments to offer
 
+	// onlyReadsAPI means that it calls no enforcer, and so lacks the flags for that.
+	onlyReadsAPI bool
+
 	// read declares the flags, and returns a function that creates the plugin.Command from the remaining arguments.
 	read func(set *pflag.FlagSet) func(args []string) (plugin.Command, error)
 }
@@ -35,7 +38,7 @@ func commands() []command {
 	return []command{
 		explainCommand, tryCommand, whyCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
 		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, testCommand, diffCommand, importCommand,
-		compareCommand, blockersCommand,
+		compareCommand, configCommand, blockersCommand,
 	}
 }
 

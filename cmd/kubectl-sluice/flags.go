@@ -21,9 +21,11 @@ func (c *command) common(set *pflag.FlagSet, o *plugin.Options) {
 	}
 	set.StringVar(&o.Pool, "pool", "default", "`name` of the EnforcerPool, if no policy selects it")
 	set.StringVar(&o.PoolNamespace, "pool-namespace", plugin.DefaultPoolNamespace, "`namespace` of the operator and its EnforcerPools")
-	set.StringSliceVar(&o.Enforcers, "enforcer", nil, "`URL` of an enforcer's admin port, such as http://127.0.0.1:9090, to call instead of the enforcers of a cluster; repeat it for several enforcers")
-	set.StringVar(&o.CertificateAuthority, "certificate-authority", "", "`path` of a PEM file with the authority that signed the certificate of --enforcer")
-	set.StringVar(&o.TLSServerName, "tls-server-name", "", "`name` in the certificate of --enforcer, such as sluice.sluice-system.svc (default: the host of the URL)")
+	if !c.onlyReadsAPI {
+		set.StringSliceVar(&o.Enforcers, "enforcer", nil, "`URL` of an enforcer's admin port, such as http://127.0.0.1:9090, to call instead of the enforcers of a cluster; repeat it for several enforcers")
+		set.StringVar(&o.CertificateAuthority, "certificate-authority", "", "`path` of a PEM file with the authority that signed the certificate of --enforcer")
+		set.StringVar(&o.TLSServerName, "tls-server-name", "", "`name` in the certificate of --enforcer, such as sluice.sluice-system.svc (default: the host of the URL)")
+	}
 	set.StringVar(&o.Kubeconfig, "kubeconfig", "", "`path` of a kubeconfig (default: $KUBECONFIG or ~/.kube/config)")
 	set.StringVar(&o.Context, "context", "", "`name` of a context of the kubeconfig")
 	set.StringVar(&o.As, "as", "", "`user` to impersonate")

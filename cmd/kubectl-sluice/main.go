@@ -60,7 +60,7 @@ func endsAtOnce(c plugin.Command) bool {
 	switch c := c.(type) {
 	case plugin.Explain:
 		return c.Files != ""
-	case plugin.Why, plugin.Import, plugin.Replay, plugin.Suggest, plugin.Test, plugin.Diff, plugin.LoadTable: // the database rolls back
+	case plugin.Why, plugin.Import, plugin.Replay, plugin.Suggest, plugin.Test, plugin.Diff, plugin.Config, plugin.LoadTable: // the database rolls back
 		return true
 	}
 	return false

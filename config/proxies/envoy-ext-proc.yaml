@@ -1,10 +1,13 @@
 # For Envoy 1.38 or newer.
 # Envoy asks Sluice with its filter for external processing. Policies read request.path and the like,
-# claims that jwt_authn has verified, and the response. Replace:
-#   enforcer-1, -2, -3   the enforcers; in Kubernetes one line with default-enforcers.sluice-system,
-#                        the headless Service, which lists all of them
-#   app, 8080            your application
-#   shop                 spec.domain of the RateLimitPolicy
+# claims that jwt_authn has verified, and the response.
+# `kubectl sluice config envoy` has printed this file for these values. Run it again when one of them changes.
+#   domain        shop
+#   wait          none
+#   application   app:8080
+#   enforcers     enforcer-1:8081, enforcer-2:8081, enforcer-3:8081
+#   balancer      none
+#   in an outage  requests pass
 static_resources:
   listeners:
   - address: {socket_address: {address: "::", port_value: 80, ipv4_compat: true}}
@@ -22,14 +25,14 @@ static_resources:
             virtual_hosts:
             - name: all
               domains: ["*"]
-              routes:                  # for a language model, add timeout: 0s to the route; the default is 15 s
+              routes:
               - match: {prefix: /}
-                route: {cluster: app}
+                route: {cluster: app}  # for requests of more than 15 s, add timeout: 0s
           http_filters:
           - name: sluice               # after your authentication, just before the router
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor
-              failure_mode_allow: true   # fail open; false: clients get 500 or 504
+              failure_mode_allow: true
               allow_mode_override: true  # an enforcer asks for the response if a limit needs it
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes:
@@ -37,8 +40,7 @@ static_resources:
               - connection.uri_san_peer_certificate  # source.principal; remove it if the listener has ACCEPT_UNTRUSTED
               - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.37 to 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
-              # To let requests wait for 5 s, make the three changes marked "to wait".
-              message_timeout: 10s     # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
+              message_timeout: 10s
               # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
               max_message_timeout: 300s  # keeps an early response from timing out behind a large upload
               grpc_service:            # without a timeout, which would end the streams of long responses
@@ -50,17 +52,17 @@ static_resources:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
-                  num_retries: 3       # to wait: 12
+                  num_retries: 3
                 initial_metadata:
                 - {key: sluice-domain, value: shop}
                 - {key: sluice-message-timeout, value: 10s}   # lets large bodies wait; never more than message_timeout
                 - {key: sluice-quota-headers, value: always}  # RateLimit on each 200, for a second message
-                #- {key: sluice-max-wait, value: 5s}          # to wait: remove the first "#"
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   clusters:
   - name: app
     type: STRICT_DNS
+    dns_lookup_family: V4_PREFERRED    # a name such as localhost has both families, but many servers listen only on IPv4
     load_assignment:
       cluster_name: app
       endpoints:
@@ -68,6 +70,7 @@ static_resources:
         - endpoint: {address: {socket_address: {address: app, port_value: 8080}}}
   - name: sluice
     type: STRICT_DNS
+    dns_lookup_family: V4_PREFERRED    # a name such as localhost has both families, but many servers listen only on IPv4
     connect_timeout: 0.2s
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:

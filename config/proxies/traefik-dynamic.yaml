@@ -1,8 +1,12 @@
 # Traefik 3.7 or newer asks Sluice before each request. forwardAuth knows one address and waits for
-# 30 s, so it asks a second router of Traefik itself, which knows all enforcers. Replace:
-#   enforcer-1, -2, -3   the enforcers; in Kubernetes one, sluice.sluice-system
-#   app:8080             your application
-#   auth/shop            spec.domain of the RateLimitPolicy
+# 30 s, so it asks a second router of Traefik itself, which knows all enforcers. Copy this file and traefik.yaml to /etc/traefik.
+# `kubectl sluice config traefik` has printed this file for these values. Run it again when one of them changes.
+#   domain        shop
+#   wait          none
+#   application   app:8080
+#   enforcers     enforcer-1:8080, enforcer-2:8080, enforcer-3:8080
+#   balancer      none
+#   in an outage  requests pass
 http:
   routers:
     app:
@@ -13,7 +17,7 @@ http:
     sluice:
       entryPoints: [sluice]
       rule: PathPrefix(`/`)
-      middlewares: [open, again]  # without open it fails closed
+      middlewares: [open, again]
       service: enforcers
   services:
     app:
@@ -33,23 +37,12 @@ http:
       # Timeouts also expire while Traefik is busy. With responseHeaderTimeout: 250ms, a flood passes unchecked.
       forwardingTimeouts: {dialTimeout: 3s, responseHeaderTimeout: 6s}
   middlewares:
-    # To let requests wait for 5 s, make the changes marked "to wait".
     again:  # asks another enforcer if the first one is gone, starts or stops
       retry:
-        # Before Traefik 3.7, remove status, and do not let requests wait.
-        status: ["502-503"]   # to wait: 502-504
-        attempts: 3           # to wait: 12
-        initialInterval: 1ms  # to wait: 100ms
+        status: ["502-503"]  # before Traefik 3.7, remove this line
+        attempts: 3
+        initialInterval: 1ms
     sluice:
-      forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}  # to wait: append &wait=5s
-    balanced:  # use it in place of sluice behind one load balancer
-      chain: {middlewares: [unforged, trusting]}
-    unforged:  # a balancer passes these on from the client
-      headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
-    trusting:
-      forwardAuth:
-        address: http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=3  # to wait: append &wait=5s
-        trustForwardHeader: true
-        authResponseHeaders: [X-Forwarded-Host]
+      forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}
     open:  # answers 200 if no enforcer does
       errors: {status: ["500-599"], statusRewrites: {"500-599": 200}, service: ping@internal, query: /}

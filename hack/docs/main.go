@@ -1,5 +1,5 @@
 // Command docs writes docs/reference/flags.md and metrics.md, from the --help and the metrics
-// of the programs. `make docs` runs it, and then crd-ref-docs, which writes api.md.
+// of the programs, and the generated files of config/proxies. `make docs` runs it, and then crd-ref-docs, which writes api.md.
 package main
 
 import (
@@ -22,7 +22,7 @@ const (
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if err := errors.Join(write(ctx, "flags.md", flagsPage), write(ctx, "metrics.md", metricsPage)); err != nil {
+	if err := errors.Join(write(ctx, "flags.md", flagsPage), write(ctx, "metrics.md", metricsPage), writeProxies()); err != nil {
 		fmt.Fprintln(os.Stderr, "docs:", err)
 		os.Exit(1)
 	}

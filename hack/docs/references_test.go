@@ -92,7 +92,7 @@ func checkLink(t *testing.T, page, target string) {
 }
 
 // hasSection reports whether a page has a heading with this anchor. GitHub derives the anchor
-// from the heading.
+// from the heading. A section that has moved leaves its anchor behind.
 func hasSection(text, anchor string) bool {
 	for _, match := range heading.FindAllStringSubmatch(text, -1) {
 		title := punctuated.ReplaceAllString(strings.ToLower(match[1]), "")
@@ -100,7 +100,7 @@ func hasSection(text, anchor string) bool {
 			return true
 		}
 	}
-	return false
+	return strings.Contains(text, `<a id="`+anchor+`">`)
 }
 
 // checkTests checks that a command of go test selects at least one test or benchmark.

@@ -14,11 +14,13 @@ type hunk struct{ before, after string }
 // diffs are the changes that add credentials, by the name of the file.
 type diffs map[string][]hunk
 
+const diffsPage = "docs/proxies/credentials.md"
+
 var diffBlock = regexp.MustCompile("(?s)```diff\n(.*?)```")
 
-// readDiffs returns the diffs of docs/proxies.md, so the lines that are checked are those that readers copy.
+// readDiffs returns the diffs of diffsPage, so the lines that are checked are those that readers copy.
 func readDiffs(config string) (diffs, error) {
-	page, err := os.ReadFile(filepath.Join(config, "../../docs/proxies.md"))
+	page, err := os.ReadFile(filepath.Join(config, "../..", diffsPage))
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +37,7 @@ func readDiffs(config string) (diffs, error) {
 				continue
 			}
 			if file == "" {
-				return nil, fmt.Errorf("docs/proxies.md: begin the diff of %q with --- FILE", line)
+				return nil, fmt.Errorf("%s: begin the diff of %q with --- FILE", diffsPage, line)
 			}
 			h := &all[file][len(all[file])-1]
 			if line[0] != '+' {
@@ -53,7 +55,7 @@ func readDiffs(config string) (diffs, error) {
 func (d diffs) apply(file, text string) (string, error) {
 	for _, h := range d[file] {
 		if n := strings.Count(text, h.before); n != 1 {
-			return "", fmt.Errorf("docs/proxies.md: %s has %q %d times, not once", file, h.before, n)
+			return "", fmt.Errorf("%s: %s has %q %d times, not once", diffsPage, file, h.before, n)
 		}
 		text = strings.Replace(text, h.before, h.after, 1)
 	}

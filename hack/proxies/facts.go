@@ -22,6 +22,7 @@ type fact struct {
 // facts are about requests that an enforcer decides.
 var facts = []fact{
 	{"limit by header", limited(func(id string) ask { return ask{target: "/", header: map[string]string{"X-Api-Key": id}} })},
+	{factAnyHeader, limited(func(id string) ask { return ask{target: "/", header: map[string]string{"Cookie": "session=" + id}} })},
 	{"limit by path", limited(func(id string) ask { return ask{target: "/path/" + id} })},
 	{"limit by query", limited(func(id string) ask { return ask{target: "/?page=2&user=" + id} })},
 	{"limit by method, with a body", limited(func(id string) ask {
@@ -116,6 +117,7 @@ var forged = map[string]string{
 	"X-Forwarded-Uri": "/free", "X-Forwarded-Method": "GET", "X-Forwarded-Host": "free.example", "X-Forwarded-For": "203.0.113.9",
 	"X-Original-Uri": "/free", "X-Original-Url": "/free", "X-Original-Method": "GET", "X-Original-Host": "free.example",
 	"X-Rewrite-Url": "/free", "X-Real-Ip": "203.0.113.9", "Forwarded": "for=203.0.113.9;host=free.example",
+	"Sluice-Token": "forged", "X-Envoy-Upstream-Rq-Timeout-Ms": "1", "Upgrade": "websocket",
 	"Connection": "X-Forwarded-Uri, X-Forwarded-Method, X-Forwarded-Host, X-Forwarded-For", // asks the proxy to remove them
 }
 

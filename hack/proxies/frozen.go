@@ -35,7 +35,7 @@ func (s *stage) checkFrozen(pool program.Pool) error {
 		if programs[p.program] == "" || !s.checksWaitsOf(p) {
 			continue
 		}
-		p.edit = letWait
+		p.waiting = true
 		p.hasty = true
 		i, err := s.startProxy(p, programs[p.program], name+"-frozen", true, pool)
 		if err != nil {

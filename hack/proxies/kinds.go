@@ -3,14 +3,17 @@ package main
 import (
 	"fmt"
 	"net"
+	"os"
 	"strings"
 
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // These facts are missing for some proxies.
 const (
 	factQuotaOn200 = "200 has RateLimit"
+	factAnyHeader  = "limit by cookie"
 	factIPv6       = "limit by IPv6 address"
 	factProblem    = "429 has a problem+json body"
 	factRepeated   = "a header with two values gets 400"
@@ -29,12 +32,12 @@ const makesNoCall = "it makes no call: with the gossip key it is a member of the
 var proxies = []proxy{
 	{
 		name: "nginx", program: "nginx", files: []string{"nginx.conf"}, waits: true,
-		place:   proxytest.PlaceNginx,
-		closed:  [2]string{proxytest.NginxFailsOpen, ""},
-		wrapper: proxytest.NginxMain,
-		ownH2:   true,
-		command: proxytest.NginxCommand,
-		lacks:   map[string]string{factProblem: ownPage},
+		place:     proxytest.PlaceNginx,
+		generator: proxyconfig.Nginx,
+		wrapper:   proxytest.NginxMain,
+		ownH2:     true,
+		command:   proxytest.NginxCommand,
+		lacks:     map[string]string{factProblem: ownPage},
 	},
 	{
 		name: "ingress-nginx", program: "nginx", files: []string{"ingress-nginx.yaml"},
@@ -53,8 +56,8 @@ var proxies = []proxy{
 			return append(at.EnforcerHTTP(), "app:8080", at.App, "/etc/haproxy", at.Dir, "abns@sluice", "abns@sluice-"+at.Port(),
 				"bind :::80 v4v6", "bind "+at.V4+ifAny(",%s", strings.NewReplacer("[", "", "]", "").Replace(at.V6)))
 		},
-		closed:  [2]string{"#http-request return status 503", "http-request return status 503"},
-		command: func(_ site, file string) []string { return []string{"-db", "-f", file} },
+		generator: proxyconfig.HAProxy,
+		command:   func(_ site, file string) []string { return []string{"-db", "-f", file} },
 	},
 	{
 		name: "Caddy", program: "caddy", files: []string{"Caddyfile"}, waits: true,
@@ -62,20 +65,18 @@ var proxies = []proxy{
 			_, port, _ := net.SplitHostPort(at.Inner)
 			return append(at.EnforcerHTTP(), "app:8080", at.App, ":8079", ":"+port, "\n:80 {", "\n:"+at.Port()+" {")
 		},
-		closed:  [2]string{"handle_errors 502 503 504 {", "handle_errors 599 {"},
-		rotates: true,
-		wrapper: func(at site, file string) (string, error) {
-			return fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n\t}\n}\nimport %s\n", ifAny("%.0s::1", at.V6), file), nil
-		},
-		command: func(_ site, file string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} },
+		generator: proxyconfig.Caddy,
+		rotates:   true,
+		wrapper:   caddyMain,
+		command:   func(_ site, file string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} },
 	},
 	{
 		name: "Traefik", program: "traefik", files: []string{"traefik.yaml", "traefik-dynamic.yaml"}, waits: true,
 		place: func(at site) []string {
 			return append(at.EnforcerHTTP(), "app:8080", at.App, ":80\"", at.V4+"\"", "127.0.0.1:8079", at.Inner, "/etc/traefik", at.Dir)
 		},
-		closed:  [2]string{"middlewares: [open, again]", "middlewares: [again]"},
-		command: func(_ site, file string) []string { return []string{"--configFile=" + file} },
+		generator: proxyconfig.Traefik,
+		command:   func(_ site, file string) []string { return []string{"--configFile=" + file} },
 		lacks: map[string]string{
 			factQuotaOn200: "forwardAuth adds no field to the answer of the application",
 			factIPv6:       "an entry point has one address, which is an IPv4 address here",
@@ -89,6 +90,7 @@ var proxies = []proxy{
 		command: proxytest.EnvoyCommand,
 		lacks: map[string]string{
 			factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers",
+			factAnyHeader:  "Envoy's filter sends only the descriptors that the file lists",
 			factRepeated:   "Envoy's filter sends one value",
 			factOnDeny:     "Envoy's filter sets the status itself: rate_limited_status",
 		},
@@ -102,7 +104,7 @@ var proxies = []proxy{
 	{
 		name: "Envoy-ext_proc", program: "envoy", files: []string{"envoy-ext-proc.yaml"}, waits: true, slots: true,
 		place:         placeEnvoy,
-		closed:        [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
+		generator:     proxyconfig.Envoy,
 		hidesRefusals: true,
 		command:       proxytest.EnvoyCommand,
 	},
@@ -130,6 +132,16 @@ var proxies = []proxy{
 		wrapper: gatewayMain,
 		command: proxytest.EnvoyCommand,
 	},
+}
+
+// caddyMain returns a Caddyfile with the global options that keep Caddy on loopback.
+func caddyMain(at site, file string) (string, error) {
+	options := fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n", ifAny("%.0s::1", at.V6))
+	text, err := os.ReadFile(file)
+	if _, rest, hasOwn := strings.Cut(string(text), "\n{\n\tservers {\n"); hasOwn { // Caddy allows only one such block
+		return options + rest, nil
+	}
+	return options + "\t}\n}\nimport " + file + "\n", err
 }
 
 // ifAny returns a text with value in it, or nothing if value is empty.

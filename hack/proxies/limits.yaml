@@ -10,6 +10,10 @@ spec:
     when: ["request.headers['x-api-key'] != ''"]
     key: ["request.headers['x-api-key']"]
     rate: {requests: 3, per: 1h}
+  - name: by-cookie
+    when: ["request.cookies['session'] != ''"]
+    key: ["request.cookies['session']"]
+    rate: {requests: 3, per: 1h}
   - name: by-query
     when: ["request.query['user'] != ''"]
     key: ["request.query['user']"]

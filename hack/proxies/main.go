@@ -30,6 +30,7 @@ Flags:
 // options are the flags.
 type options struct {
 	bin, programs, config string
+	previous              string
 	only                  []string
 	hookTimeout           time.Duration
 }
@@ -37,10 +38,11 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), sitesName, globalName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
+	known := append(names(proxies), balancersName, browsersName, boundName, releasedName, sitesName, globalName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
+	flags.StringVar(&opts.previous, "previous", "", "revision of the last release, whose files must still work")
 	flags.StringSliceVar(&opts.only, "only", nil, "names of the proxies to check, separated by commas: "+strings.Join(known, ", "))
 	flags.DurationVar(&opts.hookTimeout, "hook-timeout", 10*time.Second, "replaces the message_timeout of the hook, so that a busy machine does not change the result; 0 keeps it")
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
@@ -75,6 +77,7 @@ func run(ctx context.Context, opts options) error {
 	}
 	defer s.close()
 	for _, check := range []func() error{
+		s.checkBalancers, s.checkBrowsers, s.checkBounds, s.checkReleased,
 		s.checkSites, s.checkGlobalProxies, s.checkFloods, s.checkBursts, s.checkHook, s.checkLost,
 		s.checkQueue, s.checkWaits, s.checkReplay, s.checkMesh, s.checkPairs,
 	} {

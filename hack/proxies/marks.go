@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// waitMark begins a comment that says how to change its line so that requests can wait.
+// waitMark begins a comment that says how to change its line so that requests can wait. Only envoy-ext-authz.yaml
+// has such comments, because it has no generator.
 const waitMark = "# to wait: "
 
 var (
@@ -37,9 +38,6 @@ func letWait(file, text string) (string, error) {
 func follow(change, code string) string {
 	if parameter, ok := strings.CutPrefix(change, "append "); ok {
 		return hops.ReplaceAllString(code, "${0}"+parameter)
-	}
-	if change == `remove the first "#"` {
-		return strings.Replace(code, "#", "", 1)
 	}
 	if value := markedEnd.FindString(change); value != "" {
 		return lastNumber.ReplaceAllString(code, value+"${1}")

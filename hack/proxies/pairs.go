@@ -112,39 +112,34 @@ type probed struct {
 
 func probedProxies() []probed {
 	var all []probed
-	for _, name := range []string{"nginx", "HAProxy", "Caddy", "Traefik"} {
-		all = append(all, probed{shipped(name, letWait), capability.ForwardAuth})
+	for _, name := range []string{"nginx", "HAProxy", "Caddy", "Traefik", "Envoy-ext_authz"} {
+		all = append(all, probed{shipped(name, nil), capability.ForwardAuth})
 	}
 	return append(all,
-		probed{shipped("Envoy-ext_authz", letWaitAndSendRequestID), capability.ForwardAuth},
-		probed{shipped("Envoy-ext_proc", letWaitAndVerifyTokens), capability.ExtProc},
+		probed{shipped("Envoy-ext_proc", verifyTokens), capability.ExtProc},
 		probed{envoyWithSecondCall(), capability.RateLimitProtocol},
 		probed{envoyWithHook(), capability.EnvoyGateway},
 	)
 }
 
-// shipped returns one of proxies, with an edit of its files.
+// shipped returns one of proxies, with an edit of its files. It lets requests wait if it can.
 func shipped(name string, edit func(file, text string) (string, error)) proxy {
 	p := proxies[slices.Index(names(proxies), name)]
 	p.edit = edit
+	p.waiting = p.waits
 	if p.program == "envoy" {
 		p.place = proxytest.PlaceEnvoy // keeps the domain
 	}
 	return p
 }
 
-// letWaitAndSendRequestID follows the comment of envoy-ext-authz.yaml, which asks for each header that a policy reads.
-func letWaitAndSendRequestID(file, text string) (string, error) {
-	return letWait(file, strings.Replace(text, "{exact: x-api-key}", "{exact: x-api-key}, {exact: x-request-id}", 1))
-}
-
-func letWaitAndVerifyTokens(file, text string) (string, error) {
+func verifyTokens(_, text string) (string, error) {
 	filter, err := json.Marshal(frontends.VerifyTokens("login"))
 	if err != nil {
 		return "", err
 	}
 	const filters = "          http_filters:\n"
-	return letWait(file, strings.Replace(text, filters, fmt.Sprintf("%s          - %s\n", filters, filter), 1))
+	return strings.Replace(text, filters, fmt.Sprintf("%s          - %s\n", filters, filter), 1), nil
 }
 
 // envoyWithSecondCall returns Envoy's rate limit filter, with envoy-in-flight.yaml on a route for the probe of named slots.

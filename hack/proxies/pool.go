@@ -25,6 +25,7 @@ var toDescriptors = strings.NewReplacer(
 	"domain: shop", "domain: "+descriptorDomain,
 	"request.headers['x-api-key']", "descriptor['api_key']",
 	"request.query['user']", "descriptor['user']",
+	"request.cookies['session']", "descriptor['session']",
 	"request.path", "descriptor['path']",
 	"request.method", "descriptor['method']",
 	"request.host", "descriptor['host']",

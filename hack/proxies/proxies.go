@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
@@ -23,8 +26,18 @@ type proxy struct {
 	// names that each file tells its reader to replace, and the ports.
 	place func(at site) []string
 
-	// closed is the change that docs/proxies.md describes for failing closed.
+	// generator, unless nil, writes those files that it knows. It gets the shipped values, after the changes of settings.
+	generator *proxyconfig.Proxy
+	settings  func(*proxyconfig.Config) // may be nil
+
+	// closed is the change for failing closed, in a file without a generator.
 	closed [2]string
+
+	// waiting lets requests wait for 5 s.
+	waiting bool
+
+	// release, unless "", is the revision whose files are used instead, without a change.
+	release string
 
 	// command returns the arguments that start the program with a file.
 	command func(at site, file string) []string
@@ -42,7 +55,7 @@ type proxy struct {
 	// hasty keeps the short timeouts of the files. Only the facts about outages need them.
 	hasty bool
 
-	// waits means that requests can wait, after the edit that the files mark. With slots, they can also wait for a slot.
+	// waits means that requests can wait. With slots, they can also wait for a slot.
 	waits, slots bool
 
 	// rotates means that the proxy follows the file of its token.
@@ -158,17 +171,16 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 	}
 	place := strings.NewReplacer(p.place(at)...)
 	for _, file := range p.files {
-		text, err := os.ReadFile(filepath.Join(from, file))
+		changed, err := p.source(from, file, closed)
 		if err != nil {
 			return "", err
 		}
-		changed := string(text)
 		if p.edit != nil {
 			if changed, err = p.edit(file, changed); err != nil {
 				return "", err
 			}
 		}
-		if closed {
+		if closed && p.generator == nil {
 			changed = strings.ReplaceAll(changed, p.closed[0], p.closed[1])
 		}
 		changed = place.Replace(changed)
@@ -189,6 +201,30 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 	}
 	file = filepath.Join(at.Dir, "main-"+p.files[0])
 	return file, os.WriteFile(file, []byte(text), 0o644)
+}
+
+// source returns the text of a file, with its placeholders.
+func (p proxy) source(from, file string, closed bool) (string, error) {
+	if p.release != "" {
+		text, err := exec.Command("git", "show", p.release+":config/proxies/"+file).Output()
+		return string(text), err
+	}
+	if p.generator == nil || !slices.Contains(p.generator.Files, file) {
+		text, err := os.ReadFile(filepath.Join(from, file))
+		if err == nil && p.waiting {
+			return letWait(file, string(text))
+		}
+		return string(text), err
+	}
+	c := proxyconfig.Shipped()
+	c.FailClosed = closed
+	if p.waiting {
+		c.Wait = 5 * time.Second
+	}
+	if p.settings != nil {
+		p.settings(&c)
+	}
+	return p.generator.Write(file, c)
 }
 
 // environment returns the variables for a proxy's program. Envoy finds the module by them.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,19 +45,24 @@ func TestEveryReplacementIsInTheFiles(t *testing.T) {
 	}
 }
 
-// TestThePageLinksEveryFile finds configurations that docs/proxies.md does not mention.
+// TestThePageLinksEveryFile finds configurations that no page mentions.
 func TestThePageLinksEveryFile(t *testing.T) {
-	page, err := os.ReadFile("../../docs/proxies.md")
-	if err != nil {
-		t.Fatal(err)
+	pages, _ := filepath.Glob("../../docs/proxies/*.md") // without any, no file has a link
+	var all []byte
+	for _, page := range append(pages, "../../docs/reference/proxies.md") {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, text...)
 	}
 	files, err := filepath.Glob(filepath.Join(config, "*"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files in %s: %v", len(files), config, err)
 	}
 	for _, file := range files {
-		if link := "](../config/proxies/" + filepath.Base(file) + ")"; !strings.Contains(string(page), link) {
-			t.Errorf("docs/proxies.md does not link %s", filepath.Base(file))
+		if link := "](../../config/proxies/" + filepath.Base(file) + ")"; !strings.Contains(string(all), link) {
+			t.Errorf("no page in docs/proxies links %s", filepath.Base(file))
 		}
 	}
 }
@@ -77,26 +81,17 @@ func TestTheDiffsOfThePageApply(t *testing.T) {
 	}
 }
 
-// TestTheMarkedEditsDeclareAWait finds a file whose comments no longer lead to a wait, or mark several places.
-func TestTheMarkedEditsDeclareAWait(t *testing.T) {
-	const longestEdit = 25 // lines from the first mark to the last
+// TestEachWaitingProxyDeclaresAWait also finds a file whose comments no longer lead to a wait.
+func TestEachWaitingProxyDeclaresAWait(t *testing.T) {
 	for _, p := range proxies {
+		p.waiting = true
 		var edited string
 		for _, file := range p.files {
-			text, err := os.ReadFile(filepath.Join(config, file))
-			if err != nil {
-				t.Fatal(err)
-			}
-			first := bytes.Index(text, []byte(waitMark))
-			last := bytes.LastIndex(text, []byte(waitMark))
-			if first >= 0 && bytes.Count(text[first:last], []byte("\n")) > longestEdit {
-				t.Errorf("the marks of %s are far apart", file)
-			}
-			changed, err := letWait(file, string(text))
+			text, err := p.source(config, file, false)
 			if err != nil {
 				t.Error(err)
 			}
-			edited += changed
+			edited += text
 		}
 		declares := regexp.MustCompile(`(?m)^[^#\n]*(&wait=|sluice-max-wait, value: )5s`).MatchString(edited)
 		if p.waits && p.name != "Envoy-module" && !declares {

@@ -28,7 +28,7 @@ var waitLimits string
 // waitCallers is the number of requests that each proxy keeps waiting. At the rate of the limit "delayed", each waits for 3 s.
 const waitCallers = 6
 
-// waiter is a proxy with the edit that its files mark for waiting. It fails closed, so a request that would pass unchecked
+// waiter is a proxy that lets requests wait. It fails closed, so a request that would pass unchecked
 // gets a 5xx status.
 type waiter struct {
 	instance
@@ -93,14 +93,14 @@ func (s *stage) startWaiters(pool program.Pool, balanced *service) ([]waiter, er
 		if path == "" || !s.checksWaitsOf(p) {
 			continue
 		}
-		p.edit = letWait
+		p.waiting = true
 		targets := map[string]program.Pool{"-wait": pool}
 		if p.program == "envoy" {
 			p.place = proxytest.PlaceEnvoy // no policy here reads descriptors
 		} else {
 			targets["-wait-service"] = slices.Repeat(program.Pool{{HTTP: balanced.Addr().String()}}, poolSize)
 		}
-		p.hasty = true // the timeouts are part of the edit
+		p.hasty = true // the timeouts must fit the wait
 		for suffix, enforcers := range targets {
 			i, err := s.startProxy(p, path, p.name+suffix, true, enforcers)
 			if err != nil {

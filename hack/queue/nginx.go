@@ -2,41 +2,14 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
-
-// nginxFile is the shipped configuration, relative to the root of the repository.
-const nginxFile = "config/proxies/nginx.conf"
-
-// nginxEdits returns pairs of old and new text for nginxFile: the domain, and the documented changes for waiting.
-func nginxEdits(domain string) []string {
-	return []string{
-		"/v1/auth/shop?", "/v1/auth/" + domain + "?",
-		"&hops=1;", fmt.Sprintf("&hops=1&wait=%v;", maxWait),
-		"proxy_read_timeout 150ms;", fmt.Sprintf("proxy_read_timeout %v;", maxWait+time.Second),
-		"proxy_next_upstream_tries 2;", "proxy_next_upstream_tries 6;",
-	}
-}
-
-// editNginx returns the text of nginxFile for a site and a domain.
-func editNginx(text string, at proxytest.Site, domain string) (string, error) {
-	for pair := range slices.Chunk(append(proxytest.PlaceNginx(at), nginxEdits(domain)...), 2) {
-		if !strings.Contains(text, pair[0]) {
-			return "", fmt.Errorf("%s lacks the text %q: adapt nginxEdits in hack/queue/nginx.go, or proxytest.PlaceNginx", nginxFile, pair[0])
-		}
-		text = strings.ReplaceAll(text, pair[0], pair[1])
-	}
-	return text, nil
-}
 
 // startNginx starts an nginx that asks the pool about the requests of a scenario, and a backend behind it.
 func startNginx(stage *program.Stage, opts options, pool program.Pool, s *scenario) (gate, error) {
@@ -74,11 +47,11 @@ func startNginx(stage *program.Stage, opts options, pool program.Pool, s *scenar
 
 // writeNginx writes the files of nginx, and returns the path of the main one.
 func writeNginx(at proxytest.Site, domain string) (string, error) {
-	shipped, err := os.ReadFile(nginxFile)
-	if err != nil {
-		return "", fmt.Errorf("%w: run this command in the root of the repository", err)
+	c := proxyconfig.Config{Site: proxyconfig.Site{Listen: at.V4, App: at.App}, Limits: proxyconfig.Limits{Domain: domain, Wait: maxWait}}
+	for _, e := range at.Enforcers {
+		c.Enforcers = append(c.Enforcers, e.HTTP)
 	}
-	server, err := editNginx(string(shipped), at, domain)
+	server, err := proxyconfig.Nginx.Write("nginx.conf", c)
 	if err != nil {
 		return "", err
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/xml"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
@@ -123,19 +121,6 @@ func TestEachGoalCanBeMissed(t *testing.T) {
 		if (err != nil) != (wrong != nil) || strings.Contains(out.String(), c.want) == neverVoid {
 			t.Errorf("%s: after a stall, %q prints %q and fails with %v; only a wrong count must fail", c.scenario, c.want, &out, err)
 		}
-	}
-}
-
-func TestTheShippedNginxFileHasTheTextsToEdit(t *testing.T) {
-	shipped, err := os.ReadFile("../../" + nginxFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := editNginx(string(shipped), proxytest.Site{}, "web"); err != nil {
-		t.Error(err)
-	}
-	if _, err := editNginx("", proxytest.Site{}, "web"); err == nil {
-		t.Error("an empty file is accepted")
 	}
 }
 

@@ -28,6 +28,7 @@ var additions = map[string]string{
 	"enforcer/gossip.Stats.Founded":            "only gossip knows it, and the state reports it",
 	"enforcer/report.Peer.OverTCP":             "a field of GET /v1/state",
 	"enforcer/report.State.CountsID":           "a field of GET /v1/state",
+	"enforcer/report.State.DoubleCrash":        "a field of GET /v1/state",
 	"enforcer/report.State.CountsSince":        "a field of GET /v1/state",
 
 	"enforcer/hold.Abandoned":                "front ends send this remark",
@@ -37,6 +38,15 @@ var additions = map[string]string{
 	"enforcer/request.Answer.KeepsAbandoned": "three front ends ask it",
 	"enforcer/request.Quota.KeepAbandoned":   "front ends know a limit only by its Quota",
 	"enforcer/request.Verdict.ExcessiveCost": "only the engine knows a computed cost, and front ends name it",
+
+	"enforcer/report.Guest.Unmatched":         "a field of a guest's report",
+	"enforcer/report.Usage.HasMatched":        "the manager, the plugin and the console ask it",
+	"enforcer/report.Usage.HasTraffic":        "a field of GET /v1/state",
+	"enforcer/report.Usage.Matched":           "a field of GET /v1/state",
+	"enforcer/request.Request.UntrustedProxy": "only the front end knows it, and the status reports it",
+	"plugin.Config":                           "a command",
+	"plugin.Config.Command":                   "its arguments, whose type is internal",
+	"plugin.Usage.NeverMatched":               "a field of top -o json",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

@@ -49,7 +49,7 @@ var floors = []floor{
 	{"a node remembers its peers beside its policies", []string{"enforcer/internal/cluster"}},
 	{"inspection describes all other groups to operators", []string{"enforcer/internal/inspection"}},
 	{"these connect the groups with an engine", []string{"enforcer", "enforcer/files", "enforcer/tableload"}},
-	{"the plugin is a client of enforcers", []string{"plugin internal/replay internal/suggest"}},
+	{"the plugin is a client of enforcers", []string{"plugin internal/proxyconfig internal/replay internal/suggest"}},
 	{"the product does not import simulations or the support for tests", []string{"internal/testkit enforcer/internal/sim test/frontends"}},
 	{"nothing imports programs, tests or deprecated names", []string{"cmd", "hack", "test", "enforcer/module", "enforcer/share"}},
 }
@@ -73,10 +73,10 @@ var only = []struct {
 		"the manager uses the documents and reports of enforcers, not their implementation",
 	},
 	{"cmd/enforcer", []string{"enforcer", "enforcer/account", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, Options, Run"},
-	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
+	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/proxyconfig", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/limit", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/clientname", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/limit", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/clientname", "internal/denial", "plugin/internal/changes", "plugin/internal/importer", "internal/proxyconfig", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},

@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"time"
 
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
@@ -118,25 +120,32 @@ func (s *sites) startServer(r *run, at proxytest.Site) error {
 }
 
 func (s *sites) startEnvoy(r *run, at proxytest.Site) error {
-	shipped := "config/proxies/envoy-ext-proc.yaml"
-	edits := []string{
-		"value: shop", "value: " + r.name,
-		"#- {key: sluice-max-wait", "- {key: sluice-max-wait", "message_timeout: 10s", "message_timeout: 40s", "num_retries: 3", "num_retries: 12",
-	}
-	if r.setup == module {
-		shipped = "config/proxies/envoy-module.yaml"
-		edits = []string{"domain: shop", "domain: " + r.name, "onFailure: Admit", "onFailure: Deny"} // so that an answer means that it is ready
-	}
-	if r.setup == nginxFirst {
-		edits = append(edits, "{cluster: app}", "{cluster: app, timeout: 0s}", "use_remote_address: true", "use_remote_address: true\n          xff_num_trusted_hops: 1")
-	}
 	file := filepath.Join(at.Dir, "envoy.yaml")
-	if err := copyFile(shipped, file, append(edits, proxytest.PlaceEnvoy(at)...)...); err != nil {
+	if err := writeEnvoy(r, at, file); err != nil {
 		return err
 	}
 	env := []string{"ENVOY_DYNAMIC_MODULES_SEARCH_PATH=bin/module/" + runtime.GOARCH}
 	_, err := s.stage.Start(r.name+"-envoy", env, s.envoy, proxytest.EnvoyCommand(at, file)...)
 	return err
+}
+
+func writeEnvoy(r *run, at proxytest.Site, file string) error {
+	if r.setup == module {
+		edits := []string{"domain: shop", "domain: " + r.name, "onFailure: Admit", "onFailure: Deny"} // so that an answer means that it is ready
+		return copyFile("config/proxies/envoy-module.yaml", file, append(edits, proxytest.PlaceEnvoy(at)...)...)
+	}
+	c := proxyconfig.Config{
+		Site:   proxyconfig.Site{Listen: at.V4, App: at.App},
+		Limits: proxyconfig.Limits{Domain: r.name, Wait: 3 * time.Second, LongRequests: r.flood != beyondEnvoy},
+	}
+	for _, e := range at.Enforcers {
+		c.Enforcers = append(c.Enforcers, e.RLS)
+	}
+	if r.setup == nginxFirst {
+		c.Balancer = []string{"127.0.0.1"}
+	}
+	text, err := proxyconfig.Envoy.Write("envoy-ext-proc.yaml", c)
+	return errors.Join(err, writeFile(file, text))
 }
 
 func (s *sites) startNginx(r *run, at proxytest.Site) error {

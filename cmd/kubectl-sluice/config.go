@@ -1,0 +1,74 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+var configCommand = command{
+	name:         "config",
+	summary:      "print the configuration of a proxy",
+	onlyReadsAPI: true,
+	complete: func(args []string, limits lookup) ([]string, cobra.ShellCompDirective) {
+		if len(args) == 0 {
+			return proxyconfig.Names(), cobra.ShellCompDirectiveNoFileComp
+		}
+		return completePolicy(args[1:], limits)
+	},
+	usage: `Prints a complete file that makes a proxy ask Sluice. The policies of a domain give the wait
+and what the proxy must send, and the flags describe your site. It fails if the proxy cannot
+enforce a limit or a flag.
+
+PROXY is one of ` + strings.Join(proxyconfig.Names(), ", ") + `. HAProxy and Traefik need a second
+file, which --file prints.
+
+Usage:
+  kubectl sluice config PROXY POLICY [flags]           for the domain of a policy in the cluster
+  kubectl sluice config PROXY --domain DOMAIN [flags]  for this domain
+  kubectl sluice config PROXY -f PATH [flags]          for the policies in files
+
+Examples:
+  kubectl sluice config nginx storefront -n shop --app web:8000 --balancer 10.0.0.0/24
+  kubectl sluice config envoy -f config/cookbook/workers.yaml --app web:8000 --fail-closed
+  kubectl sluice config caddy -f policy.yaml --app 127.0.0.1:3000 --enforcers 127.0.0.1
+  kubectl sluice config traefik -f policy.yaml --cors-origin https://shop.example
+  kubectl sluice config haproxy -f policy.yaml --file haproxy.lua
+`,
+	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
+		var c plugin.Config
+		site := &c.Site
+		set.StringVar(&site.App, "app", "", "`address` of your application, as HOST:PORT (default: app:8080)")
+		set.StringSliceVar(&site.Enforcers, "enforcers", nil, "`addresses` of the enforcers, separated by commas; their port is 8080 for HTTP, but for Envoy 8081 for gRPC (default: the Service of the pool)")
+		set.StringVar(&site.Listen, "listen", "", "`port` for clients, or IP:PORT (default: 80)")
+		set.StringSliceVar(&site.Balancer, "balancer", nil, "`networks` of the load balancers or the CDN in front of the proxy, separated by commas; only they can name a client")
+		set.StringVar(&site.BalancerHeader, "balancer-header", "", "`header` in which the balancer names the client (default: X-Forwarded-For)")
+		set.StringSliceVar(&site.Origins, "cors-origin", nil, "`origins` of the pages that may read a denial, separated by commas; * allows all, but without cookies")
+		set.BoolVar(&site.FailClosed, "fail-closed", false, "refuse requests while no enforcer answers")
+		set.IntVar(&site.MaxConnections, "max-connections", 0, "highest `number` of requests that nginx or HAProxy sends to the application at once")
+		set.StringVar(&c.File, "file", "", "`name` of the second file to print: haproxy.lua or traefik.yaml")
+		set.StringVar(&c.Domain, "domain", "", "`domain` of the policies, instead of a policy's domain")
+		set.StringVarP(&c.Files, "filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the cluster; - is standard input")
+		set.BoolVarP(&c.Recursive, "recursive", "R", false, recursiveUsage)
+		return func(args []string) (plugin.Command, error) {
+			if len(args) == 0 {
+				return nil, fmt.Errorf("write a proxy: %s", strings.Join(proxyconfig.Names(), ", "))
+			}
+			c.Proxy = args[0]
+			c.Policy = strings.Join(args[1:], "")
+			if c.Policy != "" && c.Domain != "" {
+				return nil, errors.New("a policy selects the domain already: remove --domain")
+			}
+			if set.Changed("balancer") && len(site.Balancer) == 0 { // as with an unset variable in a script
+				return nil, errors.New("--balancer is empty: write its networks, or remove the flag")
+			}
+			return c, atMost(args, 2, "PROXY and POLICY")
+		}
+	},
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+)
+
+// balancersName selects this check in --only.
+const balancersName = "balancers"
+
+const (
+	balancerNetwork = "127.0.1.0/24"
+	ownHeader       = "X-Client-Ip"
+	visitors        = 20
+)
+
+// Both balancers reuse their connections. nginx appends to the client's X-Forwarded-For, and HAProxy adds a line.
+var balancerFiles = map[string]string{
+	"nginx": `upstream next { server app:8080; keepalive 4; }
+server {
+  listen 80;
+  location / {
+    proxy_pass http://next;
+    proxy_bind 127.0.1.1;
+    proxy_http_version 1.1;
+    proxy_set_header Connection "";
+    proxy_set_header Host $http_host;
+    proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+    proxy_set_header ` + ownHeader + ` $remote_addr;
+  }
+}
+`,
+	"HAProxy": `listen balancer
+  mode http
+  bind :::80 v4v6
+  option forwardfor
+  http-reuse always
+  http-request del-header Connection
+  server next app:8080 source 127.0.1.2
+`,
+}
+
+// layout is a site with balancers.
+type layout struct {
+	name      string
+	balancers []string // the first is next to the proxy
+	header    string
+	waiting   bool
+}
+
+var layouts = []layout{
+	{name: "behind nginx", balancers: []string{"nginx"}},
+	{name: "behind HAProxy, with a wait", balancers: []string{"HAProxy"}, waiting: true},
+	{name: "behind two balancers", balancers: []string{"nginx", "HAProxy"}},
+	{name: "with the balancer's own header", balancers: []string{"nginx"}, header: ownHeader, waiting: true},
+}
+
+// checkBalancers checks that each visitor behind a real balancer has one quota.
+func (s *stage) checkBalancers() error {
+	return s.forEachGenerated(balancersName, func(g generated) error {
+		for _, l := range layouts {
+			if g.generator == proxyconfig.Traefik && (l.header != "" || len(l.balancers) > 1) { // the command says so
+				continue
+			}
+			if err := s.checkLayout(g, l); err != nil {
+				return fmt.Errorf("%s: %w", l.name, err)
+			}
+			s.Say("balancers: ✓ %s %s: %d visitors get a quota each, and no forged header gains one", g.name, l.name, visitors)
+		}
+		return nil
+	})
+}
+
+func (s *stage) checkLayout(g generated, l layout) error {
+	g.waiting = l.waiting
+	inner, err := g.start(s.app.address, func(c *proxyconfig.Config) {
+		c.Balancer = []string{"2001:db8::/32", balancerNetwork}
+		c.BalancerHeader = l.header
+	})
+	if err != nil {
+		return err
+	}
+	running := []*program.Program{inner.Program}
+	defer func() { program.Stop(running...) }()
+	outer := inner
+	for _, name := range l.balancers {
+		if outer, err = s.startBalancer(name, outer.V4); err != nil {
+			return err
+		}
+		running = append(running, outer.Program)
+	}
+	target := "/address/" + newID()
+	for n := range visitors {
+		if err := outer.useUp(s.Context, ask{target: target, from: fmt.Sprint("127.0.0.", 2+n)}); err != nil {
+			return fmt.Errorf("visitor %d: %w", n+1, err)
+		}
+	}
+	errs := []error{noEscape(s.Context, outer), noForgedAddress(s.Context, outer, target), noForgedAddress(s.Context, inner, target)}
+	for n := 0; l.waiting && n < 3; n++ { // the limit has a burst of one
+		_, err := outer.expect(s.Context, http.StatusOK, ask{target: "/delayed" + target})
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+func (s *stage) startBalancer(name, next string) (instance, error) {
+	p := proxyNamed(name)
+	p.edit = func(_, _ string) (string, error) { return balancerFiles[name], nil }
+	path, err := s.programOf(balancersName, p.program)
+	if err != nil {
+		return instance{}, err
+	}
+	i, err := s.startProxyFor(next, p, path, "balancer-"+newID(), false, nil)
+	if err != nil {
+		return i, err
+	}
+	return i, s.Eventually(i.Name+" to answer", i.answers)
+}
+
+// noForgedAddress sends further requests of a client that has used up its quota at target. A client with a proxy of its
+// own sends such headers too, and must still get its own quota.
+func noForgedAddress(ctx context.Context, i instance, target string) error {
+	const other = "203.0.113.9"
+	for _, name := range []string{"X-Forwarded-For", "X-Real-Ip", ownHeader} {
+		for _, values := range [][]string{
+			{other}, {other, "203.0.113.8"}, {other + ", 127.0.1.7"}, {other + `:"`}, {`"`}, {"unknown"}, {""}, {other + ","},
+			{strings.Repeat(other+", ", 19) + other}, {strings.Repeat("\xff,", 30) + other},
+		} {
+			got, err := i.send(ctx, ask{target: target, from: client, repeated: http.Header{name: values}})
+			if err != nil {
+				return err
+			}
+			if got.StatusCode != http.StatusTooManyRequests && got.StatusCode != http.StatusBadRequest {
+				return fmt.Errorf("at %s, a request with %s: %q gets %s", i.Name, name, values, got.Status)
+			}
+		}
+	}
+	return i.useUp(ctx, ask{target: "/address/" + newID(), from: client, header: map[string]string{"X-Forwarded-For": "unknown, 10.1.2.3"}})
+}

@@ -1,0 +1,135 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
+)
+
+// Config prints the configuration of a proxy for the limits of a domain.
+type Config struct{ proxyconfig.Command }
+
+// limitSource is where the limits of a proxy come from.
+type limitSource struct {
+	snapshot *policy.Snapshot
+	domain   string
+	pool     v1alpha1.EnforcerPool // may have only its name
+}
+
+func (c Config) run(ctx context.Context, o *Options) error {
+	proxy, err := proxyconfig.Find(c.Proxy)
+	if err != nil {
+		return err
+	}
+	read := c.fromCluster
+	if c.Files != "" {
+		read = c.fromFiles
+	}
+	source, err := read(ctx, o)
+	if err != nil {
+		return err
+	}
+	limits, steps, err := proxy.LimitsOf(source.snapshot, source.domain)
+	if err != nil {
+		return err
+	}
+	site, assumed := c.completeSite(o, proxy, &source.pool)
+	config := proxyconfig.Config{Site: site, Limits: limits}
+	file := cmp.Or(c.File, proxy.Files[0])
+	text, err := proxy.Write(file, config)
+	if err != nil {
+		return err
+	}
+	if file == proxy.Files[0] {
+		for _, other := range proxy.Files[1:] {
+			steps = append(steps, fmt.Sprintf("this is %s, and %s also needs %s: repeat the command with --file %[3]s", file, proxy.Title, other))
+		}
+		for _, note := range slices.Concat(assumed, proxy.Doubts(config), steps) {
+			o.note("Note: " + note + ".")
+		}
+	}
+	if o.Output == outputJSON {
+		return o.writeJSON(map[string]string{"file": file, "text": text})
+	}
+	_, err = fmt.Fprint(o.Out, text)
+	return err
+}
+
+// completeSite fills in the defaults, and says what the user should check.
+func (c Config) completeSite(o *Options, proxy *proxyconfig.Proxy, pool *v1alpha1.EnforcerPool) (site proxyconfig.Site, notes []string) {
+	site = c.Site
+	if site.App == "" {
+		site.App = proxyconfig.Shipped().App
+		notes = append(notes, "the file forwards to "+site.App+": name your application with --app")
+	}
+	if len(site.Enforcers) == 0 {
+		service := pool.FrontService()
+		if proxy == proxyconfig.Envoy || !pool.BuiltByOperator() { // Envoy balances its calls itself
+			service = pool.Service()
+		}
+		site.Enforcers = []string{service + "." + o.PoolNamespace}
+		notes = append(notes, fmt.Sprintf("the file asks the pool %s at its Service %s: for other enforcers, add --enforcers", pool.Name, site.Enforcers[0]))
+	}
+	if pool.Spec.TLS != nil || pool.Spec.Protection == v1alpha1.ProtectionRestricted {
+		notes = append(notes, fmt.Sprintf("this file is not enough, because the pool %s has TLS or needs credentials: add the lines of docs/proxies/credentials.md", pool.Name))
+	}
+	return site, notes
+}
+
+func (c Config) fromFiles(ctx context.Context, o *Options) (*limitSource, error) {
+	read, err := Explain{Files: c.Files, Recursive: c.Recursive}.readFiles(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	q := Question{Policy: c.Policy}
+	q.Request.Domain = c.Domain
+	request, snapshot, err := q.inFiles(o, c.Files, read, nil)
+	if err != nil {
+		return nil, err
+	}
+	source := &limitSource{snapshot: snapshot, domain: request.Domain}
+	source.pool.Name = o.Pool
+	return source, nil
+}
+
+// fromCluster reads only one namespace, because a domain belongs to one. It needs no running enforcer.
+func (c Config) fromCluster(ctx context.Context, o *Options) (*limitSource, error) {
+	if c.Policy == "" && c.Domain == "" {
+		return nil, errors.New("no limits selected: write the name of a policy, a --domain, or -f with a file")
+	}
+	cluster, err := newCluster(o)
+	if err != nil {
+		return nil, fmt.Errorf("find the API server: %w; or read the policy from a file with -f", errors.Unwrap(err))
+	}
+	var list v1alpha1.RateLimitPolicyList
+	if err := cluster.get(ctx, &list, nil, apiPath, "namespaces", cluster.namespace, "ratelimitpolicies"); err != nil {
+		return nil, fmt.Errorf("RateLimitPolicies of namespace %s: %w", cluster.namespace, err)
+	}
+	at := slices.IndexFunc(list.Items, func(p v1alpha1.RateLimitPolicy) bool {
+		return p.Name == c.Policy || assemble.Policy(&p, nil).Domain == c.Domain && p.Pool() == o.Pool
+	})
+	if at < 0 {
+		return nil, fmt.Errorf("namespace %s has no policy %s: correct that, or add the policy's namespace with -n",
+			cluster.namespace, cmp.Or(c.Policy, "with the domain "+c.Domain+" in the pool "+o.Pool))
+	}
+	source := &limitSource{domain: assemble.Policy(&list.Items[at], nil).Domain}
+	source.pool.Name = list.Items[at].Pool()
+	if err := cluster.get(ctx, &source.pool, nil, apiPath, "namespaces", cluster.pools, "enforcerpools", source.pool.Name); err != nil {
+		o.note(fmt.Sprintf("Note: the file assumes a pool without TLS or credentials, because EnforcerPool %s cannot be read: %v", source.pool.Name, err))
+	}
+	var ofDomain policyFiles
+	for i := range list.Items {
+		if p := assemble.Policy(&list.Items[i], source.pool.Spec.Defaults); p.Domain == source.domain && list.Items[i].Pool() == source.pool.Name {
+			ofDomain.policies = append(ofDomain.policies, p)
+		}
+	}
+	source.snapshot, err = ofDomain.compileNow()
+	return source, err
+}

@@ -1,0 +1,54 @@
+package plugin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+func TestConfigFollowsThePolicy(t *testing.T) {
+	for _, c := range []struct{ proxy, key, fields, want, refusal string }{
+		{proxy: "nginx", key: "source.address", want: "sluice.sluice-system:8080"},
+		{proxy: "HAProxy", key: "source.address", want: "--file haproxy.lua"},
+		{proxy: "caddy", key: "source.address", fields: "wait: {upTo: 2s}, mode: Shadow", want: "/v1/auth/shop.web?headers=x-forwarded&hops=1&wait=2s"},
+		{proxy: "nginx", key: "request.headers['api_key']", want: "underscores_in_headers on"},
+		{proxy: "nginx", key: "source.address", fields: "onDeny: {status: 418}", want: "return 418"},
+		{proxy: "envoy", key: "request.headers['upgrade']", want: "default-enforcers.sluice-system, port_value: 8081"},
+		{proxy: "envoy", key: "jwt['sub']", want: "this file is not enough"},
+		{proxy: "nginx", key: "request.json['name']", refusal: "kubectl sluice config envoy"},
+		{proxy: "traefik", key: "request.headers['x-forwarded-for']", refusal: "read source.address"},
+		{proxy: "envoy", key: "descriptor['user']", refusal: "the rate limit protocol"},
+		{proxy: "apache", key: "source.address", refusal: "write one of nginx"},
+	} {
+		var out strings.Builder
+		file := enforcertest.PolicyFile(t, oneADay("web", []string{c.key}, c.fields))
+		err := plugin.Run(t.Context(), plugin.Options{Out: &out, Err: &out, Pool: "default", PoolNamespace: "sluice-system"}, plugin.Config{Command: proxyconfig.Command{Proxy: c.proxy, Files: file}})
+		if !strings.Contains(out.String(), c.want) || !strings.Contains(fmt.Sprint(err), c.refusal) || (err == nil) != (out.Len() > 0) {
+			t.Errorf("%+v: the error is %v after\n%s", c, err, &out)
+		}
+	}
+}
+
+func TestConfigReadsAllPoliciesOfTheDomainInACluster(t *testing.T) {
+	policy := func(name, domain, pool, wait string) string {
+		return fmt.Sprintf(`{"metadata": {"namespace": "shop", "name": %q}, "spec": {"domain": %q, "poolRef": {"name": %q},
+			"limits": [{"name": "l", "rate": {"requests": 2, "per": "1s"}, "wait": {"upTo": %q}}]}}`, name, domain, pool, wait)
+	}
+	policies := []string{policy("a", "web", "edge", "1s"), policy("b", "web", "edge", "2s"), policy("c", "api", "edge", "3s"), policy("d", "web", "default", "4s")}
+	s := serve(t, map[string]string{
+		"GET /apis/sluice.dev/v1alpha1/namespaces/shop/ratelimitpolicies":           `{"items": [` + strings.Join(policies, ",") + `]}`,
+		"GET /apis/sluice.dev/v1alpha1/namespaces/sluice-system/enforcerpools/edge": `{"metadata": {"name": "edge"}, "spec": {"protection": "Restricted"}}`,
+	})
+	var notes strings.Builder
+	o := plugin.Options{Kubeconfig: s.kubeconfig(t), Namespace: "shop", Err: &notes}
+	mustPrint(t, o, plugin.Config{Command: proxyconfig.Command{Proxy: "nginx", Policy: "a"}}, "&wait=2s", "sluice-edge.sluice-system:8080")
+	if !strings.Contains(notes.String(), "credentials.md") {
+		t.Errorf("no note is about credentials:\n%s", &notes)
+	}
+	mustPrint(t, o, plugin.Config{Command: proxyconfig.Command{Proxy: "nginx", Domain: "web"}}, "&wait=4s")
+	fails(t, o, plugin.Config{Command: proxyconfig.Command{Proxy: "nginx", Policy: "e"}}, "namespace shop has no policy e")
+}
