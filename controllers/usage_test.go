@@ -91,7 +91,7 @@ func TestRates(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := rates(tc.before, tc.after)["u1"]
-			if diff := cmp.Diff(tc.want, got, cmp.AllowUnexported(limitUsage{})); diff != "" {
+			if diff := cmp.Diff(tc.want, got, cmp.AllowUnexported(limitUsage{}, matching{})); diff != "" {
 				t.Errorf("usage (-want +got):\n%s", diff)
 			}
 		})

@@ -76,14 +76,14 @@ func TestAllowedClients(t *testing.T) {
 			return nil
 		})
 	}
-	froms(0, 0, 1)
+	froms(0, 0, 1, 0) // the last rule admits the tunnels of meshes
 	edge := networkingv1.NetworkPolicyPeer{NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"kubernetes.io/metadata.name": "edge"}}}
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
 		s.AllowedClients = &v1alpha1.AllowedClients{Proxies: []networkingv1.NetworkPolicyPeer{edge}, Admin: []networkingv1.NetworkPolicyPeer{edge}}
 	})
 	froms(1, 2, 1)
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.AllowedClients = nil })
-	froms(0, 0, 1)
+	froms(0, 0, 1, 0)
 }
 
 // label sets the team label of a namespace.
