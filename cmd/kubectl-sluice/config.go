@@ -49,6 +49,7 @@ Examples:
 		set.StringVar(&site.Listen, "listen", "", "`port` for clients, or IP:PORT (default: 80)")
 		set.StringSliceVar(&site.Balancer, "balancer", nil, "`networks` of the load balancers or the CDN in front of the proxy, separated by commas; only they can name a client")
 		set.StringVar(&site.BalancerHeader, "balancer-header", "", "`header` in which the balancer names the client (default: X-Forwarded-For)")
+		set.IntVar(&site.BalancerHops, "balancer-hops", 0, "`number` of balancers that each request passes; only Traefik needs it, with several networks")
 		set.StringSliceVar(&site.Origins, "cors-origin", nil, "`origins` of the pages that may read a denial, separated by commas; * allows all, but without cookies")
 		set.BoolVar(&site.FailClosed, "fail-closed", false, "refuse requests while no enforcer answers")
 		set.IntVar(&site.MaxConnections, "max-connections", 0, "highest `number` of requests that nginx or HAProxy sends to the application at once")

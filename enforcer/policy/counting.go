@@ -107,5 +107,9 @@ func (m *Meter) Advice() string {
 		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
 			"of its calls: write burst: 2 to allow for such jitter"
 	}
+	if isBucket && m.HasQueue() && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) {
+		return "with wait, each enforcer has its own queue and first burst, so too many requests pass at once, and the waiting ones " +
+			"are denied instead: write sharing: Exact"
+	}
 	return ""
 }

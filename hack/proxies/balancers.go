@@ -65,7 +65,7 @@ var layouts = []layout{
 func (s *stage) checkBalancers() error {
 	return s.forEachGenerated(balancersName, func(g generated) error {
 		for _, l := range layouts {
-			if g.generator == proxyconfig.Traefik && (l.header != "" || len(l.balancers) > 1) { // the command says so
+			if g.generator == proxyconfig.Traefik && l.header != "" { // the command refuses that
 				continue
 			}
 			if err := s.checkLayout(g, l); err != nil {
@@ -82,6 +82,9 @@ func (s *stage) checkLayout(g generated, l layout) error {
 	inner, err := g.start(s.app.address, func(c *proxyconfig.Config) {
 		c.Balancer = []string{"2001:db8::/32", balancerNetwork}
 		c.BalancerHeader = l.header
+		if g.generator == proxyconfig.Traefik {
+			c.BalancerHops = len(l.balancers)
+		}
 	})
 	if err != nil {
 		return err
@@ -102,6 +105,9 @@ func (s *stage) checkLayout(g generated, l layout) error {
 		}
 	}
 	errs := []error{noEscape(s.Context, outer), noForgedAddress(s.Context, outer, target), noForgedAddress(s.Context, inner, target)}
+	if len(l.balancers) == 1 && l.header == "" {
+		errs = append(errs, readsPorts(s.Context, inner, target))
+	}
 	for n := 0; l.waiting && n < 3; n++ { // the limit has a burst of one
 		_, err := outer.expect(s.Context, http.StatusOK, ask{target: "/delayed" + target})
 		errs = append(errs, err)
@@ -123,6 +129,15 @@ func (s *stage) startBalancer(name, next string) (instance, error) {
 	return i, s.Eventually(i.Name+" to answer", i.answers)
 }
 
+// readsPorts acts as a balancer that adds the client's port. The proxy must find the client, whose quota is used up, or refuse.
+func readsPorts(ctx context.Context, i instance, target string) error {
+	got, err := i.send(ctx, ask{target: target, from: "127.0.1.9", header: map[string]string{"X-Forwarded-For": client + ":4711"}})
+	if err == nil && got.StatusCode != http.StatusTooManyRequests && !strings.Contains(got.text, "without a port") {
+		return fmt.Errorf("an address with a port gets %s", got.Status)
+	}
+	return err
+}
+
 // noForgedAddress sends further requests of a client that has used up its quota at target. A client with a proxy of its
 // own sends such headers too, and must still get its own quota.
 func noForgedAddress(ctx context.Context, i instance, target string) error {
@@ -141,5 +156,5 @@ func noForgedAddress(ctx context.Context, i instance, target string) error {
 			}
 		}
 	}
-	return i.useUp(ctx, ask{target: "/address/" + newID(), from: client, header: map[string]string{"X-Forwarded-For": "unknown, 10.1.2.3"}})
+	return i.useUp(ctx, ask{target: "/address/" + newID(), from: client, header: map[string]string{"X-Forwarded-For": "unknown, 10.1.2.4:80, 10.1.2.3"}})
 }

@@ -31,7 +31,7 @@ type address struct {
 func (a address) String() string { return net.JoinHostPort(a.Host, strconv.Itoa(a.Port)) }
 
 func (p *Proxy) parse(c Config) (*values, error) {
-	v := &values{Proxy: p, Limits: c.Limits, FailClosed: c.FailClosed, MaxConnections: c.MaxConnections}
+	v := &values{Proxy: p, Limits: c.Limits, BalancerHops: c.BalancerHops, FailClosed: c.FailClosed, MaxConnections: c.MaxConnections}
 	var errs []error
 	check := func(valid bool, field, value, remedy string) {
 		if !valid {
@@ -59,9 +59,10 @@ func (p *Proxy) parse(c Config) (*values, error) {
 		check(!ok || network.Bits() > 0, "--balancer", text, "every client could then choose its address: write only the balancer's networks")
 		v.Balancer = append(v.Balancer, network)
 	}
+	check(c.BalancerHops == 0 || c.BalancerHops > 0 && len(c.Balancer) > 0, "--balancer-hops", strconv.Itoa(c.BalancerHops), "write 1 or more, and add --balancer")
 	v.BalancerHeader = forwardedFor // nginx reads all lines of this header only if it is spelled like this
 	if header := c.BalancerHeader; header != "" {
-		hasAddresses := plainHeader.MatchString(header) && !strings.EqualFold(header, "Forwarded")
+		hasAddresses := plainHeader.MatchString(header) && !slices.Contains([]string{"forwarded", "cloudfront-viewer-address"}, strings.ToLower(header))
 		check(hasAddresses, "--balancer-header", header, "write a header with plain addresses, such as X-Forwarded-For or CF-Connecting-IP")
 		check(len(c.Balancer) > 0, "--balancer-header", header, "add --balancer with the networks that may set it")
 		if !strings.EqualFold(header, forwardedFor) {

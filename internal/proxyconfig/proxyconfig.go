@@ -71,6 +71,7 @@ type Site struct {
 	Enforcers      []string // HOST or HOST:PORT
 	Balancer       []string // networks or addresses
 	BalancerHeader string   // "" for X-Forwarded-For
+	BalancerHops   int      // how many balancers each request passes; 0 if the user has not said so
 	Origins        []string // of the pages that may read a denial, or "*"
 	FailClosed     bool
 	MaxConnections int // to the application; 0 for any number
@@ -82,6 +83,7 @@ type Limits struct {
 	Wait         time.Duration // the longest
 	Statuses     []int         // of onDeny
 	Headers      []string      // that expressions read
+	ByAddress    bool          // a limit reads source.address
 	LongRequests bool          // a limit follows requests to their end
 }
 

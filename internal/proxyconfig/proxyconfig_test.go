@@ -85,6 +85,8 @@ func TestARefusalNamesItsCause(t *testing.T) {
 		{Caddy, func(c *Config) { c.MaxConnections = 40 }, "use nginx or haproxy"},
 		{Caddy, func(c *Config) { c.Domain = "team/shop" }, "write a dot"},
 		{Caddy, func(c *Config) { c.Listen = "8079" }, "asks itself"},
+		{Traefik, func(c *Config) { c.Balancer = []string{"10.0.0.1", "192.0.2.1"} }, "add --balancer-hops"},
+		{Envoy, func(c *Config) { c.Headers = []string{"transfer-encoding"} }, "keep to themselves"},
 		{Traefik, behind("X-Real-IP"), "reads only X-Forwarded-For"},
 		{Traefik, func(c *Config) { c.Wait = 30 * time.Second }, "at most 28s"},
 	} {

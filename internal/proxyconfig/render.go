@@ -28,6 +28,7 @@ type values struct {
 	Enforcers      []address
 	Balancer       []netip.Prefix
 	BalancerHeader string
+	BalancerHops   int
 	Origins        []string
 	FailClosed     bool
 	MaxConnections int
@@ -90,6 +91,9 @@ func (v *values) ReadsUnderscores() bool { return strings.Contains(strings.Join(
 
 // UsesForwardedFor reports whether the balancer has the usual header.
 func (v *values) UsesForwardedFor() bool { return v.BalancerHeader == forwardedFor }
+
+// TraefikHops returns the client's place from the end of X-Forwarded-For, behind a balancer. Traefik adds two entries itself.
+func (v *values) TraefikHops() int { return max(1, v.BalancerHops) + 2 }
 
 // AnyOrigin reports whether every page may read a denial. Such requests must have no cookies.
 func (v *values) AnyOrigin() bool { return slices.Contains(v.Origins, "*") }

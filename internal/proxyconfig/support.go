@@ -29,6 +29,9 @@ const (
 // nginxHeader matches the names that nginx can pass on.
 var nginxHeader = regexp.MustCompile(`^[\w-]+$`)
 
+// hopHeaders describe one connection.
+var hopHeaders = []string{"connection", "expect", "keep-alive", "te", "transfer-encoding"}
+
 // LimitsOf returns what the limits of a domain need, and the steps that remain for the user. It fails if the proxy cannot
 // enforce one of them. Limits in mode Shadow count too, so that the file is still right when their trial ends.
 func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []string, _ error) {
@@ -50,6 +53,7 @@ func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []s
 	var errs []error
 	for _, l := range d.Limits {
 		needs := l.Features()
+		limits.ByAddress = limits.ByAddress || needs.Has(capability.Address)
 		limits.LongRequests = limits.LongRequests || l.Quota.InFlight || needs.Has(capability.Response)
 		switch {
 		case needs.Has(capability.Descriptors) && readsRequests: // the domain has two kinds of callers
@@ -57,6 +61,9 @@ func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []s
 		case p.FrontEnd.Lacks(needs) != 0:
 			errs = append(errs, p.cannotEnforce(l))
 		default:
+			if advice := s.Meters[l.Meter].Advice(); advice != "" {
+				notes = append(notes, "limit "+l.Quota.Limit+": "+advice)
+			}
 			for f := range (needs &^ p.FrontEnd.Gives &^ setUpByFile).All() {
 				notes = append(notes, "this file is not enough: "+p.FrontEnd.Explain(l.Quota.Limit, f))
 			}
@@ -88,7 +95,10 @@ func (p *Proxy) cannotEnforce(l *policy.CompiledLimit) error {
 func (v *values) checkSupport() error {
 	p := v.Proxy
 	dropped := slices.IndexFunc(v.Headers, func(name string) bool { return !nginxHeader.MatchString(name) })
+	ofHop := slices.IndexFunc(v.Headers, func(name string) bool { return slices.Contains(hopHeaders, name) })
 	switch {
+	case ofHop >= 0:
+		return fmt.Errorf("a limit reads the header %s, which proxies keep to themselves: read another one, such as sec-websocket-key for a WebSocket", v.Headers[ofHop])
 	case v.MaxConnections > 0 && !p.keepsRequests:
 		return fmt.Errorf("--max-connections: %s closes a connection when its client leaves, although the application may still work on it: "+
 			"use nginx or haproxy, or envoy with the limits of docs/shares.md", p.Title)
@@ -96,8 +106,16 @@ func (v *values) checkSupport() error {
 		return fmt.Errorf("--listen: %s asks itself at port %d: choose another one", p.Title, innerPort)
 	case p == Traefik && !v.UsesForwardedFor():
 		return fmt.Errorf("--balancer-header: Traefik reads only %s: remove the flag if the balancer sets that header too, or use nginx, haproxy, caddy or envoy", forwardedFor)
+	case p == Traefik && len(v.Balancer) > 1 && v.BalancerHops == 0:
+		return errors.New("--balancer has several networks, and Traefik must know how many balancers each request passes: " +
+			"add --balancer-hops 1, or 2 for a CDN in front of a balancer that accepts only its connections")
+	case p != Traefik && v.BalancerHops > 0:
+		return fmt.Errorf("--balancer-hops: %s finds the client by the networks of --balancer: remove the flag", p.Title)
 	case p == Traefik && v.Wait > traefikWait:
 		return fmt.Errorf("a limit has wait.upTo %v, but Traefik gives up after 30s: write at most %v, or use nginx, haproxy, caddy or envoy", v.Wait, traefikWait)
+	case p == Traefik && len(v.Origins) > 0 && slices.ContainsFunc(v.Statuses, mayBeTheApplications):
+		return errors.New("--cors-origin: Traefik recognizes a denied preflight only by its status: " +
+			"write onDeny.status 429 or 402, or use nginx, haproxy, caddy or envoy")
 	case p == Caddy && strings.Contains(v.Domain, "/"):
 		return fmt.Errorf("spec.domain %q has a slash, which Caddy cannot send: write a dot instead, or use nginx, haproxy, traefik or envoy", v.Domain)
 	case p == Nginx && dropped >= 0:
@@ -118,8 +136,14 @@ func (p *Proxy) Doubts(c Config) (notes []string) {
 	case p.enforcerPort == httpPort && port == grpcPort:
 		notes = append(notes, fmt.Sprintf("%s needs the enforcers' port for HTTP: check that %d is that of --http-listen", p.Title, port))
 	}
-	if p == Traefik && len(v.Balancer) > 1 {
-		notes = append(notes, "with Traefik, the client is the last entry of "+forwardedFor+": if each request passes two balancers, raise hops in the file by one")
+	if c.ByAddress && len(v.Balancer) == 0 {
+		notes = append(notes, "if a load balancer or a CDN is in front of the proxy, add --balancer, or all visitors share its address")
+	}
+	if p == Traefik && len(v.Origins) > 0 && !v.AnyOrigin() {
+		notes = append(notes, "if your page sends cookies, check that its other headers are in Access-Control-Allow-Headers at the end of the file")
+	}
+	if v.BalancerHops > 1 {
+		notes = append(notes, "a client that bypasses the first balancer can choose its address: let the others accept only its connections")
 	}
 	if p.FrontEnd == capability.ForwardAuth && slices.ContainsFunc(c.Statuses, isServerError) {
 		notes = append(notes, fmt.Sprintf("%s takes an onDeny.status of 500 or more for an outage, so clients get 429 instead", p.Title))
@@ -128,3 +152,7 @@ func (p *Proxy) Doubts(c Config) (notes []string) {
 }
 
 func isServerError(status int) bool { return status >= 500 }
+
+func mayBeTheApplications(status int) bool {
+	return status != 402 && status != 429 && !isServerError(status)
+}
