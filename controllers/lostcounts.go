@@ -87,14 +87,20 @@ func nextCounts(known *v1alpha1.CountsStatus, o countsOrigin, hasQuotas bool, no
 		next.LostAt = &since
 		next.LostID = cmp.Or(known.LostID, known.ID)
 	}
-	if hasQuotas && next.LostAt == nil && o.crash > 0 {
+	if hasQuotas && isNewCrash(o.crash, next) {
 		next.LostAt = new(metav1.Unix(o.crash, 0))
+		next.LostID = ""
 	}
 	if isRestored || toEndOfLoss(next, now) == 0 {
 		next.LostAt = nil
 		next.LostID = ""
 	}
 	return next
+}
+
+// isNewCrash reports whether a double crash is later than the known loss. Its witnesses report slightly different times.
+func isNewCrash(crash int64, counts *v1alpha1.CountsStatus) bool {
+	return crash > 0 && (counts.LostAt == nil || time.Unix(crash, 0).Sub(counts.LostAt.Time) > startSpread)
 }
 
 // lostAt returns when the counts were lost, or nil. Counts may be nil.

@@ -46,6 +46,7 @@ func TestLostCounts(t *testing.T) {
 		"a restart almost a day ago":        {polls: restart, now: 499 + 86400, isLost: true},
 		"a restart a day ago":               {polls: restart, now: 500 + 86400},
 		"a double crash and a rollout":      {polls: polls{crashed, {counting("a", 0, 550)}}, isLost: true},
+		"a restart, and a later crash":      {polls: polls{{counting("a", 100, 100)}, crashed}, now: 499 + 86400, isLost: true},
 		"a split":                           {polls: polls{{survivor, counting("a", 0, 0), counting("a", 0, 0)}}},
 		"a double crash a day ago":          {polls: polls{crashed}, now: 500 + 86400},
 		"a double crash without quotas":     {polls: polls{crashed}, noQuotas: true},
@@ -58,9 +59,10 @@ func TestLostCounts(t *testing.T) {
 				states[fmt.Sprint(i)] = s
 			}
 			for range 2 { // a repeated poll changes nothing
-				counts = nextCounts(counts, originOf(states), !c.noQuotas, at(max(c.now, 600)))
+				counts = nextCounts(counts, originOf(states), !c.noQuotas, at(600))
 			}
 		}
+		counts = nextCounts(counts, countsOrigin{}, !c.noQuotas, at(max(c.now, 600)))
 		if isLost := lostAt(counts) != nil; isLost != c.isLost {
 			t.Errorf("%s: status.counts is %+v, want a loss: %v", name, counts, c.isLost)
 		}
