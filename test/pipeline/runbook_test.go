@@ -102,10 +102,11 @@ func (in *incident) pauseAndResume() {
 	in.await("bob@example.com", 0, http.StatusOK)
 	in.t.Logf("the switch has taken effect after %v", time.Since(began))
 	in.await("mallory@example.com", 0, http.StatusTooManyRequests)
+	in.awaitOutput(commands[1], "condition met")
 	in.awaitOutput("kubectl get epool -n sluice-system", "True.*LimitsPaused")
 	in.awaitOutput("kubectl get rlp web -n shop", "LimitsPaused")
 
-	in.awaitOutput(commands[1], "patched")
+	in.awaitOutput(commands[2], "patched")
 	in.await("bob@example.com", 0, http.StatusTooManyRequests)
 	in.await("carol@example.com", 0, http.StatusOK)
 	in.awaitOutput("kubectl get rlp web -n shop", "OverrideEnded")

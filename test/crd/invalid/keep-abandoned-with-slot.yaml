@@ -1,4 +1,4 @@
-# want: cannot say that its client has left
+# want: a call that returns a named slot cannot say that its client has left
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

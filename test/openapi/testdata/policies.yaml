@@ -73,3 +73,4 @@ spec:
   domain: jobs
   limits:
   - {name: parallel, inFlight: {requests: 10, timeout: 1h}}
+  - {name: own, key: [request.path], inFlight: {requests: 10, timeout: 1h, keepAbandoned: 1m}}
