@@ -14,7 +14,13 @@ import (
 )
 
 // Config prints the configuration of a proxy for the limits of a domain.
-type Config struct{ proxyconfig.Command }
+type Config struct{ Command proxyconfig.Command }
+
+func (c Config) run(ctx context.Context, o *Options) error {
+	return configCommand(c.Command).run(ctx, o)
+}
+
+type configCommand proxyconfig.Command
 
 // limitSource is where the limits of a proxy come from.
 type limitSource struct {
@@ -23,7 +29,7 @@ type limitSource struct {
 	pool     v1alpha1.EnforcerPool // may have only its name
 }
 
-func (c Config) run(ctx context.Context, o *Options) error {
+func (c configCommand) run(ctx context.Context, o *Options) error {
 	proxy, err := proxyconfig.Find(c.Proxy)
 	if err != nil {
 		return err
@@ -63,7 +69,7 @@ func (c Config) run(ctx context.Context, o *Options) error {
 }
 
 // completeSite fills in the defaults, and says what the user should check.
-func (c Config) completeSite(o *Options, proxy *proxyconfig.Proxy, pool *v1alpha1.EnforcerPool) (site proxyconfig.Site, notes []string) {
+func (c configCommand) completeSite(o *Options, proxy *proxyconfig.Proxy, pool *v1alpha1.EnforcerPool) (site proxyconfig.Site, notes []string) {
 	site = c.Site
 	if site.App == "" {
 		site.App = proxyconfig.Shipped().App
@@ -83,7 +89,7 @@ func (c Config) completeSite(o *Options, proxy *proxyconfig.Proxy, pool *v1alpha
 	return site, notes
 }
 
-func (c Config) fromFiles(ctx context.Context, o *Options) (*limitSource, error) {
+func (c configCommand) fromFiles(ctx context.Context, o *Options) (*limitSource, error) {
 	read, err := Explain{Files: c.Files, Recursive: c.Recursive}.readFiles(ctx, o)
 	if err != nil {
 		return nil, err
@@ -100,7 +106,7 @@ func (c Config) fromFiles(ctx context.Context, o *Options) (*limitSource, error)
 }
 
 // fromCluster reads only one namespace, because a domain belongs to one. It needs no running enforcer.
-func (c Config) fromCluster(ctx context.Context, o *Options) (*limitSource, error) {
+func (c configCommand) fromCluster(ctx context.Context, o *Options) (*limitSource, error) {
 	if c.Policy == "" && c.Domain == "" {
 		return nil, errors.New("no limits selected: write the name of a policy, a --domain, or -f with a file")
 	}

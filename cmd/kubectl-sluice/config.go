@@ -42,14 +42,14 @@ Examples:
   kubectl sluice config haproxy -f policy.yaml --file haproxy.lua
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
-		var c plugin.Config
+		var c proxyconfig.Command
 		site := &c.Site
 		set.StringVar(&site.App, "app", "", "`address` of your application, as HOST:PORT (default: app:8080)")
-		set.StringSliceVar(&site.Enforcers, "enforcers", nil, "`addresses` of the enforcers, separated by commas; their port is 8080 for HTTP, but for Envoy 8081 for gRPC (default: the Service of the pool)")
+		set.StringSliceVar(&site.Enforcers, "enforcers", nil, "`addresses` of the enforcers, separated by commas; their port is 8080 for HTTP, or with Envoy 8081 for gRPC (default: the Service of the pool)")
 		set.StringVar(&site.Listen, "listen", "", "`port` for clients, or IP:PORT (default: 80)")
 		set.StringSliceVar(&site.Balancer, "balancer", nil, "`networks` of the load balancers or the CDN in front of the proxy, separated by commas; only they can name a client")
 		set.StringVar(&site.BalancerHeader, "balancer-header", "", "`header` in which the balancer names the client (default: X-Forwarded-For)")
-		set.IntVar(&site.BalancerHops, "balancer-hops", 0, "`number` of balancers that each request passes; only Traefik needs it, with several networks")
+		set.IntVar(&site.BalancerHops, "balancer-hops", 0, "`number` of balancers that each request passes; only Traefik needs it (default: 1, if --balancer has one network)")
 		set.StringSliceVar(&site.Origins, "cors-origin", nil, "`origins` of the pages that may read a denial, separated by commas; * allows all, but without cookies")
 		set.BoolVar(&site.FailClosed, "fail-closed", false, "refuse requests while no enforcer answers")
 		set.IntVar(&site.MaxConnections, "max-connections", 0, "highest `number` of requests that nginx or HAProxy sends to the application at once")
@@ -69,7 +69,7 @@ Examples:
 			if set.Changed("balancer") && len(site.Balancer) == 0 { // as with an unset variable in a script
 				return nil, errors.New("--balancer is empty: write its networks, or remove the flag")
 			}
-			return c, atMost(args, 2, "PROXY and POLICY")
+			return plugin.Config{Command: c}, atMost(args, 2, "PROXY and POLICY")
 		}
 	},
 }

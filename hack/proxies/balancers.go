@@ -144,8 +144,16 @@ func noForgedAddress(ctx context.Context, i instance, target string) error {
 	const other = "203.0.113.9"
 	for _, name := range []string{"X-Forwarded-For", "X-Real-Ip", ownHeader} {
 		for _, values := range [][]string{
-			{other}, {other, "203.0.113.8"}, {other + ", 127.0.1.7"}, {other + `:"`}, {`"`}, {"unknown"}, {""}, {other + ","},
-			{strings.Repeat(other+", ", 19) + other}, {strings.Repeat("\xff,", 30) + other},
+			{other},
+			{other, "203.0.113.8"},
+			{other + ", 127.0.1.7"},
+			{other + `:"`},
+			{`"`},
+			{"unknown"},
+			{""},
+			{other + ","},
+			{strings.Repeat(other+", ", 19) + other},
+			{strings.Repeat("\xff,", 30) + other},
 		} {
 			got, err := i.send(ctx, ask{target: target, from: client, repeated: http.Header{name: values}})
 			if err != nil {

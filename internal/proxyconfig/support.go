@@ -142,6 +142,9 @@ func (p *Proxy) Doubts(c Config) (notes []string) {
 	if p == Traefik && len(v.Origins) > 0 && !v.AnyOrigin() {
 		notes = append(notes, "if your page sends cookies, check that its other headers are in Access-Control-Allow-Headers at the end of the file")
 	}
+	if p == Traefik && len(v.Balancer) > 0 && v.BalancerHops == 0 {
+		notes = append(notes, "the file assumes that each request passes one balancer: for two in a row, add --balancer-hops 2")
+	}
 	if v.BalancerHops > 1 {
 		notes = append(notes, "a client that bypasses the first balancer can choose its address: let the others accept only its connections")
 	}
