@@ -234,7 +234,7 @@ envoy: build module ## Check the module in a real Envoy: counts, failures, load 
 	@exec bin/local/envoy --envoy "$$(hack/proxies/install.sh envoy)" check $(ENVOY)
 
 .PHONY: proxies
-proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy and Envoy (1 minute, 4 the first time); PROXIES=--help lists the flags
+proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy and Envoy (15 minutes); PROXIES=--help lists the flags
 	@mkdir -p bin/proxies
 	hack/proxies/install.sh >bin/proxies/programs
 	go build -o bin/local/proxies ./hack/proxies
