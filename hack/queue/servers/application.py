@@ -36,7 +36,7 @@ def asgi() -> Any:
 
     router: APIRouter = importlib.import_module("guide").limited if os.environ["SLUICE_URL"] else APIRouter()
 
-    @router.get("/work/{client}/{seconds}")
+    @router.get("/job/{client}/{seconds}")
     async def work(client: str, seconds: float) -> None:
         with counted(client), CancelScope(shield=True):
             await asyncio.sleep(seconds)

@@ -43,7 +43,7 @@ func (r *run) play(ctx context.Context) {
 	for i := range modestRequests {
 		modest.Go(func() {
 			sleep(ctx, warmUp+time.Duration(i)*modestGap)
-			if err := r.send(ctx, "work", "modest", modestWork, modestTimeout); err != nil {
+			if err := r.send(ctx, "job", "modest", modestWork, modestTimeout); err != nil {
 				r.failure.Store(err.Error())
 				return
 			}
@@ -57,7 +57,7 @@ func (r *run) play(ctx context.Context) {
 
 func (r *run) keepSending(ctx context.Context, worker int) {
 	random := rand.New(rand.NewPCG(1, uint64(worker)))
-	route := "work"
+	route := "job"
 	if r.flood.streams {
 		route = "stream"
 	}

@@ -86,7 +86,7 @@ func (s *sites) start(c *scenario) (*run, error) {
 			return nil, err
 		}
 	}
-	return r, s.stage.Eventually("an answer", func() error { return r.send(s.stage.Context, "work", "probe", 0, modestTimeout) })
+	return r, s.stage.Eventually("an answer", func() error { return r.send(s.stage.Context, "job", "probe", 0, modestTimeout) })
 }
 
 func (s *sites) startServer(r *run, at proxytest.Site) error {
