@@ -41,7 +41,7 @@ func (p placement) crowdedNode(total int) string {
 type nodeSearch struct {
 	placement placement
 	at        time.Time
-	found     string // "" if there is none
+	found     string // "" if no node fits
 }
 
 // checkCrowding sets the warning about a node that has most enforcers although another could take some. It returns the time until

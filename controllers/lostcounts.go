@@ -15,8 +15,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// startSpread is how much earlier than the founder of a pool its other enforcers may have started. One that is older still
-// has the counts, and the founder has only failed to reach it.
+// startSpread is the longest time between the starts of enforcers that begin a pool together. An older enforcer still
+// has the counts, and the new ones have only failed to reach it.
 const startSpread = 30 * time.Second
 
 // countsOrigin says where the counts of a pool come from. The zero value means that this is not known yet.

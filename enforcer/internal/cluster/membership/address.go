@@ -27,7 +27,7 @@ const (
 )
 
 // awaitAddress returns the address to advertise, or false when ctx ends. A pod can have several addresses, and only
-// discovery or a call from a peer tells which one the pool uses. Until then the enforcer has nobody to talk to anyway,
+// discovery or a call from a peer tells which one the pool uses. Until then the enforcer has no peers anyway,
 // and awaitAddress calls alone.
 func (m *Membership) awaitAddress(ctx context.Context, alone func()) (netip.AddrPort, bool) {
 	switch {
