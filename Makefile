@@ -126,11 +126,15 @@ generated: generate manifests docs tidy ## Check that generated files and go.mod
 	@git diff --exit-code || { echo "generated: these files were out of date and are updated now: commit them"; exit 1; }
 	@test -z "$$(git status --porcelain)" || { git status --short; echo "generated: these files are not committed"; exit 1; }
 
+# The cached output of cgo names the clone that built it first, and the linter opens those files. This flag has no other effect
+# than to give each clone its own entry in the cache.
+OWN_CGO = -gcflags=./enforcer/module=-D=$(shell pwd | cksum | cut -d' ' -f1)
+
 .PHONY: lint
 lint: $(LINT) bin/actionlint ## Lint all Go code, the GitHub workflows, and the packages for Python and TypeScript; needs a C compiler, Python and npm
 	@$(LINT) run $$(go list -e -f '{{.Dir}}' ./... | grep -v /enforcer/module$$)
 	for module in $(MODULES); do (cd $$module && "$(CURDIR)/$(LINT)" run ./...) || exit; done
-	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' $(LINT) run ./enforcer/module # needs cgo, so it shares the build of make race
+	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race $(OWN_CGO)' $(LINT) run ./enforcer/module # needs cgo, so it shares the build of make race
 	git ls-files -z '*.go' | xargs -0 go run ./hack/steps
 	bin/actionlint
 	hack/packages.sh lint
