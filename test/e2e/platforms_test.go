@@ -125,6 +125,7 @@ func (c *cluster) runOnIPv6(t *testing.T) {
 	shell(t, "kubectl scale --replicas=3"+six+" && kubectl wait --for=condition=Ready --timeout=2m"+six)
 	awaitOutput(t, v1alpha1.ReasonCountsLost, "get"+six)
 	awaitOutput(t, "kubectl sluice restore FILE --replace --pool six", "get events -n "+system)
+	awaitOutput(t, "3/3", "get"+six) // a pool is ready before all its enforcers are
 	shell(t, "kubectl sluice restore "+backup+" --replace --pool six")
 	awaitOutput(t, "lost=;", "get -o jsonpath=lost={.status.counts.lostAt};"+six)
 	customers.check(t, "the restore")
