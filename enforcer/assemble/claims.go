@@ -12,7 +12,8 @@ import (
 //
 // While a policy is renamed, the old and the new object exist together, and Argo CD deletes the old one only when the new one
 // is ready. So the newer policy takes over the limit. But if both name a third policy, one may be a careless copy of the other.
-// It is then refused, unless it counts the same requests.
+// And a newer policy with the first name may be a revert, or may just reuse that name. Either is refused, unless it counts the
+// same requests.
 
 // claim is a limit in the version of a candidate.
 type claim struct {
@@ -34,9 +35,9 @@ func (c *candidate) claimsOf(version *measured) (all []claim) {
 	return all
 }
 
-// mayReplace reports whether two limits with the same counts are the old and the new version of one limit.
+// mayReplace reports whether a limit is the next version of another one with the same counts.
 func (c claim) mayReplace(other claim) bool {
-	if first := c.counts().Policy; first == c.policy.Name || first == other.policy.Name {
+	if c.counts().Policy == other.policy.Name {
 		return true
 	}
 	sameCallers := slices.Equal(c.policy.Targets, other.policy.Targets) && (len(c.policy.Targets) > 0 || c.policy.Domain == other.policy.Domain)
@@ -74,12 +75,16 @@ func refuseClaims(oldestFirst []*candidate) {
 			}
 		}
 	}
-	for _, c := range oldestFirst {
+	for age, c := range oldestFirst {
 		for i, next := range c.claimsOf(c.version) {
-			if holder, taken := holders[next.counts()]; taken && !next.mayReplace(holder) {
+			holder, taken := holders[next.counts()]
+			if !taken || next.mayReplace(holder) {
+				continue
+			}
+			if isRenamed := holder.mayReplace(next) && slices.Contains(oldestFirst[age:], holder.candidate); !isRenamed {
 				c.version = c.last
-				c.loseCounts(v1alpha1.ReasonCountsConflict, fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: if this is a copy, remove formerly; "+
-					"if it is a rename, keep its when, key, targetRefs and the domain %q, and change them in a later commit", i, holder.limit.Name, holder.policy.Name, holder.policy.Domain))
+				c.loseCounts(v1alpha1.ReasonCountsConflict, fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: %s",
+					i, holder.limit.Name, holder.policy.Name, next.remedy(holder)))
 				break
 			}
 		}
@@ -89,6 +94,15 @@ func refuseClaims(oldestFirst []*candidate) {
 			}
 		}
 	}
+}
+
+// remedy says how to end a conflict with the limit that has the counts.
+func (c claim) remedy(holder claim) string {
+	if c.limit.Formerly == nil {
+		return "that limit formerly had this name, so choose another name for this policy or limit; to revert the rename instead, remove that limit"
+	}
+	return fmt.Sprintf("if this is a copy, remove formerly; if it is a rename, keep its when, key, targetRefs and the domain %q, "+
+		"and change them in a later commit", holder.policy.Domain)
 }
 
 // handOverCounts removes the limits whose counts a newer policy has. The other limits of their policies stay in force.
