@@ -14,7 +14,8 @@ import (
 // differently. Package mime/multipart does not fit, because it blocks until the next chunk comes.
 type parts struct {
 	values    *values
-	delimiter []byte // two dashes and the boundary
+	delimiter []byte // two dashes and the boundary, without its tail
+	tail      string // see cutBoundary
 	state     partState
 	window    []byte // not yet consumed, because a delimiter may begin in it
 	text      []byte // the current headers, or a value that is read
@@ -48,9 +49,13 @@ func hasExtendedParameter(header string) bool {
 	return strings.Contains(header, "*") && extendedParameter.MatchString(header)
 }
 
-func newParts(v *values, boundary string) *parts {
+func newParts(v *values, boundary string, lacksQuotes bool) *parts {
+	tail := ""
+	if lacksQuotes {
+		boundary, tail = cutBoundary(boundary)
+	}
 	// The first delimiter needs no line break before it.
-	return &parts{values: v, delimiter: []byte("--" + boundary), window: []byte(crlf), consumed: -int64(len(crlf))}
+	return &parts{values: v, delimiter: []byte("--" + boundary), tail: tail, window: []byte(crlf), consumed: -int64(len(crlf))}
 }
 
 func (m *parts) closed() bool { return m.state == inEpilogue }
@@ -113,23 +118,24 @@ func (m *parts) step(p []byte) int {
 	return at + len(m.delimiter)
 }
 
-const strayBoundary = "The form has its boundary within a part. Use a long, random boundary, and end lines with CRLF."
+const strayBoundary = "The form has its boundary within a part. Use a long, random boundary of letters and digits, and end lines with CRLF."
 
 func (m *parts) endDelimiter(p []byte) int {
-	if len(p) < 2 {
+	n := len(m.tail) + len(crlf)
+	if len(p) < n {
 		return 0
 	}
-	switch string(p[:2]) {
-	case "--":
+	switch string(p[:n]) {
+	case m.tail + "--":
 		m.state = inEpilogue
-	case crlf:
+	case m.tail + crlf:
 		m.state = inHeaders
 		m.text = m.text[:0]
 		m.wanted = false
 	default:
 		m.values.fail(http.StatusBadRequest, strayBoundary)
 	}
-	return 2
+	return n
 }
 
 // read continues the current part.
@@ -196,9 +202,20 @@ func isUnclear(name, header string) bool {
 	return hides || strings.HasPrefix(name, "'")
 }
 
-// unquotedBoundary matches a Content-Type of many handwritten clients, whose boundary begins with an equals sign and so needs
-// quotes. Servers read all of that boundary, or none.
-var unquotedBoundary = regexp.MustCompile(`^(multipart/form-data; ?boundary=)(=[\w=-]+)$`)
+// unquotedBoundary matches a Content-Type of many handwritten clients, whose boundary needs quotes because it has separators.
+var unquotedBoundary = regexp.MustCompile(`(?i)^(multipart/form-data\s*;[^"]*\bboundary=)([\w+.` + separators + `-]+)(\s*(?:;[^"]*)?)$`)
+
+const separators = "/:=?"
+
+// cutBoundary splits an unquoted boundary where some servers stop reading it, such as Werkzeug. They must not find other
+// parts, so the head may not occur in a form without the tail. If a boundary begins with a separator, they find no parts.
+func cutBoundary(boundary string) (head, tail string) {
+	rest := strings.TrimLeft(boundary, separators)
+	if at := strings.IndexAny(rest, separators); at >= 0 {
+		tail = rest[at:]
+	}
+	return strings.TrimSuffix(boundary, tail), tail
+}
 
 // isClearBoundary reports whether all servers find this boundary in a Content-Type. Some search the header for the first or
 // the last "boundary=", even within quotes. They also differ in the quotes, escapes and spaces that they remove.

@@ -112,8 +112,9 @@ func (r *Reader) declare(contentType string) {
 		return
 	}
 	media, params, err := mime.ParseMediaType(contentType)
-	if err != nil {
-		media, params, err = mime.ParseMediaType(unquotedBoundary.ReplaceAllString(contentType, `$1"$2"`))
+	lacksQuotes := err != nil
+	if lacksQuotes {
+		media, params, err = mime.ParseMediaType(unquotedBoundary.ReplaceAllString(contentType, `$1"$2"$3`))
 	}
 	encoding := charsetOf(params["charset"])
 	r.values.onlyASCII = encoding == extendsASCII
@@ -130,7 +131,7 @@ func (r *Reader) declare(contentType string) {
 			r.values.fail(http.StatusBadRequest, "The Content-Type has no clear boundary. Send one of up to 70 letters, digits and dashes.")
 			return
 		}
-		r.form = newParts(&r.values, params["boundary"])
+		r.form = newParts(&r.values, params["boundary"], lacksQuotes)
 	default:
 		r.declaresJSON = strings.HasSuffix(media, "/json") || strings.HasSuffix(media, "+json")
 	}

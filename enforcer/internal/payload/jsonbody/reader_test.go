@@ -164,6 +164,8 @@ var refused = []struct {
 	{multipartType, part("x", `; b='; c="'; name=a; d="`, "1") + lastBoundary, 400, "unclear"},
 	{`multipart/form-data; boundary="B%22"`, lastBoundary, 400, "no clear boundary"},
 	{`multipart/form-data; boundary="B\\C"`, lastBoundary, 400, "no clear boundary"},
+	{multipartType + "/b", strings.Replace(part("x", "", "\r\n"+part("a", "", "secret")+lastBoundary), "XyZ", "XyZ/b", 1) + "--XyZ/b--", 400, "boundary within"},
+	{multipartType + ",b", "--XyZ,b--", 415, "malformed"},
 	{"multipart/form-data", lastBoundary, 400, "no clear boundary"},
 	{`multipart/form-data; x="boundary=secret"; boundary=XyZ`, lastBoundary, 400, "no clear boundary"},
 	{"multipart/form-data; boundary=secret; boundary*=utf-8''XyZ", lastBoundary, 415, "malformed"},
