@@ -229,7 +229,12 @@ func eachLine(ctx context.Context, r io.Reader, longest int, f func(line string)
 		case readErr != nil:
 			return readErr
 		}
-		buffer = append(buffer[:0], bytes.TrimLeft(rest, "\x00")...) // zeros before a line don't count as its length
+		rest = bytes.TrimLeft(rest, "\x00") // zeros before a line don't count as its length
+		if cap(rest) == cap(buffer) {       // copying a long line onto itself after each short read would take quadratic time
+			buffer = rest
+		} else {
+			buffer = append(buffer[:0], rest...)
+		}
 	}
 }
 
