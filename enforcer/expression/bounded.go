@@ -14,10 +14,10 @@ import (
 
 // named lists the functions that an expression may call by name. The interpreter checks the cost
 // of a call only after it, so no function may return much more than its arguments. This excludes
-// replace, join, format and quote. The functions depend on their arguments only, which excludes
+// join, format and quote. The functions depend on their arguments only, which excludes
 // time zones.
 const named = "contains endsWith matches startsWith size " +
-	"charAt indexOf lastIndexOf lowerAscii reverse split substring trim upperAscii " +
+	"charAt indexOf lastIndexOf lowerAscii replace reverse split substring trim upperAscii " +
 	"bool double int string uint " +
 	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction + " " + sha256Function + " " + queryFunction
 
@@ -63,6 +63,8 @@ func checkCall(tree *ast.AST, e ast.Expr) error {
 		return errorAt(tree, e, "lists cannot be added: write one list")
 	case function == overloads.Matches:
 		return checkPattern(tree, e)
+	case function == replaceFunction:
+		return checkReplace(tree, e)
 	case function == networkFunction:
 		return checkNetwork(tree, e)
 	case function == inNetworkFunction:

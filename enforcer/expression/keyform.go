@@ -64,7 +64,7 @@ type keyForm struct {
 	kind         formKind
 	text         string // of a constant, a prefix or a separator
 	network      network
-	inner, other *keyForm // only a choice has both
+	inner, other *keyForm // other is the second branch of a choice, or the new text of a replacement
 }
 
 type formKind uint8
@@ -82,6 +82,7 @@ const (
 	hashedForm
 	joinedForm // several values, with the text between or after them
 	splitForm  // one of the pieces between the text
+	replacedForm
 )
 
 // keyFormBytes is the memory of one keyForm.
@@ -131,6 +132,8 @@ func keyFormOf(e ast.Expr) *keyForm {
 		return &keyForm{kind: lowerForm, inner: keyFormOf(call.Target())}
 	case "upperAscii":
 		return &keyForm{kind: upperForm, inner: keyFormOf(call.Target())}
+	case replaceFunction:
+		return replacedFormOf(call)
 	case "trim":
 		return &keyForm{kind: trimmedForm, inner: keyFormOf(call.Target())}
 	case sha256Function:
@@ -180,6 +183,8 @@ func (f *keyForm) canReturn(key string) bool {
 		if _, isAddress := f.network.containing(key); !isAddress {
 			return f.inner.canReturn(key)
 		}
+	case replacedForm:
+		return f.survivesReplacing(key)
 	case splitForm:
 		return ok && f.inner.allowsCase(key)
 	case trimmedForm:
@@ -237,6 +242,8 @@ func (f *keyForm) apply(value string) (key string, ok bool) {
 		return upperASCII(value), true
 	case trimmedForm:
 		return strings.TrimSpace(value), true
+	case replacedForm:
+		return strings.ReplaceAll(value, f.text, f.other.text), true
 	case hashedForm:
 		return hashOf(value), true
 	case joinedForm:

@@ -14,6 +14,7 @@ func FuzzSpell(f *testing.F) {
 	for _, source := range []string{
 		"descriptor['v'].lowerAscii()", "descriptor['v'].upperAscii().trim()", "descriptor['v'].trim().lowerAscii()",
 		"descriptor['v'].network(24, 64)", "'user ' + descriptor['v'].lowerAscii()", "sha256(descriptor['v'].lowerAscii())",
+		"descriptor['v'].lowerAscii().replace(' ', '').replace('+', '00')", "descriptor['v'].replace('-', '').replace(' ', '-').replace('ob', '')",
 	} {
 		key, err := compiler.String(source)
 		if err != nil {

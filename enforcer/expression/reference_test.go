@@ -54,7 +54,7 @@ func callWithHeader(function, parameters, number string) string {
 	arguments := map[string]string{
 		"text": header, "separator": header, "value": header, "name": "'a'", "x": "x", "condition": "x == " + header,
 		"start": number, "end": number, "position": number, "n": number,
-		"entry": "'path'", "pattern": "'^a'", "bits4": "24", "bits6": "64", "networks": "['10.0.0.0/8']",
+		"old": "'-'", "new": "''", "entry": "'path'", "pattern": "'^a'", "bits4": "24", "bits6": "64", "networks": "['10.0.0.0/8']",
 	}
 	call := function + "(" + regexp.MustCompile(`\w+`).ReplaceAllStringFunc(parameters, func(name string) string { return arguments[name] }) + ")"
 	switch {

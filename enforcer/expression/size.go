@@ -48,6 +48,9 @@ type Size struct {
 
 	// OpenSubstring means that each evaluation calls substring() without a literal end, which compiles since version 15.
 	OpenSubstring bool
+
+	// Replace means that the expression calls replace(), which came with version 16.
+	Replace bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -109,6 +112,8 @@ func (s *Size) addCall(call ast.CallExpr) {
 	case networkFunction, valuesFunction:
 		s.Extended = true
 		s.Cost.Fixed += textSteps
+	case replaceFunction:
+		s.Replace = true
 	case queryFunction:
 		s.EntryQuery = true
 		s.Cost.Fixed += CostOf(Query).Fixed

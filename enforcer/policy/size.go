@@ -82,7 +82,7 @@ type Size struct {
 	EveryCall, SomeCalls int64
 
 	// These are true if they are for an expression, see expression.Size.
-	Extended, NewVariables, InNetwork, EntryQuery, Identity, Today, JSON, SHA256, OpenSubstring bool
+	Extended, NewVariables, InNetwork, EntryQuery, Identity, Today, JSON, SHA256, OpenSubstring, Replace bool
 
 	// WaitsForResponseCost means that a limit has wait and a cost from the response.
 	WaitsForResponseCost bool
@@ -187,6 +187,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.Extended = s.Extended || size.Extended
 		s.NewVariables = s.NewVariables || size.NewVariables
 		s.InNetwork = s.InNetwork || size.InNetwork
+		s.Replace = s.Replace || size.Replace
 		s.EntryQuery = s.EntryQuery || size.EntryQuery
 		s.Identity = s.Identity || size.Identity
 		s.Today = s.Today || size.Today

@@ -78,6 +78,9 @@ const bodiesVersion = 13
 // sharesVersion is the lowest version whose readers know Override.Reserved, Limit.Formerly, Size.OpenSubstring and Size.WaitsForResponseCost.
 const sharesVersion = 15
 
+// replaceVersion is the lowest version whose readers know the expressions of Size.Replace.
+const replaceVersion = 16
+
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
 
@@ -112,6 +115,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.Replace && f.version < replaceVersion {
+		return replaceVersion, "replace()"
+	}
 	if size.Identity && f.version < sharesVersion {
 		return sharesVersion, "source.principal, source.namespace or source.serviceAccount"
 	}
