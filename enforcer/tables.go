@@ -27,7 +27,8 @@ type tables struct {
 	days    rowPeriods
 	budgets map[string]int64 // bytes, by namespace
 
-	wanted atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
+	wanted  atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
+	checked atomic.Pointer[map[table.Name]checkedRows]
 }
 
 // openTables reads the files of tables. The options must be valid.
@@ -35,6 +36,7 @@ func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
 	t := &tables{e: e, days: rowPeriods{e: e, disputed: map[table.Name]bool{}}}
 	t.wanted.Store(&map[table.Name]table.Reads{})
+	t.checked.Store(&map[table.Name]checkedRows{})
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{
 			Source: o.Postgres.source(), Pool: o.Postgres.Pool, Tables: &t.set,
@@ -159,6 +161,7 @@ func (t *tables) run(ctx context.Context) {
 	defer all.Wait()
 	all.Go(panics.Func(func() { t.files.Run(ctx) }))
 	all.Go(panics.Func(func() { t.days.catchUp(ctx) }))
+	all.Go(panics.Func(func() { t.checkValues(ctx) }))
 	if t.syncer != nil {
 		t.syncer.Run(ctx)
 	}
@@ -178,6 +181,10 @@ func (t *tables) report() (all []report.Table) {
 		} else if why := t.whyNoSource(name); why != "" {
 			all = append(all, report.Table{Namespace: name.Namespace, Name: name.Name, Missing: true, Problem: why})
 		}
+	}
+	checked := *t.checked.Load()
+	for i := range all {
+		all[i].SuspectValues = checked[table.Name{Namespace: all[i].Namespace, Name: all[i].Name}].warnings
 	}
 	return all
 }

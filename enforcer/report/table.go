@@ -25,6 +25,9 @@ type Table struct {
 	// Problem is the reason why the enforcer lacks the current rows, or "". It never contains a password.
 	Problem string `json:"problem,omitempty"`
 
+	// SuspectValues describes values that limits may misread, or is "".
+	SuspectValues string `json:"suspectValues,omitempty"`
+
 	// OverBudget means that Problem is about the memory of the namespace.
 	OverBudget bool `json:"overBudget,omitempty"`
 }

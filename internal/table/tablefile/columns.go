@@ -2,6 +2,7 @@ package tablefile
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -148,12 +149,12 @@ func (s Summary) Warnings(reads table.Reads) (all []string) {
 		c := &s.columns[i]
 		warn := func(e example, problem string) {
 			if e.line > 0 {
-				all = append(all, fmt.Sprintf("%s:%d: column %.40q has %.40q, which %s", s.name, e.line, c.name, e.value, problem))
+				all = append(all, fmt.Sprintf("%s: column %.40q has %.40q, which %s", s.placeOf(e), c.name, e.value, problem))
 			}
 		}
 		if c.null.line > 0 {
-			all = append(all, fmt.Sprintf("%s:%d: column %.40q has %s, which policies read as that text: if it means no value, "+
-				"export an empty field instead, as psql does with --csv", s.name, c.null.line, c.name, c.null.value))
+			all = append(all, fmt.Sprintf("%s: column %.40q has %s, which policies read as that text: if it means no value, "+
+				"export an empty field instead, as psql does with --csv", s.placeOf(c.null), c.name, c.null.value))
 		}
 		switch {
 		case slices.Contains(reads.Numbers, c.name):
@@ -173,10 +174,32 @@ func (s Summary) Warnings(reads table.Reads) (all []string) {
 			}
 		}
 		if slices.Contains(reads.Dates, c.name) {
-			warn(c.notDate, "cannot be compared with period.start: export the date without a time, in the form 2026-12-15")
+			warn(c.notDate, "cannot be compared with period.today or period.start: export the date without a time, in the form 2026-12-15")
 		} else {
 			warn(c.localDate, "expressions cannot read as a date: if a policy needs it, export it in the form 2026-12-15")
 		}
 	}
 	return all
+}
+
+func (s Summary) placeOf(e example) string {
+	if s.hasNoLines {
+		return s.name
+	}
+	return fmt.Sprintf("%s:%d", s.name, e.line)
+}
+
+// CheckRows returns the Warnings for rows from any source, but only about the columns that policies read. They name no row,
+// because its key may be a secret.
+func CheckRows(name table.Name, rows iter.Seq2[string, table.Row], reads table.Reads) []string {
+	s := Summary{name: "table " + name.String(), hasNoLines: true}
+	fields := make([]table.Field, len(reads.Columns))
+	for _, row := range rows {
+		for i, column := range reads.Columns {
+			fields[i] = table.Field{Column: column, Value: row.Get(column)}
+		}
+		s.Rows++
+		s.noteColumns(s.Rows, fields)
+	}
+	return s.Warnings(reads)
 }

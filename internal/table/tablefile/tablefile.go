@@ -44,8 +44,9 @@ type Summary struct {
 	// EndsWithinLine means that CSV has no final line end. Some programs write none, but its last row may also be cut short.
 	EndsWithinLine bool
 
-	name    string // of the file
-	columns []column
+	name       string // of the file
+	hasNoLines bool   // see CheckRows
+	columns    []column
 }
 
 // String returns a text such as `3 rows with the key in column "id"`.
