@@ -63,7 +63,7 @@ type poolScope struct {
 	keys        keyProgress
 	certificate *x509.Certificate // of the enforcers; nil without a usable one
 
-	toOverrideEnd time.Duration // until the next override ends; 0 if none does
+	toOverrideEnd time.Duration // until the next override or suspension of bans ends; 0 if none does
 }
 
 // Reconcile applies the objects that run the enforcers of a pool, publishes the document with its

@@ -11,8 +11,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// This file has the warnings about what an incident leaves behind: paused limits, and overrides that have ended. Neither
-// affects Ready, so that no tool rolls anything back because of them.
+// This file has the warnings about what an incident leaves behind: paused limits, suspended bans, and overrides that have ended.
+// None affects Ready, so that no tool rolls anything back because of them.
 
 // describePause returns the warning of a pool whose published document is paused, and of its policies. It is "" otherwise.
 func describePause(pool *v1alpha1.EnforcerPool, published *policy.Document, observed *observation) string {
@@ -50,19 +50,27 @@ func (s *poolScope) noteIncident(results map[types.NamespacedName]policyResult, 
 	}
 	s.facts.pause = describePause(s.pool, published, observed)
 	ended := map[types.NamespacedName]string{}
+	suspended := map[types.NamespacedName]string{}
+	resumed := limit.InstantOf(time.Unix(published.ResumedAt, 0))
 	for i := range published.Policies {
 		p := &published.Policies[i]
-		overrides, next := p.EndedOverrides(limit.InstantOf(now))
+		name := types.NamespacedName{Namespace: p.Namespace, Name: p.Name}
+		overrides, nextEnd := p.EndedOverrides(limit.InstantOf(now))
 		if len(overrides) > 0 {
-			ended[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] = enumerate(overrides)
+			ended[name] = enumerate(overrides)
 		}
-		if next != limit.Never {
+		bans, nextBan := p.SuspendedBans(resumed, limit.InstantOf(now))
+		if len(bans) > 0 {
+			suspended[name] = enumerate(bans)
+		}
+		if next := min(nextEnd, nextBan); next != limit.Never {
 			s.toOverrideEnd = soonest(s.toOverrideEnd, next.Time().Sub(now))
 		}
 	}
 	for name, result := range results {
 		result.pause = s.facts.pause
 		result.endedOverrides = ended[name]
+		result.suspendedBans = suspended[name]
 		results[name] = result
 	}
 }

@@ -46,9 +46,9 @@ type policyResult struct {
 	generation int64
 	outcome    assemble.Outcome
 
-	omittedRoute          string // a target that does not fit into the document, or ""
-	removedQuotas         string // the warning about quotas that this policy may continue, or ""
-	pause, endedOverrides string // see noteIncident
+	omittedRoute                         string // a target that does not fit into the document, or ""
+	removedQuotas                        string // the warning about quotas that this policy may continue, or ""
+	pause, suspendedBans, endedOverrides string // see noteIncident
 
 	table types.NamespacedName // of spec.table; zero without one
 }

@@ -108,6 +108,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.omittedRoute = result.omittedRoute
 	facts.removedQuotas = result.removedQuotas
 	facts.pause = result.pause
+	facts.suspendedBans = result.suspendedBans
 	facts.endedOverrides = result.endedOverrides
 	facts.lacksStorage = state.result.lacksStorage
 	facts.publishError = state.result.publishError

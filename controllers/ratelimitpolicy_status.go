@@ -33,7 +33,7 @@ type policyFacts struct {
 	table        tableState              // of spec.table
 	callProblems
 
-	removedQuotas, pause, endedOverrides string // as in policyResult
+	removedQuotas, pause, suspendedBans, endedOverrides string // as in policyResult
 
 	lacksStorage   bool // the pool has its counts only in memory
 	poolReconciles bool // for example during a rollout

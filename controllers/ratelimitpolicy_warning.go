@@ -31,6 +31,7 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 	}
 	add(v1alpha1.ReasonUnsupported, enumerate(f.slotless))
 	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
+	add(v1alpha1.ReasonSuspectRows, f.table.suspectValues)
 	add(v1alpha1.ReasonNoDatabase, f.outcome.Unnotified)
 	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))
 	add(v1alpha1.ReasonCannotWait, enumerate(f.impatient))
@@ -48,6 +49,7 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 		}
 	}
 	add(v1alpha1.ReasonOverrideEnded, f.endedOverrides)
+	add(v1alpha1.ReasonBansSuspended, f.suspendedBans)
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, c.Type)
 		return nil

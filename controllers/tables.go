@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,6 +22,7 @@ const tableInterval = time.Minute
 type tableState struct {
 	reason, message string // of the condition TableLoaded
 	missing         bool   // at some enforcer
+	suspectValues   string // as the first enforcer reports them
 	figures         tableFigures
 	shownAt         time.Time // of figures
 }
@@ -82,6 +84,7 @@ func (t *tableState) add(s *report.State, table *report.Table) {
 			t.reason = v1alpha1.ReasonNotSynced
 		}
 	}
+	t.suspectValues = cmp.Or(t.suspectValues, table.SuspectValues)
 	written := max(0, table.LastWrite.Unix())
 	if !table.Missing && (t.figures == tableFigures{} || written > t.figures.lastWrite) {
 		t.figures = tableFigures{rows: int64(table.Rows), size: sizeText(table.Bytes), lastWrite: written}

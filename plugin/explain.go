@@ -77,7 +77,7 @@ func (e Explain) readFiles(ctx context.Context, o *Options) (*policyFiles, error
 	if e.Files == "" {
 		return &policyFiles{}, nil
 	}
-	read, err := readPolicies(ctx, o, []string{e.Files}, e.Recursive)
+	read, err := readForDomain(ctx, o, []string{e.Files}, e.Recursive, e.Request.Domain)
 	if err != nil {
 		return nil, fmt.Errorf("-f %s:\n%w", e.Files, err)
 	}
@@ -348,7 +348,9 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("timeZone", f.TimeZone)
 	add("startDay", f.StartDay)
 	add("strict", f.Strict)
-	add("ban", f.Ban)
+	if f.Ban != "" {
+		add("ban", f.Ban+", "+banStart(f))
+	}
 	if f.KeepAbandoned != "" {
 		add("keepAbandoned", f.KeepAbandoned+": a request that ends before its response begins keeps its slot until that long after its admission")
 	}
@@ -370,6 +372,17 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("onInvalidCost", f.OnInvalidCost)
 	add("refunds", f.Refunds)
 	return all
+}
+
+// banStart says which request begins a ban.
+func banStart(f *inspect.Finding) string {
+	switch {
+	case f.CostFrom != "":
+		return fmt.Sprintf("from the request whose cost uses up the %s", counted(int(f.Rate.Burst), "token"))
+	case f.Rate.Burst == 1:
+		return "from the first request that is denied"
+	}
+	return fmt.Sprintf("from request %d in a row, which takes the last token and still passes", f.Rate.Burst)
 }
 
 // failed adds the error of an expression to the value that is used instead of its result.

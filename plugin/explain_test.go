@@ -185,6 +185,33 @@ spec:
 	}
 }
 
+// withoutNamespace begins a policy. Its limits follow.
+const withoutNamespace = "apiVersion: sluice.dev/v1alpha1\nkind: RateLimitPolicy\nmetadata: {name: api}\nspec:\n  limits: "
+
+func TestExplainSaysWhichRequestBeginsABan(t *testing.T) {
+	for _, c := range []struct {
+		fields, want string
+		isTooShort   bool
+	}{
+		{"rate: {requests: 5, per: 1h}, ban: 23m", "from request 5 in a row", true},
+		{"rate: {requests: 5, per: 1h}, ban: 25m", "from request 5 in a row", false},
+		{"rate: {requests: 1, per: 1h}, ban: 10m", "first request that is denied", false},
+	} {
+		out, err := run(t, plugin.Options{}, plugin.Explain{Files: files(t, withoutNamespace+"[{name: l, "+c.fields+"}]"), Strict: true})
+		if err != nil || !strings.Contains(out, c.want) || strings.Contains(out, "begins another ban") != c.isTooShort {
+			t.Errorf("%s: output %q, error %v", c.fields, out, err)
+		}
+	}
+}
+
+func TestADomainFindsAPolicyWithoutANamespace(t *testing.T) {
+	e := plugin.Explain{Files: files(t, withoutNamespace+"[{name: l, rate: {requests: 5, per: 1h}}]")}
+	for _, namespace := range []string{"default", "shop"} { // as in release 0.5, and as in 0.6
+		e.Request.Domain = namespace + ".api"
+		mustPrint(t, plugin.Options{Namespace: "shop"}, e, namespace+"/api/l applies")
+	}
+}
+
 func TestExplainByFiles(t *testing.T) {
 	path := files(t, storefront)
 	for name, c := range map[string]struct {

@@ -42,7 +42,7 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 		if len(counters) == 0 {
 			return problem
 		}
-		if client, err = k.resolve(ctx, t.enforcers, client, counters); err != nil {
+		if client, err = k.resolve(ctx, o, t.enforcers, client, counters); err != nil {
 			return err
 		}
 		counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)

@@ -13,7 +13,7 @@ import (
 
 // resolve finds the one recent client that has the hashes in k.Key. A key may also just look like a hash: literal is the client
 // with that key, and counters are its counters.
-func (k Keys) resolve(ctx context.Context, enforcers []enforcer, literal inspect.Client, counters []*inspect.Counter) (inspect.Client, error) {
+func (k Keys) resolve(ctx context.Context, o *Options, enforcers []enforcer, literal inspect.Client, counters []*inspect.Counter) (inspect.Client, error) {
 	recent, older, problem := askRecent(ctx, enforcers)
 	own := clientname.OfKey(literal.Key)
 	isLiteral := !standingOf(counters).isEmpty()
@@ -37,6 +37,9 @@ func (k Keys) resolve(ctx context.Context, enforcers []enforcer, literal inspect
 		return literal, nil
 	case len(older) > 0:
 		reason = fmt.Sprintf("these enforcers cannot find a client by its hash, because %s: %s; write the client's own value", olderEnforcers, strings.Join(older, ", "))
+	case len(found) == 0 && problem == nil:
+		o.writeNote("Note: no recent client has this hash, so it is taken as the client's own value. kubectl sluice top lists the hashes.")
+		return literal, nil
 	case len(found) == 0:
 		reason = "no recent client has this hash: copy one from kubectl sluice top, or write the client's own value"
 	case len(names) > 1:

@@ -47,6 +47,9 @@ func (o *Options) reset(ctx context.Context, enforcers []enforcer, client inspec
 	if len(after) == 0 {
 		return problem
 	}
+	if rate := after[0].Rate; rate != nil && rate.FairShare && !rate.InFlight {
+		o.writeNote("Note: a reset adds no capacity to a shared rate. If that is used up, raise the limit's rate, or the client's weight.")
+	}
 	var err error
 	if o.Output == outputJSON {
 		err = o.writeJSON(resetCounters(before, after))

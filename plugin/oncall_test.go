@@ -215,7 +215,7 @@ func checkNames(t *testing.T, key []string, visitors []visitor) {
 func TestABanIsListedAndLiftedByItsHash(t *testing.T) {
 	for _, fields := range []string{"sharing: Gossip", "sharing: Exact, overrides: [{key: [alice], rate: {requests: 1, per: 12h}}]"} {
 		enforcertest.InMemory(t, func(t *testing.T) {
-			pool := enforcertest.StartPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, oneADay("web", []string{"jwt['sub']"}, "ban: 1h, "+fields))})
+			pool := enforcertest.StartPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, oneADay("web", []string{"jwt['sub']"}, "cost: '1', ban: 1h, "+fields))})
 			guest := enforcertest.Start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: pool[0].Options.Peers})
 			o := asking(pool...)
 			alice := visitor{name: "alice", address: "192.0.2.1"}
@@ -251,7 +251,7 @@ func TestKeysNeverGuessesAClient(t *testing.T) {
 		o := asking(e)
 		mustPrint(t, o, plugin.Top{Interval: plugin.MinInterval, Once: true}, "'"+long+"'   "+twin, clientname.Of(long).String()+"'   -")
 		fails(t, o, resetOf(shared), "several clients match")
-		fails(t, o, resetOf("#12345678"), "no recent client has this hash")
+		mustPrint(t, o, resetOf("#12345678"), "Nothing to reset") // as in release 0.5
 		mustPrint(t, o, resetOf("#ff00ff00"), "The reset removed")
 		mustPrint(t, o, resetOf(long), "The reset removed")
 		for name, want := range map[string]bool{twin: true, otherTwin: false, long: false, "#ff00ff00": true} {

@@ -42,6 +42,24 @@ func readPolicies(ctx context.Context, o *Options, paths []string, recursive boo
 	return f, nil
 }
 
+// readForDomain is readPolicies for a command with --domain. Up to release 0.5, policies without a namespace were in default
+// even with -n. They still are if no policy would have the domain otherwise.
+func readForDomain(ctx context.Context, o *Options, paths []string, recursive bool, domain string) (*policyFiles, error) {
+	read, err := readPolicies(ctx, o, paths, recursive)
+	if err != nil || domain == "" || o.Namespace == "" || read.hasDomain(domain) || slices.Contains(paths, standardInput) {
+		return read, err
+	}
+	if inDefault, err := readPolicies(ctx, &Options{}, paths, recursive); err == nil && inDefault.hasDomain(domain) {
+		o.note("Note: policies without a namespace were read as in the namespace default, because --domain names one of them.")
+		return inDefault, nil
+	}
+	return read, nil
+}
+
+func (f *policyFiles) hasDomain(domain string) bool {
+	return slices.ContainsFunc(f.policies, func(p policy.Policy) bool { return p.Domain == domain })
+}
+
 // clusterInput selects the manifests of a cluster.
 func (o *Options) clusterInput(paths []string, recursive bool) files.Input {
 	return files.Input{Paths: paths, Stdin: o.In, Recursive: recursive, Namespace: o.Namespace, UsePools: true}

@@ -69,9 +69,9 @@ shop/failures/ban applies
   key      request.cookies['s']            "4f2a"
   cost     response.status == 401 ? 1 : 0  known after the response
   rate     5 per 1m
-  ban      10m
+  ban      10m, from the request whose cost uses up the 5 tokens
   charge   Always
-  counted  approximately, because it has a cost from the response
+  counted  like a single limiter: it is small, so the key's owner approves each request
   records  yes, because it has a ban
 
 3 of 3 limits of rule login of HTTPRoute shop/cart at Gateway edge/public apply.

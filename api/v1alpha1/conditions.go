@@ -46,7 +46,7 @@ const (
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
-	// LimitsPaused, OverrideEnded, CountsLost, CrowdedNode.
+	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -187,6 +187,12 @@ const (
 
 	// ReasonOverrideEnded: the time in the field until of an override has passed.
 	ReasonOverrideEnded = "OverrideEnded"
+
+	// ReasonBansSuspended: a limit begins no bans for one period after a pause.
+	ReasonBansSuspended = "BansSuspended"
+
+	// ReasonSuspectRows: the policy's table has values that limits may misread.
+	ReasonSuspectRows = "SuspectRows"
 
 	// ReasonLimitsPaused: the pool has spec.limitsPaused, so its limits deny and
 	// delay nothing.

@@ -7,7 +7,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare'] && !(has(self.burst) || has(self.cost) || has(self.charge) || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))",message="inFlight goes with when, key, mode, wait, onDeny, onUnreachable, algorithm FairShare, and overrides without a rate: remove the other fields"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.inFlight) && self.algorithm != 'FairShare' || self.overrides.all(o, !has(o.inFlight))",message="inFlight of an override needs a limit with inFlight and without algorithm FairShare: use rate, or with FairShare use weight or minimum"
 // +kubebuilder:validation:XValidation:rule="!has(self.rate) || !(self.rate.per in ['Day', 'Week', 'Month', 'Year']) || self.algorithm == 'FixedWindow'",message="a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h",fieldPath=".rate.per"
-// +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove it, or use Gossip"
+// +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove firstBurst or sharing"
 // +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing) && self.sharing == 'Exact' || self.algorithm == 'FairShare' && has(self.wait)",message="onUnreachable belongs to sharing Exact, to inFlight, and to FairShare with wait: set sharing: Exact, or remove onUnreachable"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.key) || self.overrides.all(o, !has(o.key))",message="overrides pick clients by their key: add key expressions, or remove overrides"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || !has(self.key) || self.overrides.all(o, !has(o.key) || size(o.key) == size(self.key))",message="the key of each override needs one pattern for each key expression of the limit: use '*' for a part that does not matter"
@@ -23,7 +23,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.ban) || has(self.rate) && self.algorithm != 'FairShare'",message="a ban follows when a client has used up its own rate: remove ban from a limit with inFlight or algorithm FairShare"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.inFlight)",message="pools do not share the slots of inFlight: remove scope, and give each pool its part of inFlight.requests",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || self.algorithm != 'FairShare'",message="algorithm FairShare divides the capacity of one pool: remove scope, and give each pool its part of the capacity",fieldPath=".scope"
-// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.sharing) || self.sharing != 'Local'",message="with sharing Local each enforcer counts for itself: use Gossip or Exact, or remove scope",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.sharing) || self.sharing != 'Local'",message="with sharing Local each enforcer counts for itself: remove sharing or scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.rate) || self.algorithm == 'FairShare' || self.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(self.rate.per))) * double(has(self.burst) ? self.burst : self.rate.requests) > 6e10 * double(self.rate.requests)",message="scope Global needs a rate that takes more than a minute to refill, because pools sync only about once a second: use a longer rate.per or a larger burst, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(o.rate.per))) * double(has(o.burst) ? o.burst : o.rate.requests) > 6e10 * double(o.rate.requests))",message="with scope Global the rate of each override must take more than a minute to refill too: use a longer rate.per, a larger burst or unlimited: true, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare']",message="a request can wait for a slot or for a token bucket, but not for a window: use inFlight, TokenBucket or FairShare, or remove wait",fieldPath=".wait"
@@ -228,10 +228,11 @@ type Limit struct {
 	Scope Scope `json:"scope,omitempty"`
 
 	// Sharing is how the enforcers of the pool count together: Gossip, Exact or
-	// Local. The default is Gossip, unless spec.defaults of the pool changes it.
-	// Use Exact for paid quotas and hard maximums. Otherwise leave it out.
+	// Local. Use Exact for paid quotas and hard maximums. Otherwise leave it out,
+	// so that spec.defaults of the pool applies.
 	//
-	// If neither the limit nor its pool has this field, a small limit also asks
+	// If neither the limit nor its pool has this field, a large limit counts as
+	// with Gossip. But a small limit asks
 	// the key's owner before it admits a request, and waits at most 10 ms for the
 	// answer. So a healthy pool counts it like a single limiter. Small means at
 	// most 100 at once and 20 a second. Write Gossip if no request may wait.

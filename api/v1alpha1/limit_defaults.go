@@ -14,8 +14,8 @@ type LimitDefaults struct {
 	// +optional
 	Mode Mode `json:"mode,omitempty"`
 
-	// Sharing of limits without sharing and firstBurst. The default is Gossip.
-	// If you write Gossip here, small limits no longer ask the key's owner.
+	// Sharing of limits without sharing and firstBurst. Usually leave it out:
+	// with Gossip, small limits no longer ask the key's owner.
 	// Local does not apply to limits with scope Global.
 	//
 	// +optional

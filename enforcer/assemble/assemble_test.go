@@ -299,7 +299,7 @@ func TestDefaultsOfSharing(t *testing.T) {
 			nil,
 			policy.Limit{},
 			1,
-			"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove it, or use Gossip",
+			"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove firstBurst or sharing",
 		},
 		"Exact by default":       {v1alpha1.Limit{}, exact, policy.Limit{Sharing: "Exact", OnUnreachable: "Deny"}, 2, taken + "sharing Exact and onUnreachable Deny"},
 		"Exact in the limit":     {v1alpha1.Limit{Sharing: "Exact"}, nil, policy.Limit{Sharing: "Exact", OnUnreachable: "LocalShare"}, 2, "the policy is valid"},

@@ -20,13 +20,21 @@ func (s *decision) smallRule(m *match.Charge) *approval.Rule {
 	return s.rules.Small[m.Meter]
 }
 
+// asksOwner reports whether a match needs an approval. A cost that is already incurred needs none, because it counts anyway.
+func (s *decision) asksOwner(m *match.Charge) bool {
+	if m.Cost <= 0 || s.smallRule(m) == nil {
+		return false
+	}
+	return s.reservesFor(m) || !s.meterOf(m).Params.ChargesAlways()
+}
+
 // needsApproval reports whether a request charges a small limit that other nodes count too.
 func (b *backendSet) needsApproval(s *scratch) bool {
 	if s.rules.Small == nil {
 		return false
 	}
 	for i := range s.matched {
-		if m := &s.matched[i]; m.Cost > 0 && s.smallRule(m) != nil {
+		if s.asksOwner(&s.matched[i]) {
 			return b.approvals.HasPeers()
 		}
 	}
@@ -96,12 +104,12 @@ func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter
 	}
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if rule := s.smallRule(m); rule != nil && m.Cost > 0 {
+		if s.asksOwner(m) {
 			known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst, NextAfter: r.reading.RetryAfter}
 			if r.kind == ruleset.InStore {
 				known.Expected = s.charges[r.index].Expected(now)
 			}
-			s.questions.Add(now, rule, m.Key, m.Cost, known)
+			s.questions.Add(now, s.smallRule(m), m.Key, m.Cost, known)
 		}
 	}
 	return false
@@ -115,10 +123,12 @@ func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
 		case s.smallRule(m) == nil:
 		case verdict == approval.Rejected:
 			r.admits = false
+			r.rejected = true
 			r.reading = owned
 			showBan(r)
 		case verdict == approval.Approved && admitted:
 			r.reading = betterReading(r.reading, owned, &s.meterOf(m).Params)
+			s.questions.Lower(now, m.Key, m.Cost)
 		case verdict == approval.Approved:
 			r.reading.Remaining = min(r.reading.Remaining, owned.Remaining+m.Cost)
 		}

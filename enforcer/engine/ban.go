@@ -66,10 +66,46 @@ func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *ma
 		return false
 	}
 	if incurred := m.Cost > 0 && !s.reservesFor(m) && e.paramsOf(r).ChargesAlways(); !incurred {
+		r.reading = e.refillDuringBan(now, m, r, ban)
 		r.kind = ruleset.Banned
 		r.rule = nil
 	}
 	return true
+}
+
+// refillDuringBan returns when the counter of a banned client has the tokens for a request. A client that came back at the end
+// of a shorter ban would be banned again. It waits for no other node, so that banned clients stay cheap.
+func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchResult, ban *record.Rule) decide.Reading {
+	p := e.paramsOf(r)
+	cost := min(m.Cost, p.Burst())
+	var state decide.State
+	if r.rule != nil {
+		state = e.records.Look(now, m.Key, r.rule)
+	}
+	hasAllUsage := r.kind == ruleset.Recorded || r.rule != nil && e.records.Keeps(m.Key)
+	if !hasAllUsage { // at worst, the client has used all its tokens just before the ban
+		began := now.Add(r.banLeft - ban.Params.Per())
+		if empty := p.Debit(decide.State{}, began, p.Burst()); p.RetryAfter(empty, now, cost) > p.RetryAfter(state, now, cost) {
+			state = empty
+		}
+	}
+	return decide.Reading{RetryAfter: p.RetryAfter(state, now, cost), ResetAfter: p.Describe(state, now).ResetAfter}
+}
+
+// announceBans adds the ban to the wait of a client that the owner of a small limit has rejected. The request that took the last
+// token has begun that ban, but this node does not know of it yet.
+func (e *Engine) announceBans(now limit.Instant, s *decision) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		ban := s.rules.Bans[m.Limit]
+		if ban == nil || !r.rejected || r.banLeft > 0 || r.reading.Remaining > 0 || s.reservesFor(m) {
+			continue
+		}
+		if ban.BansAtLastToken(e.paramsOf(r)) && e.records.MayBan(now, m.Key, ban) {
+			r.banLeft = ban.Params.Per()
+			showBan(r)
+		}
+	}
 }
 
 // beginBans bans the client at each limit that has a ban configured and is used up after a decision. Set allowed if the whole
@@ -82,6 +118,7 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 			continue
 		}
 		switch charged := r.isCharged(m, allowed); {
+		case r.admits && !ban.BansAtLastToken(e.paramsOf(r)):
 		case r.rule == nil:
 			if e.looksUsedUp(now, s, m, r, charged) {
 				r.banLeft = e.records.BanDenied(now, m.Key, ban)
@@ -116,6 +153,9 @@ func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r 
 
 // paramsOf returns the rate and burst under which a match was decided. The match's limit must count tokens, not slots.
 func (e *Engine) paramsOf(r *matchResult) *decide.Params {
+	if r.rule != nil {
+		return &r.rule.Params
+	}
 	params, _ := e.store.Rule(r.ref)
 	return params
 }

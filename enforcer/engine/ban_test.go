@@ -299,3 +299,23 @@ func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
 		t.Error("no request was denied, so the test shows nothing")
 	}
 }
+
+func TestALimitOfOneBansOnlyAtADenial(t *testing.T) {
+	forSharings(t, func(t *testing.T, l policy.Limit) {
+		l.Rate.Requests = 1
+		p := newBanningPool(t, 1, 3, l)
+		for requests := 1; requests <= 2; requests++ {
+			for i := range requests {
+				p.askAndWait(i, client("a"), func(*request.Answer, limit.Span) {})
+				p.Run(limit.Second)
+			}
+			p.Run(20 * limit.Second)
+			p.expectBanned(requests == 2)
+		}
+		l.Cost = "1"
+		e := standalone(t, l)
+		if got := admitted(e, start, client("a"), 1) + admitted(e, start.Add(30*limit.Second), client("a"), 1); got != 1 {
+			t.Errorf("with a cost, %d requests pass, want a ban after the first", got)
+		}
+	})
+}

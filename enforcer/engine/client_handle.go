@@ -91,8 +91,8 @@ func (a *Account) Handle(key []string) string {
 	return handleSecretOf(a.rules, a.byKey).seal(a.charge.Key, override)
 }
 
-// Blocked reports whether an override denies all requests of the account.
-func (a *Account) Blocked() bool { return a.charge.Deny }
+// Blocked reports whether an override denies all requests of the account. In mode Shadow, none does.
+func (a *Account) Blocked() bool { return a.charge.Deny && !a.charge.Quota.Shadow }
 
 // BanLeft returns how much longer the client of an account is banned, or 0.
 func (e *Engine) BanLeft(now limit.Instant, a *Account) limit.Span {

@@ -180,6 +180,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 	}
 	if s.questions != nil {
 		s.endQuestions(now, allowed)
+		e.announceBans(now, &s.decision)
 	}
 	if !allowed {
 		e.shortenRetries(now, s)
@@ -265,7 +266,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		}
 		switch r.kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
-			r.reading.RetryAfter = cmp.Or(r.banLeft, limit.Forever)
+			r.reading.RetryAfter = cmp.Or(max(r.banLeft, r.reading.RetryAfter), limit.Forever)
 			allowed = allowed && m.Quota.Shadow
 			if m.Unavailable {
 				r.unavailable = true

@@ -141,7 +141,10 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 			needed = 1
 		}
 		deniesWithoutHolds := b.Used.Add(needed) > m.Quota.Burst
-		mayHaveHolds := b.Held != 0 || r.kind == ruleset.Exact
+		// After a short ban, the tokens may simply not be back yet. A client that retried too early would be banned again.
+		ban := s.rules.Bans[m.Limit]
+		mayFollowBan := ban != nil && ban.Params.Per() <= r.rule.Params.Period()
+		mayHaveHolds := b.Held != 0 || r.rejected || r.kind == ruleset.Exact && !mayFollowBan
 		if deniesWithoutHolds || !mayHaveHolds {
 			continue
 		}

@@ -193,7 +193,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	out.Work = out.work()
 	out.Parameters, _ = lookups.Names(expression.Query)
-	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
+	if warnings := c.mistakesIn(field, out, p, l); len(warnings) > 0 {
 		out.warnings = &warnings
 		c.snapshot.warned = append(c.snapshot.warned, out)
 	}

@@ -88,7 +88,7 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 	case l.InFlight != nil:
 		f.add(field+".cost", "a request takes its slot before the response: remove cost, or use a rate instead of inFlight")
 	case l.Sharing == Local.String():
-		f.add(field+".sharing", "another enforcer may settle a cost from the response, so the count must be shared: use Gossip or Exact")
+		f.add(field+".sharing", "another enforcer may settle a cost from the response, so the count must be shared: remove sharing: Local, or use Exact")
 	case l.Charge == WhenAdmitted:
 		f.add(field+".charge", "a cost from the response is counted after the work, as with Always: remove charge")
 	}

@@ -70,8 +70,8 @@ func (m *Meter) whyNotAsked() string {
 		return "it has wait"
 	case !approval.IsSmall(&m.Params):
 		return fmt.Sprintf("it allows more than %d at once or %d a second", approval.MaxBurst, approval.MaxRate)
-	case m.Params.ChargesAlways():
-		return "it " + m.whyCovered()
+	case m.Params.ChargesAlways() && !m.ResponseCost:
+		return "it has charge Always"
 	case m.Cautious:
 		return "it has firstBurst Share"
 	case m.Quota.Paused:
@@ -111,5 +111,5 @@ func (m *Meter) Advice() string {
 		return "with wait, each enforcer has its own queue and first burst, so too many requests pass at once, and the waiting ones " +
 			"are denied instead: write sharing: Exact"
 	}
-	return ""
+	return m.banAdvice()
 }

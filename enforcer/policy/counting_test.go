@@ -16,19 +16,20 @@ func TestWhichLimitsAskTheirOwner(t *testing.T) {
 		asks   bool
 		text   string
 	}{
-		"the largest small limit": {func(l *policy.Limit) { l.Burst = 100 }, true, "like a single limiter"},
-		"a ban":                   {func(l *policy.Limit) { l.Ban = "1m" }, true, "like a single limiter"},
-		"a larger burst":          {func(l *policy.Limit) { l.Burst = 101 }, false, "more than 100 at once"},
-		"a higher rate":           {func(l *policy.Limit) { l.Rate.Requests = 21 }, false, "or 20 a second"},
-		"Gossip":                  {func(l *policy.Limit) { l.Sharing = "Gossip" }, false, "it has sharing Gossip"},
-		"Exact":                   {func(l *policy.Limit) { l.Sharing = "Exact" }, false, "exactly"},
-		"Local":                   {func(l *policy.Limit) { l.Sharing = "Local" }, false, "separately"},
-		"Shadow":                  {func(l *policy.Limit) { l.Mode = policy.Shadow }, false, "Shadow"},
-		"wait":                    {func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }, false, "it has wait"},
-		"FairShare":               {func(l *policy.Limit) { l.Algorithm = policy.FairShare }, false, "FairShare"},
-		"firstBurst":              {func(l *policy.Limit) { l.FirstBurst = policy.Share }, false, "firstBurst"},
-		"charge":                  {func(l *policy.Limit) { l.Charge = policy.Always }, false, "charge Always"},
-		"a large override":        {func(l *policy.Limit) { l.Overrides = override(50) }, true, "but overrides[0] approximately"},
+		"the largest small limit":  {func(l *policy.Limit) { l.Burst = 100 }, true, "like a single limiter"},
+		"a ban":                    {func(l *policy.Limit) { l.Ban = "1m" }, true, "like a single limiter"},
+		"a cost from the response": {func(l *policy.Limit) { l.Cost = "response.status == 401 ? 1 : 0" }, true, "like a single limiter"},
+		"a larger burst":           {func(l *policy.Limit) { l.Burst = 101 }, false, "more than 100 at once"},
+		"a higher rate":            {func(l *policy.Limit) { l.Rate.Requests = 21 }, false, "or 20 a second"},
+		"Gossip":                   {func(l *policy.Limit) { l.Sharing = "Gossip" }, false, "it has sharing Gossip"},
+		"Exact":                    {func(l *policy.Limit) { l.Sharing = "Exact" }, false, "exactly"},
+		"Local":                    {func(l *policy.Limit) { l.Sharing = "Local" }, false, "separately"},
+		"Shadow":                   {func(l *policy.Limit) { l.Mode = policy.Shadow }, false, "Shadow"},
+		"wait":                     {func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }, false, "it has wait"},
+		"FairShare":                {func(l *policy.Limit) { l.Algorithm = policy.FairShare }, false, "FairShare"},
+		"firstBurst":               {func(l *policy.Limit) { l.FirstBurst = policy.Share }, false, "firstBurst"},
+		"charge":                   {func(l *policy.Limit) { l.Charge = policy.Always }, false, "charge Always"},
+		"a large override":         {func(l *policy.Limit) { l.Overrides = override(50) }, true, "but overrides[0] approximately"},
 		"a small Gossip window": {func(l *policy.Limit) {
 			l.Algorithm = policy.SlidingWindow
 			l.Rate.Requests = 5

@@ -95,21 +95,21 @@ func TestErrorsNameTheirField(t *testing.T) {
 			func(p *policy.Policy) { p.Limits[0].FirstBurst = "Half" }, []string{`spec.limits[0].firstBurst: "Half": use Full or Share`},
 		},
 		"an unknown sharing": {
-			func(p *policy.Policy) { p.Limits[0].Sharing = "Global" }, []string{`spec.limits[0].sharing: "Global": use Gossip, Exact or Local`},
+			func(p *policy.Policy) { p.Limits[0].Sharing = "Global" }, []string{`spec.limits[0].sharing: "Global": leave it out, or use Gossip, Exact or Local`},
 		},
 		"firstBurst with sharing Local": {
 			func(p *policy.Policy) {
 				p.Limits[0].Sharing = "Local"
 				p.Limits[0].FirstBurst = policy.Share
 			},
-			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove it, or use Gossip"},
+			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove firstBurst or sharing"},
 		},
 		"firstBurst with sharing Exact": {
 			func(p *policy.Policy) {
 				p.Limits[0].Sharing = "Exact"
 				p.Limits[0].FirstBurst = policy.Full
 			},
-			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove it, or use Gossip"},
+			[]string{"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove firstBurst or sharing"},
 		},
 		"an unknown onUnreachable": {
 			func(p *policy.Policy) {

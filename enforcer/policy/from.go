@@ -205,7 +205,7 @@ func checkPeriods(f *faults, field string, l *Limit, params *decide.Params) {
 	case l.Algorithm != FixedWindow || l.InFlight != nil:
 		f.add(field, "this field needs a rate with algorithm FixedWindow: use it, or remove the field")
 	case l.Sharing == Local.String():
-		f.add(field, "with sharing Local no enforcer knows a client's whole usage: use Gossip or Exact")
+		f.add(field, "with sharing Local no enforcer knows a client's whole usage: remove sharing: Local, or use Exact")
 	case params.Period() <= limit.Minute:
 		f.add(field, "this field needs a period of more than a minute: use a longer rate.per, or remove the field")
 	}

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
@@ -35,7 +37,7 @@ func (l *CompiledLimit) Warnings() []string {
 }
 
 // mistakesIn returns the warnings of a limit. At is the field of the limit.
-func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []string) {
+func (c *compiler) mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []string) {
 	add := func(field, format string, args ...any) {
 		if len(all) < maxWarnings {
 			all = append(all, at+field+": "+fmt.Sprintf(format, args...))
@@ -56,6 +58,13 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 	if cost, err := strconv.ParseInt(l.Cost, 10, 64); err == nil && cost > int64(out.Quota.Burst) && l.Charge != Always && len(l.Overrides) == 0 && out.From == nil {
 		add(".cost", "a request costs %d tokens, and a client never has more than %d, so all are denied: raise rate.requests or burst", cost, out.Quota.Burst)
 	}
+	if approval.IsSmall(&c.snapshot.Meters[out.Meter].Params) && !selectsRequests(out, p, l) && c.countsFailures(out) {
+		add(".when", "each open request reserves a token, and keeps it if it is canceled, so more than %d parallel requests are denied even if none fails: "+
+			"select the requests that can fail, as with request.path == '/login', or write when: ['true'] if only those arrive here", out.Quota.Burst)
+	}
+	if at := slices.IndexFunc(out.overrides.list(), blocks); at >= 0 && l.Mode == Shadow {
+		add(fmt.Sprintf(".overrides[%d]", at), "it blocks nobody, because the limit is in mode Shadow: move it to a limit in mode Enforce")
+	}
 	out.overrides.checkReach(add)
 	out.checkPatterns(add)
 	for i := range l.Overrides {
@@ -68,6 +77,30 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 		add("", "spec.table.key: %v", out.Table.Key.Mistake())
 	}
 	return all
+}
+
+// countsFailures reports whether the cost of a limit depends on the status of the response, and is 0 for a success.
+func (c *compiler) countsFailures(l *CompiledLimit) bool {
+	if l.ResponseCost == nil || l.Reads.Usage || !l.ResponseCost.Lookups().Uses(expression.ResponseStatus) {
+		return false
+	}
+	evaluating := c.expressions.compiler // the expressions of a dry run cannot be evaluated
+	evaluating.DryRun = false
+	evaluating.Table = nil
+	e, err := evaluating.Int(l.ResponseCost.Source())
+	if err != nil { // it reads a row
+		return false
+	}
+	cost, err := e.Eval(&expression.Input{HTTP: &request.HTTP{}, Response: &request.Response{Status: 200}})
+	return err == nil && cost == 0
+}
+
+// selectsRequests reports whether a limit with a cost from the response reserves tokens for only some requests.
+func selectsRequests(out *CompiledLimit, p *Policy, l *Limit) bool {
+	beforeResponse, _, _ := strings.Cut(l.Cost, "response.")
+	costHasCondition := strings.ContainsAny(beforeResponse, "&|?")
+	onlyRoutes := len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Kind == "Gateway" })
+	return len(l.When) > 0 || out.Reads.Descriptor || costHasCondition || onlyRoutes
 }
 
 // checkRaise finds a temporary override with a rate that does something other than raise the limit.

@@ -17,6 +17,14 @@ func TestWarnings(t *testing.T) {
 			}
 		}
 	}
+	const notFound = "response.status == 404 ? 1 : 0"
+	cost := func(source string, targets ...policy.Target) func(*policy.Policy) {
+		return func(p *policy.Policy) {
+			p.Limits[0].When = nil
+			p.Limits[0].Cost = source
+			p.Targets = targets
+		}
+	}
 	for i, c := range []struct {
 		change func(*policy.Policy)
 		want   string
@@ -25,6 +33,16 @@ func TestWarnings(t *testing.T) {
 		{when("request.method == 'post'"), ".when[0]: 1:16: 'post' never matches"},
 		{when("request.path == '/a'", "request.path == '/b'"), ".when[1]: the limit never applies"},
 		{when("'request.method' == 'POST'"), ".when[0]: the condition reads nothing"},
+		{cost(notFound), ".when: each open request reserves a token"},
+		{cost(notFound, policy.Target{Kind: "Gateway", Name: "public"}), ".when: each open request"},
+		{cost("response.status == 401 && request.path == '/login' ? 1 : 0"), ".when: each open request"},
+		{cost("request.path == '/login' && " + notFound), ""},
+		{cost(notFound, policy.Target{Kind: "HTTPRoute", Name: "login"}), ""},
+		{cost("response.status == 200 ? 1 : 0"), ""},
+		{func(p *policy.Policy) {
+			overrides("a")(p)
+			p.Limits[0].Mode = policy.Shadow
+		}, ".overrides[0]: it blocks nobody"},
 		{key("'v2'", "source.address"), ""},
 		{key("'all'"), ".key: the key is constant"},
 		{key("request.path", "'source.address'"), ".key[1]: 1:1: 'source.address' is a constant text"},

@@ -36,6 +36,9 @@ type override struct {
 	ends, ended bool // it has until, and that time has come
 }
 
+// blocks reports whether an override still denies its clients.
+func blocks(o override) bool { return o.exception.Deny && !o.ended }
+
 // pattern matches one part of a key. The pattern '*' is an empty prefix.
 type pattern struct {
 	text    string

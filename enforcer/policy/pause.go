@@ -48,7 +48,7 @@ func (c *compiler) pausedLimit(f *faults, field string, p *Policy, l *Limit) *Co
 	if out.Table != nil {
 		out.Table.Unlimited.Paused = true
 	}
-	if slices.ContainsFunc(out.overrides.list(), func(o override) bool { return o.exception.Deny && !o.ended }) {
+	if slices.ContainsFunc(out.overrides.list(), blocks) {
 		out.overrides.pausedQuota = out.Quota
 		out.Quota = out.Quota.Enforced()
 	}

@@ -36,7 +36,7 @@ func checkScope(f *faults, field string, l *Limit) {
 	case l.Algorithm == FairShare:
 		f.add(field, "algorithm FairShare divides the capacity of one pool: remove scope, and give each pool its part of the capacity")
 	case l.Sharing == Local.String():
-		f.add(field, "with sharing Local each enforcer counts for itself: use Gossip or Exact, or remove scope")
+		f.add(field, "with sharing Local each enforcer counts for itself: remove sharing or scope")
 	}
 }
 

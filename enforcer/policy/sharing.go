@@ -62,13 +62,13 @@ func checkSharing(f *faults, field string, l *Limit) {
 	_, reacts := onUnreachableOf(l.OnUnreachable)
 	switch {
 	case !known:
-		f.add(field+".sharing", "%q: use Gossip, Exact or Local", l.Sharing)
+		f.add(field+".sharing", "%q: leave it out, or use Gossip, Exact or Local", l.Sharing)
 	case !reacts:
 		f.add(field+".onUnreachable", "%q: use LocalShare, Deny or Admit", l.OnUnreachable)
 	case l.OnUnreachable != "" && sharing != Exact && l.InFlight == nil && !l.sharesRateWithWait():
 		f.add(field+".onUnreachable", "onUnreachable belongs to sharing Exact, to inFlight, and to FairShare with wait: set sharing: Exact, or remove onUnreachable")
 	case l.FirstBurst != "" && sharing != Gossip:
-		f.add(field+".firstBurst", "firstBurst belongs to sharing Gossip: remove it, or use Gossip")
+		f.add(field+".firstBurst", "firstBurst belongs to sharing Gossip: remove firstBurst or sharing")
 	case l.FirstBurst != "" && l.FirstBurst != Full && l.FirstBurst != Share:
 		f.add(field+".firstBurst", "%q: use Full or Share", l.FirstBurst)
 	}

@@ -29,6 +29,10 @@ spec:
     rate: {requests: 5, per: 1m}
 `
 
+// onlyFailures continues smallLimit. Each guess of a burst fails.
+const onlyFailures = `    cost: "response.status == 403 ? 1 : 0"
+`
+
 // minBurstCalls is how many of the calls each enforcer must get. A single enforcer would be exact without any sharing.
 const minBurstCalls = bursts.Count * bursts.Size / (poolSize + 1)
 
@@ -36,20 +40,23 @@ const minBurstCalls = bursts.Count * bursts.Size / (poolSize + 1)
 func (s *stage) checkBursts() error {
 	var errs []error
 	for _, name := range []string{"nginx", "Envoy-ext_proc", "Envoy"} {
-		if err := s.checkBurstsBehind(proxyNamed(name)); err != nil {
+		if err := s.checkBurstsBehind(proxyNamed(name), burstsName, smallLimit); err != nil {
 			errs = append(errs, fmt.Errorf("bursts behind %s: %w; files and logs are in %s", name, err, s.Dir))
 		}
+	}
+	if err := s.checkBurstsBehind(proxyNamed("Envoy-ext_proc"), "failed-logins", smallLimit+onlyFailures); err != nil {
+		errs = append(errs, fmt.Errorf("bursts of failed logins: %w; files and logs are in %s", err, s.Dir))
 	}
 	return errors.Join(errs...)
 }
 
-func (s *stage) checkBurstsBehind(p proxy) error {
+func (s *stage) checkBurstsBehind(p proxy, check, policy string) error {
 	path, err := s.programOf(burstsName, p.program)
 	if path == "" {
 		return err
 	}
-	name := burstsName + "-" + p.name
-	pool, err := s.startSmallLimit(name + "-enforcer")
+	name := check + "-" + p.name
+	pool, err := s.startSmallLimit(name+"-enforcer", policy)
 	if err != nil {
 		return err
 	}
@@ -68,9 +75,9 @@ func (s *stage) checkBurstsBehind(p proxy) error {
 	return s.measureBursts(i, pool)
 }
 
-func (s *stage) startSmallLimit(name string) (program.Pool, error) {
+func (s *stage) startSmallLimit(name, policy string) (program.Pool, error) {
 	policies := filepath.Join(s.Dir, name+".yaml")
-	if err := os.WriteFile(policies, []byte(smallLimit+"---\n"+toDescriptors.Replace(smallLimit)), 0o644); err != nil {
+	if err := os.WriteFile(policies, []byte(policy+"---\n"+toDescriptors.Replace(policy)), 0o644); err != nil {
 		return nil, err
 	}
 	return s.StartPool(program.PoolOptions{Name: name, Size: poolSize, Binary: filepath.Join(s.opts.bin, "enforcer"), Flags: []string{"--policies", policies}})
@@ -90,7 +97,7 @@ func (s *stage) measureBursts(i instance, pool program.Pool) error {
 }
 
 func (s *stage) statusForKey(client *http.Client, i instance, key string) (int, error) {
-	req, err := http.NewRequestWithContext(s.Context, http.MethodGet, "http://"+i.V4, nil)
+	req, err := http.NewRequestWithContext(s.Context, http.MethodGet, "http://"+i.V4+"/forbidden", nil)
 	if err != nil {
 		return 0, err
 	}
@@ -101,6 +108,9 @@ func (s *stage) statusForKey(client *http.Client, i instance, key string) (int, 
 	}
 	defer resp.Body.Close()
 	_, err = io.Copy(io.Discard, resp.Body)
+	if resp.StatusCode == http.StatusForbidden { // the answer of the application
+		return http.StatusOK, err
+	}
 	return resp.StatusCode, err
 }
 

@@ -25,6 +25,7 @@ spec:
     when: ["request.path == '/jobs'"]
     inFlight: {requests: 1, timeout: 1h}
     wait: {upTo: 60s}
+  - {name: codes, when: ["request.path == '/code'"], rate: {requests: 5, per: 1h}, ban: 2h}
   - name: logins
     mode: Enforce
     when: ["request.path == '/login'"]
@@ -110,6 +111,7 @@ func (in *incident) pauseAndResume() {
 	in.await("bob@example.com", 0, http.StatusTooManyRequests)
 	in.await("carol@example.com", 0, http.StatusOK)
 	in.awaitOutput("kubectl get rlp web -n shop", "OverrideEnded")
+	in.awaitOutput("kubectl get rlp web -n shop -o json", "the limit codes begins no bans until")
 }
 
 // steps returns the commands and the overrides in a section.

@@ -1540,8 +1540,8 @@ spec:
                     type: string
                   sharing:
                     description: |-
-                      Sharing of limits without sharing and firstBurst. The default is Gossip.
-                      If you write Gossip here, small limits no longer ask the key's owner.
+                      Sharing of limits without sharing and firstBurst. Usually leave it out:
+                      with Gossip, small limits no longer ask the key's owner.
                       Local does not apply to limits with scope Global.
                     enum:
                     - Gossip

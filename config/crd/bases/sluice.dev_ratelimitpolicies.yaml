@@ -951,10 +951,11 @@ spec:
                     sharing:
                       description: |-
                         Sharing is how the enforcers of the pool count together: Gossip, Exact or
-                        Local. The default is Gossip, unless spec.defaults of the pool changes it.
-                        Use Exact for paid quotas and hard maximums. Otherwise leave it out.
+                        Local. Use Exact for paid quotas and hard maximums. Otherwise leave it out,
+                        so that spec.defaults of the pool applies.
 
-                        If neither the limit nor its pool has this field, a small limit also asks
+                        If neither the limit nor its pool has this field, a large limit counts as
+                        with Gossip. But a small limit asks
                         the key's owner before it admits a request, and waits at most 10 ms for the
                         answer. So a healthy pool counts it like a single limiter. Small means at
                         most 100 at once and 20 a second. Write Gossip if no request may wait.
@@ -1110,8 +1111,8 @@ spec:
                       FixedWindow: use it, or a duration such as 24h'
                     rule: '!has(self.rate) || !(self.rate.per in [''Day'', ''Week'',
                       ''Month'', ''Year'']) || self.algorithm == ''FixedWindow'''
-                  - message: 'firstBurst belongs to sharing Gossip: remove it, or
-                      use Gossip'
+                  - message: 'firstBurst belongs to sharing Gossip: remove firstBurst
+                      or sharing'
                     rule: '!has(self.firstBurst) || !has(self.sharing) || self.sharing
                       == ''Gossip'''
                   - message: 'onUnreachable belongs to sharing Exact, to inFlight,
@@ -1180,7 +1181,7 @@ spec:
                       != ''FairShare'''
                   - fieldPath: .scope
                     message: 'with sharing Local each enforcer counts for itself:
-                      use Gossip or Exact, or remove scope'
+                      remove sharing or scope'
                     rule: '!has(self.scope) || self.scope != ''Global'' || !has(self.sharing)
                       || self.sharing != ''Local'''
                   - fieldPath: .scope

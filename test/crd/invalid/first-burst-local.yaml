@@ -1,4 +1,4 @@
-# want: firstBurst belongs to sharing Gossip: remove it, or use Gossip
+# want: firstBurst belongs to sharing Gossip: remove firstBurst or sharing
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

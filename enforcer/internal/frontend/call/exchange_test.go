@@ -242,7 +242,7 @@ func TestALocalLimitCannotHaveAResponseCost(t *testing.T) {
 	l.Name = "logins"
 	l.Sharing = "Local"
 	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
-	if err == nil || !strings.Contains(err.Error(), "use Gossip or Exact") {
+	if err == nil || !strings.Contains(err.Error(), "remove sharing: Local") {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -49,7 +49,11 @@ func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit
 	}
 	c.burst.expected = max(c.burst.expected, uint8(min(known.Expected, MaxBurst)))
 	p := r.params
-	state, fits := p.Take(p.Debit(c.state, now, cs.forgotten(now, r, &c)), now, tokens)
+	needed := tokens
+	if p.ChargesAlways() { // the tokens are an estimate, and any token that is left admits the request
+		needed = 0
+	}
+	state, fits := p.Take(p.Debit(c.state, now, cs.forgotten(now, r, &c)), now, needed)
 	if !fits {
 		reading := p.Describe(state, now)
 		reading.RetryAfter = max(1, p.RetryAfter(state, now, tokens))

@@ -28,6 +28,7 @@
 // period after it has forgotten its counters, it also limits each burst to the most that any asking node expects to be left.
 // A bucket also follows a node that finds it empty.
 // For a limit with records, the counter begins with the owner's record, and lasts only until the record has caught up.
+// With a cost from the response, a question has the estimate, and the settlement sends a refund if the real cost is lower.
 //
 // A [Request] has the questions of one request, and a [Node] sends and answers them.
 package approval

@@ -166,6 +166,16 @@ func (r *Request) About(key limit.Key) (Verdict, decide.Reading) {
 	return Undecided, decide.Reading{}
 }
 
+// Lower gives back what the owner has approved beyond the tokens that an admitted request has taken. An estimate may shrink
+// while its request waits.
+func (r *Request) Lower(now limit.Instant, key limit.Key, taken limit.Amount) {
+	for i := range r.questions {
+		if q := &r.questions[i]; q.key == key && q.tokens > taken {
+			r.node.Refund(now, q.rule, key, q.tokens-taken)
+		}
+	}
+}
+
 // End counts the verdicts of a decided request. Unless it is admitted, the owners get their tokens back.
 func (r *Request) End(now limit.Instant, admitted bool) {
 	for i := range r.questions {

@@ -24,6 +24,10 @@ func NewBan(id uint64, length limit.Span) *Rule {
 	return NewRule(BanID(id), 0, p, false)
 }
 
+// BansAtLastToken reports whether a ban begins when a client takes the last token of a rate. At a limit of one request, that
+// would ban everyone, so only a denial does.
+func (r *Rule) BansAtLastToken(rate *decide.Params) bool { return r.HasCost || rate.Burst() > 1 }
+
 // banKey returns the key of a counter's ban. It has the same shard and the same keepers.
 func banKey(counter limit.Key) limit.Key { return limit.Key{Hi: counter.Hi, Lo: ^counter.Lo} }
 
@@ -54,6 +58,14 @@ func (n *Node) isPardoned(now limit.Instant, sh *shard, counter limit.Key, ban *
 		r := sh.find(counter)
 		return r != nil && slices.ContainsFunc(r.entries, func(c entry) bool { return c.rule.Variant == p.Variant })
 	})
+}
+
+// MayBan reports whether a ban begins if the client of a counter has used it up.
+func (n *Node) MayBan(now limit.Instant, counter limit.Key, ban *Rule) bool {
+	sh := n.shardOf(counter)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return !n.isPardoned(now, sh, counter, ban)
 }
 
 // Banned returns how much longer the client of a counter is banned, or 0. Shortening the limit's ban length also shortens a
@@ -156,7 +168,7 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 		return
 	}
 	rule := n.read(now, r).rule
-	if rule == nil || !n.usedUp(now, r, rule, 1) {
+	if rule == nil || !ban.BansAtLastToken(&rule.Params) || !n.usedUp(now, r, rule, 1) {
 		return
 	}
 	// The entries may be old ones from a hand-over. The cells of a bucket do not say when they last changed.

@@ -33,13 +33,24 @@ func (n *Node) LatestRule(now limit.Instant, key limit.Key) (rule *Rule) {
 	return rule
 }
 
+// ClientRule is like LatestRule, but after a reset it returns the rule that the client had then.
+func (n *Node) ClientRule(now limit.Instant, key limit.Key) (rule *Rule) {
+	n.inspect(key, func(_ *shard, r *record) {
+		rule = n.read(now, r).rule
+		if rule == nil && r.entries.resetAt() != 0 {
+			rule = r.entries[0].rule
+		}
+	})
+	return rule
+}
+
 // LastKnown returns rule with the quota and start day of the client's latest entry, for callers that have no request to read
 // them from. A rule that is nil, or the same for all clients, is returned unchanged.
 func (n *Node) LastKnown(now limit.Instant, key limit.Key, rule *Rule) *Rule {
 	if rule == nil || !rule.PerClient {
 		return rule
 	}
-	return rule.Like(n.LatestRule(now, key))
+	return rule.Like(n.ClientRule(now, key))
 }
 
 // sameWindows reports whether two rules are fixed windows that differ at most in their quotas.

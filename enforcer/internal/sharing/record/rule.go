@@ -36,6 +36,9 @@ type Rule struct {
 	// PerClient marks the rules of a rate with rate.from, see perclient.go. Rules from entries never have it.
 	PerClient bool
 
+	// HasCost marks the rule of a ban whose limit has the field cost, see BansAtLastToken. Rules from entries never have it.
+	HasCost bool
+
 	code string // in a frame; equal rules have equal codes
 
 	bills atomic.Pointer[Rule] // see ForBills; few rules need one
