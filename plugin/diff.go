@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/plugin/internal/changes"
@@ -27,7 +28,7 @@ func (c Diff) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return errors.New(printableLines(err.Error()))
 	}
-	found, err := changes.Between(old, next)
+	found, err := changes.Between(old, next, time.Now())
 	if err != nil {
 		return err
 	}

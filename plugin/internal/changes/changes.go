@@ -3,6 +3,7 @@ package changes
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -14,6 +15,7 @@ const (
 	removed  = "REMOVED"  // some or all requests are no longer limited
 	unstored = "UNSTORED" // the stored counts are no longer used
 	blocked  = "BLOCKED"  // the new policy is rejected until the old one is deleted
+	bans     = "BANS"     // a client may be banned for what it was allowed to use
 )
 
 // Change is one harmful change of a limit or a pool.
@@ -25,7 +27,7 @@ type Change struct {
 }
 
 // Between returns the changes of pools, and then those of limits. The list is not nil.
-func Between(old, next *files.Manifests) ([]Change, error) {
+func Between(old, next *files.Manifests, now time.Time) ([]Change, error) {
 	before, err := limitsOf(old)
 	if err != nil {
 		return nil, err
@@ -37,7 +39,7 @@ func Between(old, next *files.Manifests) ([]Change, error) {
 	found := append([]Change{}, ofPools(old.Pools, next.Pools)...)
 	successors := findSuccessors(before, after)
 	for _, l := range before {
-		found = append(found, ofLimit(l, successors[l])...)
+		found = append(found, ofLimit(l, successors[l], now)...)
 	}
 	return found, nil
 }

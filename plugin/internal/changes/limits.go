@@ -14,7 +14,7 @@ import (
 )
 
 // ofLimit compares two versions of a limit. Next is nil if the limit is gone.
-func ofLimit(old, next *limit) []Change {
+func ofLimit(old, next *limit, now time.Time) []Change {
 	r := report{object: old.String()}
 	if next == nil {
 		origin := old.origin()
@@ -29,6 +29,7 @@ func ofLimit(old, next *limit) []Change {
 	r.checkPeriod(old, next)
 	r.checkRequests(old.policy, next.policy)
 	r.checkEnforcement(old, next)
+	r.checkRaises(old, next, now)
 	return r.changes
 }
 
@@ -98,7 +99,7 @@ func (r *report) checkCounting(old, next *limit) {
 	case old.Algorithm == policy.FairShare, next.Algorithm == policy.FairShare: // see checkIdentity
 	case wasExact == isExact, next.hasRecords: // records take over the usage of any counter
 	case isExact, !old.hasRecords:
-		r.add(reset, "sharing changes to "+next.sharing(), "To keep the counts, write in the limit: sharing: "+old.sharing())
+		r.add(reset, "sharing changes to "+cmp.Or(next.Sharing, "the default"), "To keep the counts, "+old.sharingAdvice())
 	}
 }
 
@@ -110,7 +111,30 @@ func (r *report) checkPeriod(old, next *limit) {
 	}
 }
 
-func (l *limit) sharing() string { return cmp.Or(l.Sharing, policy.Gossip.String()) }
+// sharingAdvice says how to get the sharing of this version back.
+func (l *limit) sharingAdvice() string {
+	if l.Sharing == "" {
+		return "leave sharing out of the limit and of its pool's defaults."
+	}
+	return "write in the limit: sharing: " + l.Sharing
+}
+
+// checkRaises reports a temporary rate that is removed before its end. Only the end spares its clients a ban.
+func (r *report) checkRaises(old, next *limit, now time.Time) {
+	for i, o := range old.Overrides {
+		end, _ := o.End() // it has compiled
+		if next.Ban == "" || o.Rate == nil || o.Until == "" || end.Time().Before(now) {
+			continue
+		}
+		hasSameClients := func(later policy.Override) bool {
+			return slices.Equal(later.Key, o.Key) && slices.EqualFunc(later.When, o.When, sameExpression)
+		}
+		if !slices.ContainsFunc(next.Overrides, hasSameClients) {
+			r.add(bans, fmt.Sprintf("overrides[%d] is removed before its until, so what its clients have used can earn them a ban", i),
+				"Set its until to now instead, and remove it one period later.")
+		}
+	}
+}
 
 // checkRequests reports requests that no longer reach a policy.
 func (r *report) checkRequests(old, next *policy.Policy) {
@@ -136,7 +160,7 @@ func (r *report) checkEnforcement(old, next *limit) {
 		r.add(removed, "mode changes to Shadow, which denies nothing", "To keep denying, write in the limit: mode: Enforce")
 	}
 	if next.Sharing == policy.Local.String() && old.Sharing != next.Sharing {
-		r.add(removed, "sharing changes to Local, so each enforcer admits the whole limit, and its usage is not billed", "To keep one count for the pool, write in the limit: sharing: "+old.sharing())
+		r.add(removed, "sharing changes to Local, so each enforcer admits the whole limit, and its usage is not billed", "To keep one count for the pool, "+old.sharingAdvice())
 	}
 	for i, o := range next.Overrides {
 		isSame := func(earlier policy.Override) bool {
