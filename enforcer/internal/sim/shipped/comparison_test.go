@@ -101,17 +101,22 @@ func (c *comparison) send(requests int) {
 // ask starts a request, as a proxy does that sees the response.
 func (c *comparison) ask(s *side, n *node) {
 	c.pending++
-	r := &call.Reserve{Check: call.Check{Engine: n.engine, Request: &c.request, Answer: new(request.Answer)}}
+	r := c.reservation(n)
 	if !n.engine.HasSlots() && !n.engine.HasResponseCosts() {
 		n.run(&r.Check, func() { c.record(s, r.Answer) })
 		return
 	}
-	id := hold.ID{Hi: c.world.Rand().Uint64(), Lo: c.world.Rand().Uint64()}
-	r.Reservation = engine.Reservation{Hold: id, Timeout: limit.Minute, SlotsOnly: true, AwaitsResponse: true}
 	n.run(r, func() {
 		c.record(s, r.Answer)
 		n.After(c.workTime(), func() { c.respond(n, r.Holds()) })
 	})
+}
+
+func (c *comparison) reservation(n *node) *call.Reserve {
+	r := &call.Reserve{Check: call.Check{Engine: n.engine, Request: &c.request, Answer: new(request.Answer)}}
+	id := hold.ID{Hi: c.world.Rand().Uint64(), Lo: c.world.Rand().Uint64()}
+	r.Reservation = engine.Reservation{Hold: id, Timeout: limit.Minute, SlotsOnly: true, AwaitsResponse: true}
+	return r
 }
 
 func (c *comparison) respond(n *node, holds call.Holds) {

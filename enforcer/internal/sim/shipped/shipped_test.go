@@ -27,7 +27,7 @@ func TestAPoolAnswersLikeOneLimiter(t *testing.T) {
 }
 
 func policyFiles(t *testing.T, folder string) []string {
-	paths, _ := filepath.Glob(filepath.Join("../../../../config", folder, "*.y*ml"))
+	paths, _ := filepath.Glob(filepath.Join(root, "config", folder, "*.y*ml"))
 	if len(paths) == 0 {
 		t.Fatalf("config/%s has no policies", folder)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // hints are the values that requests need, but that their policies do not spell out. Most match a regular expression.
@@ -85,11 +86,25 @@ func subjectsOfLimit(t *testing.T, p policy.Policy, l policy.Limit) (all []subje
 }
 
 func compile(t *testing.T, policies ...policy.Policy) *policy.Snapshot {
-	snapshot, err := policy.Compile(policy.New("default", policies))
+	return compileDocument(t, policy.New("default", policies))
+}
+
+func compileDocument(t *testing.T, d *policy.Document) *policy.Snapshot {
+	snapshot, err := policy.Compile(d)
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, name := range snapshot.Document.TableNames() {
+		snapshot.Tables.Of(name).Store(customers())
+	}
 	return snapshot
+}
+
+// customers returns the table of docs/plans.md.
+func customers() *table.Table {
+	rows := table.New()
+	_ = rows.Put("alice", []table.Field{{Column: "org", Value: "acme"}, {Column: "quota", Value: "300"}, {Column: "day", Value: "15"}})
+	return rows.Table()
 }
 
 // countRates counts the overrides of a limit, and its own rate unless an override replaces it for everyone.
@@ -218,6 +233,14 @@ type guesser struct {
 
 func (g guesser) word() string { return g.words[g.random.IntN(len(g.words))] }
 
+func (g guesser) address() string {
+	for {
+		if address, ok := expression.Address(g.word()); ok {
+			return address.String()
+		}
+	}
+}
+
 func (g guesser) request(domain *policy.Domain) request.Request {
 	var descriptor request.Descriptor
 	for _, name := range domain.Limits[0].Reads.Entries {
@@ -225,7 +248,7 @@ func (g guesser) request(domain *policy.Domain) request.Request {
 	}
 	values := &guessed{guesser: g, known: map[string]string{}}
 	return request.Request{Domain: domain.Name, Descriptors: []request.Descriptor{descriptor}, HTTP: &request.HTTP{
-		Method: g.word(), Path: g.word(), Host: g.word(), Source: g.word(), Route: &request.Route{Rule: g.word()},
+		Method: g.word(), Path: g.word(), Host: g.word(), Source: g.address(), Route: &request.Route{Rule: g.word()},
 		Headers: values, Query: values, JSON: values, JWT: values,
 	}}
 }
