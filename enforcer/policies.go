@@ -4,20 +4,20 @@ import (
 	"context"
 	"fmt"
 
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/loader"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
 )
 
 // policyMode makes an enforcer enforce RateLimitPolicies.
@@ -61,17 +61,17 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 	m.apiServer = apiserver.New(o.Log)
 	config := rest.CopyConfig(m.restConfig)
 	config.Wrap(m.apiServer.Wrap)
-	client, err := kubernetes.NewForConfig(config)
+	client, err := kubeclient.New(config)
 	if err != nil {
 		return fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
 	}
 	if service, ok := cutKubernetes(o.Peers); ok {
 		pool := v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: service}}
 		pool.Name = o.PoolName
-		m.peers.Source = discovery.EndpointSlices(client, o.PoolNamespace, pool.Service())
+		m.peers.Source = discovery.EndpointSlices(client, client.EndpointSlices(o.PoolNamespace), pool.Service())
 		m.peers.Cache = m.cache
 	}
-	l.FromSource(source.NewConfigMaps(client, o.PoolNamespace, o.PoolName, o.Log))
+	l.FromSource(source.NewConfigMaps(client, client.ConfigMaps(o.PoolNamespace), o.PoolNamespace, o.PoolName, o.Log))
 	return nil
 }
 

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 )
 
 // listedPeers returns the source for a value of --peers: dns:NAME:PORT, or a list of addresses.

@@ -4,58 +4,40 @@
 package discovery
 
 import (
-	"context"
-	"net"
-	"strconv"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 )
 
-// Endpoint is one enforcer of a pool. A Source never changes an Endpoint after it has returned
-// it.
-type Endpoint struct {
-	// Name is the name of the pod, or the address if there is no pod.
-	Name string
+type (
+	// Endpoint is one enforcer of a pool.
+	Endpoint = discovery.Endpoint
 
-	// Host is an IPv4 address, an IPv6 address without brackets, or a DNS name.
-	Host string
+	// Source reports the members of a pool, and their changes.
+	Source = discovery.Source
 
-	// OtherHost is the IPv6 address of a pod whose Host is its IPv4 address, or "".
-	OtherHost string
+	// Resolver looks up names in DNS, like *net.Resolver.
+	Resolver = discovery.Resolver
+)
 
-	// Ports has the port numbers by the names of the Service's ports, such as "gossip" and
-	// "admin". The key of a port without a name is "".
-	Ports map[string]int
-
-	// Zone is the zone of its node, or "" if it is unknown.
-	Zone string
-
-	// Node is the name of the Kubernetes node that runs the pod, or "" if it is unknown.
-	Node string
-
-	// Ready reports whether the endpoint works and is not about to stop. Send traffic to it.
-	Ready bool
-
-	// Serving reports whether the endpoint works, even if it is about to stop. Ready implies
-	// Serving.
-	Serving bool
+// EndpointSlices returns a Source that watches the EndpointSlices of a Service, see [discovery.EndpointSlices].
+func EndpointSlices(client kubernetes.Interface, namespace, service string) Source {
+	return discovery.EndpointSlices(client, client.DiscoveryV1().EndpointSlices(namespace), service)
 }
 
-// Address returns the address host:port for the name of a port, with an IPv6 host in brackets.
-// It returns false if the endpoint has no such port.
-func (e Endpoint) Address(port string) (address string, ok bool) {
-	number, ok := e.Ports[port]
-	if !ok {
-		return "", false
-	}
-	return net.JoinHostPort(e.Host, strconv.Itoa(number)), true
+// FromSlices returns the members in the EndpointSlices of one Service, see [discovery.FromSlices].
+func FromSlices(all []discoveryv1.EndpointSlice) []Endpoint { return discovery.FromSlices(all) }
+
+// DNS returns a Source that looks up a name in DNS. [discovery.DNS] has the forms of the target.
+func DNS(port, target string, resolver Resolver, failed func(error)) (Source, error) {
+	return discovery.DNS(port, target, resolver, failed)
 }
 
-// Source reports the members of a pool, and their changes.
-type Source interface {
-	// Watch calls changed with all members when they are known, and again after every change.
-	// The members are ordered by name, and changed may keep the slice. Calls never overlap.
-	// During a long call, Watch skips intermediate changes.
-	//
-	// Watch returns nil when ctx ends, or an error if it cannot work at all. You may call it
-	// more than once.
-	Watch(ctx context.Context, changed func([]Endpoint)) error
+// Static returns a Source whose members never change, see [discovery.Static].
+func Static(port string, addrs []string) (Source, error) { return discovery.Static(port, addrs) }
+
+// ParseStatic returns the members of a static list, ordered by name.
+func ParseStatic(port string, addrs []string) ([]Endpoint, error) {
+	return discovery.ParseStatic(port, addrs)
 }

@@ -42,7 +42,7 @@ var floors = []floor{
 	{"the engine is one node, without I/O", []string{"enforcer/engine enforcer/internal/names"}},
 	{"formats that enforcers share with other programs need no server", []string{
 		"enforcer/internal/payload enforcer/requestjson enforcer/report enforcer/inspect internal/testfile",
-		"enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/jsonhttp", "internal/accesslog",
+		"enforcer/discovery enforcer/internal/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/jsonhttp", "internal/accesslog",
 	}},
 	{"servers and controllers do not import each other", []string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "controllers"}},
 	{"calls, policies and stored counts meet only in the engine", []string{"enforcer/internal/frontend", "enforcer/internal/policies", "enforcer/internal/storage"}},

@@ -3,9 +3,9 @@ package lifecycle
 import (
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -3,8 +3,8 @@ package lifecycle
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 )
 
 // With an empty first view, an enforcer would think that it is the whole pool. It would then

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 )
 
 // inOneZone reports whether the endpoints name at most one zone.

@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	authentication "k8s.io/client-go/kubernetes/typed/authentication/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
 )
 
 // Cluster is the issuer of tokens.
@@ -25,28 +24,28 @@ type Cluster interface {
 const keysPath = "/openid/v1/jwks"
 
 type apiServer struct {
-	client *authentication.AuthenticationV1Client
+	client *kubeclient.Client
 }
 
 // APIServer returns the Cluster behind an API server.
 func APIServer(config *rest.Config) (Cluster, error) {
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // a Verifier has its own budgets
-	client, err := authentication.NewForConfig(config)
+	client, err := kubeclient.New(config)
 	return apiServer{client}, err
 }
 
 // Keys implements Cluster.
 func (s apiServer) Keys(ctx context.Context) ([]byte, error) {
-	return s.client.RESTClient().Get().AbsPath(keysPath).SetHeader("Accept", "application/jwk-set+json").DoRaw(ctx)
+	return s.client.Get(ctx, keysPath, "application/jwk-set+json")
 }
 
 // Review implements Cluster.
 func (s apiServer) Review(ctx context.Context, token string) (string, error) {
 	spec := authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.CallerAudience}}
-	review, err := s.client.TokenReviews().Create(ctx, &authenticationv1.TokenReview{Spec: spec}, metav1.CreateOptions{})
-	if err != nil || !review.Status.Authenticated || !slices.Contains(review.Status.Audiences, v1alpha1.CallerAudience) {
+	review, err := s.client.ReviewToken(ctx, spec)
+	if err != nil || !review.Authenticated || !slices.Contains(review.Audiences, v1alpha1.CallerAudience) {
 		return "", err
 	}
-	return review.Status.User.Username, nil
+	return review.User.Username, nil
 }

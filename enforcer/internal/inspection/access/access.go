@@ -5,32 +5,26 @@
 //
 //   - In v1alpha1.AdminTokenHeader, a token of a ServiceAccount for v1alpha1.AdminTokenAudience. The plugin and the
 //     manager send these. Without the permission, the ServiceAccount may still read about its own namespace.
-//   - In Authorization, any token that the API server accepts. The filter of controller-runtime decides,
-//     as for the metrics of other operators.
+//   - In Authorization, any token that the API server accepts. It needs the permission, as for the metrics of
+//     other operators.
 package access
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/netip"
 	"strings"
 	"time"
 
-	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/util/wait"
+	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
-	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 )
 
@@ -45,42 +39,20 @@ const (
 
 // Guard implements admin.Guard with an API server. It is safe for concurrent use.
 type Guard struct {
-	tokens     *tokens
-	authorizer authorizer.Authorizer
-	filter     http.Handler // sets the bool in admittedKey, or writes a refusal
+	tokens      *tokens
+	permissions *permissions
 }
 
-type admittedKey struct{}
-
 // New returns a Guard that asks the API server of config. It does not call the server yet.
-func New(config *rest.Config, log *slog.Logger) (*Guard, error) {
+func New(config *rest.Config) (*Guard, error) {
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // tokens has a limit for each address; a shared one would let one caller delay all others
 	config.Timeout = reviewTimeout
-	httpClient, err := rest.HTTPClientFor(config)
+	client, err := kubeclient.New(config)
 	if err != nil {
 		return nil, err
 	}
-	client, err := kubernetes.NewForConfigAndClient(config, httpClient)
-	if err != nil {
-		return nil, err
-	}
-	g := &Guard{tokens: newTokens(client.AuthenticationV1().TokenReviews())}
-	g.authorizer, err = authorizerfactory.DelegatingAuthorizerConfig{
-		SubjectAccessReviewClient: client.AuthorizationV1(), AllowCacheTTL: allowTTL, DenyCacheTTL: denyTTL,
-		WebhookRetryBackoff: &wait.Backoff{Steps: 1}, // callers retry
-	}.New()
-	if err != nil {
-		return nil, err
-	}
-	filter, err := filters.WithAuthenticationAndAuthorization(config, httpClient)
-	if err != nil {
-		return nil, err
-	}
-	g.filter, err = filter(logr.FromSlogHandler(log.Handler()), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		*r.Context().Value(admittedKey{}).(*bool) = true
-	}))
-	return g, err
+	return &Guard{tokens: newTokens(client), permissions: newPermissions(client)}, nil
 }
 
 // Admit implements admin.Guard.
@@ -90,19 +62,14 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (
 	if scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " "); token == "" && strings.EqualFold(scheme, "Bearer") {
 		token = bearer
 		audience = ""
+		namespaced = false
 	}
-	// The filter would not tell who the user is, and would answer an invalid token with 500.
 	who, err := g.tokens.review(r.Context(), token, audience, addressOf(r))
 	if err != nil {
 		refuse(w, err)
 		return admin.Caller{}, false
 	}
-	caller := admin.Caller{User: who.Name, Credential: strings.Join(who.Extra[user.CredentialIDKey], ",")}
-	if audience == "" {
-		admitted := false
-		g.filter.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), admittedKey{}, &admitted)))
-		return caller, admitted
-	}
+	caller := admin.Caller{User: who.Username, Credential: strings.Join(who.Extra[user.CredentialIDKey], ",")}
 	if caller.Namespace, err = g.authorize(r, who, namespaced); err != nil {
 		refuse(w, err)
 	}
@@ -110,17 +77,13 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (
 }
 
 // authorize returns the only namespace that a user may see, or "" for all.
-func (g *Guard) authorize(r *http.Request, who *user.DefaultInfo, namespaced bool) (string, error) {
+func (g *Guard) authorize(r *http.Request, who *authenticationv1.UserInfo, namespaced bool) (string, error) {
 	verb := strings.ToLower(r.Method)
-	decision, _, err := g.authorizer.Authorize(r.Context(), authorizer.AttributesRecord{User: who, Verb: verb, Path: r.URL.Path})
-	if decision == authorizer.DecisionAllow {
-		return "", nil
-	}
-	if err != nil {
+	if allowed, err := g.permissions.allow(r.Context(), who, verb, r.URL.Path); allowed || err != nil {
 		return "", err
 	}
 	// If the accounts of the roles lack their bindings, an error is better than a part of the answer.
-	namespace, name, err := serviceaccount.SplitUsername(who.Name)
+	namespace, name, err := serviceaccount.SplitUsername(who.Username)
 	if err == nil && namespaced && name != v1alpha1.ObserverAccount && name != v1alpha1.ResetterAccount {
 		return namespace, nil
 	}
@@ -128,7 +91,7 @@ func (g *Guard) authorize(r *http.Request, who *user.DefaultInfo, namespaced boo
 	if r.Method == http.MethodPut {
 		role = v1alpha1.ResetterAccount
 	}
-	return "", &refusal{http.StatusForbidden, fmt.Sprintf("%s may not %s %s: that needs the role %s of config/rbac/users.yaml", who.Name, verb, r.URL.Path, role)}
+	return "", &refusal{http.StatusForbidden, fmt.Sprintf("%s may not %s %s: that needs the role %s of config/rbac/users.yaml", who.Username, verb, r.URL.Path, role)}
 }
 
 // refusal is a mistake of the caller. All other errors come from the API server.

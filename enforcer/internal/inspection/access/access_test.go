@@ -3,7 +3,6 @@ package access
 import (
 	"encoding/base64"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -47,7 +46,7 @@ func newGuard(t *testing.T, status *string) (*Guard, *apiServer) {
 	api.status.Store(status)
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
-	g, err := New(&rest.Config{Host: server.URL}, slog.New(slog.DiscardHandler))
+	g, err := New(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}

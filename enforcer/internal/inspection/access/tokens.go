@@ -15,12 +15,10 @@ import (
 
 	"golang.org/x/time/rate"
 	authenticationv1 "k8s.io/api/authentication/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/cache"
-	"k8s.io/apiserver/pkg/authentication/user"
-	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
 )
 
 const (
@@ -42,8 +40,8 @@ var (
 
 // tokens finds the users of tokens. It is safe for concurrent use.
 type tokens struct {
-	reviews authenticationclient.TokenReviewInterface
-	users   *cache.LRUExpireCache // *user.DefaultInfo by tokenKey
+	client *kubeclient.Client
+	users  *cache.LRUExpireCache // *authenticationv1.UserInfo by tokenKey
 
 	mu       sync.Mutex
 	limiters *cache.LRUExpireCache // *rate.Limiter by netip.Addr
@@ -54,40 +52,38 @@ type tokenKey struct {
 	audience string
 }
 
-func newTokens(reviews authenticationclient.TokenReviewInterface) *tokens {
-	return &tokens{reviews: reviews, users: cache.NewLRUExpireCache(maxCached), limiters: cache.NewLRUExpireCache(maxCached)}
+func newTokens(client *kubeclient.Client) *tokens {
+	return &tokens{client: client, users: cache.NewLRUExpireCache(maxCached), limiters: cache.NewLRUExpireCache(maxCached)}
 }
 
 // review returns the user of a token. The audience "" is that of the API server.
-func (t *tokens) review(ctx context.Context, token, audience string, from netip.Addr) (*user.DefaultInfo, error) {
+func (t *tokens) review(ctx context.Context, token, audience string, from netip.Addr) (*authenticationv1.UserInfo, error) {
 	if token == "" {
 		return nil, errNoToken
 	}
 	key := tokenKey{sha256.Sum256([]byte(token)), audience}
 	if who, ok := t.users.Get(key); ok {
-		return who.(*user.DefaultInfo), nil
+		return who.(*authenticationv1.UserInfo), nil
 	}
 	if !t.allow(from) {
 		return nil, errTooMany
 	}
-	review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}
+	spec := authenticationv1.TokenReviewSpec{Token: token}
 	if audience != "" {
-		review.Spec.Audiences = []string{audience}
+		spec.Audiences = []string{audience}
 	}
 	// The answer is cached for the next try, even if this caller gives up.
-	review, err := t.reviews.Create(context.WithoutCancel(ctx), review, metav1.CreateOptions{})
-	if err != nil {
+	switch s, err := t.client.ReviewToken(context.WithoutCancel(ctx), spec); {
+	case err != nil:
 		return nil, err
-	}
-	switch s := &review.Status; {
 	case !s.Authenticated || audience != "" && !slices.Contains(s.Audiences, audience):
 		return nil, &refusal{http.StatusUnauthorized, strings.TrimSuffix("the API server does not accept the token: "+s.Error, ": ")}
 	case audience != "" && !shortLived(token):
 		return nil, errLongLived
+	default:
+		t.users.Add(key, &s.User, allowTTL)
+		return &s.User, nil
 	}
-	who := userOf(&review.Status.User)
-	t.users.Add(key, who, allowTTL)
-	return who, nil
 }
 
 // allow reports whether an address may cause another TokenReview now.
@@ -100,14 +96,6 @@ func (t *tokens) allow(from netip.Addr) bool {
 	}
 	t.limiters.Add(from, limiter, time.Minute)
 	return limiter.(*rate.Limiter).Allow()
-}
-
-func userOf(u *authenticationv1.UserInfo) *user.DefaultInfo {
-	who := &user.DefaultInfo{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: map[string][]string{}}
-	for name, values := range u.Extra {
-		who.Extra[name] = values
-	}
-	return who
 }
 
 // shortLived reports whether a JWT is valid for at most v1alpha1.MaxAdminTokenLifetime. It does not check the signature.

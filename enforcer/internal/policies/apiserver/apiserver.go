@@ -16,8 +16,9 @@ import (
 
 	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/klog/v2"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
 )
 
 // Connection observes the calls of a client to the API server. It logs one warning when the
@@ -81,7 +82,7 @@ func message(resp *http.Response) string {
 		io.Reader
 		io.Closer
 	}{io.MultiReader(bytes.NewReader(text), resp.Body), resp.Body}
-	object, _, err := scheme.Codecs.UniversalDeserializer().Decode(text, nil, nil)
+	object, _, err := kubeclient.Codecs().UniversalDeserializer().Decode(text, nil, nil)
 	if status, ok := object.(*metav1.Status); ok && err == nil && status.Message != "" {
 		return status.Message
 	}

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/sluice-dev/sluice/enforcer/configmap"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/kubewatch"
@@ -16,7 +15,8 @@ import (
 // ConfigMaps watches the document of one pool in the API server. Make one with
 // NewConfigMaps.
 type ConfigMaps struct {
-	client          kubernetes.Interface
+	client          any
+	resource        kubewatch.Resource[*corev1.ConfigMapList]
 	namespace, pool string
 	log             *slog.Logger
 
@@ -26,14 +26,15 @@ type ConfigMaps struct {
 }
 
 // NewConfigMaps returns a source of the document of a pool. The namespace is that of the pool.
-func NewConfigMaps(client kubernetes.Interface, namespace, pool string, log *slog.Logger) *ConfigMaps {
-	return &ConfigMaps{client: client, namespace: namespace, pool: pool, log: log}
+// The client and its resource are as for kubewatch.Run.
+func NewConfigMaps(client any, resource kubewatch.Resource[*corev1.ConfigMapList], namespace, pool string, log *slog.Logger) *ConfigMaps {
+	return &ConfigMaps{client: client, resource: resource, namespace: namespace, pool: pool, log: log}
 }
 
 // Run calls update for every change until ctx ends. Calls do not overlap. While the API server
 // is unavailable nothing changes. The watch resumes within seconds after it returns.
 func (c *ConfigMaps) Run(ctx context.Context, update func(Update)) {
-	kubewatch.Run(ctx, "document of "+c.namespace+"/"+c.pool, c.client, c.client.CoreV1().ConfigMaps(c.namespace), configmap.Selector(c.pool).String(),
+	kubewatch.Run(ctx, "document of "+c.namespace+"/"+c.pool, c.client, c.resource, configmap.Selector(c.pool).String(),
 		func(all []corev1.ConfigMap) { c.check(all, update) })
 }
 

@@ -69,7 +69,7 @@ func TestTheDocumentOfConfigMapsIsFollowed(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		source.NewConfigMaps(client, namespace, "default", slog.New(slog.DiscardHandler)).Run(t.Context(), func(u source.Update) { updates <- u })
+		source.NewConfigMaps(client, client.CoreV1().ConfigMaps(namespace), namespace, "default", slog.New(slog.DiscardHandler)).Run(t.Context(), func(u source.Update) { updates <- u })
 	}()
 	t.Cleanup(func() { <-done })
 	want := func(step string, d *policy.Document, message string) {

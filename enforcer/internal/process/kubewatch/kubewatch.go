@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
@@ -22,8 +21,9 @@ type Resource[L runtime.Object] interface {
 }
 
 // Run calls changed with all objects of type T that have the labels, until ctx ends. It does so after each change, and after the
-// first list, even if that is empty. Name is for the logs of client-go.
-func Run[T any, L runtime.Object](ctx context.Context, name string, client kubernetes.Interface, r Resource[L], labels string, changed func([]T)) {
+// first list, even if that is empty. Name is for the logs of client-go. The client of the resource only tells whether a watch
+// can begin with all objects, which a fake one cannot.
+func Run[T any, L runtime.Object](ctx context.Context, name string, client any, r Resource[L], labels string, changed func([]T)) {
 	source := cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 			o.LabelSelector = labels

@@ -3,10 +3,10 @@ package simulated
 import (
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )

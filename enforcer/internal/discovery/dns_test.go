@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 )
 
 // zone is a resolver that answers from memory. Names that are missing do not exist. The look-up

@@ -7,7 +7,6 @@ import (
 
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/process/kubewatch"
 )
@@ -15,13 +14,16 @@ import (
 // EndpointSlices returns a Source that watches the EndpointSlices of a Service. While the API
 // server is unreachable, the members stay the same. The watch continues within seconds after it
 // is back. A Service that does not exist has no members.
-func EndpointSlices(client kubernetes.Interface, namespace, service string) Source {
-	return &endpointSlices{client: client, namespace: namespace, service: service}
+//
+// The client and its resource are as for kubewatch.Run.
+func EndpointSlices(client any, resource kubewatch.Resource[*discoveryv1.EndpointSliceList], service string) Source {
+	return &endpointSlices{client: client, resource: resource, service: service}
 }
 
 type endpointSlices struct {
-	client             kubernetes.Interface
-	namespace, service string
+	client   any
+	resource kubewatch.Resource[*discoveryv1.EndpointSliceList]
+	service  string
 }
 
 // Watch implements Source.
@@ -29,9 +31,8 @@ func (s *endpointSlices) Watch(ctx context.Context, changed func([]Endpoint)) er
 	var last []Endpoint
 	first := true
 	selector := labels.Set{discoveryv1.LabelServiceName: s.service}.String()
-	name := "endpointslices of " + s.namespace + "/" + s.service
-	resource := s.client.DiscoveryV1().EndpointSlices(s.namespace)
-	kubewatch.Run(ctx, name, s.client, resource, selector, func(all []discoveryv1.EndpointSlice) {
+	name := "endpointslices of " + s.service
+	kubewatch.Run(ctx, name, s.client, s.resource, selector, func(all []discoveryv1.EndpointSlice) {
 		if members := FromSlices(all); first || !slices.EqualFunc(members, last, equal) {
 			first = false
 			last = members
