@@ -26,11 +26,11 @@ func startStandalone(t *testing.T) (console, commands string) {
 	if err := os.Symlink(enforcer, filepath.Join(bin, "enforcer")); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-o", filepath.Join(bin, "launcher"), "./hack/local")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-o", filepath.Join(bin, "launcher"), "./hack/local/standalone")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "launcher"), "--bin", bin, "--base-port", "0", "standalone")
+	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "launcher"), "--bin", bin, "--base-port", "0")
 	cmd.Dir = "../.."
 	cmd.Stderr = t.Output()
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

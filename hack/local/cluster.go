@@ -21,11 +21,11 @@ type cluster struct {
 // startCluster starts etcd and the API server and installs the CRDs, the roles
 // and the default pool.
 func (s *stage) startCluster() (*cluster, error) {
-	started, err := kubetest.Start(s.Stage, kubetest.Options{Root: ".", Assets: s.opts.assets})
+	started, err := kubetest.Start(s.Stage.Stage, kubetest.Options{Root: ".", Assets: s.Options.Assets})
 	if err != nil {
 		return nil, err
 	}
-	s.onClose(started.Close)
+	s.OnClose(started.Close)
 	s.Say("API server at %s", started.Config.Host)
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -50,7 +51,7 @@ func demo(s *stage) error {
 // until all enforcers use the new rate, and until the status reports that. The median must be
 // at most a second, because single changes may be slow on a busy machine.
 func demoChange(s *stage, w *product) error {
-	text, err := os.ReadFile(sampleFile)
+	text, err := os.ReadFile(launch.SampleFile)
 	if err != nil {
 		return err
 	}
@@ -103,13 +104,13 @@ func (w *product) programmed(s *stage, generation int64) error {
 
 func (w *product) policy(s *stage) (*v1alpha1.RateLimitPolicy, error) {
 	policy := &v1alpha1.RateLimitPolicy{}
-	return policy, w.cluster.client.Get(s.Context, types.NamespacedName{Namespace: sampleNamespace, Name: sampleName}, policy)
+	return policy, w.cluster.client.Get(s.Context, types.NamespacedName{Namespace: launch.SampleNamespace, Name: launch.SampleName}, policy)
 }
 
 // demoAccuracy sends the load and prints the table.
 func demoAccuracy(s *stage, w *product) error {
 	s.Say("one client sends %d/s for %v against %d/s, %v %% to each enforcer", demoOffer, demoLength, demoRate, demoShare)
-	load := traffic{domain: sampleDomain, apiKey: "demo-load", perSecond: demoOffer, length: demoLength, share: demoShare}
+	load := traffic{domain: launch.SampleDomain, apiKey: "demo-load", perSecond: demoOffer, length: demoLength, share: demoShare}
 	meter := stall.Start()
 	tallies, err := load.send(s.Context, w.pool)
 	if err != nil {
@@ -130,9 +131,9 @@ func demoAccuracy(s *stage, w *product) error {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nPOLICY\tENFORCER\tADMITTED\tLIMITED\tSTATUS")
 	for i, e := range w.pool {
-		fmt.Fprintf(table, "%s/%s\t%s\t%d\t%d\t%s\n", sampleNamespace, sampleName, e.Name, tallies[i].admitted, tallies[i].limited, status)
+		fmt.Fprintf(table, "%s/%s\t%s\t%d\t%d\t%s\n", launch.SampleNamespace, launch.SampleName, e.Name, tallies[i].admitted, tallies[i].limited, status)
 	}
-	fmt.Fprintf(table, "%s/%s\tall\t%d\t%d\t%.1f %% of %d\n\n", sampleNamespace, sampleName, total.admitted, total.limited, percent, limit)
+	fmt.Fprintf(table, "%s/%s\tall\t%d\t%d\t%.1f %% of %d\n\n", launch.SampleNamespace, launch.SampleName, total.admitted, total.limited, percent, limit)
 	if err := table.Flush(); err != nil {
 		return err
 	}
@@ -149,7 +150,7 @@ func demoAccuracy(s *stage, w *product) error {
 
 // demoRefusals applies two invalid policies: a negative rate, and a misspelt expression.
 func demoRefusals(s *stage, w *product) error {
-	text, err := os.ReadFile(sampleFile)
+	text, err := os.ReadFile(launch.SampleFile)
 	if err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ func demoRefusals(s *stage, w *product) error {
 	if _, err := s.awaitGeneration(w.pool, demoChanges+1); err != nil {
 		return fmt.Errorf("the last good version did not stay in force: %w", err)
 	}
-	if _, err := w.cluster.Kubectl("", "apply", "-f", sampleFile); err != nil {
+	if _, err := w.cluster.Kubectl("", "apply", "-f", launch.SampleFile); err != nil {
 		return fmt.Errorf("restore the sample: %w", err)
 	}
 	return w.awaitReady()
@@ -193,14 +194,14 @@ func demoManagerDown(s *stage, w *product) error {
 		return fmt.Errorf("with the manager killed: %w", err)
 	}
 	s.Say("manager killed: decisions unchanged")
-	return restart(w.manager)
+	return launch.Restart(w.manager)
 }
 
 // demoEnforcerDown kills one enforcer: the others go on, and it catches up.
 func demoEnforcerDown(s *stage, w *product) error {
 	victim := w.pool[1]
 	victim.Kill()
-	if err := restart(victim.Program); err != nil {
+	if err := launch.Restart(victim.Program); err != nil {
 		return err
 	}
 	took, err := s.Within(victim.Name+" to be ready again", wait.Patience, victim.Ready)
@@ -228,7 +229,7 @@ func demoAPIServerDown(s *stage, w *product) error {
 	}
 	last := w.pool[2]
 	last.Kill()
-	if err := restart(last.Program); err != nil {
+	if err := launch.Restart(last.Program); err != nil {
 		return err
 	}
 	if err := s.Eventually(last.Name+" to be ready without the API server", last.Ready); err != nil {
@@ -250,7 +251,7 @@ func (w *product) decides(s *stage, apiKey string) error {
 	admitted := 0
 	limited := 0
 	for i := range 60 {
-		code, err := ask(s.Context, w.pool[i%len(w.pool)], client, sampleDomain, apiKey)
+		code, err := launch.Ask(s.Context, w.pool[i%len(w.pool)], client, launch.SampleDomain, apiKey)
 		switch {
 		case err != nil:
 			return err

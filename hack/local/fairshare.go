@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
@@ -16,7 +17,7 @@ func demoFairShare(s *stage, w *product) error {
 	if _, err := w.cluster.Kubectl("", "apply", "-f", "config/samples/fair-share.yaml"); err != nil {
 		return err
 	}
-	if err := w.cluster.AwaitReady(sampleNamespace, "search"); err != nil {
+	if err := w.cluster.AwaitReady(launch.SampleNamespace, "search"); err != nil {
 		return err
 	}
 	var (

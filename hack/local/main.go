@@ -1,16 +1,14 @@
-// Command local runs Sluice on this machine, on loopback addresses only. The commands run and
-// demo use a real Kubernetes API server; standalone needs no Kubernetes.
+// Command local runs Sluice on this machine, on loopback addresses only. It uses a real Kubernetes API server.
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/pflag"
+
+	"github.com/sluice-dev/sluice/hack/local/launch"
 )
 
 const usage = `Run Sluice on this machine, on loopback only.
@@ -19,7 +17,6 @@ Usage:
   local run         start an API server, the manager and three enforcers, and print commands to try
   local demo        start the same, check its behaviour, print a table, and exit with 1 after a failure
   local scale       measure the time of a change with 1,000 policies, and the manager's memory with 10,000
-  local standalone  start three enforcers with the policies of config/samples, without Kubernetes
 
 Ctrl-C stops everything that was started.
 
@@ -29,12 +26,14 @@ Example:
 Flags:
 `
 
+// stage is one run of a command.
+type stage struct{ *launch.Stage }
+
 func main() {
 	flags := pflag.NewFlagSet("local", pflag.ContinueOnError)
-	opts := options{}
-	flags.StringVar(&opts.bin, "bin", "bin", "folder of the manager and enforcer binaries (make build)")
-	flags.StringVar(&opts.assets, "assets", os.Getenv("KUBEBUILDER_ASSETS"), "folder of etcd, kube-apiserver and kubectl (hack/kube/build.sh)")
-	flags.IntVar(&opts.basePort, "base-port", 8100, "first port: enforcers answer HTTP at +1…+3, gRPC at +11…+13, admin at +21…+23, gossip at +31…+33; demo and scale pick free ports instead")
+	opts := launch.Options{}
+	opts.AddFlags(flags)
+	flags.StringVar(&opts.Assets, "assets", os.Getenv("KUBEBUILDER_ASSETS"), "folder of etcd, kube-apiserver and kubectl (hack/kube/build.sh)")
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
 
 	switch err := flags.Parse(os.Args[1:]); {
@@ -45,23 +44,12 @@ func main() {
 		os.Exit(2)
 	}
 
-	commands := map[string]func(*stage) error{"run": run, "demo": demo, "scale": scale, "standalone": standalone}
+	commands := map[string]func(*stage) error{"run": run, "demo": demo, "scale": scale}
 	command, ok := commands[flags.Arg(0)]
 	if !ok {
-		fmt.Fprintf(os.Stderr, "local: no command %q: use run, demo, scale or standalone\n", flags.Arg(0))
+		fmt.Fprintf(os.Stderr, "local: no command %q: use run, demo or scale\n", flags.Arg(0))
 		os.Exit(2)
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	s, err := newStage(ctx, flags.Arg(0), opts)
-	if err == nil {
-		err = command(s)
-		s.close()
-	}
-	interrupted := ctx.Err() != nil
-	stop()
-	if err != nil && !interrupted {
-		fmt.Fprintln(os.Stderr, "local:", err)
-		os.Exit(1)
-	}
+	launch.Main(flags.Arg(0), opts, func(s *launch.Stage) error { return command(&stage{s}) })
 }

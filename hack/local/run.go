@@ -7,16 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
-)
-
-// The sample policy that run and demo apply.
-const (
-	sampleFile      = "config/samples/per-client.yaml"
-	sampleNamespace = "shop"
-	sampleName      = "storefront"
-	sampleDomain    = "storefront"
 )
 
 // product is the whole product on this machine: control plane, manager and enforcers.
@@ -36,7 +29,7 @@ func (s *stage) startProduct() (*product, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool, err := s.launchPool(func(name string) []string {
+	pool, err := s.LaunchEnforcers(func(name string) []string {
 		return append([]string{"--journal", filepath.Join(s.Dir, name+".journal")}, flags...)
 	})
 	if err != nil {
@@ -46,17 +39,17 @@ func (s *stage) startProduct() (*product, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.awaitPool(pool); err != nil {
+	if err := s.AwaitPool(pool); err != nil {
 		return nil, err
 	}
-	if _, err := c.Kubectl("", "apply", "-f", sampleFile); err != nil {
+	if _, err := c.Kubectl("", "apply", "-f", launch.SampleFile); err != nil {
 		return nil, err
 	}
 	w := &product{cluster: c, manager: manager, pool: pool}
 	if err := w.awaitReady(); err != nil {
 		return nil, err
 	}
-	s.Say("%s is applied and Ready: every enforcer runs it", sampleFile)
+	s.Say("%s is applied and Ready: every enforcer runs it", launch.SampleFile)
 	return w, nil
 }
 
@@ -65,20 +58,22 @@ func (s *stage) startManager(c *cluster, pool program.Pool) (*program.Program, e
 	if err != nil {
 		return nil, err
 	}
-	metrics, err := s.address(41)
+	metrics, err := s.Address(41)
 	if err != nil {
 		return nil, err
 	}
-	health, err := s.address(42)
+	health, err := s.Address(42)
 	if err != nil {
 		return nil, err
 	}
 	flags = append(flags, "--metrics-listen", metrics, "--health-listen", health, "--leader-elect=false")
-	return s.start("manager", "manager", flags...)
+	return s.StartProgram("manager", "manager", flags...)
 }
 
 // awaitReady waits until the sample is Ready.
-func (w *product) awaitReady() error { return w.cluster.AwaitReady(sampleNamespace, sampleName) }
+func (w *product) awaitReady() error {
+	return w.cluster.AwaitReady(launch.SampleNamespace, launch.SampleName)
+}
 
 // run runs the product until Ctrl-C. It restarts the manager and the enforcers when they end,
 // so that a user can kill them to see the effect.
@@ -90,7 +85,7 @@ func run(s *stage) error {
 	if err := printGuide(s, w); err != nil {
 		return err
 	}
-	s.keepUp(append(programs(w.pool), w.manager))
+	s.KeepUp(append(launch.Programs(w.pool), w.manager))
 	fmt.Println("\nStopping.")
 	return nil
 }
@@ -110,7 +105,7 @@ Everything runs on this machine. In another terminal:
 
   # Send requests of one client to three enforcers in turn. Together they admit 10, and then 10/s:
   for i in $(seq 8); do for enforcer in {enforcers}; do
-    curl -s -o /dev/null -w "%{http_code} from $enforcer\n" -H 'X-Api-Key: alice' http://$enforcer/v1/auth/{domain}` + samplePath + `
+    curl -s -o /dev/null -w "%{http_code} from $enforcer\n" -H 'X-Api-Key: alice' http://$enforcer/v1/auth/{domain}` + launch.SamplePath + `
   done; done
 
   # Show which limits apply to a request, and how many tokens a client has left. In a cluster,
@@ -145,14 +140,14 @@ func printGuide(s *stage, w *product) error {
 		"{root}", root,
 		"{kubeconfig}", w.cluster.Admin,
 		"{kubectl}", filepath.Dir(w.cluster.ControlPlane.KubectlPath),
-		"{policy}", sampleName,
-		"{namespace}", sampleNamespace,
-		"{domain}", sampleDomain,
-		"{sample}", sampleFile,
-		"{enforcers}", strings.Join(w.pool.Each(httpAddress), " "),
+		"{policy}", launch.SampleName,
+		"{namespace}", launch.SampleNamespace,
+		"{domain}", launch.SampleDomain,
+		"{sample}", launch.SampleFile,
+		"{enforcers}", strings.Join(w.pool.Each(launch.HTTPAddress), " "),
 		"{admin}", w.pool[0].Admin,
 		"{all}", strings.Join(w.pool.Each(func(e *program.Enforcer) string { return "--enforcer http://" + e.Admin }), " "),
-		"{pause}", restartDelay.String(),
+		"{pause}", launch.RestartDelay.String(),
 		"{dir}", s.Dir,
 	).Replace(guide))
 	return nil
@@ -163,7 +158,7 @@ func printGuide(s *stage, w *product) error {
 func (s *stage) awaitGeneration(pool program.Pool, want int64) (time.Duration, error) {
 	return s.Within(fmt.Sprintf("generation %d on every enforcer", want), wait.Patience, func() error {
 		for _, e := range pool {
-			got, err := generation(e, sampleNamespace, sampleName)
+			got, err := launch.Generation(e, launch.SampleNamespace, launch.SampleName)
 			if err != nil {
 				return err
 			}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
@@ -38,7 +38,7 @@ const (
 const scalePolicy = `
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
-metadata: {name: policy-%05[1]d, namespace: ` + sampleNamespace + `}
+metadata: {name: policy-%05[1]d, namespace: ` + launch.SampleNamespace + `}
 spec:
   limits:
   - name: per-client
@@ -144,7 +144,7 @@ func (r *scaling) awaitEnforced(i int) error {
 	want := strconv.Itoa(r.rates[i])
 	for _, e := range r.pool {
 		err := r.Eventually(fmt.Sprintf("policy %d enforced by %s", i, e.Name), func() error {
-			got, err := limitOf(r.Context, e, r.client, fmt.Sprintf("%s.policy-%05d", sampleNamespace, i))
+			got, err := limitOf(r.Context, e, r.client, fmt.Sprintf("%s.policy-%05d", launch.SampleNamespace, i))
 			if err == nil && got != want {
 				err = fmt.Errorf("its limit is %q, want %s", got, want)
 			}
@@ -192,7 +192,7 @@ func (r *scaling) change(atOnce int) error {
 // restart restarts the manager, and waits until a change takes effect.
 func (r *scaling) restart() error {
 	r.manager.Kill()
-	if err := restart(r.manager); err != nil {
+	if err := launch.Restart(r.manager); err != nil {
 		return err
 	}
 	if err := r.apply(0); err != nil {
@@ -204,10 +204,10 @@ func (r *scaling) restart() error {
 // memory checks the highest resident memory of the manager, and prints the current one after
 // some idle time.
 func (r *scaling) memory(of string) error {
-	if err := sleepUntil(r.Context, time.Now().Add(settleTime)); err != nil {
+	if err := launch.SleepUntil(r.Context, time.Now().Add(settleTime)); err != nil {
 		return err
 	}
-	now, most, err := memory(r.manager)
+	now, most, err := launch.Memory(r.manager)
 	if err != nil {
 		return err
 	}
@@ -228,24 +228,4 @@ func limitOf(ctx context.Context, e *program.Enforcer, client *http.Client, doma
 		return "", err
 	}
 	return resp.Header.Get("X-RateLimit-Limit"), resp.Body.Close()
-}
-
-// memory returns the current and the highest resident memory of a program in bytes.
-func memory(p *program.Program) (now, most float64, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
-	if err != nil {
-		return 0, 0, fmt.Errorf("the memory of %s is read from Linux's /proc: %w", p.Name, err)
-	}
-	if _, err := fmt.Sscanf(lineOf(string(text), "VmRSS:"), "%f", &now); err != nil {
-		return 0, 0, err
-	}
-	_, err = fmt.Sscanf(lineOf(string(text), "VmHWM:"), "%f", &most)
-	return now * 1024, most * 1024, err
-}
-
-// lineOf returns the rest of the line after a name, as in /proc/PID/status.
-func lineOf(text, name string) string {
-	_, after, _ := strings.Cut(text, name)
-	line, _, _ := strings.Cut(after, "\n")
-	return strings.TrimSpace(line)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -38,12 +39,12 @@ func (t traffic) send(ctx context.Context, pool program.Pool) ([]tally, error) {
 	gap := time.Second / time.Duration(t.perSecond)
 	began := time.Now()
 	for i := range total {
-		if err := sleepUntil(ctx, began.Add(time.Duration(i)*gap)); err != nil {
+		if err := launch.SleepUntil(ctx, began.Add(time.Duration(i)*gap)); err != nil {
 			return nil, err
 		}
 		to := t.pick(i)
 		asked.Go(func() {
-			code, err := ask(ctx, pool[to], client, t.domain, t.apiKey)
+			code, err := launch.Ask(ctx, pool[to], client, t.domain, t.apiKey)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -71,21 +72,6 @@ func (t traffic) pick(i int) int {
 		at -= share
 	}
 	return len(t.share) - 1
-}
-
-func sleepUntil(ctx context.Context, when time.Time) error {
-	wait := time.Until(when)
-	if wait <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }
 
 // sum returns the total of all tallies.

@@ -1,4 +1,4 @@
-package main
+package launch
 
 import (
 	"context"
@@ -9,24 +9,32 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// poolSize is the number of enforcers that every command starts.
-const poolSize = 3
+// PoolSize is the number of enforcers that every command starts.
+const PoolSize = 3
 
-// launchPool starts the enforcers, and does not wait for them. Source returns the flags that select
+// The sample policy that all commands use.
+const (
+	SampleFile      = "config/samples/per-client.yaml"
+	SampleNamespace = "shop"
+	SampleName      = "storefront"
+	SampleDomain    = "storefront"
+)
+
+// LaunchEnforcers starts the enforcers, and does not wait for them. Source returns the flags that select
 // the policies of an enforcer.
-func (s *stage) launchPool(source func(name string) []string) (program.Pool, error) {
+func (s *Stage) LaunchEnforcers(source func(name string) []string) (program.Pool, error) {
 	o := program.PoolOptions{
-		Size: poolSize, Binary: filepath.Join(s.opts.bin, "enforcer"),
+		Size: PoolSize, Binary: filepath.Join(s.Options.Bin, "enforcer"),
 		Configure: func(e *program.Enforcer) { e.Flags = source(e.Name) },
 	}
 	if s.fixedPorts {
-		o.BasePort = s.opts.basePort
+		o.BasePort = s.Options.BasePort
 	}
 	pool, err := s.LaunchPool(o)
 	if err != nil {
 		return nil, explainPortInUse(err)
 	}
-	for _, p := range programs(pool) {
+	for _, p := range Programs(pool) {
 		if err := writePID(p); err != nil {
 			return nil, err
 		}
@@ -34,19 +42,21 @@ func (s *stage) launchPool(source func(name string) []string) (program.Pool, err
 	return pool, nil
 }
 
-// awaitPool waits until the enforcers are ready and connected. An exact limit denies until all of
+// AwaitPool waits until the enforcers are ready and connected. An exact limit denies until all of
 // them have agreed on the owners of the counters.
-func (s *stage) awaitPool(pool program.Pool) error {
+func (s *Stage) AwaitPool(pool program.Pool) error {
 	if err := pool.AwaitConnected(); err != nil {
 		return err
 	}
-	s.Say("%d enforcers ready; HTTP at %s", len(pool), strings.Join(pool.Each(httpAddress), ", "))
+	s.Say("%d enforcers ready; HTTP at %s", len(pool), strings.Join(pool.Each(HTTPAddress), ", "))
 	return nil
 }
 
-func httpAddress(e *program.Enforcer) string { return e.HTTP }
+// HTTPAddress returns that of an enforcer.
+func HTTPAddress(e *program.Enforcer) string { return e.HTTP }
 
-func programs(pool program.Pool) []*program.Program {
+// Programs returns those of the enforcers.
+func Programs(pool program.Pool) []*program.Program {
 	all := make([]*program.Program, len(pool))
 	for i, e := range pool {
 		all[i] = e.Program
@@ -54,8 +64,8 @@ func programs(pool program.Pool) []*program.Program {
 	return all
 }
 
-// generation returns the generation of a policy that the enforcer runs, or 0.
-func generation(e *program.Enforcer, namespace, name string) (int64, error) {
+// Generation returns the generation of a policy that the enforcer runs, or 0.
+func Generation(e *program.Enforcer, namespace, name string) (int64, error) {
 	state, err := e.State()
 	if err != nil {
 		return 0, err
@@ -68,13 +78,13 @@ func generation(e *program.Enforcer, namespace, name string) (int64, error) {
 	return 0, nil
 }
 
-// samplePath is the path of a client's request. It follows the domain in a call, as with Envoy. An enforcer would take a call
+// SamplePath is the path of a client's request. It follows the domain in a call, as with Envoy. An enforcer would take a call
 // without it for that of a proxy that has forgotten X-Forwarded-Uri and X-Forwarded-For, and would warn.
-const samplePath = "/orders"
+const SamplePath = "/orders"
 
-// ask requests a decision for a client, and returns the status code.
-func ask(ctx context.Context, e *program.Enforcer, client *http.Client, domain, apiKey string) (int, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.HTTP+"/v1/auth/"+domain+samplePath, nil)
+// Ask requests a decision for a client, and returns the status code.
+func Ask(ctx context.Context, e *program.Enforcer, client *http.Client, domain, apiKey string) (int, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.HTTP+"/v1/auth/"+domain+SamplePath, nil)
 	if err != nil {
 		return 0, err
 	}

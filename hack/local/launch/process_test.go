@@ -1,4 +1,4 @@
-package main
+package launch
 
 import (
 	"fmt"
@@ -12,23 +12,23 @@ import (
 )
 
 // newTestStage creates a stage that starts programs from /bin.
-func newTestStage(t *testing.T) *stage {
+func newTestStage(t *testing.T) *Stage {
 	t.Helper()
 	if _, err := os.Stat("/bin/sh"); err != nil {
 		t.Skip("there is no /bin/sh to start")
 	}
-	s, err := newStage(t.Context(), "test", options{bin: t.TempDir()})
+	s, err := newStage(t.Context(), "test", Options{Bin: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.opts.bin = "/bin"
+	s.Options.Bin = "/bin"
 	t.Cleanup(s.close)
 	return s
 }
 
-func start(t *testing.T, s *stage, script string) *program.Program {
+func start(t *testing.T, s *Stage, script string) *program.Program {
 	t.Helper()
-	p, err := s.start("program", "sh", "-c", script)
+	p, err := s.StartProgram("program", "sh", "-c", script)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestTheMemoryOfAProgram(t *testing.T) {
 		t.Skip("there is no /proc")
 	}
 	wait.For(t, "the program to be loaded", func() error {
-		now, most, err := memory(p)
+		now, most, err := Memory(p)
 		if err == nil && (now < 100e3 || now > 100e6 || most < now) {
 			err = fmt.Errorf("%.0f bytes are resident, at most %.0f", now, most)
 		}
@@ -83,17 +83,17 @@ func TestRestartWritesTheNewProcessID(t *testing.T) {
 	}
 	first := p.PID()
 	p.Kill()
-	if err := restart(p); err != nil {
+	if err := Restart(p); err != nil {
 		t.Fatal(err)
 	}
 	awaitOutput(t, p, "up", 2)
-	text, err := os.ReadFile(pidFile(p))
+	text, err := os.ReadFile(PIDFile(p))
 	if err != nil {
 		t.Fatal(err)
 	}
 	id, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || id == first || id != p.PID() {
-		t.Errorf("%s says %d (%v); it was %d and is %d", pidFile(p), id, err, first, p.PID())
+		t.Errorf("%s says %d (%v); it was %d and is %d", PIDFile(p), id, err, first, p.PID())
 	}
 }
 

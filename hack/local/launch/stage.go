@@ -1,47 +1,74 @@
-package main
+// Package launch starts the programs of Sluice on this machine, and keeps them running.
+package launch
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"github.com/spf13/pflag"
 
 	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// options are the flags of every command.
-type options struct {
-	bin, assets string
-	basePort    int
+// Options are the flags of every command.
+type Options struct {
+	Bin, Assets string
+	BasePort    int
 }
 
-// stage is one run of a command. close stops all programs at once, then runs the cleanups, last
+// Stage is one run of a command. close stops all programs at once, then runs the cleanups, last
 // first.
-type stage struct {
+type Stage struct {
 	*program.Stage
-	opts       options
-	fixedPorts bool // people type the addresses, so they follow opts.basePort
+	Options    Options
+	fixedPorts bool // people type the addresses, so they follow opts.BasePort
 	cleanup    []func()
 }
 
+// AddFlags declares the flags that all commands have.
+func (opts *Options) AddFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&opts.Bin, "bin", "bin", "folder of the manager and enforcer binaries (make build)")
+	flags.IntVar(&opts.BasePort, "base-port", 8100, "first port: enforcers answer HTTP at +1…+3, gRPC at +11…+13, admin at +21…+23, gossip at +31…+33; demo and scale pick free ports instead")
+}
+
+// Main runs a command until it ends or is interrupted, and exits after an error.
+func Main(name string, opts Options, command func(*Stage) error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	s, err := newStage(ctx, name, opts)
+	if err == nil {
+		err = command(s)
+		s.close()
+	}
+	interrupted := ctx.Err() != nil
+	stop()
+	if err != nil && !interrupted {
+		fmt.Fprintln(os.Stderr, "local:", err)
+		os.Exit(1)
+	}
+}
+
 // newStage creates an empty folder bin/local/NAME for logs and kubeconfigs.
-func newStage(ctx context.Context, name string, opts options) (*stage, error) {
-	dir := filepath.Join(opts.bin, "local", name)
+func newStage(ctx context.Context, name string, opts Options) (*Stage, error) {
+	dir := filepath.Join(opts.Bin, "local", name)
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
 	}
 	s, err := program.NewStageIn(ctx, dir, os.Stdout)
-	return &stage{Stage: s, opts: opts, fixedPorts: name == "run" || name == "standalone"}, err
+	return &Stage{Stage: s, Options: opts, fixedPorts: name == "run" || name == "standalone"}, err
 }
 
-func (s *stage) onClose(f func()) { s.cleanup = append(s.cleanup, f) }
+// OnClose adds a cleanup.
+func (s *Stage) OnClose(f func()) { s.cleanup = append(s.cleanup, f) }
 
 // close stops everything that the stage started, and waits for the end.
-func (s *stage) close() {
+func (s *Stage) close() {
 	s.Close()
 	for _, f := range slices.Backward(s.cleanup) {
 		f()
@@ -49,13 +76,13 @@ func (s *stage) close() {
 	s.cleanup = nil
 }
 
-// address returns a loopback address: with port base-port+offset for run and standalone, and
+// Address returns a loopback address: with port base-port+offset for run and standalone, and
 // with a free port otherwise.
-func (s *stage) address(offset int) (string, error) {
+func (s *Stage) Address(offset int) (string, error) {
 	if !s.fixedPorts {
 		return s.Ports.Free(s.Context)
 	}
-	a, err := loopback.Free(s.Context, s.opts.basePort+offset)
+	a, err := loopback.Free(s.Context, s.Options.BasePort+offset)
 	return a, explainPortInUse(err)
 }
 

@@ -1,3 +1,5 @@
+// Command standalone runs three enforcers without Kubernetes. It is apart from command local, because compiling the clients of
+// Kubernetes would delay a newcomer's first run.
 package main
 
 import (
@@ -6,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
+	"github.com/sluice-dev/sluice/hack/local/launch"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
@@ -25,34 +30,41 @@ Edit %[4]s, and the enforcers load it. Kill one, and the others continue:
 Logs are in the same folder. Ctrl-C stops the enforcers. Next, make run adds the manager and kubectl.
 `
 
+func main() {
+	var opts launch.Options
+	opts.AddFlags(pflag.CommandLine)
+	pflag.Parse()
+	launch.Main("standalone", opts, standalone)
+}
+
 // standalone runs three enforcers with the policies of config/samples, without Kubernetes.
-func standalone(s *stage) error {
-	pool, err := s.launchPool(func(string) []string { return []string{"--policies", "config/samples"} })
+func standalone(s *launch.Stage) error {
+	pool, err := s.LaunchEnforcers(func(string) []string { return []string{"--policies", "config/samples"} })
 	if err != nil {
 		return err
 	}
-	if err := s.awaitPool(pool); err != nil {
+	if err := s.AwaitPool(pool); err != nil {
 		return err
 	}
-	if err := s.showDenial(pool); err != nil {
+	if err := showDenial(s, pool); err != nil {
 		return err
 	}
-	addresses := strings.Join(pool.Each(httpAddress), " ")
-	fmt.Printf(standaloneGuide, pool[0].Admin, addresses, sampleDomain+samplePath, sampleFile, s.Dir)
-	s.keepUp(programs(pool))
+	addresses := strings.Join(pool.Each(launch.HTTPAddress), " ")
+	fmt.Printf(standaloneGuide, pool[0].Admin, addresses, launch.SampleDomain+launch.SamplePath, launch.SampleFile, s.Dir)
+	s.KeepUp(launch.Programs(pool))
 	return nil
 }
 
 // showDenial asks the enforcers in turn until one denies, and prints the answers.
-func (s *stage) showDenial(pool program.Pool) error {
+func showDenial(s *launch.Stage, pool program.Pool) error {
 	const maxRequests = 30 // the sample admits 10, but the user may have raised its limit
 	client := &http.Client{Timeout: 5 * time.Second}
 	defer client.CloseIdleConnections()
 
-	fmt.Printf("\nOne client asks the enforcers in turn. Its limit is in %s.\n\n", sampleFile)
+	fmt.Printf("\nOne client asks the enforcers in turn. Its limit is in %s.\n\n", launch.SampleFile)
 	for i := range maxRequests {
 		e := pool[i%len(pool)]
-		code, err := ask(s.Context, e, client, sampleDomain, "alice")
+		code, err := launch.Ask(s.Context, e, client, launch.SampleDomain, "alice")
 		if err != nil {
 			return err
 		}
