@@ -10,10 +10,10 @@ import (
 	"github.com/sluice-dev/sluice/internal/heap"
 )
 
-// minGarbage is the amount of garbage, in bytes, that always fits before a collection. Answering
-// calls produces that much in about a second. With Go's default, an enforcer with a few thousand
-// clients would collect five times a second, and use a tenth of its CPU time for that.
-const minGarbage = 32 << 20
+// usualGarbage is how many bytes of garbage may accumulate before a collection, unless that is more than twice the live memory.
+// Answering calls produces that much in about a second. With Go's default, an enforcer with a few thousand clients would collect
+// five times a second, and use a tenth of its CPU time for that.
+const usualGarbage = 32 << 20
 
 // tuneCollector runs the garbage collector when the garbage is as large as the memory that it has to read. Go's default
 // is all live memory, but most memory of a large enforcer has no pointers. It returns when ctx ends.
@@ -31,7 +31,7 @@ func gcPercent(use heap.Use) int64 {
 		minHeap    = 4 << 20 // Go treats smaller heaps as this large
 		minPercent = 25
 	)
-	garbage := max(minGarbage, min(use.Scanned, use.Live))
+	garbage := max(min(2*max(use.Live, minHeap), usualGarbage), min(use.Scanned, use.Live))
 	return max(minPercent, 100*garbage/max(use.Live, minHeap))
 }
 

@@ -9,8 +9,8 @@ import (
 
 func TestGCPercent(t *testing.T) {
 	for use, want := range map[heap.Use]int64{
-		{}:                                   800, // Go counts 4 MiB, so 32 MiB of garbage
-		{Live: 8 << 20}:                      400,
+		{}:                                   200,
+		{Live: 8 << 20}:                      200,
 		{Live: 16 << 20, Scanned: 16 << 20}:  200,
 		{Live: 32 << 20}:                     100,
 		{Live: 64 << 20, Scanned: 8 << 20}:   50,
