@@ -3,17 +3,24 @@ SHELL := /usr/bin/env bash -o pipefail
 .DEFAULT_GOAL := help
 
 # With the same flags for programs, tests, images and tools, each dependency compiles once.
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# Without the tag, the templates of gRPC's tracing page would make the linker keep all unused methods.
+BUILD_FLAGS := -trimpath -tags=grpcnotrace
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS)
 export CGO_ENABLED := 0
 
-# Uncommitted changes get a version of their own, because nodes never pull a tag again.
+# Uncommitted changes get a version of their own, because nodes never pull a tag again. So do sources without Git, as from a ZIP.
+ifneq ($(wildcard .git),)
 CHANGES = { git diff HEAD; git ls-files --others --exclude-standard | git hash-object --stdin-paths; } | git hash-object --stdin | cut -c1-7
 VERSION ?= $(shell exec 2>/dev/null; git describe --tags --always)$(shell exec 2>/dev/null; test -z "$$(git status --porcelain)" || echo "-dirty-$$($(CHANGES))")
 REVISION ?= $(shell git rev-parse HEAD 2>/dev/null)
+else
+VERSION ?= source-$(shell find go.mod api client cmd config/crd controllers enforcer internal plugin -type f -exec cksum {} + | LC_ALL=C sort | cksum | cut -d' ' -f1)
+REVISION ?= unknown
+endif
 LDFLAGS := -s -w $(foreach it,release=$(VERSION) commit=$(REVISION),-X github.com/sluice-dev/sluice/internal/version.$(it))
 LINT := bin/golangci-lint
 ASSETS = $(shell hack/kube/build.sh)
-RELEASE = bin/local/release --version '$(VERSION)' --revision '$(REVISION)' --registry '$(REGISTRY)' $(IMAGES)
+RELEASE = bin/local/release --version '$(VERSION)' --revision '$(REVISION)' --registry '$(REGISTRY)' --repository '$(REPOSITORY)' $(IMAGES)
 
 # Further Go modules: with code of ours, and with only the versions of tools.
 MODULES := hack/console hack/install hack/monitoring hack/proto hack/release hack/schemas test/crd/oldest test/openapi
@@ -36,8 +43,8 @@ help: ## List the targets
 .PHONY: standalone
 standalone: ## Start three enforcers with the policies of config/samples, without Kubernetes; Ctrl-C stops them
 	@hack/progress.sh 'Compiling the enforcer' go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/enforcer
-	@hack/progress.sh 'Compiling its launcher' go build -o bin/local/ ./hack/local
-	@exec bin/local/local $(PORTS) standalone
+	@hack/progress.sh 'Compiling its launcher' go build -ldflags '-s -w' -o bin/local/launcher ./hack/local/standalone
+	@exec bin/local/launcher $(PORTS)
 
 .PHONY: run
 run: build kube ## Start an API server, the manager and three enforcers on this machine; Ctrl-C stops them
@@ -88,16 +95,20 @@ install-yaml: bin/local/release ## Write bin/install.yaml: config/default in one
 	@$(RELEASE) manifest
 
 .PHONY: release
-release: bin/local/release ## Write images, chart, install.yaml, module, plugin and checksums of VERSION=v1.2.3 to bin/release
+release: bin/local/release ## Write images, chart, install.yaml, module, plugin and checksums of VERSION=v1.2.3 to bin/release; REPOSITORY=OWNER/NAME is its place on GitHub
 	@$(RELEASE) bundle
 
 .PHONY: publish
-publish: need-REGISTRY bin/local/release bin/helm ## Upload the files of `make release`: images and chart to REGISTRY, the rest to GitHub
+publish: bin/local/release bin/helm ## Upload the files of `make release`, with the same variables: images and chart to the registry, the rest to GitHub
+	@test -n '$(REPOSITORY)$(REGISTRY)' || { echo 'Name the repository: make publish VERSION=$(VERSION) REPOSITORY=OWNER/NAME' >&2; exit 1; }
 	cd bin/release/$(VERSION) && shasum -a 256 --check --quiet checksums.txt
-	@grep -qF ' $(REGISTRY)/manager:' bin/release/$(VERSION)/install.yaml || { echo 'publish: the release is for another registry: run make release with this REGISTRY'; exit 1; }
+	@grep -qF " $$($(RELEASE) registry)/manager:" bin/release/$(VERSION)/install.yaml || { echo 'publish: the release is for another registry: run make release with this REPOSITORY and REGISTRY'; exit 1; }
 	@$(RELEASE) push bin/release/$(VERSION)/*.tar
-	bin/helm push $(HELM) bin/release/$(VERSION)/sluice-*.tgz oci://$(REGISTRY)/charts
-	gh release create $(VERSION) --verify-tag --generate-notes $(if $(findstring -,$(VERSION)),--prerelease) bin/release/$(VERSION)/*
+	bin/helm push $(HELM) bin/release/$(VERSION)/sluice-*.tgz "oci://$$($(RELEASE) registry)/charts"
+	test "$$($(GH_RELEASE) view $(VERSION) --json isDraft --jq .isDraft 2>/dev/null)" = false || \
+		$(GH_RELEASE) create $(VERSION) --verify-tag --generate-notes $(if $(findstring -,$(VERSION)),--prerelease) bin/release/$(VERSION)/*
+
+GH_RELEASE = gh release $(addprefix --repo=,$(REPOSITORY))
 
 ##@ The gate (TEST='-run NAME -v' adds flags of go test, IN=FOLDER selects packages)
 
@@ -162,7 +173,7 @@ soak: ## Run the checks that measure real time or take long; PART=NAME selects p
 	@exec .ci/soak $(PART)
 
 .PHONY: nightly
-nightly: ## Run the soak at full length, govulncheck, and a release
+nightly: ## Run the soak at full length, govulncheck, and the rehearsal of a release
 	@NIGHTLY=1 exec .ci/soak $(PART)
 
 # A seed runs up to seven enforcers and a database. It needs two cores, or the start of these processes stalls other seeds.
@@ -273,6 +284,14 @@ e2e: bin/local/suite build bin/helm bin/local/release ## Test installation, fail
 	go -C hack/release build -o ../../bin/local/ ./registry
 	for revision in $(FROM); do hack/previous.sh $$revision || exit; done >bin/local/previous
 	PREVIOUS=$$(<bin/local/previous) $(SUITE) cluster $(ALONE) -timeout 70m -exec '$(CURDIR)/hack/cluster/cluster.sh run 3' $(TEST)
+
+# The release is built first, because the test gives each command only five minutes.
+.PHONY: rehearsal
+rehearsal: bin/local/suite bin/helm ## Publish a release under another name to a local registry and a mock of GitHub, and install it on that cluster; needs gh
+	hack/cluster/cluster.sh preflight
+	go -C hack/release build -o ../../bin/local/ ./registry
+	$(MAKE) release VERSION=v0.0.0-rehearsal
+	$(SUITE) release $(ALONE) -timeout 30m -exec '$(CURDIR)/hack/cluster/cluster.sh run 3' $(TEST)
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## Look for known vulnerabilities in the programs and packages; VULNCHECK=-help lists the flags

@@ -34,7 +34,10 @@ jobs:
           /go/pkg/mod
         key: ${{ inputs.target }}-${{ inputs.step }}-${{ hashFiles('**/go.sum') }}
         restore-keys: ${{ inputs.target }}-${{ inputs.step }}-
-    - run: make "$TARGET" ${TAG:+"VERSION=$TAG"}
+    - uses: mamba-org/setup-micromamba@v2  # for Traefik, gh and the API server
+      if: inputs.target != 'release'
+      with: {init-shell: none, generate-run-shell: false, micromamba-binary-path: /usr/local/bin/micromamba, post-cleanup: none}
+    - run: make "$TARGET" ${TAG:+"VERSION=$TAG" "REPOSITORY=$GITHUB_REPOSITORY"}
       env:
         TARGET: ${{ inputs.target }}
         STEP: ${{ inputs.step }}

@@ -1,4 +1,4 @@
-# The soak at full length, govulncheck, and a release.
+# The soak at full length, govulncheck, and the rehearsal of a release.
 name: Nightly
 on:
   schedule:

@@ -31,6 +31,6 @@ jobs:
         registry: ghcr.io
         username: ${{ github.actor }}
         password: ${{ github.token }}
-    - run: make publish VERSION="$GITHUB_REF_NAME" REGISTRY=ghcr.io/sluice-dev
+    - run: make publish VERSION="$GITHUB_REF_NAME" REPOSITORY="$GITHUB_REPOSITORY"
       env:
         GH_TOKEN: ${{ github.token }}

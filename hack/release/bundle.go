@@ -91,7 +91,7 @@ func (o *options) writePlugin(ctx context.Context, dir string) error {
 		"apiVersion": "krew.googlecontainertools.github.com/v1alpha2", "kind": "Plugin",
 		"metadata": fields{"name": "sluice"},
 		"spec": fields{
-			"version": o.version, "homepage": homepage, "platforms": downloads,
+			"version": o.version, "homepage": o.homepage(), "platforms": downloads,
 			"shortDescription": "Inspect and test Sluice rate limits",
 			"description":      "Shows which limits apply to a request and what a client has left, checks policies, and imports the limits of other products.",
 		},

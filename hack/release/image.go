@@ -98,7 +98,7 @@ func (o *options) newImage(program string, p platform, files []entry) (v1.Image,
 		Config: v1.Config{User: user, Entrypoint: []string{"/" + program}, WorkingDir: "/", Labels: map[string]string{
 			"org.opencontainers.image.version":  o.version,
 			"org.opencontainers.image.revision": o.revision,
-			"org.opencontainers.image.source":   homepage,
+			"org.opencontainers.image.source":   o.homepage(),
 			"org.opencontainers.image.licenses": "Apache-2.0",
 		}},
 	})

@@ -2,12 +2,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,6 +28,7 @@ Usage:
   release manifest            write OUT/install.yaml
   release deploy              do all three for manager and enforcer, install them, and wait
   release bundle              write all files of a release to OUT/release/VERSION
+  release registry            print the prefix of the images' names
 
 An image contains the program and /sbom.cdx.json, a CycloneDX list of its modules, but no
 shell and no libraries. The same sources, Go version and flags give the same bytes. Pushing
@@ -44,25 +47,32 @@ const (
 	// defaultRegistry is the registry that config/default and the chart name.
 	defaultRegistry = "ghcr.io/sluice-dev"
 
-	homepage = "https://github.com/sluice-dev/sluice"
+	// defaultRepository is the one on GitHub that links in the chart name.
+	defaultRepository = "sluice-dev/sluice"
+
+	github = "https://github.com/"
 )
 
 // validTag matches the tags that the OCI distribution specification allows.
 var validTag = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
+
+// validRepository matches the name of a repository on GitHub.
+var validRepository = regexp.MustCompile(`^[\w-]+/[\w.-]+$`)
 
 // options are the command line, and the writer for progress.
 type options struct {
 	command string
 	args    []string
 
-	out               string
-	registry, kind    string
-	version, revision string
-	platforms         platforms // of images; empty selects the default of the command
-	pluginPlatforms   platforms
-	downloads         string
-	timeout           time.Duration
-	protection        string // of the pool "default"; empty leaves it unchanged
+	out                      string
+	repository, registryHost string
+	registry, kind           string
+	version, revision        string
+	platforms                platforms // of images; empty selects the default of the command
+	pluginPlatforms          platforms
+	downloads                string
+	timeout                  time.Duration
+	protection               string // of the pool "default"; empty leaves it unchanged
 
 	progress io.Writer
 	began    time.Time
@@ -93,8 +103,10 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		err = o.deploy(ctx)
 	case "bundle":
 		err = o.bundle(ctx)
+	case "registry":
+		_, err = fmt.Fprintln(out, o.registry)
 	default:
-		err = fmt.Errorf("no command %q: use images, push, manifest, deploy or bundle", o.command)
+		err = fmt.Errorf("no command %q: use images, push, manifest, deploy, bundle or registry", o.command)
 	}
 	return err
 }
@@ -108,7 +120,9 @@ func parse(args []string, out io.Writer) (*options, error) {
 	set.SortFlags = false
 	set.Usage = func() { fmt.Fprint(out, usage+set.FlagUsagesWrapped(100)) }
 	set.StringVar(&o.out, "out", "bin", "`folder` for the results")
-	set.StringVar(&o.registry, "registry", "", "`prefix` of the images' names (default "+defaultRegistry+", but deploy never pushes there by default)")
+	set.StringVar(&o.registry, "registry", "", "`prefix` of the images' names (default: that of the repository, but deploy never pushes there by default)")
+	set.StringVar(&o.repository, "repository", "", "`OWNER/NAME` on GitHub, which gives the registry, the downloads and the links (default "+defaultRepository+")")
+	set.StringVar(&o.registryHost, "registry-host", "ghcr.io", "`host` of the repository's registry")
 	set.StringVar(&o.version, "version", "", "`tag` of the images, and version that the programs report")
 	set.StringVar(&o.revision, "revision", "unknown", "`commit` that the programs report")
 	set.Var(&o.platforms, "platforms", "platforms of the images (default linux/amd64,linux/arm64; for deploy, the platforms of the nodes)")
@@ -116,7 +130,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 	set.StringVar(&o.protection, "protection", "", "deploy: `level` of protection of the pool \"default\": Open, Baseline or Restricted (default: unchanged, and Open for a new pool)")
 	set.DurationVar(&o.timeout, "timeout", 5*time.Minute, "deploy: how long to wait for the pods")
 	set.Var(&o.pluginPlatforms, "plugin-platforms", "bundle: platforms of the kubectl plugin")
-	set.StringVar(&o.downloads, "downloads", homepage+"/releases/download", "bundle: krew downloads the plugin from `URL`/VERSION")
+	set.StringVar(&o.downloads, "downloads", "", "bundle: krew downloads the plugin from `URL`/VERSION (default: the releases of the repository)")
 	if err := set.Parse(args); err != nil {
 		return nil, err
 	}
@@ -127,15 +141,30 @@ func parse(args []string, out io.Writer) (*options, error) {
 	if o.command == "deploy" && (o.registry == "") == (o.kind == "") {
 		return nil, errors.New("choose one place for the images: make deploy REGISTRY=registry.example.com/sluice, or make deploy KIND=NAME for a kind cluster")
 	}
-	o.registry = strings.TrimSuffix(o.registry, "/")
-	if o.registry == "" {
-		o.registry = defaultRegistry
-	}
+	o.repository = cmp.Or(o.repository, defaultRepository)
+	o.registry = cmp.Or(strings.TrimSuffix(o.registry, "/"), o.ownRegistry())
+	o.downloads = cmp.Or(o.downloads, o.homepage()+"/releases/download")
 	return o, o.validate()
 }
 
+// ownRegistry returns a registry to which the workflows of the repository can push. Other owners have other images too, so
+// theirs are below the repository's name. Registries allow neither capitals nor all the punctuation that GitHub does.
+func (o *options) ownRegistry() string {
+	owner, name, _ := strings.Cut(strings.ToLower(o.repository), "/")
+	if o.repository == defaultRepository {
+		return path.Join(o.registryHost, owner)
+	}
+	words := regexp.MustCompile(`[a-z0-9]+`).FindAllString(name, -1)
+	return path.Join(o.registryHost, owner, strings.Join(words, "-"))
+}
+
+func (o *options) homepage() string { return github + o.repository }
+
 // validate reports mistakes before a build that takes minutes.
 func (o *options) validate() error {
+	if !validRepository.MatchString(o.repository) {
+		return fmt.Errorf("REPOSITORY=%q: write the owner and the name on GitHub, such as alice/sluice", o.repository)
+	}
 	// Nodes keep an image that they have, so a tag must name one build.
 	if !validTag.MatchString(o.version) || o.version == "latest" {
 		return fmt.Errorf("VERSION=%q cannot be the tag of one build: write a version such as VERSION=v1.2.3", o.version)

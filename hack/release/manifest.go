@@ -57,6 +57,7 @@ func (o *options) writeChart(dir string) error {
 			replace(`(?m)^appVersion: .*`, "appVersion: "+o.version)
 		}
 		replace(regexp.QuoteMeta(defaultRegistry+"/"), o.registry+"/")
+		replace(regexp.QuoteMeta(github+defaultRepository), o.homepage())
 	}
 	archive, err := tarGzipOf(files)
 	if err != nil {

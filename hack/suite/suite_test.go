@@ -54,7 +54,7 @@ func TestEveryTestBelongsToTheGateOrTheSoak(t *testing.T) {
 	for check := range strings.Lines(output(t, ".ci/soak", "--list")) {
 		targets = append(targets, strings.Fields(check)[1])
 	}
-	selections := selectionsOf(t, targets)
+	selections := selectionsOf(t, append(targets, "rehearsal")) // the soak runs it only at full length
 	for _, p := range packages {
 		for _, test := range p.tests {
 			// A run with the race detector may skip a test, so it counts only for the packages that need its build.

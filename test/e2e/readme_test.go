@@ -35,11 +35,15 @@ func background(t *testing.T, ready func(*program.Program) error, path string, a
 	}
 }
 
+func startRegistry(t *testing.T) {
+	background(t, func(p *program.Program) error { return p.Ready("http://" + registry + "/v2/") },
+		root+"/bin/local/registry", registry, registryForNodes)
+}
+
 // followReadme starts an empty registry, and runs the commands of the README's section "Install
 // it" as they are written. The last one must show admitted and denied requests.
 func followReadme(t *testing.T) {
-	background(t, func(p *program.Program) error { return p.Ready("http://" + registry + "/v2/") },
-		root+"/bin/local/registry", registry, registryForNodes)
+	startRegistry(t)
 	t.Setenv("REGISTRY", registry+"/sluice")
 
 	text, err := os.ReadFile(root + "/README.md")

@@ -43,9 +43,12 @@ const (
 	Browser Name = "browser"
 	// Cluster has the tests on a Kubernetes cluster with nodes.
 	Cluster Name = "cluster"
+
+	// Release has the rehearsal of a release, which needs such a cluster for itself.
+	Release Name = "release"
 )
 
-var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Cluster}
+var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Cluster, Release}
 
 // Variable is the environment variable that names the suite of a run.
 const Variable = "SLUICE_SUITE"
