@@ -358,6 +358,10 @@ docs: build bin/crd-ref-docs ## Generate docs/reference from the programs and th
 	bin/crd-ref-docs --log-level ERROR --config hack/docs/api/config.yaml --templates-dir hack/docs/api \
 		--source-path api/v1alpha1 --renderer markdown --output-path docs/reference/api.md
 
+.PHONY: schema
+schema: ## Generate schema.sql from the migrations; needs PostgreSQL
+	SLUICE_SUITE=integration go test ./enforcer/internal/storage/postgres -run TestTheSchemaFileIsCurrent -update
+
 .PHONY: pictures
 pictures: SCREENSHOTS = bin
 pictures: console ## Write docs/images from the pages that make console tests; the console's history is invented
