@@ -2,6 +2,7 @@ package assemble
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -13,7 +14,7 @@ import (
 // While a policy is renamed, the old and the new object exist together, and Argo CD deletes the old one only when the new one
 // is ready. So the newer policy takes over the limit. But if both name a third policy, one may be a careless copy of the other.
 // And a newer policy with the first name may be a revert, or may just reuse that name. Either is refused, unless it counts the
-// same requests.
+// same requests. A revert must also allow as many of them.
 
 // claim is a limit in the version of a candidate.
 type claim struct {
@@ -40,8 +41,16 @@ func (c claim) mayReplace(other claim) bool {
 	if c.counts().Policy == other.policy.Name {
 		return true
 	}
+	if c.limit.Formerly == nil && !allowTheSame(c.limit, other.limit) {
+		return false
+	}
 	sameCallers := slices.Equal(c.policy.Targets, other.policy.Targets) && (len(c.policy.Targets) > 0 || c.policy.Domain == other.policy.Domain)
 	return sameCallers && slices.Equal(c.limit.When, other.limit.When) && slices.Equal(c.limit.Key, other.limit.Key)
+}
+
+func allowTheSame(a, b *policy.Limit) bool {
+	sameMode := (a.Mode == policy.Shadow) == (b.Mode == policy.Shadow)
+	return sameMode && a.Rate == b.Rate && a.Burst == b.Burst && a.Cost == b.Cost && reflect.DeepEqual(a.InFlight, b.InFlight)
 }
 
 // MayReplace reports whether a limit can take over the counts of an old one while both of their policies exist.

@@ -29,6 +29,10 @@ func TestOnlyOneLimitHasTheCountsOfAName(t *testing.T) {
 	old := resource("shop/old", 1, 50, "api", good)
 	twice := withLimit(resource("shop/new", 1, 1, "api", good), "second")
 	twice.Spec.Limits[1].Formerly = &v1alpha1.FormerName{Limit: "per-client"}
+	shadow := *old.DeepCopy()
+	shadow.Spec.Limits[0].Mode = "Shadow"
+	faster := *old.DeepCopy()
+	faster.Spec.Limits[0].Rate.Requests *= 100
 	for name, c := range map[string]struct {
 		inForce, added   v1alpha1.RateLimitPolicy
 		limits, rejected string // the limit with the counts of shop/old has a star
@@ -40,6 +44,8 @@ func TestOnlyOneLimitHasTheCountsOfAName(t *testing.T) {
 		"a rename with an edit": {old, renamed("shop/new", 1, "web", good), "new/per-client*", "old Superseded"},
 		"a reused name":         {renamed("shop/new", 99, "web", good), old, "new/per-client*", "old CountsConflict"},
 		"reused in one domain":  {renamed("shop/new", 99, "api", "request.host"), old, "new/per-client*", "old CountsConflict"},
+		"reused in mode Shadow": {renamed("shop/new", 99, "api", good), shadow, "new/per-client*", "old CountsConflict"},
+		"reused with more":      {renamed("shop/new", 99, "api", good), faster, "new/per-client*", "old CountsConflict"},
 		"a copy":                {renamed("shop/mid", 9, "api", good), renamed("shop/new", 1, "web", good), "mid/per-client*", "new CountsConflict"},
 		"an older claimant":     {old, renamed("shop/new", 99, "api", "request.host"), "old/per-client*", "new Superseded"},
 		"a rename with a typo":  {old, renamed("shop/new", 1, "api", wrong), "old/per-client*", "new Invalid"},

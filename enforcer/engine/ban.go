@@ -133,6 +133,10 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
 		}
+		if !r.admits && r.kind == ruleset.Exact && !ban.BansAtLastToken(e.paramsOf(r)) {
+			// The only token is leased, and may be used. An early retry would then be the denial that begins a ban.
+			r.reading.RetryAfter = max(r.reading.RetryAfter, r.reading.ResetAfter)
+		}
 		showBan(r)
 	}
 }

@@ -319,3 +319,31 @@ func TestALimitOfOneBansOnlyAtADenial(t *testing.T) {
 		}
 	})
 }
+
+// A new node may get the empty bucket before it gets the ban.
+func TestARolloutDoesNotRestartABan(t *testing.T) {
+	l := banning(policy.TokenBucket, "Gossip")
+	l.Rate.Per = "10m"
+	l.Ban = "11m"
+	p := newBanningPool(t, 1, 3, l)
+	var clients []*request.Request
+	for name := 'a'; name <= 'z'; name++ {
+		clients = append(clients, client(string(name)))
+		for i := range 5 {
+			p.askAndWait(i%len(p.nodes), client(string(name)), func(*request.Answer, limit.Span) {})
+		}
+	}
+	end := p.Now().Add(11 * limit.Minute)
+	p.Run(20 * limit.Second)
+	for i := range p.nodes {
+		p.boot(i)
+		p.join()
+	}
+	for i, c := range clients {
+		var ans request.Answer
+		p.nodes[i%len(p.nodes)].Try(p.Now(), c, &ans)
+		if late := p.Now().Add(ans.Verdict.RetryAfter).Sub(end); late < 0 || late > limit.Second {
+			t.Errorf("the ban of client %d ends %v late", i, late.Duration())
+		}
+	}
+}

@@ -110,11 +110,14 @@ func checkRaise(field string, o *Override, l *Limit, add warner) {
 	}
 	own := lengthOf(l.Rate.Per)
 	isHigher := o.Rate.Per == l.Rate.Per && o.Rate.Requests > l.Rate.Requests
+	isForAll := len(o.Key) == 0 && slices.Equal(o.When, []string{"true"})
 	switch {
 	case own >= limit.Day && lengthOf(o.Rate.Per) < own:
 		add(field+".rate.per", "its clients' usage expires with this shorter period, so they get a fresh quota afterwards: write per: %s", l.Rate.Per)
+	case isForAll && l.Rate.From.Requests != "" && o.Rate.From.Requests == "":
+		add(field+".rate", "one number replaces the quotas of all clients, also higher ones and 0: copy from.requests of the limit, and multiply it")
 	case isHigher && o.Rate.From.Requests != "" && o.Rate.From.Requests == l.Rate.From.Requests:
-		add(field+".rate", "the raise has no effect, because from.requests replaces its number: remove from.requests from the override")
+		add(field+".rate", "the raise has no effect, because from.requests replaces its number: remove from.requests from the override, or multiply it")
 	case isHigher && o.Burst == 0 && o.Rate.Requests < l.Burst:
 		add(field, "the raise lowers the burst from %d to its rate.requests: add a burst above %[1]d", l.Burst)
 	}

@@ -143,6 +143,26 @@ func TestARaiseThatLowersTheBurstGetsAWarning(t *testing.T) {
 	}
 }
 
+func TestARaiseForAllMustKeepEachClientsQuota(t *testing.T) {
+	const quota = "int(request.headers['x-quota'])"
+	for requests, want := range map[string]int{"": 1, "2 * " + quota: 0} {
+		p := plain()
+		l := &p.Limits[0]
+		l.Algorithm = policy.FixedWindow
+		l.Burst = 0
+		l.Rate = policy.Rate{Requests: 100, Per: "Month", From: policy.RateFrom{Requests: quota}}
+		raised := policy.Rate{Requests: 200, Per: "Month", From: policy.RateFrom{Requests: requests}}
+		l.Overrides = []policy.Override{{When: []string{"true"}, Rate: &raised, Until: "2100-01-01T00:00:00Z"}}
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Warnings(); len(got) != want {
+			t.Errorf("from.requests %q: the warnings are %q, want %d", requests, got, want)
+		}
+	}
+}
+
 func TestARaiseOfAPaidQuotaGetsAWarningUnlessItWorks(t *testing.T) {
 	from := policy.RateFrom{Requests: "int(request.headers['x-quota'])"}
 	for want, rate := range map[string]policy.Rate{

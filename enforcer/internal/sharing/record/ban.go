@@ -172,11 +172,14 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 		return
 	}
 	// The entries may be old ones from a hand-over. The cells of a bucket do not say when they last changed.
-	since := now
-	if rule.Params.Algorithm() != decide.Bucket {
-		since = min(now, r.entries.lastUse())
+	// But whoever sends a whole record has seen it used up, and sends that ban too.
+	isWholeRecord := in[0].kind != receipt && len(in) >= len(r.entries)
+	switch {
+	case rule.Params.Algorithm() != decide.Bucket:
+		n.beginBan(now, sh, r.key, ban, min(now, r.entries.lastUse()))
+	case !isWholeRecord:
+		n.beginBan(now, sh, r.key, ban, now)
 	}
-	n.beginBan(now, sh, r.key, ban, since)
 }
 
 // lastUse returns the time of the latest request or settlement in the entries of a window.

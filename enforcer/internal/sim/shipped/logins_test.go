@@ -73,4 +73,19 @@ func TestAClientThatObeysABanIsNeverDeniedTwiceInARow(t *testing.T) {
 	}
 }
 
+func TestAfterADoubleClickRetryAfterEarnsNoBan(t *testing.T) {
+	l := logins()
+	l.Rate = policy.Rate{Requests: 1, Per: "3s"}
+	l.Sharing = "Exact"
+	l.Ban = "1m"
+	s := subjectOf(t, l)
+	for seed := range uint64(20) {
+		c := newStage(t, seed, s.snapshot).newComparison(s, fmt.Sprint("seed ", seed))
+		c.send(2)
+		if told := c.pool.retryAfter(); c.pool.last.Denied && told < 3 {
+			c.fail("Retry-After is %d, and the token returns after 3 s", told)
+		}
+	}
+}
+
 func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
