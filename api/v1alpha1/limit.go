@@ -222,7 +222,7 @@ type Limit struct {
 	// Each rate of a Global limit, also in an override, must take more than a
 	// minute to refill. That time is rate.per, or for a token bucket rate.per ×
 	// burst / rate.requests. The limit cannot have inFlight, algorithm FairShare or
-	// sharing Local. If Local is the default of the pool, it uses Gossip.
+	// sharing Local. It ignores a pool's default of Local.
 	//
 	// +optional
 	Scope Scope `json:"scope,omitempty"`
@@ -290,8 +290,8 @@ type Limit struct {
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`
 
 	// FirstBurst is how much of the burst one enforcer may grant to a client
-	// before it knows what the client used at other enforcers. It needs sharing
-	// Gossip, and matters for the first few milliseconds only.
+	// before it knows what the client used at other enforcers. It does not work
+	// with sharing Exact or Local, and matters for the first few milliseconds only.
 	//
 	// Full: the whole burst. A client that sends its burst to one enforcer gets
 	// it at once. If it sends a burst to all N enforcers at the same moment, up
@@ -301,11 +301,10 @@ type Limit struct {
 	//
 	// Share: 1/N of the burst, and at least one token. The total stays close to
 	// the burst, but one enforcer denies the rest of a larger burst until the
-	// others have answered. Use it where a sudden burst must not pass, such as at
-	// a login.
+	// others have answered. Use it where a sudden burst must not pass a large
+	// limit. Leave it out of a small limit, which would stop asking the key's owner.
 	//
-	// A limit with firstBurst uses sharing Gossip, even if the pool has another
-	// default.
+	// A limit with firstBurst ignores a pool's default of Exact or Local.
 	//
 	// +optional
 	FirstBurst FirstBurst `json:"firstBurst,omitempty"`
@@ -318,8 +317,8 @@ type Limit struct {
 
 	// NotifyAt lists percentages of a client's quota, such as [80, 100]. When its
 	// usage in a period reaches one, a row appears in the view sluice.crossings.
-	// It needs algorithm FixedWindow, a period of more than a minute, sharing
-	// Gossip or Exact, and a pool with spec.storage.postgres.
+	// It needs algorithm FixedWindow, a period of more than a minute, any sharing
+	// except Local, and a pool with spec.storage.postgres.
 	//
 	// +optional
 	// +listType=set

@@ -28,8 +28,9 @@ type LimitDefaults struct {
 	// +optional
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`
 
-	// FirstBurst of limits with sharing Gossip and without firstBurst. The
-	// default is Full.
+	// FirstBurst of limits without firstBurst, unless their sharing is Exact or
+	// Local. The default is Full. With Share, small limits no longer ask the key's
+	// owner.
 	//
 	// +optional
 	FirstBurst FirstBurst `json:"firstBurst,omitempty"`

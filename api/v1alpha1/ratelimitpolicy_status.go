@@ -110,8 +110,8 @@ type LimitStatus struct {
 	LimitedPerSecond int64 `json:"limitedPerSecond"`
 
 	// OverAdmission is the percentage of admitted tokens above the limit, such as
-	// "0.2%". Enforcers with sharing Gossip can admit too much until they receive
-	// each other's reports. They deny as much afterwards.
+	// "0.2%". By default and with sharing Gossip, enforcers can admit too much until
+	// they receive each other's reports. They deny as much afterwards.
 	//
 	// +optional
 	// +kubebuilder:validation:MaxLength=8
@@ -141,7 +141,8 @@ type LimitStatus struct {
 
 	// Records says whether the limit has usage records. Only then do late
 	// settlements count, and backups and the database have its usage. It is absent
-	// if the version in force lacks the limit. docs/budgets.md has the details.
+	// if the version in force lacks the limit. docs/reference/budgets.md has the
+	// details.
 	//
 	// +optional
 	Records *bool `json:"records,omitempty"`

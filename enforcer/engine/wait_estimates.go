@@ -14,7 +14,7 @@ import (
 // A request to a model waits before its body is read. So it waits for the tokens of a large call, and returns what its body
 // does not need. With the average instead, many large calls could pass at once.
 
-// callsInBurst is how many large calls fit into the burst that docs/shares.md advises.
+// callsInBurst is how many large calls fit into the burst that docs/reference/queues.md advises.
 const callsInBurst = 4
 
 func largeCall(m *match.Charge) limit.Amount { return max(1, m.Quota.Burst/callsInBurst) }

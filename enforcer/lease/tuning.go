@@ -214,7 +214,7 @@ const (
 	maxClockDifference = Patience
 
 	// clockFraction caps the clock difference that is tolerated when a sliding window moves to another node. The cap is 1/16
-	// of the period, which docs/sharing.md allows between clocks.
+	// of the period, which docs/guarantees.md allows between clocks.
 	clockFraction = 16
 
 	// rescanBatch is how many ledgers are checked at a time, under the lock of their shard, after a change of the pool.

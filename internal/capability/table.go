@@ -95,7 +95,7 @@ var (
 		Gives: Request | Address | RawHeaders,
 		Setup: map[Feature]string{
 			Descriptors:   "call `Allow` or `Reserve`",
-			Response:      "call `Reserve`, and settle with the response",
+			Response:      "use the middleware, or call `Reserve` and settle with the response",
 			Slots:         "use the middleware or `Reserve`",
 			NamedSlots:    "use the middleware or `Reserve`",
 			WaitForTokens: "set `MaxWait` of the Go client",
