@@ -186,7 +186,7 @@ func (e *entry) settleUnreported(p *decide.Params, now limit.Instant) {
 }
 
 // addUnreported counts tokens that were used without a report. It reports whether they exceed
-// the allowance, so that the node has to report them.
+// the leeway, so that the node has to report them.
 func (e *entry) addUnreported(r *estimate.Rule, now limit.Instant, cost limit.Amount) bool {
 	rest := r.DecayUnreported(e.unreported, e.sinceDecay(now))
 	if rest <= 0 {

@@ -20,7 +20,7 @@ type entry struct {
 	// that this node has used and not reported to the owner.
 	usedOrPlace uint32
 
-	// unreported is the same number of tokens minus the decay of the allowance until decayedAt,
+	// unreported is the same number of tokens minus the decay of the leeway until decayedAt,
 	// see estimate.Rule.DecayUnreported. If it is negative, settleUnreported has to compute it.
 	unreported float32
 	decayedAt  uint32 // milliseconds

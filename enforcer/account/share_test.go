@@ -46,7 +46,7 @@ func collect(hand func(limit.Instant, int, func(*estimate.Counter) bool), now li
 	return got
 }
 
-func TestACounterIsSharedAboveTheAllowance(t *testing.T) {
+func TestACounterIsSharedAboveTheLeeway(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		nodes int
@@ -55,11 +55,11 @@ func TestACounterIsSharedAboveTheAllowance(t *testing.T) {
 		want  bool
 	}{
 		{"a node that is alone", 1, account.Meter{}, []limit.Amount{900}, false},
-		{"less than a node's allowance", 10, account.Meter{}, []limit.Amount{9}, false},
-		{"the allowance", 10, account.Meter{}, []limit.Amount{10}, true},
+		{"less than a node's leeway", 10, account.Meter{}, []limit.Amount{9}, false},
+		{"the leeway", 10, account.Meter{}, []limit.Amount{10}, true},
 		{"a refund", 10, account.Meter{}, []limit.Amount{9, -5, 5}, false},
-		{"the allowance hardly decays in a second", 10, account.Meter{}, []limit.Amount{5, 4}, false},
-		{"the sum is above the allowance", 10, account.Meter{}, []limit.Amount{5, 6}, true},
+		{"the leeway hardly decays in a second", 10, account.Meter{}, []limit.Amount{5, 4}, false},
+		{"the sum is above the leeway", 10, account.Meter{}, []limit.Amount{5, 6}, true},
 		{"a cautious limit", 10, account.Meter{Cautious: true}, []limit.Amount{1}, true},
 		{"a limit that is not shared", 10, account.Meter{Local: true}, []limit.Amount{900, -5, 900}, false},
 	} {
@@ -203,7 +203,7 @@ func TestEstimatesAreRemovedAndReused(t *testing.T) {
 	}
 }
 
-// After a report, the next one is due when the allowance is used up again. Near the limit it is due at
+// After a report, the next one is due when the leeway is used up again. Near the limit it is due at
 // once, because the owner of an idle counter no longer asks for it.
 func TestWhenTheNextReportIsDue(t *testing.T) {
 	for used, want := range map[int]int{11: 10, 550: 1} {

@@ -162,7 +162,7 @@ func TestWake(t *testing.T) {
 			t.Errorf("%s: woken %d times, want %d", what, woken, want)
 		}
 	}
-	step("less than the allowance", 0, func() { takeN(s, start, key(1), ref, 9) })
+	step("less than the leeway", 0, func() { takeN(s, start, key(1), ref, 9) })
 	step("a counter that is shared", 1, func() { takeN(s, start, key(1), ref, 1) })
 	step("another counter before Changed", 1, func() { takeN(s, start, key(2), ref, 50) })
 	step("Changed", 1, func() { collect(s.Changed, start, 10, true) })

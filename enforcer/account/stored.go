@@ -12,7 +12,7 @@ type Sample struct {
 	Params *decide.Params
 	State  decide.State // without Unreported
 
-	// Unreported are tokens of this node's allowance, of which the owner knows nothing.
+	// Unreported are tokens of this node's leeway, of which the owner knows nothing.
 	Unreported limit.Amount
 
 	Local bool // see Meter.Local

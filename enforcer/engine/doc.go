@@ -5,13 +5,16 @@
 // same pool can run on a network, or in one goroutine with virtual time. The engine never blocks either: if another node has
 // to answer first, a method says that the request waits, and wakes its caller to try again. Package call does that waiting.
 //
+// A front end uses DecideAtOnce, and DecideAsking for a request that may wait. It uses Reserve instead if the request takes
+// holds. Decide, DecideOrWait and DecideInTurn are DecideAsking with fewer arguments, for simulations and replays.
+//
 // # An example
 //
 // Alice may send 10 requests a second with sharing Gossip, and 1,000 a month with sharing Exact. Her request takes these steps:
 //
 //  1. Engine.match finds both limits, and hashes her key for each. Each result is a match.
 //  2. Engine.gather gives each match to the backend for its kind of limit, see backend.go.
-//  3. The backend for Exact has no leased tokens of hers. It asks the counter's owner, and DecideOrWait returns true.
+//  3. The backend for Exact has no leased tokens of hers. It asks the counter's owner, and DecideAsking returns true.
 //  4. The owner's answer arrives in Receive, which wakes the caller. The request begins again at step 1.
 //  5. Now both backends take a token. If the second had denied, the first would have undone its charge.
 //

@@ -114,7 +114,7 @@ type Node struct {
 	guest       bool
 	keepsLevels bool
 	counters    Counters
-	pauses      pauses
+	freezes     freezes
 
 	keepsSeed, confirmed, established, foundRunningPool bool // see seed.go
 
@@ -191,7 +191,7 @@ func (n *Node) Seed() Seed { return n.seed }
 // Tick does the work that is due: it reports counters, updates other nodes, and joins or leaves
 // the pool. It returns the longest time until the driver should call it again.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
-	n.pauses.note(now)
+	n.freezes.note(now)
 	next = n.nextTick()
 	n.unchanged = true
 	n.counters.Changed(now, maxChecks, func(c *estimate.Counter) bool {
@@ -242,7 +242,7 @@ func (n *Node) routine(now limit.Instant, out Outbox) {
 // Receive applies one frame from a peer. It returns ErrStranger, ErrMalformed or ErrNameTaken,
 // possibly wrapped, for a frame that it rejects.
 func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) error {
-	n.pauses.note(now)
+	n.freezes.note(now)
 	n.stats.Frames++
 	n.tunneled.frame = nil
 	p := n.byAddr[from]
@@ -273,7 +273,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	case kindPage:
 		n.applyPage(now, p, f)
 	case kindCounts:
-		if n.pauses.hasWaited(now, f) {
+		if n.freezes.hasWaited(now, f) {
 			n.expectReports(p, f)
 		} else if n.noteArrival(now, p, f, out) {
 			n.applyEntries(now, p, f)

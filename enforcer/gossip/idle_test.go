@@ -31,7 +31,7 @@ func (p *pool) wantLedgers(keys uint64, want limit.Amount) {
 	}
 }
 
-// The last node has used a part of each counter itself, within its allowance, and goes on while it is alone.
+// The last node has used a part of each counter itself, within its leeway, and goes on while it is alone.
 func TestASingleNodeKeepsTheLevelsOfItsLedgers(t *testing.T) {
 	const keys = 100
 	p := newRevisedPool(t, 1, 3, nil)

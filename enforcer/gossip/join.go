@@ -27,7 +27,7 @@ func (j *join) restartFlush() {
 	j.outdated = j.flushing
 }
 
-// ReportUsage makes the node report the usage that its allowances have kept back.
+// ReportUsage makes the node report the usage that its leeway has kept back.
 func (n *Node) ReportUsage() {
 	n.join.restartFlush()
 	n.join.flushing = true

@@ -20,7 +20,7 @@ func (p *pool) stop(i int) {
 }
 
 // Each node starts without peers, as real ones do, and uses less than it has to report.
-func TestARolloutKeepsUsageWithinTheAllowance(t *testing.T) {
+func TestARolloutKeepsUsageWithinTheLeeway(t *testing.T) {
 	const keys, used = 24, 30
 	p := newPool(t, 1, 3)
 	for i := range p.nodes {

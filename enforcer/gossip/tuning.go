@@ -151,7 +151,7 @@ const (
 // Relays around a broken link.
 const (
 	// relayAfter is how long all frames to a peer may be lost before a third node relays them.
-	// It is longer than a pause that membership tolerates.
+	// It is longer than a freeze that membership tolerates.
 	relayAfter = 400 * limit.Millisecond
 
 	// silentAfter is the time after the last direct frame from a peer when its link counts as
@@ -174,7 +174,7 @@ const (
 	probeEvery = 50 * limit.Millisecond
 
 	// silentProbes is the number of lost probes after which a peer counts as silent. Larger: a node that is
-	// cut off grants for longer. Smaller: a short pause of its peers makes a node stop granting.
+	// cut off grants for longer. Smaller: a short freeze of its peers makes a node stop granting.
 	silentProbes = 4
 
 	// answerTime is the time after a peer's frame in which a frame to it counts as the answer. Larger: a broken
@@ -182,11 +182,11 @@ const (
 	answerTime = 20 * limit.Millisecond
 )
 
-// After a pause of this node, see pause.go.
+// After a freeze of this node, see freeze.go.
 const (
-	// longPause is the time without a call of the driver after which waiting counts are too old to use. Larger: they
+	// longFreeze is the time without a call of the driver after which waiting counts are too old to use. Larger: they
 	// make windows deny clients below their limit. Smaller: a busy machine causes more repeated frames.
-	longPause = limit.Second
+	longFreeze = limit.Second
 
 	// backlogTime is how long the node needs to read the frames that have waited. Larger: new reports count later,
 	// because they look the same. Smaller: it takes the last of these frames for new.

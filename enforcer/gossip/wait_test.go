@@ -10,7 +10,7 @@ import (
 // A report that changes no decision waits, so that several share a frame. An urgent report is sent
 // at once, and the waiting ones with it.
 func TestEntriesShareAFrame(t *testing.T) {
-	const due = 33 * 20 * limit.Millisecond // the allowance is 33 tokens, at 50 per second
+	const due = 33 * 20 * limit.Millisecond // the leeway is 33 tokens, at 50 per second
 	for _, c := range []struct {
 		name    string
 		burst   bool // of requests on another counter, while three reports wait

@@ -290,7 +290,7 @@ func (n *Node) sending() bool {
 
 // Tick does all work that is due. It returns the time after which the driver must call it again.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	n.finishTakeover(now)
 	n.expire(now)
 	n.forgetEnded(now)
@@ -366,7 +366,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, _ Outbox) er
 	case f.incarnation != p.Incarnation || f.seedTag != n.seedTag:
 		return ErrStranger
 	}
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	for i := range f.entries {
 		n.receive(now, p, &f.entries[i])
 	}

@@ -15,7 +15,7 @@ type takeover struct {
 	epoch      uint32           // of the view; a Confirm of an earlier one does not count
 
 	began, changedAt, handedOverAt limit.Instant
-	afterPause                     limit.Instant // extends the deadline after a pause of this node; 0: the takeover has another cause
+	afterFreeze                    limit.Instant // extends the deadline after a freeze of this node; 0: the takeover has another cause
 	confirmedAt                    limit.Instant // when the last Claim began that all peers have confirmed
 }
 
@@ -36,7 +36,7 @@ func (t *takeover) awaits(id ID) bool {
 }
 
 // startTakeover claims the partitions that this node owns now, but did not own in old. If all is set, it claims all its
-// partitions, because others may have taken them over while this node was paused or cut off.
+// partitions, because others may have taken them over while this node was frozen or cut off.
 func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	t := &n.takeover
 	mayGain := len(n.sorted) > 0 && (all || n.owners != old)
@@ -112,7 +112,7 @@ func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {
 		t.partitions = nil
-		t.afterPause = 0
+		t.afterFreeze = 0
 		return
 	}
 	missing := slices.ContainsFunc(n.sorted, func(p *peer) bool {
@@ -121,17 +121,17 @@ func (n *Node) finishTakeover(now limit.Instant) {
 	if !slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.confirmed && p.Revision > 0 }) {
 		t.confirmedAt = t.changedAt
 	}
-	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt, t.afterPause)) {
+	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt, t.afterFreeze)) {
 		t.partitions = nil
-		t.afterPause = 0
+		t.afterFreeze = 0
 	}
 }
 
-// watchPauses claims all partitions again after a pause of this node. Call it before the node decides anything.
-func (n *Node) watchPauses(now limit.Instant) {
-	if n.watchdog.Paused(now) {
+// watchFreezes claims all partitions again after a freeze of this node. Call it before the node decides anything.
+func (n *Node) watchFreezes(now limit.Instant) {
+	if n.watchdog.Frozen(now) {
 		n.takeover.partitions = nil
-		n.takeover.afterPause = pool.AfterPause(now)
+		n.takeover.afterFreeze = pool.AfterFreeze(now)
 		n.startTakeover(now, n.owners, true)
 	}
 	n.watchdog.Feed(now, len(n.sorted) > 0)
@@ -139,7 +139,7 @@ func (n *Node) watchPauses(now limit.Instant) {
 
 // decides reports whether this node is the owner of a hold, and has all holds of its partition.
 func (n *Node) decides(now limit.Instant, id ID) bool {
-	return n.owns(id) && !n.takeover.awaits(id) && !n.watchdog.Paused(now)
+	return n.owns(id) && !n.takeover.awaits(id) && !n.watchdog.Frozen(now)
 }
 
 // owns reports whether this node is the owner of a hold.

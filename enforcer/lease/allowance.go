@@ -9,8 +9,8 @@ import (
 // Most clients of a quota call too rarely for a lease. A node gets an allowance for them instead, which package record keeps
 // (see allowance.go there). Far from the limit, a request then needs neither a holder nor a ledger.
 //
-// This file connects allowances with leases. An Ask carries the Application, and its Grant the Offer. A ledger withholds the
-// tokens that are lent. A request that needs them waits for their recall. It is denied only if a borrower is missing, or
+// This file connects allowances with leases. An Ask carries the AllowanceRequest, and its Grant the AllowanceGrant. A ledger withholds the
+// tokens of allowances. A request that needs them waits for their recall. It is denied only if a holder is missing, or
 // does not answer within Patience.
 
 // suitsAllowance reports whether a charge can do without a lease. A reservation cannot: it needs the owner's latest count, because
@@ -76,39 +76,39 @@ func (h *holder) wantsAllowance(a *Ask) bool {
 	return a.Want > 0 && a.held() == 0 && !h.waiters.needLease && !isBusy
 }
 
-// lend returns the allowance for an Ask of the node with the number from, or the zero Offer.
-func (n *Node) lend(now limit.Instant, sh *shard, from int32, key limit.Key, rule *record.Rule, a *Ask) record.Offer {
-	if rule == nil || a.application.Serial == 0 || a.Want == 0 {
-		return record.Offer{}
+// grantAllowance returns the allowance for an Ask of the node with the number from, or the zero AllowanceGrant.
+func (n *Node) grantAllowance(now limit.Instant, sh *shard, from int32, key limit.Key, rule *record.Rule, a *Ask) record.AllowanceGrant {
+	if rule == nil || a.allowance.Serial == 0 || a.Want == 0 {
+		return record.AllowanceGrant{}
 	}
 	leased, hasQueue := sh.withheld(now, key)
 	if hasQueue {
-		return record.Offer{}
+		return record.AllowanceGrant{}
 	}
-	return n.records.Lend(now, key, rule, record.Demand{Application: a.application, From: from, Least: a.Least, All: a.Want}, leased)
+	return n.records.GrantAllowance(now, key, rule, record.Demand{AllowanceRequest: a.allowance, From: from, Least: a.Least, All: a.Want}, leased)
 }
 
 // reportsNothing reports whether the owner can answer the Ask without a balance.
 func (a *Ask) reportsNothing() bool { return a.Granted+a.Refunded+a.Owed == 0 }
 
-// offerGrant returns the answer to an Ask that needs only an allowance.
-func offerGrant(now limit.Instant, p *decide.Params, a *Ask, o record.Offer) Grant {
+// grantWithAllowance returns the answer to an Ask that needs only an allowance.
+func grantWithAllowance(now limit.Instant, p *decide.Params, a *Ask, o record.AllowanceGrant) Grant {
 	reading := p.Describe(p.Debit(decide.State{}, now, o.Used), now)
-	return Grant{Life: a.Life, Stamp: a.Stamp, Term: Term, Left: reading.Remaining, Reset: reading.ResetAfter, offer: o}
+	return Grant{Life: a.Life, Stamp: a.Stamp, Term: Term, Left: reading.Remaining, Reset: reading.ResetAfter, allowance: o}
 }
 
-// acceptOffer takes the allowance in a Grant, if there is one.
-func (n *Node) acceptOffer(now limit.Instant, h *holder, o record.Offer) {
+// acceptAllowance takes the allowance in a Grant, if there is one.
+func (n *Node) acceptAllowance(now limit.Instant, h *holder, o record.AllowanceGrant) {
 	if o.Tokens == 0 || h.rule == nil {
 		return
 	}
 	n.records.Accept(now, h.id.Key, o)
-	h.waiters.needLease = h.waiters.needLease || o.Until <= now // this node's clock is ahead, so the next Offer would be useless too
+	h.waiters.needLease = h.waiters.needLease || o.Until <= now // this node's clock is ahead, so the next AllowanceGrant would be useless too
 }
 
 // recall begins to end the allowances of a ledger, and reports whether a request should wait for their tokens.
 func (n *Node) recall(now limit.Instant, l *ledger) (wait bool) {
-	if l.lent == 0 {
+	if l.allowances == 0 {
 		return false
 	}
 	age, waits := n.records.Recall(now, l.id.Key)

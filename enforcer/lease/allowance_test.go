@@ -13,33 +13,33 @@ import (
 // largeQuota is enough for allowances of about 50 tokens.
 const largeQuota = 9700
 
-// lender is a trio whose client has made its first request, so its next ones get allowances.
-type lender struct {
+// grantor is a trio whose client has made its first request, so its next ones get allowances.
+type grantor struct {
 	*trio
 	used limit.Amount
 }
 
-func newLender(t *testing.T) *lender { return newLenderFor(t, 365*limit.Day) }
+func newGrantor(t *testing.T) *grantor { return newGrantorFor(t, 365*limit.Day) }
 
-func newLenderFor(t *testing.T, window limit.Span) *lender {
+func newGrantorFor(t *testing.T, window limit.Span) *grantor {
 	params, err := decide.FixedWindow(largeQuota, window)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &lender{trio: newRecordingTrio(t, params)}
+	p := &grantor{trio: newRecordingTrio(t, params)}
 	p.spend(p.owner, 1)
 	return p
 }
 
 // spend sends a request that must be admitted.
-func (p *lender) spend(m *member, cost limit.Amount) {
+func (p *grantor) spend(m *member, cost limit.Amount) {
 	p.t.Helper()
 	p.expectOutcome(m, cost, lease.Admitted)
 	p.used += cost
 }
 
 // spendAtOnce sends a request, and reports whether it was admitted without a wait. No time passes.
-func (p *lender) spendAtOnce(m *member, cost limit.Amount) bool {
+func (p *grantor) spendAtOnce(m *member, cost limit.Amount) bool {
 	c := lease.Charge{ID: id(p.key), Params: &p.params, Rule: p.rule, Cost: cost, OnUnreachable: lease.Deny}
 	m.node.Take(m.sim.Now(), &c, nil)
 	if c.Outcome == lease.Admitted {
@@ -49,7 +49,7 @@ func (p *lender) spendAtOnce(m *member, cost limit.Amount) bool {
 }
 
 // expectLastToken checks that the client gets exactly the rest of its quota at a node, and then nothing anywhere.
-func (p *lender) expectLastToken(m *member) {
+func (p *grantor) expectLastToken(m *member) {
 	p.t.Helper()
 	p.spend(m, largeQuota-p.used)
 	for _, m := range p.alive() {
@@ -62,7 +62,7 @@ func (m *member) sendsRecords() sim.Filter {
 }
 
 // pause stops a node, and lets the others notice that.
-func (p *lender) pause(m *member, d limit.Span) {
+func (p *grantor) pause(m *member, d limit.Span) {
 	m.sim.Pause(d)
 	m.side = 1
 	m.sim.After(d, func() {
@@ -73,7 +73,7 @@ func (p *lender) pause(m *member, d limit.Span) {
 	p.updateOthers(m)
 }
 
-func (p *lender) updateOthers(except *member) {
+func (p *grantor) updateOthers(except *member) {
 	for _, m := range p.alive() {
 		if m != except {
 			m.updateView()
@@ -83,7 +83,7 @@ func (p *lender) updateOthers(except *member) {
 }
 
 func TestAnAllowanceOutlastsHolderAndLedger(t *testing.T) {
-	p := newLender(t)
+	p := newGrantor(t)
 	p.spend(p.third, 1)
 	p.world.Run(2 * limit.Minute)
 	if !p.spendAtOnce(p.third, 1) {
@@ -97,11 +97,11 @@ func TestAnAllowanceOutlastsHolderAndLedger(t *testing.T) {
 	p.expectLastToken(p.backup)
 }
 
-// Only the paused node knows its last tokens, so the new owner needs the loan.
+// Only the paused node knows its last tokens, so the new owner needs the grant.
 func TestAPauseWhileTheOwnerChangesGrantsNoTokenTwice(t *testing.T) {
-	for name, replaceOwner := range map[string]func(*lender){
-		"the backup takes over": func(p *lender) { p.owner.leaving = true },
-		"a new node takes over": func(p *lender) {
+	for name, replaceOwner := range map[string]func(*grantor){
+		"the backup takes over": func(p *grantor) { p.owner.leaving = true },
+		"a new node takes over": func(p *grantor) {
 			p.owner.leaving = true
 			p.backup.leaving = true
 			p.join()
@@ -109,7 +109,7 @@ func TestAPauseWhileTheOwnerChangesGrantsNoTokenTwice(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newLender(t)
+			p := newGrantor(t)
 			p.spend(p.third, 1)
 			p.world.Run(10 * sec) // until the records are packed
 			if !p.spendAtOnce(p.third, 40) {
@@ -130,7 +130,7 @@ func TestAPauseWhileTheOwnerChangesGrantsNoTokenTwice(t *testing.T) {
 }
 
 func TestTheLastTokensOfAPausedOwnerAreNotGrantedTwice(t *testing.T) {
-	p := newLender(t)
+	p := newGrantor(t)
 	p.spendAtOnce(p.owner, 5)
 	p.pause(p.owner, 5*sec)
 	p.expectOutcome(p.backup, largeQuota-p.used+1, lease.Denied)
@@ -141,7 +141,7 @@ func TestTheLastTokensOfAPausedOwnerAreNotGrantedTwice(t *testing.T) {
 
 func TestARequestWaitsForRecalledTokens(t *testing.T) {
 	for _, at := range []int{0, 1} {
-		p := newLender(t)
+		p := newGrantor(t)
 		p.spend(p.third, 1)
 		answers := p.world.Withhold(t, p.third.sendsRecords())
 		r := p.nodes[at].request(p.key, largeQuota-p.used)
@@ -158,8 +158,8 @@ func TestARequestWaitsForRecalledTokens(t *testing.T) {
 	}
 }
 
-func TestARepeatedOfferBringsNoTokens(t *testing.T) {
-	p := newLender(t)
+func TestARepeatedGrantBringsNoTokens(t *testing.T) {
+	p := newGrantor(t)
 	offers := p.world.Capture(t, p.owner.sends(lease.KindGrant))
 	p.spend(p.third, 1)
 	if !p.spendAtOnce(p.third, 40) {
@@ -172,8 +172,8 @@ func TestARepeatedOfferBringsNoTokens(t *testing.T) {
 	}
 }
 
-func TestAnOfferThatARecallHasOvertakenIsVoid(t *testing.T) {
-	p := newLender(t)
+func TestAGrantThatARecallHasOvertakenIsVoid(t *testing.T) {
+	p := newGrantor(t)
 	offers := p.world.Withhold(t, p.owner.sends(lease.KindGrant))
 	p.leaseUnreported(1)
 	p.spend(p.owner, largeQuota-p.used)
@@ -185,20 +185,20 @@ func TestAnOfferThatARecallHasOvertakenIsVoid(t *testing.T) {
 }
 
 func TestAnAllowanceEndsWithItsTerms(t *testing.T) {
-	for name, change := range map[string]func(*lender){
-		"another view": func(p *lender) { p.third.updateView() },
-		"a pause":      func(p *lender) { p.third.sim.SetClock(sec, 0) },
-		"a reset":      func(p *lender) { p.third.records.Reset(p.third.sim.Now(), id(p.key).Key, p.rule) },
-		"another quota": func(p *lender) {
+	for name, change := range map[string]func(*grantor){
+		"another view": func(p *grantor) { p.third.updateView() },
+		"a pause":      func(p *grantor) { p.third.sim.SetClock(sec, 0) },
+		"a reset":      func(p *grantor) { p.third.records.Reset(p.third.sim.Now(), id(p.key).Key, p.rule) },
+		"another quota": func(p *grantor) {
 			p.rule = p.rule.With(largeQuota/2, 1)
 			p.params = p.rule.Params
 		},
-		"a sixteenth of the quota": func(p *lender) {
+		"a sixteenth of the quota": func(p *grantor) {
 			p.spend(p.owner, largeQuota/16)
 			p.world.Run(moment)
 		},
 	} {
-		p := newLender(t)
+		p := newGrantor(t)
 		p.spend(p.third, 1)
 		change(p)
 		if p.spendAtOnce(p.third, 1) {
@@ -208,7 +208,7 @@ func TestAnAllowanceEndsWithItsTerms(t *testing.T) {
 }
 
 func TestAnUndoneChargeReturnsToItsAllowance(t *testing.T) {
-	p := newLender(t)
+	p := newGrantor(t)
 	p.spend(p.third, 1)
 	for range 5 {
 		r := p.third.request(p.key, 40)
@@ -220,14 +220,14 @@ func TestAnUndoneChargeReturnsToItsAllowance(t *testing.T) {
 	p.expectLastToken(p.owner)
 }
 
-func TestOnlyABorrowerThatIsMissingWithholdsTokens(t *testing.T) {
+func TestOnlyAHolderThatIsMissingWithholdsTokens(t *testing.T) {
 	for name, c := range map[string]struct{ borrows, leaves, withholds bool }{
 		"it has vanished":      {borrows: true, withholds: true},
 		"it has left in order": {borrows: true, leaves: true},
 		"it had no allowance":  {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newLender(t)
+			p := newGrantor(t)
 			p.spend(p.backup, 1)
 			if c.borrows {
 				p.spend(p.third, 1)
@@ -257,7 +257,7 @@ func TestAReservationDoesNotUseAnAllowance(t *testing.T) {
 		"a reservation": {Reserve: true},
 		"a hold":        {Hold: &record.Hold{Deadline: start.Add(limit.Hour)}},
 	} {
-		p := newLender(t)
+		p := newGrantor(t)
 		p.spend(p.third, 1)
 		r := &request{member: p.third, began: p.world.Now()}
 		r.charge = lease.Charge{ID: id(p.key), Params: &p.params, Rule: p.rule, Cost: 1, Reserve: c.Reserve, Hold: c.Hold}
@@ -271,15 +271,15 @@ func TestAReservationDoesNotUseAnAllowance(t *testing.T) {
 }
 
 func TestANodeWhoseClockIsAheadGetsALeaseInstead(t *testing.T) {
-	p := newLender(t)
+	p := newGrantor(t)
 	p.third.sim.SetClock(2*limit.Day, 0)
 	p.world.Run(sec)
 	p.spend(p.third, 1)
 }
 
 // Denied requests count as demand too, so the owner expects to need every token.
-func TestAnOfferIsNotRecalledBeforeItIsSent(t *testing.T) {
-	p := newLender(t)
+func TestAGrantIsNotRecalledBeforeItIsSent(t *testing.T) {
+	p := newGrantor(t)
 	for range 10 {
 		p.spendAtOnce(p.owner, largeQuota)
 	}
@@ -290,8 +290,8 @@ func TestAnOfferIsNotRecalledBeforeItIsSent(t *testing.T) {
 	}
 }
 
-func TestAMissingBorrowerWithholdsLittleOfALowerQuota(t *testing.T) {
-	p := newLender(t)
+func TestAMissingHolderWithholdsLittleOfALowerQuota(t *testing.T) {
+	p := newGrantor(t)
 	p.spend(p.third, 1)
 	p.pause(p.third, limit.Hour)
 	p.rule = p.rule.With(64, 1)
@@ -310,8 +310,8 @@ func TestAMissingBorrowerWithholdsLittleOfALowerQuota(t *testing.T) {
 }
 
 // Kubernetes stops listing a pod within seconds of its pause.
-func TestABorrowerThatIsNoLongerListedWithholdsTokensForAMinute(t *testing.T) {
-	p := newLender(t)
+func TestAHolderThatIsNoLongerListedWithholdsTokensForAMinute(t *testing.T) {
+	p := newGrantor(t)
 	p.spend(p.third, 1)
 	p.spendAtOnce(p.third, 40)
 	p.third.sim.Pause(limit.Hour)
@@ -322,8 +322,8 @@ func TestABorrowerThatIsNoLongerListedWithholdsTokensForAMinute(t *testing.T) {
 	p.spend(p.owner, largeQuota-p.used)
 }
 
-func TestAMissingBorrowerWithholdsNothingOfTheNextWindow(t *testing.T) {
-	p := newLenderFor(t, 2*limit.Minute)
+func TestAMissingHolderWithholdsNothingOfTheNextWindow(t *testing.T) {
+	p := newGrantorFor(t, 2*limit.Minute)
 	p.spend(p.third, 1)
 	p.pause(p.third, limit.Hour)
 	p.world.Run(2 * limit.Minute)
@@ -331,7 +331,7 @@ func TestAMissingBorrowerWithholdsNothingOfTheNextWindow(t *testing.T) {
 }
 
 // crowd fills the client's shard with active records, so that each node packs the client's record early.
-func (p *lender) crowd() {
+func (p *grantor) crowd() {
 	for i := range uint64(100) {
 		neighbour := limit.Key{Hi: id(p.key).Key.Hi, Lo: i} // with the same shard and keepers
 		for _, m := range p.nodes {
@@ -342,7 +342,7 @@ func (p *lender) crowd() {
 
 // Nodes send their active records again after a crash. Packed ones depend on the hand-over.
 func TestACrashAmongManyClientsLosesNoUsageOfAnAllowance(t *testing.T) {
-	p := newLender(t)
+	p := newGrantor(t)
 	p.spend(p.backup, 1)
 	p.spend(p.third, 1)
 	p.world.Run(10 * sec)

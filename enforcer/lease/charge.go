@@ -116,7 +116,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	p := ring.Partition(c.ID.Key)
 	lacks := n.lacksRecord(c.Rule)
 	suitsAllowance := !lacks && n.suitsAllowance(c)
-	if v.owned.Has(p) && !lacks && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
+	if v.owned.Has(p) && !lacks && !n.watchdog.Frozen(now) && n.knows(now, c.ID.Key, c.Rule) {
 		if !suitsAllowance || !n.takeOwned(now, sh, c) {
 			n.takeFromLedger(now, sh, c, w)
 		}
@@ -132,7 +132,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	}
 	owner, unreachable := v.owner(p)
 	h.registerWith(now, owner, &n.generations)
-	if h.lease.long && (h.lastAsk.epoch != v.epoch || n.watchdog.Paused(now)) {
+	if h.lease.long && (h.lastAsk.epoch != v.epoch || n.watchdog.Frozen(now)) {
 		h.endLong(now)
 	}
 	if c.isDone() {
@@ -270,7 +270,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 		return
 	}
 	l.activate(now)
-	if l.lent > 0 && n.awaitRecall(now, sh, l, c, w) {
+	if l.allowances > 0 && n.awaitRecall(now, sh, l, c, w) {
 		return
 	}
 	sh.decided.Here++
@@ -321,7 +321,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 		}
 	}
 	if c.Rule != nil {
-		_, stranded := n.records.Lent(now, c.ID.Key)
+		_, stranded := n.records.Granted(now, c.ID.Key)
 		stranded = min(stranded, max(0, left))
 		visible = c.Params.Debit(visible, now, stranded)
 		left -= stranded

@@ -40,34 +40,34 @@ const (
 	// 128.
 	Version = 129
 
-	seqOffset          = 1 + 8 + 4 // of the number of the frame
-	headerSize         = seqOffset + 4 + 1
-	maxEntrySize       = 1 + wire.KeySize + 8 + 3 + 9*binary.MaxVarintLen64 + 8
-	maxTermsSize       = 1 + binary.MaxVarintLen64 + 1
-	maxApplicationSize = 4 + 4
-	maxAcks            = 32
-	maxClaimed         = 48      // partitions of a Claim, which is then no larger than maxEntrySize
-	maxCount           = 1 << 53 // tokens; larger numbers are not exact in a float64
-	maxDemand          = 1e15    // tokens per second
-	maxMicros          = uint64(decide.MaxFill / microsecond)
+	seqOffset               = 1 + 8 + 4 // of the number of the frame
+	headerSize              = seqOffset + 4 + 1
+	maxEntrySize            = 1 + wire.KeySize + 8 + 3 + 9*binary.MaxVarintLen64 + 8
+	maxTermsSize            = 1 + binary.MaxVarintLen64 + 1
+	maxAllowanceRequestSize = 4 + 4
+	maxAcks                 = 32
+	maxClaimed              = 48      // partitions of a Claim, which is then no larger than maxEntrySize
+	maxCount                = 1 << 53 // tokens; larger numbers are not exact in a float64
+	maxDemand               = 1e15    // tokens per second
+	maxMicros               = uint64(decide.MaxFill / microsecond)
 )
 
 // kind is the type of an entry.
 type kind uint8
 
 const (
-	kindAsk         kind = 1 + iota // see Ask
-	kindGrant                       // see Grant
-	kindCopy                        // a ledger for its backup
-	kindHandover                    // a ledger for its new owner
-	kindConfirm                     // the sender does not decide on the partitions of a Claim
-	kindClaim                       // the sender takes partitions over
-	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
-	kindLongAsk                     // from revisions 7 to 12, which want a long lease of a counter with a record; read as kindRecordedAsk
-	kindRecall                      // from the same revisions, which want such a lease back; ignored
-	kindTerms                       // a client's own rate and start day, for the Ask that follows; since termsRevision
-	kindApplication                 // kindRecordedAsk, and an Application for an allowance
-	kindOffer                       // a Grant, and the Offer of an allowance
+	kindAsk              kind = 1 + iota // see Ask
+	kindGrant                            // see Grant
+	kindCopy                             // a ledger for its backup
+	kindHandover                         // a ledger for its new owner
+	kindConfirm                          // the sender does not decide on the partitions of a Claim
+	kindClaim                            // the sender takes partitions over
+	kindRecordedAsk                      // an Ask, the size of some cells, and the cells; since record.Revision
+	kindLongAsk                          // from revisions 7 to 12, which want a long lease of a counter with a record; read as kindRecordedAsk
+	kindRecall                           // from the same revisions, which want such a lease back; ignored
+	kindTerms                            // a client's own rate and start day, for the Ask that follows; since termsRevision
+	kindAllowanceRequest                 // kindRecordedAsk, and an AllowanceRequest
+	kindAllowanceGrant                   // a Grant, and an AllowanceGrant
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -145,32 +145,32 @@ func (r *reader) entry() (e entry) {
 		requests = r.amount()
 		startDay = r.Byte()
 		e.kind = kind(r.Byte())
-		hasRecord := e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindApplication
+		hasRecord := e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindAllowanceRequest
 		r.Require(requests > 0 && hasRecord)
 	}
 	switch e.kind {
 	case kindAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-	case kindRecordedAsk, kindLongAsk, kindApplication:
+	case kindRecordedAsk, kindLongAsk, kindAllowanceRequest:
 		e.id = r.id()
 		e.ask = r.ask()
 		e.ask.Recorded = true
 		e.cells = r.Bytes(int(r.Uvarint(maxAskCells)))
-		if e.kind == kindApplication {
-			e.ask.application = record.Application{Serial: r.Uint32(), RuleHash: r.Uint32()}
-			r.Require(e.ask.application.Serial != 0)
+		if e.kind == kindAllowanceRequest {
+			e.ask.allowance = record.AllowanceRequest{Serial: r.Uint32(), RuleHash: r.Uint32()}
+			r.Require(e.ask.allowance.Serial != 0)
 		}
 		e.kind = kindRecordedAsk
 		e.ask.requests = requests
 		e.ask.startDay = startDay
 	case kindRecall:
 		e.id = r.id()
-	case kindGrant, kindOffer:
+	case kindGrant, kindAllowanceGrant:
 		e.id.Key = r.Key()
 		e.grant = r.grant()
-		if e.kind == kindOffer {
-			e.grant.offer = r.offer()
+		if e.kind == kindAllowanceGrant {
+			e.grant.allowance = r.allowance()
 		}
 		e.kind = kindGrant
 	case kindCopy, kindHandover:
@@ -230,8 +230,8 @@ func (r *reader) grant() Grant {
 	return g
 }
 
-func (r *reader) offer() record.Offer {
-	o := record.Offer{Serial: r.Uint32(), Tokens: r.amount(), Used: r.amount(), Until: limit.Instant(limit.Span(r.Uint32()) * limit.Second)}
+func (r *reader) allowance() record.AllowanceGrant {
+	o := record.AllowanceGrant{Serial: r.Uint32(), Tokens: r.amount(), Used: r.amount(), Until: limit.Instant(limit.Span(r.Uint32()) * limit.Second)}
 	r.Require(o.Tokens > 0 && o.Until > 0)
 	return o
 }
@@ -297,10 +297,10 @@ func (w *writer) recordedAsk(id estimate.ID, a *Ask, cells []byte) {
 	w.buf[start] = byte(kindRecordedAsk)
 	w.uvarints(uint64(len(cells)))
 	w.buf = append(w.buf, cells...)
-	if a.application.Serial != 0 {
-		w.buf[start] = byte(kindApplication)
-		w.buf = binary.BigEndian.AppendUint32(w.buf, a.application.Serial)
-		w.buf = binary.BigEndian.AppendUint32(w.buf, a.application.RuleHash)
+	if a.allowance.Serial != 0 {
+		w.buf[start] = byte(kindAllowanceRequest)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, a.allowance.Serial)
+		w.buf = binary.BigEndian.AppendUint32(w.buf, a.allowance.RuleHash)
 	}
 }
 
@@ -310,8 +310,8 @@ func (w *writer) grant(key limit.Key, g *Grant) {
 	w.uvarints(uint64(g.Life), g.Granted, g.Gone)
 	w.buf = binary.BigEndian.AppendUint32(w.buf, g.Stamp)
 	w.uvarints(micros(g.Term), micros(g.Deny), micros(g.Retry), amount(g.Left), micros(g.Reset))
-	if o := &g.offer; o.Tokens > 0 {
-		w.buf[start] = byte(kindOffer)
+	if o := &g.allowance; o.Tokens > 0 {
+		w.buf[start] = byte(kindAllowanceGrant)
 		w.buf = binary.BigEndian.AppendUint32(w.buf, o.Serial)
 		w.uvarints(amount(o.Tokens), amount(o.Used))
 		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(limit.Span(o.Until)/limit.Second))

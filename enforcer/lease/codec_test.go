@@ -23,8 +23,8 @@ var (
 	wireAsk   = Ask{Life: 1, Carried: 2, Granted: 300, Settled: 4, Returned: 5, Refunded: 6, Owed: 8, Want: 7, Least: 1, Demand: 1000, Stamp: 0x61626364}
 	wireGrant = Grant{Life: 1, Granted: 300, Gone: 9, Stamp: 0x61626364, Term: Term, Deny: limit.Millisecond, Retry: 2 * limit.Millisecond, Left: 10, Reset: 3 * limit.Millisecond}
 
-	wireApplication = Ask{Life: 1, application: record.Application{Serial: 2, RuleHash: 3}}
-	wireOffer       = Grant{Life: 1, offer: record.Offer{Serial: 2, Tokens: 3, Used: 4, Until: limit.Instant(5 * limit.Second)}}
+	wireAllowanceRequest = Ask{Life: 1, allowance: record.AllowanceRequest{Serial: 2, RuleHash: 3}}
+	wireAllowanceGrant   = Grant{Life: 1, allowance: record.AllowanceGrant{Serial: 2, Tokens: 3, Used: 4, Until: limit.Instant(5 * limit.Second)}}
 )
 
 // frameOf builds a frame of entries.
@@ -68,8 +68,8 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		{"only acknowledgements", frameOf([]uint32{1, 2}), head + "02" + "00000001" + "00000002"},
 		{"an Ask", frameOf(nil, entry{kind: kindAsk, id: wireID, ask: wireAsk}), head + "00" + "01" + name + "0102ac020405060807" + "01" + "447a0000" + "61626364"},
 		{"an Ask with the terms of a client", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}), head + "00" + "0a" + "ac02" + "0f" + "07" + name + "010000000000000000" + "00000000" + "00000000" + "00"},
-		{"an Application", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireApplication, cells: []byte{9}}), head + "00" + "0b" + name + "010000000000000000" + "00000000" + "00000000" + "0109" + "00000002" + "00000003"},
-		{"an Offer", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireOffer}), head + "00" + "0c" + key + "010000" + "00000000" + "0000000000" + "00000002" + "0304" + "00000005"},
+		{"an AllowanceRequest", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireAllowanceRequest, cells: []byte{9}}), head + "00" + "0b" + name + "010000000000000000" + "00000000" + "00000000" + "0109" + "00000002" + "00000003"},
+		{"an AllowanceGrant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireAllowanceGrant}), head + "00" + "0c" + key + "010000" + "00000000" + "0000000000" + "00000002" + "0304" + "00000005"},
 		{"a Recall", frameOf(nil, entry{kind: kindRecall, id: wireID}), head + "00" + "09" + name},
 		{"a Grant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireGrant}), head + "00" + "02" + key + "01ac0209" + "61626364" + "c0843d" + "e807" + "d00f" + "0a" + "b817"},
 		{"a Copy", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}), head + "00" + "03" + name + "05ac0200"},
@@ -210,7 +210,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(frameOf([]uint32{1}, entry{kind: kindAsk, id: wireID, ask: wireAsk}, entry{kind: kindGrant, id: wireID, grant: wireGrant}))
 	f.Add(frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}, entry{kind: kindHandover, id: wireID, summary: summary{used: maxCount, leased: maxCount}}))
 	f.Add(frameOf(nil, entry{kind: kindClaim, epoch: 1, partitions: []uint16{1, 2}}, entry{kind: kindConfirm, epoch: 1}))
-	f.Add(frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireApplication}, entry{kind: kindGrant, id: wireID, grant: wireOffer}))
+	f.Add(frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireAllowanceRequest}, entry{kind: kindGrant, id: wireID, grant: wireAllowanceGrant}))
 	f.Add(frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}, entry{kind: kindRecall, id: wireID}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, _ := decide.TokenBucket(10, limit.Second, 20)

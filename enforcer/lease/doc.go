@@ -47,7 +47,7 @@
 //     owner does not know the count, see unknown.go.
 //   - A client gets a refund: tokens return when the owner receives the report. A window that
 //     began in the meantime has that much more.
-//   - A node does not confirm a new owner within a second, or a paused one within ten (see below).
+//   - A node does not confirm a new owner within a second, or a frozen one within ten (see below).
 //
 // Long limits, such as a monthly quota, keep their used tokens in a usage record instead of the ledger, see recorded.go. A
 // counter has a record if its rule, a *record.Rule, is not nil. Requests that wait their turn get their tokens from the
@@ -80,7 +80,7 @@
 //	from            to       when
 //	foreign         awaited  a new view of the pool makes this node the owner
 //	awaited         owned    every reachable node has confirmed, or a second passes without a Handover
-//	owned           awaited  this node was paused, or learns that it counts as down, so another one may have taken over
+//	owned           awaited  this node was frozen, or learns that it counts as down, so another one may have taken over
 //	awaited, owned  leaving  a new view names another owner
 //	foreign         leaving  the old owner is gone, this node was its backup, and a third node is
 //	                         the new owner; or a Handover arrived that belongs to another node

@@ -31,9 +31,9 @@ type ledger struct {
 
 	earlyRefund uint32 // tokens, see keepEarlyRefund
 
-	balances []balance
-	leased   limit.Amount // tokens that other nodes hold, not known to be used
-	lent     limit.Amount // tokens that are withheld for allowances; read from the record at each use
+	balances   []balance
+	leased     limit.Amount // tokens that other nodes hold, not known to be used
+	allowances limit.Amount // tokens that are withheld for allowances; read from the record at each use
 
 	promised limit.Amount // tokens that waiting requests want, see wait.go
 	spent    limit.Amount // all tokens that charge has counted
@@ -101,22 +101,22 @@ func (l *ledger) chargeOwed(now limit.Instant, owed uint64) {
 	l.charge(now, tokens)
 }
 
-// unleased returns the tokens that are not used, leased or lent. It is negative when the limit
+// unleased returns the tokens that are not used, leased or in allowances. It is negative when the limit
 // was lowered, or when a charge was larger than the level.
 func (l *ledger) unleased(now limit.Instant) limit.Amount {
-	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased).Sub(l.lent)
+	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased).Sub(l.allowances)
 }
 
 // left returns the tokens that a new request can have: those not used, leased or promised to queued requests. It may be
 // negative.
 func (l *ledger) left(now limit.Instant) limit.Amount { return l.unleased(now).Sub(l.promised) }
 
-// visibleLeft returns the tokens that a client is told to have left. Lent tokens are among them, because they return on demand.
-func (l *ledger) visibleLeft(now limit.Instant) limit.Amount { return l.left(now).Add(l.lent) }
+// visibleLeft returns the tokens that a client is told to have left. Those of allowances are among them, because they return on demand.
+func (l *ledger) visibleLeft(now limit.Instant) limit.Amount { return l.left(now).Add(l.allowances) }
 
-// leasedState returns the state with the leased and lent tokens counted as used.
+// leasedState returns the state with leases and allowances counted as used.
 func (l *ledger) leasedState(now limit.Instant) decide.State {
-	return l.params.Move(l.state, now, l.leased.Add(l.lent))
+	return l.params.Move(l.state, now, l.leased.Add(l.allowances))
 }
 
 // visibleState returns the state from which clients learn their remaining tokens and reset time. Tokens that are leased, or

@@ -27,7 +27,7 @@ type Ask struct {
 
 	Recorded bool // the node writes its usage into the counter's record
 
-	application record.Application // for an allowance, which the node prefers to leased tokens
+	allowance record.AllowanceRequest // the node prefers it to leased tokens
 
 	// With rate.from, each client has its own number of requests per period, and its own day on which the period starts. The
 	// owner cannot derive them from the hashed key, so the Ask carries them. So does an Ask for an override, see rates.go.
@@ -59,7 +59,7 @@ type Grant struct {
 	Left    limit.Amount // tokens that are left at the owner
 	Reset   limit.Span   // until the counter is in its initial state
 
-	offer record.Offer // an allowance
+	allowance record.AllowanceGrant
 }
 
 // fullGrant returns the answer of an owner whose table has no room for the counter: no new tokens, and a brief denial. It

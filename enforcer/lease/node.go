@@ -194,7 +194,7 @@ func (n *Node) forgetCounters() {
 // again. Earlier calls do no harm.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.tickSoon.Store(false)
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	n.finishTakeover(now)
 	n.answerKeptAsks(now, out)
 	next = n.nextRound.Sub(now)
@@ -279,7 +279,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 		n.stats.Strange++
 		return fmt.Errorf("%w: %s", ErrStranger, from)
 	}
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	p.waitingSince = 0
 	p.silent.Store(false)
 	for _, seq := range f.acks {

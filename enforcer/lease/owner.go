@@ -21,7 +21,7 @@ func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if n.records != nil && n.view.Load().owned.Has(ring.Partition(k)) {
-		_, tokens = n.records.Lent(now, k)
+		_, tokens = n.records.Granted(now, k)
 	}
 	if l := sh.ledgers.find(k); l != nil && !l.isCopy {
 		l.expireLeases(now)
@@ -33,7 +33,7 @@ func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 // Lent is the old name of Leased.
 //
 // Deprecated: use Leased.
-func (n *Node) Lent(now limit.Instant, k limit.Key) limit.Amount { return n.Leased(now, k) }
+func (n *Node) Granted(now limit.Instant, k limit.Key) limit.Amount { return n.Leased(now, k) }
 
 // sendUrgentAsks sends the Asks that requests of a shard wait for.
 func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox) {
@@ -200,11 +200,11 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	if a.Want > 0 {
 		n.lastWait = now
 	}
-	offer := n.lend(now, sh, from, id.Key, rule, a)
-	if offer.Tokens > 0 {
+	allowance := n.grantAllowance(now, sh, from, id.Key, rule, a)
+	if allowance.Tokens > 0 {
 		if a.reportsNothing() && sh.ledgers.find(id.Key) == nil {
 			sh.decided.Answered++
-			return offerGrant(now, params, a, offer), true
+			return grantWithAllowance(now, params, a, allowance), true
 		}
 		a = a.onlyReport()
 	}
@@ -217,7 +217,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	b, used, refunded := l.report(now, from, a)
 	if ok = b != nil; ok {
 		n.recordReport(now, l, a, used, refunded)
-		needsLentTokens := offer.Tokens == 0 && l.lent > 0 && l.runsShort(now, a)
+		needsLentTokens := allowance.Tokens == 0 && l.allowances > 0 && l.runsShort(now, a)
 		if needsLentTokens && n.recall(now, l) {
 			if a.Want > 0 {
 				n.takeover.keep(from, id, a)
@@ -227,7 +227,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		}
 		g = l.respond(now, b, a)
 		l.extend(now, b, a, &g, share)
-		g.offer = offer
+		g.allowance = allowance
 	}
 	sh.decided.Answered++
 	n.queueCopy(sh, l)
@@ -248,7 +248,7 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 		e.grant.Term = min(e.grant.Term, Term)
 	}
 	h.receiveGrant(now, &e.grant)
-	n.acceptOffer(now, h, e.grant.offer)
+	n.acceptAllowance(now, h, e.grant.allowance)
 	if h.lastAsk.cellStamp != 0 && !h.lastAsk.isOpen() && e.grant.Life == h.lease.generation {
 		n.records.Delivered(now, e.id.Key, h.lastAsk.cellStamp)
 		h.lastAsk.cellStamp = 0

@@ -42,7 +42,7 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 		n.leaveRecord(now, l)
 	}
 	l.rule = rule
-	l.lent = 0
+	l.allowances = 0
 	n.readRecord(now, l)
 }
 
@@ -69,8 +69,8 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
 	l.state = n.records.Look(now, l.id.Key, rule)
-	if rule.IsLong() { // a release without records has joined, and borrowers use their allowances until they notice that too
-		recallable, stranded := n.records.Lent(now, l.id.Key)
+	if rule.IsLong() { // a release without records has joined, and holders use their allowances until they notice that too
+		recallable, stranded := n.records.Granted(now, l.id.Key)
 		l.state = l.params.Debit(l.state, now, recallable.Add(stranded))
 	}
 	l.lapsed = decide.State{}
@@ -88,7 +88,7 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 	}
 	n.forgiveLapsed(now, l)
 	if n.view.Load().owned.Has(ring.Partition(l.id.Key)) {
-		l.state, l.lent = n.records.Owned(now, l.id.Key, l.rule)
+		l.state, l.allowances = n.records.Owned(now, l.id.Key, l.rule)
 	} else {
 		l.state = n.records.Look(now, l.id.Key, l.rule)
 	}
@@ -204,7 +204,7 @@ func (n *Node) recordRefund(now limit.Instant, c *Charge) {
 
 // unreported returns how many tokens other nodes may have used without the owner's record showing it.
 func (l *ledger) unreported(now limit.Instant) limit.Amount {
-	return l.leasedOrLapsed(now).Add(l.lent)
+	return l.leasedOrLapsed(now).Add(l.allowances)
 }
 
 func (l *ledger) leasedOrLapsed(now limit.Instant) limit.Amount {
@@ -248,8 +248,8 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 	}
 	extra := 0 // bytes
 	if h.wantsAllowance(&a) {
-		a.application = n.records.Apply(now, h.id.Key, h.rule)
-		extra += maxApplicationSize
+		a.allowance = n.records.RequestAllowance(now, h.id.Key, h.rule)
+		extra += maxAllowanceRequestSize
 	}
 	if (h.rule.PerClient || h.rule.Variant != 0) && p.Revision >= termsRevision {
 		a.requests = h.rule.Params.Requests()
@@ -259,7 +259,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 	var fits bool
 	n.cells, h.lastAsk.cellStamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-extra)
 	if !fits {
-		a.application = record.Application{}
+		a.allowance = record.AllowanceRequest{}
 		a.Settled = min(a.Settled, reported)
 		h.lastAsk.settled = reported
 	}

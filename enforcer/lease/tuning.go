@@ -117,7 +117,7 @@ const (
 
 	// silentAfter is how long an owner may leave Asks unanswered before it counts as
 	// unreachable. Then OnUnreachable decides. Larger: clients are denied for longer when an
-	// owner crashes. Smaller: a pause of the owner makes nodes decide standalone, which may
+	// owner crashes. Smaller: a freeze of the owner makes nodes decide standalone, which may
 	// exceed the limit.
 	silentAfter = 500 * limit.Millisecond
 

@@ -143,7 +143,7 @@ func (n *Node) SetPool(now limit.Instant, p Pool) { n.SetView(now, p.View(n.name
 // SetView replaces the view of the pool, and starts to take over and to hand over partitions. If the hash seed has changed,
 // it forgets all counters. Unlike SetPool, it takes the pool.View that all protocols of an engine share.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	old := n.view.Load()
 	next := &view{
 		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},

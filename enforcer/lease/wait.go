@@ -108,7 +108,7 @@ func (n *Node) Spent(key limit.Key) limit.Amount {
 // decidesOn reports whether this node owns a counter, and knows its count. The lock of its shard must be held.
 func (n *Node) decidesOn(now limit.Instant, id estimate.ID) bool {
 	rule := n.anyRuleOf(id)
-	return n.view.Load().owned.Has(ring.Partition(id.Key)) && !n.watchdog.Paused(now) && !n.lacksRecord(rule) && n.knows(now, id.Key, rule)
+	return n.view.Load().owned.Has(ring.Partition(id.Key)) && !n.watchdog.Frozen(now) && !n.lacksRecord(rule) && n.knows(now, id.Key, rule)
 }
 
 // currentLedger returns the ledger of a counter under the present policy. It returns nil if the limit is gone, or has no room.

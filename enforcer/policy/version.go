@@ -13,15 +13,15 @@ type feature struct {
 func features() []feature {
 	return []feature{
 		{16, "inFlight.keepAbandoned", func(l *Limit) bool { return l.InFlight != nil && l.InFlight.KeepAbandoned != "" }},
-		{sharesVersion, "onInvalidCost", func(l *Limit) bool { return l.DeniesInvalidCost }},
-		{sharesVersion, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
-		{sharesVersion, "overrides[].reserved", func(l *Limit) bool {
+		{version15, "onInvalidCost", func(l *Limit) bool { return l.DeniesInvalidCost }},
+		{version15, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
+		{version15, "overrides[].reserved", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Reserved })
 		}},
-		{sharesVersion, "overrides[].until", func(l *Limit) bool {
+		{version15, "overrides[].until", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Until != "" })
 		}},
-		{sharesVersion, "a hash in overrides[].key", (*Limit).deniesByHash},
+		{version15, "a hash in overrides[].key", (*Limit).deniesByHash},
 		{14, "wait with a rate of algorithm FairShare", (*Limit).sharesRateWithWait},
 		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {
@@ -75,8 +75,8 @@ const plansVersion = 12
 // bodiesVersion is the lowest version whose readers know the format JSONRPC, and Policy.KeepsStreamOptions.
 const bodiesVersion = 13
 
-// sharesVersion is the lowest version whose readers know Override.Reserved, Limit.Formerly, Size.OpenSubstring and Size.WaitsForResponseCost.
-const sharesVersion = 15
+// version15 is the lowest version whose readers know Override.Reserved, Limit.Formerly, Size.OpenSubstring and Size.WaitsForResponseCost.
+const version15 = 15
 
 // replaceVersion is the lowest version whose readers know the expressions of Size.Replace.
 const replaceVersion = 16
@@ -118,20 +118,20 @@ func (p *Policy) Needs(size Size) (version int, part string) {
 	if size.Replace && f.version < replaceVersion {
 		return replaceVersion, "replace()"
 	}
-	if size.Identity && f.version < sharesVersion {
-		return sharesVersion, "source.principal, source.namespace or source.serviceAccount"
+	if size.Identity && f.version < version15 {
+		return version15, "source.principal, source.namespace or source.serviceAccount"
 	}
-	if size.Today && f.version < sharesVersion {
-		return sharesVersion, "period.today"
+	if size.Today && f.version < version15 {
+		return version15, "period.today"
 	}
-	if size.EntryQuery && f.version < sharesVersion {
-		return sharesVersion, "descriptor.query()"
+	if size.EntryQuery && f.version < version15 {
+		return version15, "descriptor.query()"
 	}
-	if size.WaitsForResponseCost && f.version < sharesVersion {
-		return sharesVersion, "wait with a cost from the response"
+	if size.WaitsForResponseCost && f.version < version15 {
+		return version15, "wait with a cost from the response"
 	}
-	if size.OpenSubstring && f.version < sharesVersion {
-		return sharesVersion, "substring() without a literal end"
+	if size.OpenSubstring && f.version < version15 {
+		return version15, "substring() without a literal end"
 	}
 	if size.SHA256 && f.version < plansVersion {
 		return plansVersion, "sha256()"

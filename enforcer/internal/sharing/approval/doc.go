@@ -20,7 +20,7 @@
 //   - The owner's counter has no tokens that the client has not used, apart from messages on their way. A node withdraws a
 //     question whose request is denied or canceled, or whose answer is late.
 //   - A repeated or overtaken message counts nothing twice.
-//   - In doubt, the owner forgets: when the owners change, after a pause, and when its table is full. So nothing is
+//   - In doubt, the owner forgets: when the owners change, after a freeze, and when its table is full. So nothing is
 //     handed over, and the worst outcome is that of sharing Gossip.
 //   - No node asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
 //

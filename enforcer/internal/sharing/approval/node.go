@@ -150,7 +150,7 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 	if sender == nil {
 		return pool.ErrStranger
 	}
-	n.noticePause(now)
+	n.noticeFreeze(now)
 	n.received, err = decode(n.received[:0], frame)
 	p := n.view.Load().peers[sender.Number]
 	for i := range n.received {
@@ -168,9 +168,9 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 	return err
 }
 
-// noticePause forgets all counters if the process has been paused, because another node may have owned them meanwhile.
-func (n *Node) noticePause(now limit.Instant) {
-	if n.watchdog.Paused(now) {
+// noticeFreeze forgets all counters if the process has been frozen, because another node may have owned them meanwhile.
+func (n *Node) noticeFreeze(now limit.Instant) {
+	if n.watchdog.Frozen(now) {
 		n.counters.forgetAll(now)
 	}
 	n.watchdog.Feed(now, n.HasPeers())
@@ -178,7 +178,7 @@ func (n *Node) noticePause(now limit.Instant) {
 
 // Tick implements pool.Protocol.
 func (n *Node) Tick(now limit.Instant, out pool.Outbox) limit.Span {
-	n.noticePause(now)
+	n.noticeFreeze(now)
 	next := idleTick
 	for _, p := range n.view.Load().peers {
 		if p.tick(now) {

@@ -43,7 +43,7 @@ const (
 	returnTime   = limit.Minute
 	repeatAfter  = 20 * limit.Millisecond
 
-	// idleTick is the longest time between two ticks. It must be well below the pause that pool.Watchdog notices.
+	// idleTick is the longest time between two ticks. It must be well below the freeze that pool.Watchdog notices.
 	idleTick = 200 * limit.Millisecond
 
 	// rememberedNumbers is how many of a peer's latest messages an owner can recognize.

@@ -9,7 +9,7 @@ import (
 
 // adopted is the usage that a ledger has learned from the lower levels of registering nodes.
 //
-// While an owner is paused or cut off, nodes report to another one. When they return, the same tokens can arrive twice: in
+// While an owner is frozen or cut off, nodes report to another one. When they return, the same tokens can arrive twice: in
 // the level of one node, and in the total of the node that has used them. The ledger charges them once.
 type adopted struct {
 	tokens float64       // that no returning node has reported yet

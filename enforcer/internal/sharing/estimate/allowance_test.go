@@ -9,9 +9,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A client uses slightly more than the allowance, so the node starts to report now and then. It
+// A client uses slightly more than the leeway, so the node starts to report now and then. It
 // must not report all usage since the last report as new: refill has replaced most of it.
-func TestOldUsageWithinTheAllowanceIsNotCharged(t *testing.T) {
+func TestOldUsageWithinTheLeewayIsNotCharged(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		params decide.Params
@@ -47,8 +47,8 @@ func TestOldUsageWithinTheAllowanceIsNotCharged(t *testing.T) {
 }
 
 // The same for a node that keeps its estimate, because other nodes use the counter too. The client
-// uses 1 of 10 tokens per second, and the allowance is 2.
-func TestUpdatesDoNotChargeUsageWithinTheAllowance(t *testing.T) {
+// uses 1 of 10 tokens per second, and the leeway is 2.
+func TestUpdatesDoNotChargeUsageWithinTheLeeway(t *testing.T) {
 	n := newNode(bucket(10, limit.Second, 100), 2)
 	denied := 0
 	for i := range 1000 {
@@ -67,8 +67,8 @@ func TestUpdatesDoNotChargeUsageWithinTheAllowance(t *testing.T) {
 }
 
 // One node uses 90 % of the limit, and nine others 24 per second each. That is within their
-// allowance of 40, but together they exceed the limit. The owner must ask them for reports in time.
-func TestAllowancesOfManyNodesDoNotExceedTheLimit(t *testing.T) {
+// leeway of 40, but together they exceed the limit. The owner must ask them for reports in time.
+func TestLeewaysOfManyNodesDoNotExceedTheLimit(t *testing.T) {
 	const seconds = 30
 	c := newPool(bucket(1000, limit.Second, 1000), 10, false, 1).drive()
 	c.link = lan

@@ -38,7 +38,7 @@ type record struct {
 	endedAt       limit.Instant
 
 	unreachable bool       // and has not reported since
-	delay       limit.Span // how long its last report has waited, for example while this node was paused
+	delay       limit.Span // how long its last report has waited, for example while this node was frozen
 	clockAgrees bool       // the time in one of its reports was that of this node
 }
 

@@ -137,11 +137,11 @@ func (l *Ledger) updateUnreported(pool Pool, users int) {
 }
 
 // setUrgency decides how precisely nodes report, and whether updates may wait. Active is the
-// number of nodes with a forecast. All others may use their allowance.
+// number of nodes with a forecast. All others may use their leeway.
 func (c *check) setUrgency(active int) {
 	r := c.rule
-	allowances := r.allowanceRate * (r.nodes - float64(active))
-	c.crowded = r.allowanceRate > 0 && max(c.rate, c.totalDemand)+allowances > crowdedPart*r.rate
+	leeway := r.leewayRate * (r.nodes - float64(active))
+	c.crowded = r.leewayRate > 0 && max(c.rate, c.totalDemand)+leeway > crowdedPart*r.rate
 	c.precise = c.nearLimit || c.effectiveLevel < r.preciseBelow() || c.crowded
 	c.urgent = c.precise || r.withheld > 0 || c.totalDemand > c.effectiveLevel
 }
@@ -250,8 +250,8 @@ func (c *check) updateInactive() {
 	r := c.rule
 	sent := &c.sentOthers
 	endOfBurst := r.lowRate && sent.valid && c.usedAt > sent.at && c.usedAt.Sub(sent.at) < preciseRepeat // no refill corrects the nodes
-	allowancesMatter := c.crowded || endOfBurst
-	repeatPrecise := allowancesMatter && c.now.Sub(sent.at) > preciseRepeat
+	leewayMatters := c.crowded || endOfBurst
+	repeatPrecise := leewayMatters && c.now.Sub(sent.at) > preciseRepeat
 	if !c.nearLimit && !sent.valid && !repeatPrecise {
 		return
 	}

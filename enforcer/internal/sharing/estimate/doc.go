@@ -57,7 +57,7 @@
 //
 // # Special cases
 //
-//   - Allowance: a node may use some tokens without a report. A counter that no node uses more than
+//   - Leeway: a node may use some tokens without a report. A counter that no node uses more than
 //     that has neither Estimates nor a Ledger, and causes no messages.
 //   - Slow limits, up to 100 requests per second: nodes report their usage without a forecast, unless
 //     the client requests too much or its bucket has ample room. See view.predicts.
@@ -71,7 +71,7 @@
 //     owner has answered, see [NewRule].
 //   - Unreported usage: a new owner predicts the usage of nodes that have not registered yet. In a
 //     network partition, the owner reserves part of the refill for unreachable nodes.
-//   - Windows: a fixed window has no refill in the formula for p. A window has no allowance per
+//   - Windows: a fixed window has no refill in the formula for p. A window has no leeway per
 //     second either, because used tokens return only when the window moves on. Messages say when
 //     its tokens were used, see [Window].
 //

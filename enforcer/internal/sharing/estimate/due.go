@@ -7,7 +7,7 @@ import (
 )
 
 // Due reports whether the owner needs a report of a settled counter. It does if its prediction
-// for this node is wrong by more than a margin, or if the node has used up its allowance.
+// for this node is wrong by more than a margin, or if the node has used up its leeway.
 func (c *Counter) Due(now limit.Instant) bool {
 	e := c.Estimate
 	r := c.Rule
@@ -17,7 +17,7 @@ func (c *Counter) Due(now limit.Instant) bool {
 	e.decayUnreported(r, now)
 	due := e.mustReport
 	if !due && e.isSilent(now) {
-		if !c.exceedsAllowance(now) {
+		if !c.exceedsLeeway(now) {
 			return false
 		}
 		due = true
@@ -37,11 +37,11 @@ func (c *Counter) Due(now limit.Instant) bool {
 	return v.isForecastWrong() || v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
 }
 
-// exceedsAllowance reports whether the allowance no longer covers the unreported tokens. A low
-// counter has no allowance.
-func (c *Counter) exceedsAllowance(now limit.Instant) bool {
+// exceedsLeeway reports whether the leeway no longer covers the unreported tokens. A low
+// counter has no leeway.
+func (c *Counter) exceedsLeeway(now limit.Instant) bool {
 	unreported := c.Estimate.unreported
-	if unreported >= c.Rule.allowance {
+	if unreported >= c.Rule.leeway {
 		return true
 	}
 	return unreported >= halfToken && c.Rule.IsLow(c.Params, *c.State, now)
@@ -61,7 +61,7 @@ func (v *view) mayHaveDrifted() bool {
 	return v.near && v.rule.refill && v.isSlow() && float64(v.used-v.reported.Used) >= max(driftTime*v.rule.rate, v.rule.tokens(driftTokens))
 }
 
-// reportingTime returns how long the node keeps reporting after it used up its allowance.
+// reportingTime returns how long the node keeps reporting after it used up its leeway.
 func (v *view) reportingTime() limit.Span {
 	if v.soon || v.rule.withheld > 0 {
 		return reportingTime
@@ -69,9 +69,9 @@ func (v *view) reportingTime() limit.Span {
 	return farReportingTime
 }
 
-// canEndForecast reports whether the usage is so low again that the allowance covers it.
+// canEndForecast reports whether the usage is so low again that the leeway covers it.
 func (v *view) canEndForecast() bool {
-	return !v.near && v.now >= v.reportingUntil && v.currentAdmittedRate(v.now) < endForecastBelow*v.rule.allowanceRate
+	return !v.near && v.now >= v.reportingUntil && v.currentAdmittedRate(v.now) < endForecastBelow*v.rule.leewayRate
 }
 
 // isForecastWrong reports whether the owner's prediction for this node is wrong by more than the
@@ -82,7 +82,7 @@ func (v *view) isForecastWrong() bool {
 		margin = v.rule.margin(v.level, v.activeNodes())
 	}
 	if !v.rule.refill && !v.reported.active() { // tokens that are charged late also leave a window late
-		margin = min(margin, max(halfToken, windowAllowancePart*v.rule.allowance))
+		margin = min(margin, max(halfToken, windowLeewayPart*v.rule.leeway))
 	}
 	return math.Abs(float64(v.used)-v.reported.usedAt(v.now, v.integral)) >= margin
 }
@@ -121,12 +121,12 @@ func (v *view) isDemandRelevant(demand float64) bool {
 }
 
 // isHeartbeatDue reports whether to repeat the last report. Far from the limit, that is necessary
-// only while all usage, allowances included, may exceed the refill.
+// only while all usage, including the leeway, may exceed the refill.
 func (v *view) isHeartbeatDue() bool {
 	if v.reported.At == 0 || !v.reported.active() || v.now.Sub(v.reported.At) < v.rule.heartbeat {
 		return false
 	}
-	unreported := (v.rule.nodes - v.activeNodes()) * v.rule.allowanceRate
+	unreported := (v.rule.nodes - v.activeNodes()) * v.rule.leewayRate
 	return v.near || v.othersRate+v.currentAdmittedRate(v.now)+unreported > v.rule.rate
 }
 
@@ -168,10 +168,10 @@ func (v *view) checkAfter() limit.Span {
 // forecastEndsAfter returns when canEndForecast becomes true if no request arrives.
 func (v *view) forecastEndsAfter() limit.Span {
 	admitted := v.currentAdmittedRate(v.now)
-	if v.rule.allowanceRate == 0 || admitted == 0 {
+	if v.rule.leewayRate == 0 || admitted == 0 {
 		return maxCheckInterval
 	}
-	decayed := admittedRateTime * math.Log(admitted/(endForecastBelow*v.rule.allowanceRate))
+	decayed := admittedRateTime * math.Log(admitted/(endForecastBelow*v.rule.leewayRate))
 	return max(spanUpToMax(max(0, decayed)), v.reportingUntil.Sub(v.now))
 }
 

@@ -126,7 +126,7 @@ func TestNoReportIsDueBeforeTheNextCheck(t *testing.T) {
 		update   estimate.Update
 		min, max limit.Span
 	}{
-		{"usage within the allowance", limit.Second, estimate.Update{Level: 990, Others: 2}, 400 * ms, 3 * limit.Second},
+		{"usage within the leeway", limit.Second, estimate.Update{Level: 990, Others: 2}, 400 * ms, 3 * limit.Second},
 		{"a steady rate far from the limit", 10 * ms, estimate.Update{Level: 990, Others: 2}, 20 * ms, 500 * ms},
 		{"a demand near the limit", 4 * ms, estimate.Update{Level: 10, Rate: 900, Demand: 500, Others: 2, Precise: true}, 1, 100 * ms},
 	} {

@@ -18,11 +18,11 @@ import (
 // example, an update contains a level of 200 tokens, and a usage of 50 per second by the others.
 // With a refill of 30 per second, 180 tokens are left one second later.
 //
-// A counter has no Estimate while the node's usage is within its allowance and the owner has sent
+// A counter has no Estimate while the node's usage is within its leeway and the owner has sent
 // no update. Start makes an Estimate. It is not safe for concurrent use.
 //
 // Invariants: after Settle, uncharged is from 0 to below 1. Used decreases only by refunds, and
-// by tokens that the allowance covers. Without refunds, reported.Used is at most used.
+// by tokens that the leeway covers. Without refunds, reported.Used is at most used.
 type Estimate struct {
 	// The other nodes, from the owner's last update. Rates are in tokens per second.
 	othersRate        float64
@@ -49,10 +49,10 @@ type Estimate struct {
 
 	used              int64         // tokens admitted here
 	reported          Forecast      // the owner's forecast for this node, from the last report
-	unreported        float64       // tokens that count against the allowance
+	unreported        float64       // tokens that count against the leeway
 	decayedAt         limit.Instant // time up to which unreported has decayed
 	firstUnreportedAt limit.Instant // time of the first token that is not reported
-	reportingUntil    limit.Instant // until then, the node reports instead of using its allowance
+	reportingUntil    limit.Instant // until then, the node reports instead of using its leeway
 	preciseUntil      limit.Instant // until then, the owner wants every token reported
 
 	started limit.Instant
@@ -82,9 +82,9 @@ type OwnerRef struct {
 	Epoch uint32 // 0: the owner is not looked up yet
 }
 
-// Start makes e the Estimate of a counter that this node has used only within its allowance. Used
+// Start makes e the Estimate of a counter that this node has used only within its leeway. Used
 // is the number of tokens that it has not reported, and unreported how many of them still count
-// against the allowance.
+// against the leeway.
 func (e *Estimate) Start(r *Rule, now limit.Instant, s decide.State, used int64, unreported float64, generation uint16) {
 	own := s
 	if used == 0 { // s contains only reported usage, and usage of others
@@ -94,7 +94,7 @@ func (e *Estimate) Start(r *Rule, now limit.Instant, s decide.State, used int64,
 	*e = Estimate{
 		settledAt: now, own: own, probability: 1, admittedAt: now,
 		used: used, unreported: unreported, decayedAt: now, firstUnreportedAt: now.Add(-age),
-		mustReport: unreported >= r.allowance, started: now, Generation: generation,
+		mustReport: unreported >= r.leeway, started: now, Generation: generation,
 		requested: demandMeter{price: float32(r.price)},
 	}
 }
@@ -335,13 +335,13 @@ func (e *Estimate) currentAdmittedRate(now limit.Instant) float64 {
 	return e.admittedRate * decay(since(e.admittedAt, now), admittedRateTime)
 }
 
-// decayUnreported subtracts from the unreported tokens what the allowance covers.
+// decayUnreported subtracts from the unreported tokens what the leeway covers.
 func (e *Estimate) decayUnreported(r *Rule, now limit.Instant) {
 	if e.unreported > 0 {
-		e.unreported = max(0, e.unreported-r.allowanceRate*since(e.decayedAt, now))
+		e.unreported = max(0, e.unreported-r.leewayRate*since(e.decayedAt, now))
 	}
 	e.decayedAt = now
-	if r.allowanceRate > 0 && e.used > e.reported.Used && e.isSilent(now) {
+	if r.leewayRate > 0 && e.used > e.reported.Used && e.isSilent(now) {
 		tokens, age := r.tokensToReport(e.used-e.reported.Used, e.unreported)
 		e.used = e.reported.Used + tokens
 		e.firstUnreportedAt = max(e.firstUnreportedAt, now.Add(-age))
@@ -369,8 +369,8 @@ func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.
 	e.updatedAt = now
 	e.ownerAnswered = true
 	if u.Precise {
-		usedAllowance := e.isSilent(now) && e.HasUnreported(now)
-		e.mustReport = e.mustReport || usedAllowance
+		usedLeeway := e.isSilent(now) && e.HasUnreported(now)
+		e.mustReport = e.mustReport || usedLeeway
 		e.preciseUntil = now.Add(reportingTime)
 		e.reportingUntil = max(e.reportingUntil, e.preciseUntil)
 	}
@@ -415,7 +415,7 @@ func (e *Estimate) predictOthers(r *Rule, u *Update, now limit.Instant) {
 }
 
 // isSilent reports whether the owner predicts no usage of this node, and the node need not report
-// usage within its allowance.
+// usage within its leeway.
 func (e *Estimate) isSilent(now limit.Instant) bool {
 	if now < e.reportingUntil {
 		return false
@@ -442,7 +442,7 @@ func (e *Estimate) Idle(now limit.Instant) bool {
 func (e *Estimate) Uncharged() float64 { return max(0, e.uncharged) }
 
 // Unreported returns the tokens that were never reported, and how many of them still count
-// against the allowance. Keep both when e is deleted.
+// against the leeway. Keep both when e is deleted.
 func (e *Estimate) Unreported() (used int64, unreported float64) {
 	return max(0, e.used-e.reported.Used), e.unreported
 }

@@ -32,8 +32,8 @@ func (r *Rule) CommonProbability(level, totalDemand float64) float64 {
 	return r.commonProbability(level, totalDemand)
 }
 
-// Allowance returns the number of unreported tokens from which a node has to report.
-func (r *Rule) Allowance() float64 { return r.allowance }
+// Leeway returns the number of unreported tokens from which a node has to report.
+func (r *Rule) Leeway() float64 { return r.leeway }
 
 // Full returns the tokens of a full counter, with the slack of a small burst.
 func (r *Rule) Full() float64 { return r.full }

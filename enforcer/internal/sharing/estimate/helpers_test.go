@@ -31,12 +31,12 @@ func must(p decide.Params, err error) decide.Params {
 }
 
 // node is one node's view of a counter. Like package account, it has an estimate only while its
-// usage exceeds the allowance, or after an update from the owner.
+// usage exceeds the leeway, or after an update from the owner.
 type node struct {
 	params     decide.Params
 	rule       estimate.Rule
 	state      decide.State
-	estimate   *estimate.Estimate // nil: usage is within the allowance
+	estimate   *estimate.Estimate // nil: usage is within the leeway
 	generation uint16             // of the estimate
 
 	// Without an estimate: tokens that are not reported, and how many of them still count.
@@ -62,7 +62,7 @@ func (n *node) counter() *estimate.Counter {
 // request decides one request.
 func (n *node) request(now limit.Instant, cost limit.Amount) bool {
 	if n.estimate == nil {
-		return n.requestWithinAllowance(now, cost)
+		return n.requestWithinLeeway(now, cost)
 	}
 	n.counter().Settle(now)
 	admitted := n.estimate.Admits(&n.params, &n.rule, n.state, now, cost)
@@ -74,8 +74,8 @@ func (n *node) request(now limit.Instant, cost limit.Amount) bool {
 	return admitted
 }
 
-// requestWithinAllowance decides without an estimate. It starts one when the allowance is used up.
-func (n *node) requestWithinAllowance(now limit.Instant, cost limit.Amount) bool {
+// requestWithinLeeway decides without an estimate. It starts one when the leeway is used up.
+func (n *node) requestWithinLeeway(now limit.Instant, cost limit.Amount) bool {
 	if !n.rule.AllowsFirst(&n.params, n.state, now, cost) {
 		return false
 	}

@@ -72,7 +72,7 @@ type Ledger struct {
 
 	precise    bool          // all nodes should report every token
 	urgent     bool          // updates change decisions
-	crowded    bool          // allowances together could exceed the refill
+	crowded    bool          // the leeway of all nodes could exceed the refill
 	reportedAt limit.Instant // last report with usage or demand, or hand-over
 	usedAt     limit.Instant // last report with new usage
 

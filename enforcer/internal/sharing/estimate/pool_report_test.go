@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A node does not report usage within its allowance. Once it has used more, it reports everything.
-func TestANodeReportsUsageAboveItsAllowance(t *testing.T) {
+// A node does not report usage within its leeway. Once it has used more, it reports everything.
+func TestANodeReportsUsageAboveItsLeeway(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		perSec float64 // requests
@@ -42,7 +42,7 @@ func TestANodeReportsUsageAboveItsAllowance(t *testing.T) {
 // once, also those that it had not reported before.
 func TestEachTokenIsReportedOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		// A window of an hour has no refill and no allowance per second.
+		// A window of an hour has no refill and no leeway per second.
 		c := newPool(hourly, 3, false, rapid.Uint64().Draw(t, "seed"))
 		n := c.nodes[0]
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
@@ -62,13 +62,13 @@ func TestEachTokenIsReportedOnce(t *testing.T) {
 		if got, want := c.ledger.TotalUsed(&c.params, &c.rule, c.Now()), float64(n.used-unreported); math.Abs(got-want) > 1e-6 {
 			t.Fatalf("the node used %d tokens and has not reported %d, and the ledger has %v", n.used, unreported, got)
 		}
-		if float64(unreported) > c.rule.Allowance()+1 {
-			t.Fatalf("%d tokens are not reported, and the allowance is %v", unreported, c.rule.Allowance())
+		if float64(unreported) > c.rule.Leeway()+1 {
+			t.Fatalf("%d tokens are not reported, and the leeway is %v", unreported, c.rule.Leeway())
 		}
 	})
 }
 
-// When a node's usage falls below its allowance, it reports that once. The owner then predicts no
+// When a node's usage falls below its leeway, it reports that once. The owner then predicts no
 // usage of the node.
 func TestTheForecastEndsWhenUsageIsLowAgain(t *testing.T) {
 	c := newPool(bucket(1000, limit.Second, 1000), 3, false, 1).drive()

@@ -28,10 +28,10 @@ type Rule struct {
 	fastSettleTime float64 // the same from a high level
 	hopTime        float64 // time from one node to another, in seconds
 
-	maxOverdraft  float64 // tokens; a deeper overdraft is forgiven
-	allowanceRate float64 // tokens per second that one node may use without reporting them
-	allowance     float64 // unreported tokens from which a node has to report
-	withheld      float64 // tokens that a node leaves for others until the owner has answered
+	maxOverdraft float64 // tokens; a deeper overdraft is forgiven
+	leewayRate   float64 // tokens per second that one node may use without reporting them
+	leeway       float64 // unreported tokens from which a node has to report
+	withheld     float64 // tokens that a node leaves for others until the owner has answered
 
 	lowRate   bool // less than one token of refill in correctionTime
 	heartbeat limit.Span
@@ -67,10 +67,10 @@ func NewPricedRule(p *decide.Params, nodes int, delay limit.Span, cautious bool,
 	if p.ChargesAlways() {
 		r.maxOverdraft = maxDebt
 	}
-	r.setAllowance()
+	r.setLeeway()
 	if cautious {
 		r.withheld = r.burst - max(1, math.Floor(r.burst/r.nodes))
-		r.allowance = halfToken // report the first token
+		r.leeway = halfToken // report the first token
 	}
 	return r
 }
@@ -98,16 +98,16 @@ func (r *Rule) setLevels(delay float64) {
 	r.maxOverdraft = max(r.burst, r.rate, min((r.nodes-1)*r.burst, r.rate*maxRepayTime))
 }
 
-// setAllowance computes what each node may use without reporting it. A window has no allowance
+// setLeeway computes what each node may use without reporting it. A window has no leeway
 // per second, because it gets nothing back before it ends.
-func (r *Rule) setAllowance() {
-	r.allowance = max(r.tokens(halfToken), allowanceBurstPart*r.burst/r.nodes)
+func (r *Rule) setLeeway() {
+	r.leeway = max(r.tokens(halfToken), leewayBurstPart*r.burst/r.nodes)
 	if !r.refill {
 		return
 	}
-	r.allowanceRate = allowanceRatePart * r.rate / r.nodes
+	r.leewayRate = leewayRatePart * r.rate / r.nodes
 	if r.burst >= r.tokens(largeBurstPerNode)*r.nodes {
-		r.allowance = max(r.allowance, min(r.tokens(largeBurstAllowance), largeBurstAllowancePart*r.burst/r.nodes))
+		r.leeway = max(r.leeway, min(r.tokens(largeBurstLeeway), largeBurstLeewayPart*r.burst/r.nodes))
 	}
 }
 
@@ -123,7 +123,7 @@ func IsStored(p *decide.Params) bool {
 // Leaving returns the Rule of a node that is about to stop. It reports every token, because it
 // cannot report them later.
 func (r Rule) Leaving() Rule {
-	r.allowance = halfToken
+	r.leeway = halfToken
 	return r
 }
 
@@ -155,20 +155,20 @@ func (r *Rule) probability(level, totalDemand, elsewhere float64) float64 {
 	return min(max(rate/totalDemand, 0), 1)
 }
 
-// DecayUnreported returns how many unreported tokens still count after some time. The allowance
+// DecayUnreported returns how many unreported tokens still count after some time. The leeway
 // per second is subtracted.
 func (r *Rule) DecayUnreported(unreported float32, passed limit.Span) float32 {
-	return max(0, unreported-float32(r.allowanceRate*max(0, seconds(passed))))
+	return max(0, unreported-float32(r.leewayRate*max(0, seconds(passed))))
 }
 
 // DecayTime returns after what time no unreported token counts any more, at most 11 days. It is 0
 // if they never decay.
 func (r *Rule) DecayTime(unreported float32) limit.Span {
-	if r.allowanceRate == 0 {
+	if r.leewayRate == 0 {
 		return 0
 	}
 	const most = 1e6 // seconds; a Span would overflow after 292 years
-	return limit.Span(min(float64(unreported)/r.allowanceRate, most) * float64(limit.Second))
+	return limit.Span(min(float64(unreported)/r.leewayRate, most) * float64(limit.Second))
 }
 
 // tokensToReport returns how many of the tokens used since the last report the next one contains,
@@ -177,11 +177,11 @@ func (r *Rule) DecayTime(unreported float32) limit.Span {
 // The report also contains what decayed in the last half second. The bucket may not have been full
 // then, so that usage may be missing. Only the owner knows, and refunds it if the bucket was full.
 func (r *Rule) tokensToReport(used int64, unreported float64) (tokens int64, age limit.Span) {
-	if r.allowanceRate == 0 || unreported == 0 {
+	if r.leewayRate == 0 || unreported == 0 {
 		return min(used, int64(math.Ceil(unreported))), 0
 	}
-	decayed := max(0, min(float64(used)-unreported, r.allowanceRate*seconds(overflowRecentTime)))
-	return int64(math.Ceil(unreported + decayed)), limit.Span(decayed / r.allowanceRate * float64(limit.Second))
+	decayed := max(0, min(float64(used)-unreported, r.leewayRate*seconds(overflowRecentTime)))
+	return int64(math.Ceil(unreported + decayed)), limit.Span(decayed / r.leewayRate * float64(limit.Second))
 }
 
 // preciseBelow returns the level below which all nodes report every token.
@@ -189,13 +189,13 @@ func (r *Rule) preciseBelow() float64 {
 	return r.full * min(max(minPrecisePart, 1-r.tokens(preciseTokens)/r.full), maxPrecisePart)
 }
 
-// IsLow reports whether a counter is so near its limit that the node may not use its allowance.
+// IsLow reports whether a counter is so near its limit that the node may not use its leeway.
 func (r *Rule) IsLow(p *decide.Params, s decide.State, now limit.Instant) bool {
 	return r.level(p, s, now) < r.preciseBelow()
 }
 
 // MustReport reports whether a node has to report, with so many unreported tokens.
-func (r *Rule) MustReport(unreported float32) bool { return float64(unreported) >= r.allowance }
+func (r *Rule) MustReport(unreported float32) bool { return float64(unreported) >= r.leeway }
 
 // AllowsFirst reports whether a node may grant cost tokens to a client before the owner has
 // answered. State s has what this node granted before.

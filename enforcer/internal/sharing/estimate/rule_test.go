@@ -41,7 +41,7 @@ func drawRule(t *rapid.T) (p decide.Params, r estimate.Rule, nodes int) {
 
 // Each node uses all that it may use without a report. Together they must leave most of the limit
 // to clients whose usage is reported: at least 5/8 of the burst, and 60 % of the refill.
-func TestAllowancesAreASmallPartOfTheLimit(t *testing.T) {
+func TestLeewayIsASmallPartOfTheLimit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p, r, nodes := drawRule(t)
 		const steps = 200

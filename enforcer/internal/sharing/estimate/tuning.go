@@ -127,31 +127,31 @@ const (
 	maxDebt = 1e12
 )
 
-// The allowance: tokens that a node may use without reporting them. Larger parts and tokens: more
+// The leeway: tokens that a node may use without reporting them. Larger parts and tokens: more
 // usage is unknown to the owner, so a client that comes near its limit can exceed it by more.
 // Smaller ones: more messages for counters far from their limit.
 const (
-	// All nodes together may use allowanceRatePart of the refill, and allowanceBurstPart of the burst
+	// All nodes together may use leewayRatePart of the refill, and leewayBurstPart of the burst
 	// at once.
-	allowanceRatePart  = 0.4
-	allowanceBurstPart = 0.1
+	leewayRatePart  = 0.4
+	leewayBurstPart = 0.1
 
 	// If the burst has at least largeBurstPerNode tokens for each node, a node may use more at once:
 	//
-	//	min(largeBurstAllowance, largeBurstAllowancePart × burst / nodes)
-	largeBurstPerNode       = 5
-	largeBurstAllowance     = 2.5
-	largeBurstAllowancePart = 0.375
+	//	min(largeBurstLeeway, largeBurstLeewayPart × burst / nodes)
+	largeBurstPerNode    = 5
+	largeBurstLeeway     = 2.5
+	largeBurstLeewayPart = 0.375
 
-	// crowdedPart is the part of the refill above which usage and allowances together end all
-	// allowances. Larger than 1: they can exceed the limit without a report. Smaller: more messages.
+	// crowdedPart is the part of the refill above which usage and leeway together end all
+	// leeway. Larger than 1: they can exceed the limit without a report. Smaller: more messages.
 	crowdedPart = 0.95
 
-	// endForecastBelow is the part of the allowance below which a node stops reporting. Near 1: it
+	// endForecastBelow is the part of the leeway below which a node stops reporting. Near 1: it
 	// stops and begins again, with a report each time. Smaller: it reports for longer than necessary.
 	endForecastBelow = 0.8
 
-	// reportingTime is how long a node reports after it has used up its allowance, near the limit.
+	// reportingTime is how long a node reports after it has used up its leeway, near the limit.
 	// Far from the limit it is farReportingTime. Larger: more messages. Smaller: the owner forgets
 	// the demand of a client that pauses.
 	reportingTime    = 3 * limit.Second
@@ -205,9 +205,9 @@ const (
 	slowLimitRequests = 100
 	ampleBurst        = 100
 
-	// Without a forecast, a node reports a window when this part of its allowance is unreported. Larger:
+	// Without a forecast, a node reports a window when this part of its leeway is unreported. Larger:
 	// more tokens are charged late, and so leave the window late. Smaller: more messages.
-	windowAllowancePart = 1. / 2
+	windowLeewayPart = 1. / 2
 
 	// A node predicts from the second denial within denialTime. Each further one adds that time, up to
 	// contendedTime from now. Larger: denials by wrong forecasts keep the forecasts going after a client

@@ -7,7 +7,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // Updates from the owner to active nodes.
 const (
 	// preciseRepeat is how often the owner repeats its request to report precisely. Larger than
-	// reportingTime: nodes use their allowance in between. Smaller: more messages.
+	// reportingTime: nodes use their leeway in between. Smaller: more messages.
 	preciseRepeat = 2500 * limit.Millisecond
 
 	// With more than manyNodes nodes on a counter, the owner updates each less often. The margin is

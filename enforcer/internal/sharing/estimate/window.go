@@ -42,7 +42,7 @@ func (w *Window) usedAt(p *decide.Params, now limit.Instant) limit.Instant {
 }
 
 // timeOfUse is Window.usedAt for a node that has reported before. If its clock is right, an old time means that the report
-// has waited, for example while this node was paused.
+// has waited, for example while this node was frozen.
 func (l *Ledger) timeOfUse(rec *record, w *Window) limit.Instant {
 	if rec.clockAgrees && w.At != 0 {
 		return min(w.At, l.now)
@@ -99,7 +99,7 @@ func (w *Window) advance(p *decide.Params, sent, s decide.State, level float64, 
 }
 
 // applyWindow is Window.apply for an update. An old time means that the update has waited, for example while its sender was
-// paused, if the sender's clock was right shortly before. That trust lasts only for a period, because a clock can step back.
+// frozen, if the sender's clock was right shortly before. That trust lasts only for a period, because a clock can step back.
 func (e *Estimate) applyWindow(p *decide.Params, s decide.State, u *Update, now limit.Instant) (decide.State, float64) {
 	w := &u.Window
 	if p.Algorithm() == decide.Bucket {
@@ -145,7 +145,7 @@ func (l *Ledger) chargeTimed(used decide.State) {
 }
 
 // chargeAbsence charges a window with the usage of a node that has reported to another owner for some
-// time, as in a network split or while this node was paused. It assumes that the node has used its tokens evenly, so the older ones
+// time, as in a network split or while this node was frozen. It assumes that the node has used its tokens evenly, so the older ones
 // no longer count. If they were recent after all, the node's own level shows that.
 func (l *Ledger) chargeAbsence(rec *record, next Forecast, rep *Report, absence limit.Span) {
 	p := l.params

@@ -66,7 +66,7 @@ func TestWatchdog(t *testing.T) {
 		for i, hasPeers := range c.hasPeers {
 			w.Feed(at(400*limit.Span(i)), hasPeers)
 		}
-		if got := w.Paused(at(c.now)); got != c.want {
+		if got := w.Frozen(at(c.now)); got != c.want {
 			t.Errorf("%s: Paused is %v, want %v", c.name, got, c.want)
 		}
 	}

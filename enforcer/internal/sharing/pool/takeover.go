@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// maxPause is the longest time for which a node may have run nothing, and still trust its view. Larger
+	// maxFreeze is the longest time for which a node may have run nothing, and still trust its view. Larger
 	// than 600 ms: membership may have declared it dead meanwhile. Smaller: a busy machine makes owners
 	// interrupt their work more often.
-	maxPause = 450 * limit.Millisecond
+	maxFreeze = 450 * limit.Millisecond
 
 	// TakeoverTimeout is how long a new owner waits for peers that neither confirm it nor hand anything over.
 	// Larger: requests are refused for longer when one node does not answer. Smaller: two nodes may own a
@@ -28,25 +28,25 @@ func TakeoverDeadline(began, handedOverAt limit.Instant) limit.Instant {
 	return min(max(began, handedOverAt).Add(TakeoverTimeout), began.Add(maxTakeover))
 }
 
-// AfterPause returns a time to use as handedOverAt after a pause, so that the owner waits as long as possible.
+// AfterFreeze returns a time to use as handedOverAt after a freeze, so that the owner waits as long as possible.
 // Other nodes have probably taken its keys over, and they confirm nothing until they see it again.
-func AfterPause(now limit.Instant) limit.Instant { return now.Add(maxTakeover) }
+func AfterFreeze(now limit.Instant) limit.Instant { return now.Add(maxTakeover) }
 
-// Watchdog notices that the process was paused. Other nodes may have taken over its keys then, so it has
-// to claim them again. The zero value is ready, and Paused is safe for concurrent use.
+// Watchdog notices that the process was frozen. Other nodes may have taken over its keys then, so it has
+// to claim them again. The zero value is ready, and Frozen is safe for concurrent use.
 type Watchdog struct{ expires atomic.Int64 }
 
 // Feed notes that the driver runs. A node without peers has nothing to lose, so its watchdog never expires.
 func (w *Watchdog) Feed(now limit.Instant, hasPeers bool) {
 	if hasPeers {
-		w.expires.Store(int64(now.Add(maxPause)))
+		w.expires.Store(int64(now.Add(maxFreeze)))
 	} else {
 		w.expires.Store(0)
 	}
 }
 
-// Paused reports whether the last Feed is too long ago.
-func (w *Watchdog) Paused(now limit.Instant) bool {
+// Frozen reports whether the last Feed is too long ago.
+func (w *Watchdog) Frozen(now limit.Instant) bool {
 	expires := w.expires.Load()
 	return expires != 0 && int64(now) > expires
 }

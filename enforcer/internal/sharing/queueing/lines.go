@@ -13,7 +13,7 @@ type Lines[T any] struct {
 	byClient   map[limit.Key]*Line[T]
 	byPriority [fair.High - fair.Low + 1]linesOfPriority[T]
 	len        int
-	spells     map[limit.Key]*spell // of the clients that have recently lost a request
+	overloads  map[limit.Key]*overload // of the clients that have recently lost a request
 }
 
 // linesOfPriority finds the line that loses a request when the queue is full.
@@ -27,8 +27,8 @@ type Line[T any] struct {
 	Oldest, Newest *Place[T]
 	Len            int
 
-	leader        *Place[T]     // the oldest request that has arrived after the client's last spell, or nil
-	patientBefore limit.Instant // requests that have arrived earlier keep their places in a spell
+	leader        *Place[T]     // the oldest request that has arrived after the client's last overload period, or nil
+	patientBefore limit.Instant // requests that have arrived earlier keep their places in an overload period
 
 	client   limit.Key
 	weight   float64
@@ -49,7 +49,7 @@ type Place[T any] struct {
 // NewLines returns Lines without a request.
 func NewLines[T any]() *Lines[T] {
 	before := func(a, b *Line[T]) bool { return a.compare(b) < 0 }
-	q := &Lines[T]{byClient: map[limit.Key]*Line[T]{}, spells: map[limit.Key]*spell{}}
+	q := &Lines[T]{byClient: map[limit.Key]*Line[T]{}, overloads: map[limit.Key]*overload{}}
 	for i := range q.byPriority {
 		q.byPriority[i].longest = NewRanking(before, func(l *Line[T]) *int { return &l.position })
 	}
@@ -110,7 +110,7 @@ func (q *Lines[T]) Push(client limit.Key, class fair.Class, p *Place[T]) {
 	}
 	l.weight = max(1, class.Weight)
 	l.insert(p)
-	if (l.leader == nil || p.Since < l.leader.Since) && !q.spells[client].covers(p.Since) {
+	if (l.leader == nil || p.Since < l.leader.Since) && !q.overloads[client].covers(p.Since) {
 		l.leader = p
 	}
 	q.resize(l, 1)

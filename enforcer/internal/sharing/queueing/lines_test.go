@@ -37,17 +37,17 @@ func TestTheLongestLineYields(t *testing.T) {
 	}
 }
 
-func TestOnlyLastingLossesBeginASpell(t *testing.T) {
+func TestOnlyLastingLossesBeginAnOverloadPeriod(t *testing.T) {
 	for name, c := range map[string]struct {
 		losses, successes int // the successes follow each loss
 		pause             limit.Span
-		want              string // the order of two requests from before the losses, and two from after a spell
+		want              string // the order of two requests from before the losses, and two from after an overload period
 	}{
-		"lasting losses":         {4, 0, limit.Second, "cdba"},
-		"too few":                {3, 0, limit.Second, "abcd"},
-		"all at once":            {50, 0, limit.Millisecond, "abcd"},
-		"among many answers":     {20, 8, limit.Second, "abcd"},
-		"no spell renews itself": {22, 0, limit.Second, "cdba"},
+		"lasting losses":                   {4, 0, limit.Second, "cdba"},
+		"too few":                          {3, 0, limit.Second, "abcd"},
+		"all at once":                      {50, 0, limit.Millisecond, "abcd"},
+		"among many answers":               {20, 8, limit.Second, "abcd"},
+		"no overload period renews itself": {22, 0, limit.Second, "cdba"},
 	} {
 		var client limit.Key
 		lines := NewLines[string]()
@@ -63,8 +63,8 @@ func TestOnlyLastingLossesBeginASpell(t *testing.T) {
 				lines.NoteSuccess(client, now)
 			}
 		}
-		push("d", spellTime+5*limit.Second)
-		push("c", spellTime+4*limit.Second)
+		push("d", overloadTime+5*limit.Second)
+		push("c", overloadTime+4*limit.Second)
 		got := ""
 		for lines.Len() > 0 {
 			next := lines.Of(client).Next()
@@ -75,7 +75,7 @@ func TestOnlyLastingLossesBeginASpell(t *testing.T) {
 			t.Errorf("%s: the order is %s, want %s", name, got, c.want)
 		}
 		lines.Sweep(limit.Instant(limit.Minute))
-		if len(lines.spells) > 0 {
+		if len(lines.overloads) > 0 {
 			t.Errorf("%s: the losses are remembered after a minute", name)
 		}
 	}

@@ -48,8 +48,8 @@ type contender struct {
 	waitsSince    limit.Instant // without a pause, unlike Demand.Since
 	owedAt        limit.Instant // when its minimum entitles it to more tokens
 	unsettled     float64       // tokens in its service that may be estimates
-	doorStep      float64       // the rise of the door for its first request; 0 once that request is settled
-	aheadPosition int           // in front.ahead
+	startStep     float64       // the rise of the newcomers' start for its first request; 0 once that request is settled
+	aheadPosition int           // in idealService.ahead
 
 	lane     *lane   // while it waits
 	rank     float64 // its service, counted back to the start of the tier's clock; orders the lane
@@ -69,7 +69,7 @@ type Demand struct {
 func NewOrder(rule *fair.Rule) *Order {
 	o := &Order{rule: rule, clients: map[limit.Key]*contender{}}
 	for i := range o.tiers {
-		o.tiers[i].front = newFront()
+		o.tiers[i].ideal = newIdealService()
 	}
 	return o
 }
@@ -154,7 +154,7 @@ func (o *Order) enter(now limit.Instant, c *contender) {
 	t := o.tierOf(c)
 	t.enter(now, c)
 	if o.rule.IsRate() && c.known && !c.Waits {
-		t.front.follow(c)
+		t.ideal.follow(c)
 	}
 	if c.Waits && c.class.Minimum > 0 {
 		o.withMinimum = append(o.withMinimum, c)
@@ -234,7 +234,7 @@ func (o *Order) divide(priority fair.Priority, slots, weight float64) float64 {
 func (o *Order) GrantSlot(now limit.Instant, key limit.Key) {
 	c := o.clients[key]
 	t := o.tierOf(c)
-	t.raiseFloor(now)
+	t.raiseMinService(now)
 	if t.waitingWeight > c.class.Weight {
 		t.catchUp(c)
 		c.contested++ // Set moves it to its new lane
@@ -253,7 +253,7 @@ func (o *Order) welcome(now limit.Instant, c *contender, size float64) {
 	if c.known {
 		return
 	}
-	c.doorStep = o.tierOf(c).raiseDoor(size)
+	c.startStep = o.tierOf(c).raiseNewcomerStart(size)
 	o.withdraw(now, c)
 	c.known = true
 	o.enter(now, c)
@@ -292,7 +292,7 @@ func (o *Order) Forget(now limit.Instant) {
 			memory = settleTime
 		}
 		if c.idle() && now.Sub(c.seenAt) > memory {
-			o.tierOf(c).front.drop(c)
+			o.tierOf(c).ideal.drop(c)
 			delete(o.clients, key)
 		}
 	}

@@ -56,20 +56,20 @@
 // more clients than slots. For a rate, the service is the cost of the requests, and rule 3 holds for every client. An
 // estimate counts until its settlement brings the real cost.
 //
-// A client that begins to wait is raised to the floor, which is the least service of the waiting clients at the last
+// A client that begins to wait is raised to the minimum service, which is the least service of the waiting clients at the last
 // grant. So a pause earns no credit.
 //
-// That alone would starve regular clients in a crowd: each visitor would begin at the floor, leave after one request, and
-// so never raise it. Therefore a newcomer begins at the door, which is never below the floor. The first request of each
-// newcomer raises the door as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
+// That alone would starve regular clients in a crowd: each visitor would begin at the minimum service, leave after one request, and
+// so never raise it. Therefore a newcomer begins at the newcomers' start, which is never below the minimum service. The first request of each
+// newcomer raises the newcomers' start as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
 // Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
-// begins at a tenth of the way from the floor to the door.
+// begins at a tenth of the way from the minimum service to the newcomers' start.
 //
 // # Costly requests
 //
 // A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
-// their shares. The front decides that: it is the service that each client would have if they all got their shares of each
-// token as it refills. A client may pass if its service is not beyond the front. So the bucket saves the share of the costly
+// their shares. The ideal service decides that: it is the service that each client would have if they all got their shares of each
+// token as it refills. A client may pass if its service is not beyond the ideal service. So the bucket saves the share of the costly
 // request, and the tokens that the others leave.
 // For a costly request within a minimum, it saves that minimum.
 //
@@ -79,10 +79,10 @@
 // leaves. So the queue counts losses. A request is lost if it is pushed out, if it times out or leaves as the oldest of its
 // line, or if it has waited for a slot and its caller leaves before the response.
 //
-// Lasting losses begin a spell. Requests that arrive before its end go last, the newest first, and their losses never count.
-// So a spell cannot renew itself. A caller that has waited much longer than any lost one is patient, and keeps its place.
+// Lasting losses begin an overload period. Requests that arrive before its end go last, the newest first, and their losses never count.
+// So an overload period cannot renew itself. A caller that has waited much longer than any lost one is patient, and keeps its place.
 //
-// A newcomer has no line to reverse. So newcomers of one priority and weight form a crowd. During its spell, they
+// A newcomer has no line to reverse. So newcomers of one priority and weight form a crowd. During its overload period, they
 // trade their places in the order. At a rate, known clients with a single request would be served by age too, so they form a
 // second crowd.
 //

@@ -57,7 +57,7 @@ func (c *contender) savingTime(now limit.Instant) limit.Span {
 
 // firstForTokens is FirstForTokens without the minimums. Nothing is missing if the number is 0 or less.
 func (t *tier) firstForTokens(free float64, overflows bool) (_ *contender, missing float64) {
-	weight := t.front.advance(free, t.waitingWeight)
+	weight := t.ideal.advance(free, t.waitingWeight)
 	if c := t.urgent; c != nil && c.Waits && slices.Contains(t.waiting, c.lane) {
 		return c, float64(c.Cost) - free
 	}
@@ -73,7 +73,7 @@ func (t *tier) firstForTokens(free float64, overflows bool) (_ *contender, missi
 		if c == nil || c == first {
 			continue
 		}
-		lack := max(float64(c.Cost)-free, (c.service-t.front.at)*weight)
+		lack := max(float64(c.Cost)-free, (c.service-t.ideal.at)*weight)
 		missing = min(missing, lack)
 		if lack <= 0 && (passing == nil || c.service < passing.service) {
 			passing = c
@@ -93,7 +93,7 @@ func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
 	c := o.clients[key]
 	t := o.tierOf(c)
 	tokens := float64(c.Cost)
-	t.raiseFloor(now)
+	t.raiseMinService(now)
 	o.welcome(now, c, tokens)
 	if t.urgent == c {
 		t.urgent = nil
@@ -114,7 +114,7 @@ func (c *contender) refillOf(tokens float64) limit.Span {
 	return limit.Span(seconds * float64(limit.Second))
 }
 
-// Correct replaces the estimate of a request by its real cost, in the client's service, in its minimum and in the door. It
+// Correct replaces the estimate of a request by its real cost, in the client's service, in its minimum and in the newcomers' start. It
 // needs no memory for each request. A further cost of a running request has an estimate of 0. isEstimate means that
 // the cost will be corrected again.
 func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.Amount, isEstimate bool) {
@@ -129,45 +129,45 @@ func (o *Order) Correct(now limit.Instant, key limit.Key, estimate, cost limit.A
 		growth := float64(cost)/float64(estimate) - 1
 		counted := min(float64(estimate), c.unsettled) // a request that has not waited is not in the service
 		extra = growth * counted
-		doorGrowth := min(growth, outlier-1) * c.doorStep
-		t.door += doorGrowth
+		startGrowth := min(growth, outlier-1) * c.startStep
+		t.newcomerStart += startGrowth
 		if isEstimate {
 			c.unsettled += extra
-			c.doorStep += doorGrowth
+			c.startStep += startGrowth
 		} else {
 			c.unsettled -= counted
-			c.doorStep = 0
+			c.startStep = 0
 		}
 	}
 	o.withdraw(now, c)
 	c.service += extra / c.class.Weight
-	if extra < 0 { // the estimate may have raised the floor too
-		drop := min(-extra/c.class.Weight, max(0, t.floor-c.service))
-		t.floor -= drop
-		t.door -= drop
+	if extra < 0 { // the estimate may have raised the minimum service too
+		drop := min(-extra/c.class.Weight, max(0, t.minService-c.service))
+		t.minService -= drop
+		t.newcomerStart -= drop
 	}
 	c.seenAt = now
 	o.enter(now, c)
-	t.front.free -= extra // the bucket changes by as much, and that is no refill
+	t.ideal.free -= extra // the bucket changes by as much, and that is no refill
 	if c.class.Minimum > 0 {
 		c.owedAt = c.owedAt.Add(c.refillOf(float64(cost)) - c.refillOf(float64(estimate)))
 	}
 }
 
-// charge adds the cost of a client's request to its service. The client may lag behind the front by at most one burst.
+// charge adds the cost of a client's request to its service. The client may lag behind the ideal service by at most one burst.
 // With more credit, it could turn to cheap requests and delay all others for long.
 func (t *tier) charge(c *contender, burst float64) {
 	tokens := float64(c.Cost)
 	c.unsettled += tokens
-	t.front.noteGrant(tokens, t.floor)
-	c.service = max(c.service+tokens/c.class.Weight, t.front.at-burst/c.class.Weight)
+	t.ideal.noteGrant(tokens, t.minService)
+	c.service = max(c.service+tokens/c.class.Weight, t.ideal.at-burst/c.class.Weight)
 	t.waiting.put(c)
-	// The floor has stood still while the bucket saved up for this request.
-	t.floor = max(t.floor, min(t.front.at, t.first().service))
+	// The minimum service has stood still while the bucket saved up for this request.
+	t.minService = max(t.minService, min(t.ideal.at, t.first().service))
 }
 
-// front is the service that each client of a tier would have, if they all got their shares of each token as it refills.
-type front struct {
+// idealService is the service that each client of a tier would have, if they all got their shares of each token as it refills.
+type idealService struct {
 	at float64
 
 	free      float64 // tokens of the bucket that it has handed out in this way
@@ -178,19 +178,19 @@ type front struct {
 	aheadWeight float64
 }
 
-func newFront() front {
+func newIdealService() idealService {
 	before := func(a, b *contender) bool { return a.service < b.service }
-	return front{ahead: NewRanking(before, func(c *contender) *int { return &c.aheadPosition })}
+	return idealService{ahead: NewRanking(before, func(c *contender) *int { return &c.aheadPosition })}
 }
 
-// resume restarts the front when a client waits after a pause. It ignores how the bucket has changed during that pause.
-func (f *front) resume(floor float64) {
-	f.at = max(f.at, floor)
+// resume restarts the ideal service when a client waits after a pause. It ignores how the bucket has changed during that pause.
+func (f *idealService) resume(minService float64) {
+	f.at = max(f.at, minService)
 	f.knowsFree = false
 }
 
 // advance hands out what the bucket has gained. It returns the weight of the clients that share the next tokens.
-func (f *front) advance(free, waitingWeight float64) float64 {
+func (f *idealService) advance(free, waitingWeight float64) float64 {
 	if f.knowsFree {
 		f.at += (free - f.free) / (waitingWeight + f.aheadWeight)
 	}
@@ -202,21 +202,21 @@ func (f *front) advance(free, waitingWeight float64) float64 {
 	return waitingWeight + f.aheadWeight
 }
 
-// noteGrant notes that tokens go to a client of this tier. Tokens that go elsewhere move the front back.
-func (f *front) noteGrant(tokens, floor float64) {
+// noteGrant notes that tokens go to a client of this tier. Tokens that go elsewhere move the ideal service back.
+func (f *idealService) noteGrant(tokens, minService float64) {
 	f.free -= tokens
-	f.at = max(f.at, floor)
+	f.at = max(f.at, minService)
 }
 
-// follow keeps a client that has stopped waiting in the sum of weights, until the front has reached it.
-func (f *front) follow(c *contender) {
+// follow keeps a client that has stopped waiting in the sum of weights, until the ideal service has reached it.
+func (f *idealService) follow(c *contender) {
 	if c.service > f.at {
 		f.ahead.Put(c)
 		f.aheadWeight += c.class.Weight
 	}
 }
 
-func (f *front) drop(c *contender) {
+func (f *idealService) drop(c *contender) {
 	if c.aheadPosition > 0 {
 		f.ahead.Drop(c)
 		f.aheadWeight -= c.class.Weight

@@ -12,7 +12,7 @@ const (
 	// known clients. Smaller: modest newcomers wait behind greedy clients at a lower load.
 	newcomersPart = 0.3
 
-	// A newcomer's request raises the door as if it were at most outlier times as large as the usual one. Larger: after one
+	// A newcomer's request raises the newcomers' start as if it were at most outlier times as large as the usual one. Larger: after one
 	// long stream, all newcomers wait for long. Smaller: a crowd with uneven lengths gets more than its share.
 	outlier = 8
 
@@ -28,11 +28,11 @@ type tier struct {
 	clock   float64
 	clockAt limit.Instant
 
-	floor, door float64 // see the package comment
-	usual       float64 // length or cost of a newcomer's request
+	minService, newcomerStart float64 // see the package comment
+	usual                     float64 // length or cost of a newcomer's request
 
 	// Only for a rate.
-	front  front
+	ideal  idealService
 	urgent *contender // no client may pass it, see firstForTokens
 
 	// Sums over clients. Weights are whole numbers, so no rounding error builds up.
@@ -65,7 +65,7 @@ func (t *tier) withdraw(now limit.Instant, c *contender) {
 	t.advance(now)
 	t.catchUp(c)
 	t.count(c, -1)
-	t.front.drop(c)
+	t.ideal.drop(c)
 }
 
 // enter adds a client to the sums, and gives it its place among the waiting ones.
@@ -101,8 +101,8 @@ func (t *tier) count(c *contender, sign int) {
 // beginWait raises the service of a client that begins to wait.
 func (t *tier) beginWait(now limit.Instant, c *contender) {
 	if !t.isContended() {
-		t.front.resume(t.floor)
-		t.floor = t.front.at
+		t.ideal.resume(t.minService)
+		t.minService = t.ideal.at
 	}
 	c.waitsSince = now
 	c.service = max(c.service, t.startOf(c))
@@ -110,27 +110,27 @@ func (t *tier) beginWait(now limit.Instant, c *contender) {
 
 // startOf returns the least service of a client that begins to wait.
 func (t *tier) startOf(c *contender) float64 {
-	start := t.floor
+	start := t.minService
 	if c.Cost > 0 && t.isContended() && t.first().size() > c.size() { // it must not get what has been saved up
-		start = max(start, t.front.at)
+		start = max(start, t.ideal.at)
 	}
 	if c.known {
 		return start
 	}
-	return start + max(0, t.door-start)/c.class.Weight
+	return start + max(0, t.newcomerStart-start)/c.class.Weight
 }
 
-// raiseFloor follows the least service of the waiting clients. At least one must wait.
-func (t *tier) raiseFloor(now limit.Instant) {
+// raiseMinService follows the least service of the waiting clients. At least one must wait.
+func (t *tier) raiseMinService(now limit.Instant) {
 	t.advance(now)
-	t.floor = max(t.floor, t.first().serviceBy(t.clock))
+	t.minService = max(t.minService, t.first().serviceBy(t.clock))
 }
 
 // first returns the least served of the waiting clients, or nil.
 func (t *tier) first() *contender { return t.waiting.leastServed(t.clock, math.Inf(1)) }
 
-// raiseDoor charges the first request of a newcomer to all later newcomers. It returns by how much the door has risen.
-func (t *tier) raiseDoor(size float64) float64 {
+// raiseNewcomerStart charges the first request of a newcomer to all later newcomers. It returns by how much the newcomers' start has risen.
+func (t *tier) raiseNewcomerStart(size float64) float64 {
 	if !t.isContended() {
 		return 0
 	}
@@ -138,7 +138,7 @@ func (t *tier) raiseDoor(size float64) float64 {
 	size = min(size, outlier*t.usual)
 	t.usual += (size - t.usual) / usualSamples
 	weight := max(1, t.newWeight, t.knownWeight*newcomersPart/(1-newcomersPart))
-	t.door = max(t.door, t.floor) + size/weight
+	t.newcomerStart = max(t.newcomerStart, t.minService) + size/weight
 	return size / weight
 }
 

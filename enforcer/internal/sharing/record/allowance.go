@@ -7,53 +7,53 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// An allowance lets an enforcer, the borrower, add some tokens to its cell of an Exact quota without asking the owner. It is a
+// An allowance lets an enforcer, the holder, add some tokens to its cell of an Exact quota without asking the owner. It is a
 // few bytes in the record, so it can last until the slice ends, and needs neither a report nor a return. This file has the
-// borrower's side. loan.go has the owner's, and package lease carries the Application and the Offer.
+// holder's side. grant.go has the owner's, and package lease carries the AllowanceRequest and the AllowanceGrant.
 //
 // For example, Alice has 9,600 tokens left, and calls node b once an hour. Node b is one of three enforcers, so the owner gives it
 // a third of 1/64, which is 50 tokens. It admits her calls for the rest of the day, and sends each change of its cell as usual.
 // The owner withholds 50 tokens all that time. If Alice suddenly needs them, it recalls the allowance, and b answers with its cell.
 //
-// Invariant: a borrower's unsent usage and its unused tokens together never exceed its loan.
+// Invariant: a holder's unsent usage and its unused tokens together never exceed its grant.
 //
-//	state    the borrower      next state
-//	none     asks the owner    applied, when a request waits
-//	applied  waits, or leases  allowed, with the first Offer for this Application; none, after a recall
-//	allowed  admits by itself  applied, when its tokens do not cover a request; none, after a recall, a reset or a refund
+//	state      the holder        next state
+//	none       asks the owner    requested, when a request waits
+//	requested  waits, or leases  allowed, with the first grant for this AllowanceRequest; none, after a recall
+//	allowed    admits by itself  requested, when its tokens do not cover a request; none, after a recall, a reset or a refund
 //
-// An allowance is void in another view, under another rule, and after a pause. A borrower may forget it at any time.
+// An allowance is void in another view, under another rule, and after a freeze. A holder may forget it at any time.
 
 // allowanceRevision is the first revision of the protocols with allowances, see pool.Member.
 const allowanceRevision = 13
 
-// allowance is the state of a borrower. The zero value is the state "none".
+// allowance is the state of a holder. The zero value is the state "none".
 type allowance struct {
-	rule  *Rule  // of the Application
-	epoch uint32 // of the view at the Application
+	rule  *Rule  // of the AllowanceRequest
+	epoch uint32 // of the view at the AllowanceRequest
 
-	// serial is that of the Application. A packed record forgets it, because no Offer and no undo comes that late.
+	// serial is that of the AllowanceRequest. A packed record forgets it, because no grant and no undo comes that late.
 	serial uint32
 
 	tokens limit.Amount  // not used yet
-	until  limit.Instant // 0 in the state "applied"
+	until  limit.Instant // 0 in the state "requested"
 
-	// used is the client's usage according to the Offer, which came at offeredAt, plus the tokens used here since. It is for
-	// the headers: a borrower may have no other cells than its own.
+	// used is the client's usage according to the grant, which came at grantedAt, plus the tokens used here since. It is for
+	// the headers: a holder may have no other cells than its own.
 	used      limit.Amount
-	offeredAt limit.Instant
+	grantedAt limit.Instant
 }
 
-// Application asks the owner for an allowance. It must travel with the result of a later call of AppendUndelivered.
-type Application struct {
-	Serial   uint32 // orders the Applications of one process for one counter; 0 means no Application
-	RuleHash uint32 // the owner lends only if it has the same rule
+// AllowanceRequest asks the owner for an allowance. It must travel with the result of a later call of AppendUndelivered.
+type AllowanceRequest struct {
+	Serial   uint32 // orders the AllowanceRequests of one process for one counter; 0 means no AllowanceRequest
+	RuleHash uint32 // the owner grants only if it has the same rule
 }
 
-// Offer is an allowance on its way from the owner.
-type Offer struct {
-	Serial uint32        // of the Application
-	Tokens limit.Amount  // 0: there is no Offer
+// AllowanceGrant is an allowance on its way from the owner.
+type AllowanceGrant struct {
+	Serial uint32        // of the AllowanceRequest
+	Tokens limit.Amount  // 0: there is no grant
 	Used   limit.Amount  // by the client, at all nodes
 	Until  limit.Instant // a whole second
 }
@@ -74,14 +74,14 @@ func (r *Rule) allowanceEnd(now limit.Instant) limit.Instant {
 
 func (a *allowance) isFor(v *view, rule *Rule) bool { return a.epoch == v.epoch && rule.equal(a.rule) }
 
-func (a *allowance) awaitsOffer() bool { return a.rule != nil && a.until == 0 }
+func (a *allowance) awaitsGrant() bool { return a.rule != nil && a.until == 0 }
 
 // visibleState returns the state to show to the client, given that of this node's copy of the record.
 func (a *allowance) visibleState(now limit.Instant, known decide.State) decide.State {
 	p := &a.rule.Params
 	used := a.used
 	if p.Algorithm() == decide.Bucket {
-		used = p.Used(p.Debit(decide.State{}, a.offeredAt, used), now)
+		used = p.Used(p.Debit(decide.State{}, a.grantedAt, used), now)
 	}
 	if unseen := used - p.Used(known, now); unseen > 0 {
 		return p.Debit(known, now, unseen)
@@ -89,38 +89,38 @@ func (a *allowance) visibleState(now limit.Instant, known decide.State) decide.S
 	return known
 }
 
-// nextSerial returns a number for an Application or a loan. It is never 0.
+// nextSerial returns a number for an AllowanceRequest or a grant. It is never 0.
 func (sh *shard) nextSerial() uint32 {
 	sh.serial = max(1, sh.serial+1)
 	return sh.serial
 }
 
-// Apply gives up the allowance of a counter, and returns the Application for the next one. That stays the same until it has an
-// Offer, so that the answer to any of its repetitions counts. The result is zero if the pool has no allowances at present.
-func (n *Node) Apply(now limit.Instant, key limit.Key, rule *Rule) Application {
+// RequestAllowance gives up the allowance of a counter, and returns the AllowanceRequest for the next one. That stays the same until it has an
+// AllowanceGrant, so that the answer to any of its repetitions counts. The result is zero if the pool has no allowances at present.
+func (n *Node) RequestAllowance(now limit.Instant, key limit.Key, rule *Rule) AllowanceRequest {
 	v := n.view.Load()
 	if v.sharers == 0 {
-		return Application{}
+		return AllowanceRequest{}
 	}
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := n.open(now, sh, key, rule)
-	sh.keepActive(now, r, pool.TakeoverTimeout) // no Offer comes later, unless the Application is repeated
-	if a := &r.allowance; !a.awaitsOffer() || !a.isFor(v, rule) {
+	sh.keepActive(now, r, pool.TakeoverTimeout) // no grant comes later, unless the AllowanceRequest is repeated
+	if a := &r.allowance; !a.awaitsGrant() || !a.isFor(v, rule) {
 		*a = allowance{rule: r.entries.shared(rule), epoch: v.epoch, serial: sh.nextSerial()}
 	}
-	return Application{Serial: r.allowance.serial, RuleHash: rule.hash()}
+	return AllowanceRequest{Serial: r.allowance.serial, RuleHash: rule.hash()}
 }
 
-// Accept turns an Offer into an allowance. It ignores a repeated Offer, and one that a recall has overtaken.
-func (n *Node) Accept(now limit.Instant, key limit.Key, o Offer) {
+// Accept turns a grant into an allowance. It ignores a repeated grant, and one that a recall has overtaken.
+func (n *Node) Accept(now limit.Instant, key limit.Key, o AllowanceGrant) {
 	n.ifActive(key, func(_ *shard, r *record) {
-		if a := &r.allowance; a.awaitsOffer() && a.serial == o.Serial {
+		if a := &r.allowance; a.awaitsGrant() && a.serial == o.Serial {
 			a.tokens = o.Tokens
 			a.until = min(o.Until, a.rule.allowanceEnd(now))
 			a.used = o.Used
-			a.offeredAt = now
+			a.grantedAt = now
 		}
 	})
 }
@@ -130,9 +130,9 @@ func (n *Node) EndAllowance(key limit.Key) {
 	n.with(key, func(_ *shard, r *record) { r.allowance.end() })
 }
 
-// end gives up the tokens. An open Application stays, because requests wait for its Offer.
+// end gives up the tokens. An open AllowanceRequest stays, because requests wait for its grant.
 func (a *allowance) end() {
-	if !a.awaitsOffer() {
+	if !a.awaitsGrant() {
 		*a = allowance{}
 	}
 }
@@ -166,8 +166,8 @@ func (n *Node) TakeAllowed(now limit.Instant, key limit.Key, rule *Rule, cost li
 
 // isAllowed reports whether this node has an allowance that is still valid.
 func (n *Node) isAllowed(now limit.Instant, r *record, rule *Rule) bool {
-	// The driver changes the view before it ends a pause, so the pause must be checked first.
-	return now < r.allowance.until && !n.watchdog.Paused(now) && r.allowance.isFor(n.view.Load(), rule)
+	// The driver changes the view before it ends a freeze, so the freeze must be checked first.
+	return now < r.allowance.until && !n.watchdog.Frozen(now) && r.allowance.isFor(n.view.Load(), rule)
 }
 
 // UndoAllowed gives the tokens of a charge back to the allowance that has covered it. Call Revert first.
@@ -180,7 +180,7 @@ func (n *Node) UndoAllowed(key limit.Key, serial uint32, tokens limit.Amount) {
 	})
 }
 
-// LookAllowed is like Look, but includes the usage that this node knows only from an Offer.
+// LookAllowed is like Look, but includes the usage that this node knows only from a grant.
 func (n *Node) LookAllowed(now limit.Instant, key limit.Key, rule *Rule) (s decide.State) {
 	n.inspect(key, func(_ *shard, r *record) {
 		s = n.stateUnder(now, r, rule)

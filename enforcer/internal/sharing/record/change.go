@@ -89,8 +89,8 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		entry := &in[i]
 		entry.stamp = sh.stamp + 1
 		entry.from = from
-		if entry.kind == sentLoan {
-			changed = sh.receiveLoan(now, r, entry) || changed
+		if entry.kind == sentGrant {
+			changed = sh.receiveGrant(now, r, entry) || changed
 			continue
 		}
 		entry.rule = r.entries.shared(entry.rule)

@@ -19,7 +19,7 @@ import (
 //	cell        writer (8), end, version, charged, refunded; with holds their number (1) and the holds
 //	hold        number × 2 + keeps, estimate, deadline
 //	receipt     writer (8), end, version, charged, number, time
-//	loan        writer (8), end, serial, tokens; only in frames
+//	grant       writer (8), end, serial, tokens; only in frames
 //	rule        length (1), limit (8), variant, flags (1), requests, per or calendar, burst;
 //	            unless both have their default, the start day (1) and the name of the time zone
 //
@@ -113,17 +113,17 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 	return b
 }
 
-// asEntry returns the form in which a loan follows the entries of its record in a frame.
-func (l *loan) asEntry(rule *Rule) entry {
+// asEntry returns the form in which a grant follows the entries of its record in a frame.
+func (l *grant) asEntry(rule *Rule) entry {
 	return entry{
-		kind: sentLoan, rule: rule, since: l.until, at: l.until, end: l.until,
+		kind: sentGrant, rule: rule, since: l.until, at: l.until, end: l.until,
 		writer: l.writer, version: l.serial, charged: l.tokens, stamp: l.stamp, from: l.from,
 	}
 }
 
-// asLoan is the reverse of loan.asEntry.
-func (r *entry) asLoan() loan {
-	return loan{writer: r.writer, serial: r.version, tokens: r.charged, until: r.end, from: r.from}
+// asGrant is the reverse of grant.asEntry.
+func (r *entry) asGrant() grant {
+	return grant{writer: r.writer, serial: r.version, tokens: r.charged, until: r.end, from: r.from}
 }
 
 // appendGroup encodes a key and as many of its entries as fit into one frame, and appends this group to b. It skips entries

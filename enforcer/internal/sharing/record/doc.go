@@ -53,14 +53,14 @@
 // (packets) with these messages:
 //
 //	Entries  any node to the owner      changed entries
-//	         owner to the backup        changed entries and loans
+//	         owner to the backup        changed entries and grants
 //	         owner to all               changed entries, if the counter is Gossip and its level has changed much
 //	         owner to a writer          receipts for its holds
 //	         owner to some              changed entries, if their copies have open holds and all are now settled
 //	Ask      any node to the owner      like Entries; the owner answers with those that the node lacks
 //	Ack      receiver to sender         a frame with Entries or an Ask has arrived
 //	Query    to some or all enforcers   a receipt to keep, or a request for the whole record
-//	Recall   owner to borrowers         a Query for the whole record, which also ends an allowance
+//	Recall   owner to holders           a Query for the whole record, which also ends an allowance
 //	Answer   receiver to sender         the answer to a Query or a Recall
 //	Sync     any node to all enforcers  "Have you sent all that I need in this view?"
 //	Synced   receiver to sender         "Yes."

@@ -54,7 +54,7 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 // concernsOthers reports whether the owner must act on a change although the backup already has it. It must if other nodes may
 // need the settlement of a hold, or the level has moved enough to make allowances outdated.
 func (n *Node) concernsOthers(now limit.Instant, r *record) bool {
-	return r.holding || len(r.copies) > 0 || n.loansAreOutdated(now, r)
+	return r.holding || len(r.copies) > 0 || n.grantsAreOutdated(now, r)
 }
 
 // dueAt returns when to send a record's change to other nodes. Delayed sends are rounded to common times, so that many changes
@@ -215,7 +215,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		r.untold = 0
 	}
 	if ownerNumber == self {
-		n.renewLoans(now, v, sh, r)
+		n.renewGrants(now, v, sh, r)
 		n.queueReceipts(sh, r)
 	}
 	n.refreshCopies(now, sh, r)

@@ -16,7 +16,7 @@ const (
 	checkpoint
 	cell
 	receipt
-	sentLoan // only in frames, see loan.asEntry
+	sentGrant // only in frames, see grant.asEntry
 )
 
 // imported is the start time that marks cells imported from the old file format 1, which has plain counts. It makes them

@@ -105,7 +105,7 @@ func (f *frame) decode(d *decoder, b []byte) error {
 		}
 		e.from = len(f.entries)
 		if hasGroup {
-			e.key, f.entries = d.groupUpTo(sentLoan, &r, f.entries)
+			e.key, f.entries = d.groupUpTo(sentGrant, &r, f.entries)
 		}
 		e.to = len(f.entries)
 		f.messages = append(f.messages, e)
@@ -127,7 +127,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Out
 	if p == nil || f.incarnation != p.Incarnation || f.seedTag != n.pool.SeedTag {
 		return pool.ErrStranger
 	}
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	for i := range f.messages {
 		switch e := &f.messages[i]; e.kind {
 		case kindEntries, kindAsk:

@@ -32,7 +32,7 @@ type Options struct {
 }
 
 // Node has the records of one node, and shares them with its pool. The methods of pool.Protocol,
-// Merge, Lend, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
+// Merge, GrantAllowance, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
 // for concurrent use.
 type Node struct {
 	incarnation, writer uint64
@@ -70,14 +70,14 @@ type Node struct {
 	settled   *ring.Table // of the last earlier view in which all records had reached their keepers, or nil
 
 	drained       []uint64      // leaving peers that have sent the usage of their allowances
-	vanishedAt    limit.Instant // when a borrower last went missing
+	vanishedAt    limit.Instant // when a holder last went missing
 	awaitedOwners int           // how many peers could own records before then
 
 	queries  queries
 	sweeper  sweeper
 	decoder  decoder
 	received frame
-	outgoing entries // see withLoans
+	outgoing entries // see withGrants
 	buffer   []byte
 	stats    Stats
 }
@@ -144,7 +144,7 @@ func (n *Node) Len() int { return int(n.count.Load()) }
 // until the next call.
 func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	n.tickAt.Store(0) // requests need not wake the driver now
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	n.forgetMissing(now)
 	for _, p := range n.peers {
 		n.resendLost(now, p)

@@ -11,7 +11,7 @@ import (
 // never leave the process. A record is
 //
 //	size of the rest, number of entries, the numbers of each entry's rule and writer, the fields of the record,
-//	the fields of each entry, the allowance, the loans
+//	the fields of each entry, the allowance, the grants
 type packedRecords struct {
 	bytes  []byte
 	unused int // bytes of records that have been unpacked
@@ -62,7 +62,7 @@ func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 		b = packEntry(b, &r.entries[i], previousEnd)
 		previousEnd = r.entries[i].end
 	}
-	b = packLoans(packAllowance(b, r), r)
+	b = packGrants(packAllowance(b, r), r)
 	if len(r.entries) <= crowdedStoredEntries {
 		p.buffer = b
 	}
@@ -156,7 +156,7 @@ func (p *packedRecords) read(place uint32, r *record) {
 		previousEnd = r.entries[i].end
 	}
 	r.allowance = u.allowance(r.entries)
-	r.loans = u.loans(r.loans[:0], r.entries)
+	r.grants = u.grants(r.grants[:0], r.entries)
 }
 
 // packEntry appends the compact in-memory form of an entry to b, without its rule and writer. To save bytes, it encodes times

@@ -27,7 +27,7 @@ const (
 	toConfirm                // all nodes must send their entries, guests too
 	toSearch                 // the same for a pending refund; it fails soon, so that a silent node cannot fill the queryWindow
 	toRefund                 // the owner must send its entries
-	toRecall                 // the borrowers must end their allowances, and send their entries
+	toRecall                 // the holders must end their allowances, and send their entries
 )
 
 func (p purpose) needsMajority() bool { return p == toReport || p == toSearch }
@@ -270,7 +270,7 @@ func (q *Query) waitsFor(v *view, p *peer) bool {
 	case toRead, toReport, toGrant:
 		asked = !p.Guest
 	case toRecall:
-		_, asked = q.recall.loanTo(p)
+		_, asked = q.recall.grantTo(p)
 	case toConfirm, toSearch:
 	}
 	return asked && !slices.Contains(q.answered, p.Number)
@@ -331,7 +331,7 @@ func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 			r = sh.find(e.key)
 			r.allowance = allowance{}
 		}
-		rest = n.withLoans(r, p, 0)
+		rest = n.withGrants(r, p, 0)
 	}
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
@@ -351,7 +351,7 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *message) {
 	if q != nil && q.key == e.key && !slices.Contains(q.answered, p.Number) && q.addPart(p, e) {
 		q.answered = append(q.answered, p.Number)
 		if q.purpose == toRecall {
-			n.repay(now, p, q)
+			n.endGrant(now, p, q)
 		}
 		n.finishQuery(now, n.view.Load(), q)
 	}

@@ -7,17 +7,17 @@ import (
 )
 
 // The owner recalls the allowances of a counter when a request needs their tokens, when the level has changed much, and when the
-// client has another rule. A recall is a Query: each borrower gives up its allowance, and answers with its entries. Meanwhile the
-// owner lends nothing.
+// client has another rule. A recall is a Query: each holder gives up its allowance, and answers with its entries. Meanwhile the
+// owner grants nothing.
 
-// recall is the state of an owner that waits for borrowers.
+// recall is the state of an owner that waits for holders.
 type recall struct {
-	began limit.Instant
-	loans []loan // as they were when it began
+	began  limit.Instant
+	grants []grant // as they were when it began
 }
 
 // Recall begins to end the allowances of a counter, and returns for how long the owner has been waiting for that. TakeKnown
-// returns the key whenever tokens are back. The result waits is false if no borrower can be asked.
+// returns the key whenever tokens are back. The result waits is false if no holder can be asked.
 func (n *Node) Recall(now limit.Instant, key limit.Key) (age limit.Span, waits bool) {
 	n.ifActive(key, func(_ *shard, r *record) {
 		n.beginRecall(now, r)
@@ -29,48 +29,48 @@ func (n *Node) Recall(now limit.Instant, key limit.Key) (age limit.Span, waits b
 	return age, waits
 }
 
-// beginRecall asks the reachable borrowers of an active record, if this node is its owner and is not asking them already.
+// beginRecall asks the reachable holders of an active record, if this node is its owner and is not asking them already.
 func (n *Node) beginRecall(now limit.Instant, r *record) {
 	v := n.view.Load()
-	if len(r.loans) == 0 || r.recall != nil || !v.owns(r.key) {
+	if len(r.grants) == 0 || r.recall != nil || !v.owns(r.key) {
 		return
 	}
-	var open []loan
-	for _, l := range r.loans {
-		if l.tokens > 0 && v.borrowers.isReachable(l.writer) {
+	var open []grant
+	for _, l := range r.grants {
+		if l.tokens > 0 && v.holders.isReachable(l.writer) {
 			open = append(open, l)
 		}
 	}
 	if len(open) == 0 {
 		return
 	}
-	c := &recall{began: now, loans: open}
+	c := &recall{began: now, grants: open}
 	if n.ask(now, &Query{key: r.key, purpose: toRecall, recall: c}).Result() == Waiting {
 		r.recall = c
 	}
 }
 
-// loanTo returns the recalled loan to a peer, or false if the peer has no loan.
-func (c *recall) loanTo(p *peer) (loan, bool) {
-	i := slices.IndexFunc(c.loans, func(l loan) bool { return l.writer == p.writer })
+// grantTo returns the recalled grant to a peer, or false if the peer has no grant.
+func (c *recall) grantTo(p *peer) (grant, bool) {
+	i := slices.IndexFunc(c.grants, func(l grant) bool { return l.writer == p.writer })
 	if i < 0 {
-		return loan{}, false
+		return grant{}, false
 	}
-	return c.loans[i], true
+	return c.grants[i], true
 }
 
-// repay ends the loan of a peer that has answered a recall.
-func (n *Node) repay(now limit.Instant, p *peer, q *Query) {
+// endGrant ends the grant of a peer that has answered a recall.
+func (n *Node) endGrant(now limit.Instant, p *peer, q *Query) {
 	n.ifActive(q.key, func(sh *shard, r *record) {
-		if l, ok := q.recall.loanTo(p); ok && len(r.entries) > 0 {
+		if l, ok := q.recall.grantTo(p); ok && len(r.entries) > 0 {
 			l.tokens = 0
-			n.setLoan(now, sh, r, r.entries.latestRule(), l)
+			n.setGrant(now, sh, r, r.entries.latestRule(), l)
 		}
 	})
 	n.queries.known = append(n.queries.known, q.key)
 }
 
-// finishRecall ends a recall. If a reachable borrower has not answered, it begins the next attempt.
+// finishRecall ends a recall. If a reachable holder has not answered, it begins the next attempt.
 func (n *Node) finishRecall(now limit.Instant, q *Query) {
 	n.ifActive(q.key, func(_ *shard, r *record) {
 		if r.recall != q.recall {
@@ -85,17 +85,17 @@ func (n *Node) finishRecall(now limit.Instant, q *Query) {
 	n.queries.known = append(n.queries.known, q.key)
 }
 
-// loansAreOutdated reports whether the loans of a record were made for a very different level, or for another kind of limit.
-func (n *Node) loansAreOutdated(now limit.Instant, r *record) bool {
-	if len(r.loans) == 0 || len(r.entries) == 0 {
+// grantsAreOutdated reports whether the grants of a record were made for a very different level, or for another kind of limit.
+func (n *Node) grantsAreOutdated(now limit.Instant, r *record) bool {
+	if len(r.grants) == 0 || len(r.entries) == 0 {
 		return false
 	}
 	return !r.entries.latestRule().HasAllowances() || n.untoldReaches(now, r, outdatedPart)
 }
 
-// renewLoans recalls outdated allowances, and shrinks the owner's own loan to its present share. The caller sends that change.
-func (n *Node) renewLoans(now limit.Instant, v *view, sh *shard, r *record) {
-	if !n.loansAreOutdated(now, r) {
+// renewGrants recalls outdated allowances, and shrinks the owner's own grant to its present share. The caller sends that change.
+func (n *Node) renewGrants(now limit.Instant, v *view, sh *shard, r *record) {
+	if !n.grantsAreOutdated(now, r) {
 		return
 	}
 	if r.entries.latestRule().Exact { // with Gossip, untold decides when all nodes need the record
@@ -103,7 +103,7 @@ func (n *Node) renewLoans(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 	n.beginRecall(now, r)
 	share := v.shareOf(n.left(now, r))
-	if own := r.loanTo(n.writer); own != nil && own.tokens > share {
-		sh.mergeLoan(r, loan{writer: n.writer, serial: sh.nextSerial(), tokens: share, until: own.until})
+	if own := r.grantTo(n.writer); own != nil && own.tokens > share {
+		sh.mergeGrant(r, grant{writer: n.writer, serial: sh.nextSerial(), tokens: share, until: own.until})
 	}
 }

@@ -278,7 +278,7 @@ func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
 // be held.
 func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out pool.Outbox) {
 	isNews := func(r *entry) bool { return r.isNews(p, d.after) }
-	for rest, first := n.withLoans(d.record, p, d.after), true; first || len(rest) > 0; first = false {
+	for rest, first := n.withGrants(d.record, p, d.after), true; first || len(rest) > 0; first = false {
 		b := appendUvarints(append(n.buffer[:0], byte(kindEntries)), d.after, sh.stamp)
 		if d.asks && first {
 			have := uint64(0)

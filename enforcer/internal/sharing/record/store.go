@@ -180,7 +180,7 @@ func (s *store) newRecord() *record {
 	r := s.spare[last]
 	s.spare[last] = nil
 	s.spare = s.spare[:last]
-	*r = record{entries: r.entries[:0], loans: r.loans[:0]}
+	*r = record{entries: r.entries[:0], grants: r.grants[:0]}
 	return r
 }
 

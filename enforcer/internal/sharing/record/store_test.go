@@ -39,8 +39,8 @@ func drawEntry(t *rapid.T) entry {
 	return r
 }
 
-// drawLending may give a record an allowance and another loan, with the fields that a packed record keeps.
-func drawLending(t *rapid.T, r *record) {
+// drawAllowances may give a record an allowance and another grant, with the fields that a packed record keeps.
+func drawAllowances(t *rapid.T, r *record) {
 	c := rapid.SampledFrom(r.entries).Draw(t, "entry")
 	until := startOf(rapid.Uint32().Draw(t, "until"))
 	tokens := limit.Amount(rapid.Int64Min(1).Draw(t, "tokens"))
@@ -48,16 +48,16 @@ func drawLending(t *rapid.T, r *record) {
 	if rapid.Bool().Draw(t, "allowance") {
 		r.allowance = allowance{rule: c.rule, epoch: number, tokens: tokens, used: tokens / 2, until: until}
 	}
-	if rapid.Bool().Draw(t, "loan") {
+	if rapid.Bool().Draw(t, "grant") {
 		writer := c.writer + rapid.Uint64Max(1).Draw(t, "without a cell")
-		r.loans = append(r.loans, loan{writer: writer, serial: number, tokens: tokens - 1, until: until})
+		r.grants = append(r.grants, grant{writer: writer, serial: number, tokens: tokens - 1, until: until})
 	}
 }
 
 func TestPackingCoversAllFields(t *testing.T) {
 	for value, want := range map[reflect.Type]int{
 		reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 15,
-		reflect.TypeFor[allowance](): 7, reflect.TypeFor[loan](): 6,
+		reflect.TypeFor[allowance](): 7, reflect.TypeFor[grant](): 6,
 	} {
 		if value.NumField() != want {
 			t.Errorf("%v has %d fields, and had %d: pack the new one in packed.go, and draw it in this file", value, value.NumField(), want)
@@ -89,9 +89,9 @@ func (m *storeModel) change(t *rapid.T) {
 	r.told = rapid.Uint64().Draw(t, "told")
 	r.epoch = rapid.Uint32().Draw(t, "epoch")
 	r.checkAt = startOf(rapid.Uint32().Draw(t, "check"))
-	drawLending(t, r)
+	drawAllowances(t, r)
 	want := *r
-	want.loans = slices.Clone(r.loans)
+	want.grants = slices.Clone(r.grants)
 	want.entries = slices.Clone(r.entries)
 	m.want[key] = want
 	if rapid.Bool().Draw(t, "packs") {
@@ -123,8 +123,8 @@ func (m *storeModel) check(t *rapid.T) {
 			t.Fatalf("%+v is missing", want)
 		}
 		want.gap = got.gap
-		if len(got.loans)+len(want.loans) == 0 { // either may be nil
-			want.loans = got.loans
+		if len(got.grants)+len(want.grants) == 0 { // either may be nil
+			want.grants = got.grants
 		}
 		want.index = int32(m.slotOf(key))
 		if got.memory != want.memory || !reflect.DeepEqual(*got, want) {

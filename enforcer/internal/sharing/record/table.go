@@ -21,7 +21,7 @@ type record struct {
 	told   uint64 // stamp of the last entry that it sent then
 
 	allowance allowance // of this node
-	loans     []loan    // one for each borrower
+	grants    []grant   // one for each holder
 
 	checkAt limit.Instant // when the sweep has something to do
 	gap     gap           // among the packed records
@@ -76,7 +76,7 @@ type shard struct {
 
 	stamp  uint64        // counts the changes of entries
 	since  limit.Instant // of the newest cell of this process, so that no two are equal
-	serial uint32        // of the last Application
+	serial uint32        // of the last AllowanceRequest
 
 	dirty   []*record // with changes for other nodes
 	holding []*record // with open holds

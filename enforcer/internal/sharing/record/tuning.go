@@ -122,19 +122,19 @@ const (
 	// for a bucket of a few minutes wait.
 	minAllowanceTime = limit.Minute
 
-	// A loan stays for loanGrace after its allowance, and for missingLoanGrace if the borrower is missing. Larger: an enforcer that
+	// A grant stays for grantGrace after its allowance, and for missingGrantGrace if the holder is missing. Larger: an enforcer that
 	// never returns withholds tokens for longer. Smaller: its unsent usage may be granted again before it returns.
-	loanGrace, missingLoanGrace = limit.Minute, limit.Day
+	grantGrace, missingGrantGrace = limit.Minute, limit.Day
 
-	// orphanTime is how long the loans of a vanished borrower count at least. It may have been removed from the pool while it runs.
+	// orphanTime is how long the grants of a vanished holder count at least. It may have been removed from the pool while it runs.
 	// Smaller: it may not have noticed that yet, and go on using its allowances.
 	orphanTime = 1500 * limit.Millisecond
 
 	// replacementTime is how long they count if no other enforcer takes its place. Smaller: its liveness probe may not have ended a
-	// paused process yet.
+	// frozen process yet.
 	replacementTime = limit.Minute
 
-	// maxMissing bounds the missing borrowers that a node remembers. Beyond it, all unknown ones count as missing.
+	// maxMissing bounds the missing holders that a node remembers. Beyond it, all unknown ones count as missing.
 	maxMissing = 64
 )
 

@@ -27,8 +27,8 @@ type view struct {
 
 	minority bool // see pool.View
 
-	sharers   int // see sharersOf
-	borrowers borrowers
+	sharers int // see sharersOf
+	holders holders
 
 	// complete has the partitions of which this node has all entries, if it is their owner.
 	complete *pool.Partitions
@@ -50,7 +50,7 @@ func (v *view) isAlone(k limit.Key) bool { return v.nodes == 1 && !v.minority &&
 // SetView replaces the view of the pool, and starts sending records to their new owners and backups. Pass pool.Alone while any
 // node runs a release that does not support records.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
-	n.watchPauses(now)
+	n.watchFreezes(now)
 	old := n.view.Load()
 	if n.isSettled(now) {
 		n.settled = old.table
@@ -86,7 +86,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	next.nodes = len(n.peers) + 1
 	next.sharers = sharersOf(v)
-	next.borrowers = n.nextBorrowers(now, &old.borrowers, oldPeers)
+	next.holders = n.nextHolders(now, &old.holders, oldPeers)
 	if stayComplete := !newcomer && !v.Minority; stayComplete && next.table == old.table {
 		next.complete = old.complete
 	} else {
@@ -213,13 +213,13 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 	}
 }
 
-// watchPauses detects that this process has been stalled, and then makes it ask for its records again: other nodes may have
+// watchFreezes detects that this process has been stalled, and then makes it ask for its records again: other nodes may have
 // owned them meanwhile.
-func (n *Node) watchPauses(now limit.Instant) {
-	if n.watchdog.Paused(now) {
+func (n *Node) watchFreezes(now limit.Instant) {
+	if n.watchdog.Frozen(now) {
 		next := *n.view.Load()
 		next.epoch++
-		next.borrowers.knowsAll = false
+		next.holders.knowsAll = false
 		next.complete = new(pool.Partitions)
 		n.view.Store(&next)
 		n.startSync(now)

@@ -67,7 +67,7 @@ func (c *comparison) gossipRateBounds() bounds {
 		extra += 0.18 * burst
 	}
 	delayed := float64(limit.Second/10) / float64(c.interval()) // correctionTime of package estimate
-	unreported := max(0.1*burst, 2.5*poolSize)                  // its allowances
+	unreported := max(0.1*burst, 2.5*poolSize)                  // its leeway
 	estimated := unreported + 0.18*burst + c.inTransit()        // its coarseTolerance
 	return bounds{burst: c.gossipBurst(), admitted: margin{max(c.tenth(), delayed) + edge, extra}, remaining: margin{estimated, estimated}}
 }

@@ -16,7 +16,7 @@ const ms = limit.Millisecond
 
 // agreement is the largest difference between the levels of two nodes after a time without
 // requests, as a part of the burst. It is above 0 because nodes do not report usage within their
-// allowance.
+// leeway.
 const agreement = .03
 
 // Levels returns the number of tokens that each node would still admit. It is -1 for a node that is

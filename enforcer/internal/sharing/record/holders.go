@@ -7,13 +7,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// borrowers says whose loans still count. It is immutable.
+// holders says whose grants still count. It is immutable.
 //
-//	a borrower is  if                                              its loans
+//	a holder is    if                                              its grants
 //	reachable      it is in the view, and answers                  count until a recall
 //	missing        it has vanished without sending all its usage   count
 //	gone           it has left in order, or see forgetMissing      no longer count
-type borrowers struct {
+type holders struct {
 	reachable, missing []uint64 // writers
 
 	// knowsAll means that this node has watched the pool ever since that was complete. Until then, any unknown process counts
@@ -21,20 +21,20 @@ type borrowers struct {
 	knowsAll bool
 }
 
-func (b *borrowers) isReachable(writer uint64) bool { return slices.Contains(b.reachable, writer) }
+func (b *holders) isReachable(writer uint64) bool { return slices.Contains(b.reachable, writer) }
 
-func (b *borrowers) isMissing(writer uint64) bool {
+func (b *holders) isMissing(writer uint64) bool {
 	return !b.isReachable(writer) && (!b.knowsAll || slices.Contains(b.missing, writer))
 }
 
 // mayRun reports whether a process may still have an allowance, or usage that it has not sent.
-func (b *borrowers) mayRun(writer uint64) bool { return b.isReachable(writer) || b.isMissing(writer) }
+func (b *holders) mayRun(writer uint64) bool { return b.isReachable(writer) || b.isMissing(writer) }
 
-// mayBorrow reports whether a peer can get allowances. Guests come and go too often for that.
-func (p *peer) mayBorrow() bool { return p.Owns && !p.Guest }
+// mayGetAllowances reports whether a peer can get allowances. Guests come and go too often for that.
+func (p *peer) mayGetAllowances() bool { return p.Owns && !p.Guest }
 
 // sharersOf returns among how many enforcers the allowances of a counter are divided, or 0 if a view allows none. An enforcer
-// of an earlier release could become the owner, and would ignore the loans.
+// of an earlier release could become the owner, and would ignore the grants.
 func sharersOf(v *pool.View) int {
 	sharers := 1
 	for _, m := range v.Peers {
@@ -52,9 +52,9 @@ func sharersOf(v *pool.View) int {
 	return sharers
 }
 
-// nextBorrowers returns the borrowers of a new view, whose peers the node already has.
-func (n *Node) nextBorrowers(now limit.Instant, old *borrowers, oldPeers []*peer) borrowers {
-	next := borrowers{knowsAll: old.knowsAll && len(old.reachable) > 0 && !n.pool.Minority} // alone, it has seen nothing of the pool
+// nextHolders returns the holders of a new view, whose peers the node already has.
+func (n *Node) nextHolders(now limit.Instant, old *holders, oldPeers []*peer) holders {
+	next := holders{knowsAll: old.knowsAll && len(old.reachable) > 0 && !n.pool.Minority} // alone, it has seen nothing of the pool
 	for _, p := range n.peers {
 		if !p.Guest {
 			next.reachable = append(next.reachable, p.writer)
@@ -90,11 +90,11 @@ func (n *Node) noteSynced(p *peer) {
 	}
 }
 
-// forgetMissing frees the loans of missing borrowers once the pool is complete without them. It is not enough that discovery no
-// longer lists them, because a pod that is only paused soon fails its readiness probe.
+// forgetMissing frees the grants of missing holders once the pool is complete without them. It is not enough that discovery no
+// longer lists them, because a pod that is only frozen soon fails its readiness probe.
 func (n *Node) forgetMissing(now limit.Instant) {
 	v := n.view.Load()
-	anyMissing := !v.borrowers.knowsAll || len(v.borrowers.missing) > 0
+	anyMissing := !v.holders.knowsAll || len(v.holders.missing) > 0
 	if !anyMissing || !n.synced || !n.reachesAllEnforcers() {
 		return
 	}
@@ -104,7 +104,7 @@ func (n *Node) forgetMissing(now limit.Instant) {
 	}
 	if now.Sub(n.vanishedAt) > patience {
 		next := *v
-		next.borrowers = borrowers{reachable: v.borrowers.reachable, knowsAll: true}
+		next.holders = holders{reachable: v.holders.reachable, knowsAll: true}
 		n.view.Store(&next)
 		n.awaitedOwners = 0
 	}
@@ -112,7 +112,7 @@ func (n *Node) forgetMissing(now limit.Instant) {
 
 func countOwners(peers []*peer) (count int) {
 	for _, p := range peers {
-		if p.mayBorrow() {
+		if p.mayGetAllowances() {
 			count++
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// The allowance and the loans of a packed record follow its entries. To save bytes, they name a rule or a writer by the position
+// The allowance and the grants of a packed record follow its entries. To save bytes, they name a rule or a writer by the position
 // of an entry that has it, beginning with 1. Their times are in seconds, and relative to the end of the last entry's slice.
 
 // position returns that of the last entry that matches, or 0.
@@ -40,7 +40,7 @@ func packAllowance(b []byte, r *record) []byte {
 	b = appendUvarints(b, rule, uint64(a.epoch), uint64(a.tokens), uint64(a.used))
 	b = packSecond(b, a.until, r.entries.baseSecond())
 	if a.rule.Params.Algorithm() == decide.Bucket {
-		b = packSecond(b, a.offeredAt, r.entries.baseSecond())
+		b = packSecond(b, a.grantedAt, r.entries.baseSecond())
 	}
 	return b
 }
@@ -56,16 +56,16 @@ func (u *unpacker) allowance(rs entries) (a allowance) {
 	a.used = limit.Amount(u.uvarint())
 	a.until = u.second(rs.baseSecond())
 	if a.rule.Params.Algorithm() == decide.Bucket {
-		a.offeredAt = u.second(rs.baseSecond())
+		a.grantedAt = u.second(rs.baseSecond())
 	}
 	return a
 }
 
-// packLoans appends the loans of a record. They need no stamps, because they have been delivered.
-func packLoans(b []byte, r *record) []byte {
-	b = binary.AppendUvarint(b, uint64(len(r.loans)))
-	for i := range r.loans {
-		l := &r.loans[i]
+// packGrants appends the grants of a record. They need no stamps, because they have been delivered.
+func packGrants(b []byte, r *record) []byte {
+	b = binary.AppendUvarint(b, uint64(len(r.grants)))
+	for i := range r.grants {
+		l := &r.grants[i]
 		writer := r.entries.position(func(c *entry) bool { return c.writer == l.writer })
 		b = appendUvarints(b, uint64(l.serial), uint64(l.tokens), writer)
 		if writer == 0 {
@@ -76,10 +76,10 @@ func packLoans(b []byte, r *record) []byte {
 	return b
 }
 
-// loans appends the packed loans to out.
-func (u *unpacker) loans(out []loan, rs entries) []loan {
+// grants appends the packed grants to out.
+func (u *unpacker) grants(out []grant, rs entries) []grant {
 	for range u.uvarint() {
-		l := loan{serial: uint32(u.uvarint()), tokens: limit.Amount(u.uvarint())}
+		l := grant{serial: uint32(u.uvarint()), tokens: limit.Amount(u.uvarint())}
 		if writer := u.uvarint(); writer != 0 {
 			l.writer = rs[writer-1].writer
 		} else {
