@@ -134,7 +134,7 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
 	set.IntVar(&opts.rounds, "rounds", 4, "cost, clients, database: number of rounds, each with a run of every server")
 	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
-	set.StringVar(&opts.release, "release", "2d85226", "cost, parts release and small: `commit` to compare with")
+	set.StringVar(&opts.release, "release", "27a39f61", "cost, parts release and small: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
 	set.StringSliceVar(&opts.crowds, "cases", crowdNames(), "clients: `cases` to measure")

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"text/tabwriter"
 
@@ -10,10 +12,10 @@ import (
 
 // releaseCase is one comparison with an earlier release.
 type releaseCase struct {
-	name    string
-	quota   quota
-	most    float64 // the goal for the ratio of their CPU
-	measure func([]*server) error
+	name        string
+	quota       quota
+	cpu, memory goal // for the ratios
+	measure     func([]*server) error
 }
 
 // releaseCost compares the CPU of a decision with that of an earlier release, for short and for long limits.
@@ -25,11 +27,15 @@ func releaseCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}
 	monthly := longQuota("720h", 30)
 	closedLoop := func(servers []*server) error { return s.takeTurns(servers, len(servers)) }
-	met = true
+	file, err := os.Stat(s.enforcer())
+	if err != nil {
+		return false, err
+	}
+	met = goal{most: 45}.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6)
 	for _, c := range []releaseCase{
-		{"limits per second", clientsQuota, 1.03, closedLoop},
-		{"monthly limits", monthly, 1.15, closedLoop},
-		{"monthly Exact limits", monthly.shared(monthly.domain, exactSharing), 1.15, closedLoop},
+		{"limits per second", clientsQuota, goal{most: 1.03}, goal{most: .6}, closedLoop},
+		{"monthly limits", monthly, goal{most: 1.15}, goal{}, closedLoop},
+		{"monthly Exact limits", monthly.shared(monthly.domain, exactSharing), goal{most: 1.15}, goal{}, closedLoop},
 	} {
 		ok, err := s.compareReleases(t, c, earlier)
 		if err != nil {
@@ -60,6 +66,9 @@ func (s *stage) compareReleases(t *tabwriter.Writer, c releaseCase, earlier stri
 	}
 	printCPU(t, servers)
 	ratio := median(servers[0].results, perDecision) / median(servers[1].results, perDecision)
-	line(t, fmt.Sprintf("CPU of a decision for %s, relative to %s", c.name, s.opts.release), fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≤ %.2f", c.most), ratio <= c.most)
-	return ratio <= c.most, nil
+	met = c.cpu.judge(t, fmt.Sprintf("CPU of a decision for %s, relative to %s", c.name, s.opts.release), ratio)
+	own, ownErr := servers[0].peakMemory()
+	theirs, theirErr := servers[1].peakMemory()
+	fits := c.memory.judge(t, fmt.Sprintf("peak memory, %.0f MiB relative to %.0f MiB", own/mebibyte, theirs/mebibyte), own/theirs)
+	return met && fits, errors.Join(ownErr, theirErr)
 }

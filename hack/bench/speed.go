@@ -48,11 +48,14 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	met = true
 	for _, c := range []struct {
 		of, to *server
-		most   float64
-	}{{servers[0], servers[4], .85}, {servers[1], servers[0], 1.5}, {servers[2], servers[5], 1.1}, {servers[3], servers[5], 1.1}} {
-		ratio := median(c.of.results, perDecision) / median(c.to.results, perDecision)
-		line(t, c.of.name+", relative to "+c.to.name, fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≤ %.2f", c.most), ratio <= c.most)
-		met = met && ratio <= c.most
+		goal   goal
+	}{
+		{servers[0], servers[4], goal{most: .85}},
+		{servers[1], servers[0], goal{most: 1.5}},
+		{servers[2], servers[5], goal{most: 1.1}},
+		{servers[3], servers[5], goal{most: 1.1}},
+	} {
+		met = c.goal.judge(t, c.of.name+", relative to "+c.to.name, c.of.medianRatio(c.to)) && met
 	}
 	return met, nil
 }

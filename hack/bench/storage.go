@@ -1,15 +1,14 @@
 package main
 
 import (
-	"fmt"
 	"path/filepath"
 	"text/tabwriter"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// mostStorageRatio is the goal for the CPU of a decision, relative to a pool that does not store its counts.
-const mostStorageRatio = 1.05
+// storageGoal is for the CPU of a decision, relative to a pool that does not store its counts.
+var storageGoal = goal{most: 1.05}
 
 // longQuota is clientsQuota for a period of some days.
 func longQuota(per string, days float64) quota {
@@ -49,8 +48,5 @@ func storageCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		return false, err
 	}
 	printCPU(t, servers)
-	ratio := median(servers[0].results, perDecision) / median(servers[1].results, perDecision)
-	met = ratio <= mostStorageRatio
-	line(t, "CPU of a decision with storage, relative to one without", fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≤ %.2f", mostStorageRatio), met)
-	return met, nil
+	return storageGoal.judge(t, "CPU of a decision with storage, relative to one without", servers[0].medianRatio(servers[1])), nil
 }
