@@ -1514,8 +1514,9 @@ spec:
                 properties:
                   firstBurst:
                     description: |-
-                      FirstBurst of limits with sharing Gossip and without firstBurst. The
-                      default is Full.
+                      FirstBurst of limits without firstBurst, unless their sharing is Exact or
+                      Local. The default is Full. With Share, small limits no longer ask the key's
+                      owner.
                     enum:
                     - Full
                     - Share

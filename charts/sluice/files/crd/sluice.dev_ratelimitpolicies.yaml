@@ -212,8 +212,8 @@ spec:
                     firstBurst:
                       description: |-
                         FirstBurst is how much of the burst one enforcer may grant to a client
-                        before it knows what the client used at other enforcers. It needs sharing
-                        Gossip, and matters for the first few milliseconds only.
+                        before it knows what the client used at other enforcers. It does not work
+                        with sharing Exact or Local, and matters for the first few milliseconds only.
 
                         Full: the whole burst. A client that sends its burst to one enforcer gets
                         it at once. If it sends a burst to all N enforcers at the same moment, up
@@ -223,11 +223,10 @@ spec:
 
                         Share: 1/N of the burst, and at least one token. The total stays close to
                         the burst, but one enforcer denies the rest of a larger burst until the
-                        others have answered. Use it where a sudden burst must not pass, such as at
-                        a login.
+                        others have answered. Use it where a sudden burst must not pass a large
+                        limit. Leave it out of a small limit, which would stop asking the key's owner.
 
-                        A limit with firstBurst uses sharing Gossip, even if the pool has another
-                        default.
+                        A limit with firstBurst ignores a pool's default of Exact or Local.
                       enum:
                       - Full
                       - Share
@@ -445,8 +444,8 @@ spec:
                       description: |-
                         NotifyAt lists percentages of a client's quota, such as [80, 100]. When its
                         usage in a period reaches one, a row appears in the view sluice.crossings.
-                        It needs algorithm FixedWindow, a period of more than a minute, sharing
-                        Gossip or Exact, and a pool with spec.storage.postgres.
+                        It needs algorithm FixedWindow, a period of more than a minute, any sharing
+                        except Local, and a pool with spec.storage.postgres.
                       items:
                         format: int32
                         maximum: 100
@@ -625,8 +624,8 @@ spec:
                               from:
                                 description: |-
                                   From computes the number and the start day for each client. It needs
-                                  algorithm FixedWindow, a period of more than a minute, and sharing Gossip or
-                                  Exact. If a client's number or day changes, its usage still counts.
+                                  algorithm FixedWindow, a period of more than a minute, and any sharing except
+                                  Local. If a client's number or day changes, its usage still counts.
                                 minProperties: 1
                                 properties:
                                   requests:
@@ -826,8 +825,8 @@ spec:
                         from:
                           description: |-
                             From computes the number and the start day for each client. It needs
-                            algorithm FixedWindow, a period of more than a minute, and sharing Gossip or
-                            Exact. If a client's number or day changes, its usage still counts.
+                            algorithm FixedWindow, a period of more than a minute, and any sharing except
+                            Local. If a client's number or day changes, its usage still counts.
                           minProperties: 1
                           properties:
                             requests:
@@ -943,7 +942,7 @@ spec:
                         Each rate of a Global limit, also in an override, must take more than a
                         minute to refill. That time is rate.per, or for a token bucket rate.per ×
                         burst / rate.requests. The limit cannot have inFlight, algorithm FairShare or
-                        sharing Local. If Local is the default of the pool, it uses Gossip.
+                        sharing Local. It ignores a pool's default of Local.
                       enum:
                       - Pool
                       - Global
@@ -1871,15 +1870,16 @@ spec:
                     overAdmission:
                       description: |-
                         OverAdmission is the percentage of admitted tokens above the limit, such as
-                        "0.2%". Enforcers with sharing Gossip can admit too much until they receive
-                        each other's reports. They deny as much afterwards.
+                        "0.2%". By default and with sharing Gossip, enforcers can admit too much until
+                        they receive each other's reports. They deny as much afterwards.
                       maxLength: 8
                       type: string
                     records:
                       description: |-
                         Records says whether the limit has usage records. Only then do late
                         settlements count, and backups and the database have its usage. It is absent
-                        if the version in force lacks the limit. docs/budgets.md has the details.
+                        if the version in force lacks the limit. docs/reference/budgets.md has the
+                        details.
                       type: boolean
                     recordsReason:
                       description: |-
