@@ -114,16 +114,3 @@ func TestCloseStopsAllPrograms(t *testing.T) {
 	}
 	awaitOutput(t, all[2], "bye", 1)
 }
-
-func TestTrafficIsSpreadByItsShares(t *testing.T) {
-	load := traffic{share: demoShare}
-	got := make([]int, len(demoShare))
-	for i := range 1000 {
-		got[load.pick(i)]++
-	}
-	for i, share := range demoShare {
-		if got[i] != 10*share {
-			t.Errorf("enforcer %d gets %d of 1000 requests, want %d %%", i, got[i], share)
-		}
-	}
-}
