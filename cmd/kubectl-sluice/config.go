@@ -55,12 +55,16 @@ Examples:
 		set.IntVar(&site.MaxConnections, "max-connections", 0, "highest `number` of requests that nginx or HAProxy sends to the application at once")
 		set.StringVar(&c.File, "file", "", "`name` of the second file to print: haproxy.lua or traefik.yaml")
 		set.StringVar(&c.Domain, "domain", "", "`domain` of the policies, instead of a policy's domain")
-		set.StringVarP(&c.Files, "filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the cluster; - is standard input")
+		files := set.StringArrayP("filename", "f", nil, "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the cluster; - is standard input")
 		set.BoolVarP(&c.Recursive, "recursive", "R", false, recursiveUsage)
 		return func(args []string) (plugin.Command, error) {
 			if len(args) == 0 {
 				return nil, fmt.Errorf("write a proxy: %s", strings.Join(proxyconfig.Names(), ", "))
 			}
+			if len(*files) > 1 {
+				return nil, errors.New("-f is repeated: name one folder with all policies of the site, and give them the same spec.domain")
+			}
+			c.Files = strings.Join(*files, "")
 			c.Proxy = args[0]
 			c.Policy = strings.Join(args[1:], "")
 			if c.Policy != "" && c.Domain != "" {

@@ -71,6 +71,7 @@ func TestParse(t *testing.T) {
 		"a backup":                {args: []string{"backup", "f"}, want: plugin.Backup{File: "f"}},
 		"a restore":               {args: []string{"restore", "f", "--replace"}, want: plugin.Restore{File: "f", Replace: true}},
 		"a backup without a file": {args: []string{"backup"}, wantErr: "name the file of the backup"},
+		"a config of two files":   {args: []string{"config", "nginx", "-f", "a", "-f", "b"}, wantErr: "-f is repeated"},
 		"a restore of two files":  {args: []string{"restore", "f", "g"}, wantErr: "write only FILE"},
 		"top in a script":         {args: []string{"top"}, want: plugin.Top{Interval: 2 * time.Second, Once: true}},
 		"top in a long script":    {args: []string{"top", "--once=false"}, want: plugin.Top{Interval: 2 * time.Second}},
