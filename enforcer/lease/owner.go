@@ -33,7 +33,7 @@ func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 // Lent is the old name of Leased.
 //
 // Deprecated: use Leased.
-func (n *Node) Granted(now limit.Instant, k limit.Key) limit.Amount { return n.Leased(now, k) }
+func (n *Node) Lent(now limit.Instant, k limit.Key) limit.Amount { return n.Leased(now, k) }
 
 // sendUrgentAsks sends the Asks that requests of a shard wait for.
 func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox) {
@@ -217,8 +217,8 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	b, used, refunded := l.report(now, from, a)
 	if ok = b != nil; ok {
 		n.recordReport(now, l, a, used, refunded)
-		needsLentTokens := allowance.Tokens == 0 && l.allowances > 0 && l.runsShort(now, a)
-		if needsLentTokens && n.recall(now, l) {
+		needsRecall := allowance.Tokens == 0 && l.allowances > 0 && l.runsShort(now, a)
+		if needsRecall && n.recall(now, l) {
 			if a.Want > 0 {
 				n.takeover.keep(from, id, a)
 			}
