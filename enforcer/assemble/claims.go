@@ -14,7 +14,7 @@ import (
 // While a policy is renamed, the old and the new object exist together, and Argo CD deletes the old one only when the new one
 // is ready. So the newer policy takes over the limit. But if both name a third policy, one may be a careless copy of the other.
 // And a newer policy with the first name may be a revert, or may just reuse that name. Either is refused, unless it counts the
-// same requests. A revert must also allow as many of them.
+// same requests. A revert may differ in nothing but its name, for as long as the renamed limit exists.
 
 // claim is a limit in the version of a candidate.
 type claim struct {
@@ -41,16 +41,18 @@ func (c claim) mayReplace(other claim) bool {
 	if c.counts().Policy == other.policy.Name {
 		return true
 	}
-	if c.limit.Formerly == nil && !allowTheSame(c.limit, other.limit) {
+	if c.limit.Formerly == nil && !differOnlyInName(*c.limit, *other.limit) {
 		return false
 	}
 	sameCallers := slices.Equal(c.policy.Targets, other.policy.Targets) && (len(c.policy.Targets) > 0 || c.policy.Domain == other.policy.Domain)
 	return sameCallers && slices.Equal(c.limit.When, other.limit.When) && slices.Equal(c.limit.Key, other.limit.Key)
 }
 
-func allowTheSame(a, b *policy.Limit) bool {
-	sameMode := (a.Mode == policy.Shadow) == (b.Mode == policy.Shadow)
-	return sameMode && a.Rate == b.Rate && a.Burst == b.Burst && a.Cost == b.Cost && reflect.DeepEqual(a.InFlight, b.InFlight)
+// differOnlyInName reports whether one limit is a plain rename of the other.
+func differOnlyInName(a, b policy.Limit) bool {
+	a.Name = b.Name
+	a.Formerly = b.Formerly
+	return reflect.DeepEqual(a, b)
 }
 
 // MayReplace reports whether a limit can take over the counts of an old one while both of their policies exist.
@@ -75,6 +77,7 @@ func mayShareCounts(candidates []*candidate) []*candidate {
 // refuseClaims goes back to the last version of each candidate that claims the counts of a different limit. The limit in force
 // comes first, and then the oldest policy.
 func refuseClaims(oldestFirst []*candidate) {
+	refuseEditedReverts(oldestFirst)
 	holders := map[policy.Name]claim{}
 	for _, c := range oldestFirst {
 		inForce := c.claimsOf(c.last)
@@ -91,9 +94,7 @@ func refuseClaims(oldestFirst []*candidate) {
 				continue
 			}
 			if isRenamed := holder.mayReplace(next) && slices.Contains(oldestFirst[age:], holder.candidate); !isRenamed {
-				c.version = c.last
-				c.loseCounts(v1alpha1.ReasonCountsConflict, fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: %s",
-					i, holder.limit.Name, holder.policy.Name, next.remedy(holder)))
+				next.refuse(i, holder)
 				break
 			}
 		}
@@ -103,6 +104,32 @@ func refuseClaims(oldestFirst []*candidate) {
 			}
 		}
 	}
+}
+
+// refuseEditedReverts keeps a policy from reusing a name in two steps: first as a revert, and then with an edit.
+func refuseEditedReverts(oldestFirst []*candidate) {
+	renamed := map[policy.Name]claim{}
+	for _, c := range oldestFirst {
+		for i, next := range c.claimsOf(c.version) {
+			if next.limit.Formerly != nil {
+				renamed[next.counts()] = next
+				continue
+			}
+			older, exists := renamed[next.counts()]
+			wasRevert := func(last claim) bool { return last.counts() == next.counts() && last.mayReplace(older) }
+			if exists && !next.mayReplace(older) && slices.ContainsFunc(c.claimsOf(c.last), wasRevert) {
+				next.refuse(i, older)
+				break
+			}
+		}
+	}
+}
+
+// refuse goes back to the last version of the claim's policy. Index is that of its limit.
+func (c claim) refuse(index int, holder claim) {
+	c.candidate.version = c.candidate.last
+	c.candidate.loseCounts(v1alpha1.ReasonCountsConflict, fmt.Sprintf("spec.limits[%d] would have the counts of limit %s in policy %s: %s",
+		index, holder.limit.Name, holder.policy.Name, c.remedy(holder)))
 }
 
 // remedy says how to end a conflict with the limit that has the counts.

@@ -92,3 +92,20 @@ func TestAFormerNameWaitsForNewEnforcers(t *testing.T) {
 		"shop/new": {v1alpha1.ReasonEnforcersTooOld, "formerly", "api", 0},
 	}.check(t, Input{Pool: "default", Policies: all, Oldest: Reader{MaxVersion: 14}})
 }
+
+func TestAnEditAfterARevertKeepsTheRenamedLimitInForce(t *testing.T) {
+	reverted := resource("shop/old", 1, 50, "api", good)
+	edited := resource("shop/old", 2, 50, "web", good)
+	for want, policies := range map[string][]v1alpha1.RateLimitPolicy{
+		"api": {edited, renamed("shop/new", 99, "api", good)},
+		"web": {edited},
+	} {
+		in := Input{Pool: "default", Policies: policies, Previous: document(reverted)}
+		for pass := range 2 {
+			in.Previous = Document(in).Document
+			if got := in.Previous.Policies; len(got) != 1 || got[0].Domain != want {
+				t.Errorf("pass %d: in force are %+v, want one policy for the domain %s", pass, got, want)
+			}
+		}
+	}
+}

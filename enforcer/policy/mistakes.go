@@ -65,6 +65,9 @@ func (c *compiler) mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit
 	if at := slices.IndexFunc(out.overrides.list(), blocks); at >= 0 && l.Mode == Shadow {
 		add(fmt.Sprintf(".overrides[%d]", at), "it blocks nobody, because the limit is in mode Shadow: move it to a limit in mode Enforce")
 	}
+	if at := slices.IndexFunc(l.Overrides, isTemporaryForAll); at >= 0 && slices.ContainsFunc(l.Overrides[at:], func(o Override) bool { return o.Deny }) {
+		add(fmt.Sprintf(".overrides[%d]", at), "it also admits the clients that a later override blocks: move it below all overrides with deny")
+	}
 	out.overrides.checkReach(add)
 	out.checkPatterns(add)
 	for i := range l.Overrides {
@@ -103,22 +106,28 @@ func selectsRequests(out *CompiledLimit, p *Policy, l *Limit) bool {
 	return len(l.When) > 0 || out.Reads.Descriptor || costHasCondition || onlyRoutes
 }
 
-// checkRaise finds a temporary override with a rate that does something other than raise the limit.
+// isTemporaryForAll reports whether an override is the runbook's raise for all clients.
+func isTemporaryForAll(o Override) bool {
+	return o.Until != "" && !o.Deny && len(o.Key) == 0 && slices.Equal(o.When, []string{"true"})
+}
+
+// checkRaise finds an override with a rate that does something other than raise the limit.
 func checkRaise(field string, o *Override, l *Limit, add warner) {
-	if o.Until == "" || o.Rate == nil {
+	if o.Rate == nil {
 		return
 	}
+	isTemporary := o.Until != ""
 	own := lengthOf(l.Rate.Per)
 	isHigher := o.Rate.Per == l.Rate.Per && o.Rate.Requests > l.Rate.Requests
-	isForAll := len(o.Key) == 0 && slices.Equal(o.When, []string{"true"})
+	copiesQuota := o.Rate.From.Requests != "" && o.Rate.From.Requests == l.Rate.From.Requests
 	switch {
-	case own >= limit.Day && lengthOf(o.Rate.Per) < own:
+	case isTemporary && own >= limit.Day && lengthOf(o.Rate.Per) < own:
 		add(field+".rate.per", "its clients' usage expires with this shorter period, so they get a fresh quota afterwards: write per: %s", l.Rate.Per)
-	case isForAll && l.Rate.From.Requests != "" && o.Rate.From.Requests == "":
+	case isTemporaryForAll(*o) && l.Rate.From.Requests != "" && o.Rate.From.Requests == "":
 		add(field+".rate", "one number replaces the quotas of all clients, also higher ones and 0: copy from.requests of the limit, and multiply it")
-	case isHigher && o.Rate.From.Requests != "" && o.Rate.From.Requests == l.Rate.From.Requests:
+	case isHigher && copiesQuota && (isTemporary || len(o.Key) > 0):
 		add(field+".rate", "the raise has no effect, because from.requests replaces its number: remove from.requests from the override, or multiply it")
-	case isHigher && o.Burst == 0 && o.Rate.Requests < l.Burst:
+	case isTemporary && isHigher && o.Burst == 0 && o.Rate.Requests < l.Burst:
 		add(field, "the raise lowers the burst from %d to its rate.requests: add a burst above %[1]d", l.Burst)
 	}
 }

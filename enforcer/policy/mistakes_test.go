@@ -163,6 +163,23 @@ func TestARaiseForAllMustKeepEachClientsQuota(t *testing.T) {
 	}
 }
 
+func TestARaiseForAllMustNotHideABlock(t *testing.T) {
+	p := plain()
+	l := &p.Limits[0]
+	raise := policy.Override{When: []string{"true"}, Unlimited: true, Until: "2100-01-01T00:00:00Z"}
+	block := policy.Override{Key: []string{"mallory"}, Deny: true}
+	for want, overrides := range [][]policy.Override{{block, raise}, {raise, block}} {
+		l.Overrides = overrides
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Warnings(); len(got) != want {
+			t.Errorf("the warnings are %q, want %d", got, want)
+		}
+	}
+}
+
 func TestARaiseOfAPaidQuotaGetsAWarningUnlessItWorks(t *testing.T) {
 	from := policy.RateFrom{Requests: "int(request.headers['x-quota'])"}
 	for want, rate := range map[string]policy.Rate{
