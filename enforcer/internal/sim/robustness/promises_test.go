@@ -33,7 +33,7 @@ var firstTable = []struct {
 		{"Up to one burst and 2 s of the rate too much.", 23 + 20 + 40},
 		{"Each side may admit the whole limit.", 2 * 23},
 	}},
-	{"[small](sharing.md#small-limits) rate or quota, by default", Limit{Kind: Small, Asks: true}, Bound, allAtOnce, [4]cell{
+	{"[small](sharing.md#small-limits) rate or quota that asks its owner, by default", Limit{Kind: Small, Asks: true}, Bound, allAtOnce, [4]cell{
 		{"As a single limiter.", smallSize},
 		{"As a larger one.", 3 * smallSize},
 		{"As a larger one.", 3 * smallSize},
