@@ -15,10 +15,10 @@ type (
 	Endpoint = discovery.Endpoint
 
 	// Source reports the members of a pool, and their changes.
-	Source = discovery.Source
+	Source interface{ discovery.Source }
 
 	// Resolver looks up names in DNS, like *net.Resolver.
-	Resolver = discovery.Resolver
+	Resolver interface{ discovery.Resolver }
 )
 
 // EndpointSlices returns a Source that watches the EndpointSlices of a Service, see [discovery.EndpointSlices].

@@ -89,7 +89,8 @@ func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchRes
 			state = empty
 		}
 	}
-	return decide.Reading{RetryAfter: p.RetryAfter(state, now, cost), ResetAfter: p.Describe(state, now).ResetAfter}
+	wait := p.RetryAfter(state, now, cost)
+	return decide.Reading{RetryAfter: wait, ResetAfter: wait}
 }
 
 // announceBans adds the ban to the wait of a client that the owner of a small limit has rejected. The request that took the last
