@@ -9,7 +9,7 @@ import (
 type goal struct {
 	most float64
 
-	// ceiling applies instead if the goal is known to be missed, so that a regression still fails. It allows for the noise.
+	// ceiling applies instead if the goal is missed in some or all runs, so that a regression still fails. It allows for the noise.
 	ceiling float64
 }
 

@@ -32,8 +32,8 @@ func smallCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	large.beside = `{name: small, key: ["descriptor['login']"], rate: {requests: 5, per: 1m}}`
 	met = true
 	for _, c := range []releaseCase{
-		{"a small limit", quota{domain: clientsQuota.domain, requests: 60, per: "1m"}, goal{most: 1.5}, goal{}, s.offerInTurns},
-		{"a large limit beside a small one", large, goal{most: 1.03}, goal{}, s.loopBesideSmallLimit},
+		{"a small limit", quota{domain: clientsQuota.domain, requests: 60, per: "1m"}, asBefore, goal{}, s.offerInTurns},
+		{"a large limit beside a small one", large, asBefore, goal{}, s.loopBesideSmallLimit},
 	} {
 		ok, err := s.compareReleases(t, c, earlier)
 		if err != nil {

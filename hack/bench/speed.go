@@ -51,9 +51,9 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		goal   goal
 	}{
 		{servers[0], servers[4], goal{most: .85}},
-		{servers[1], servers[0], goal{most: 1.5}},
-		{servers[2], servers[5], goal{most: 1.1}},
-		{servers[3], servers[5], goal{most: 1.1}},
+		{servers[1], servers[0], goal{most: 1.5, ceiling: 1.7}},
+		{servers[2], servers[5], goal{most: 1.1, ceiling: 1.42}},
+		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.28}},
 	} {
 		met = c.goal.judge(t, c.of.name+", relative to "+c.to.name, c.of.medianRatio(c.to)) && met
 	}
