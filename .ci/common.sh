@@ -28,6 +28,10 @@ prepare() {
   install 'command -v pgbouncer' pgbouncer
   # The tests of compatibility need the commits of earlier releases.
   [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch -q --unshallow
+  git cat-file -e '32927de^{commit}' 2>/dev/null || {
+    echo "The checks need the commits of earlier releases, and this repository lacks them. Begin with a clone or a fork instead of a ZIP." >&2
+    exit 1
+  }
   # Each test runs, even if Go has cached its result.
   GOFLAGS="$(go env GOFLAGS) -count=1"
   # GOFLAGS is split at spaces, so a clone with one in its path links each program again.

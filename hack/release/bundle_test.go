@@ -95,7 +95,7 @@ func checkKrewManifest(t *testing.T) {
 }
 
 func TestTheRepositoryGivesTheRegistry(t *testing.T) {
-	for repository, want := range map[string]string{"": defaultRegistry, "Alice/Rate.Limits-": "ghcr.io/alice/rate-limits", github + "a/b": ""} {
+	for repository, want := range map[string]string{"": defaultRegistry, "Alice/Rate.Limits-": "ghcr.io/alice/rate-limits", github + "a/b": "", "a/b.git": "", "a-/b": ""} {
 		var out strings.Builder
 		err := run(t.Context(), []string{"registry", "--version", "v1", "--repository", repository}, &out)
 		if strings.TrimSpace(out.String()) != want || (err != nil) != (want == "") {

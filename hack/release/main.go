@@ -162,8 +162,11 @@ func (o *options) homepage() string { return github + o.repository }
 
 // validate reports mistakes before a build that takes minutes.
 func (o *options) validate() error {
-	if !validRepository.MatchString(o.repository) {
+	if !validRepository.MatchString(o.repository) || strings.HasSuffix(o.repository, ".git") {
 		return fmt.Errorf("REPOSITORY=%q: write the owner and the name on GitHub, such as alice/sluice", o.repository)
+	}
+	if strings.Contains(o.registry, "-/") {
+		return fmt.Errorf("%s cannot have images, because a part of its name ends with a hyphen: set another REGISTRY", o.registry)
 	}
 	// Nodes keep an image that they have, so a tag must name one build.
 	if !validTag.MatchString(o.version) || o.version == "latest" {
