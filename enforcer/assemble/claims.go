@@ -14,7 +14,7 @@ import (
 // While a policy is renamed, the old and the new object exist together, and Argo CD deletes the old one only when the new one
 // is ready. So the newer policy takes over the limit. But if both name a third policy, one may be a careless copy of the other.
 // And a newer policy with the first name may be a revert, or may just reuse that name. Either is refused, unless it counts the
-// same requests. A revert may differ in nothing but its name, for as long as the renamed limit exists.
+// same requests. A revert may differ only in its name, for as long as the renamed limit exists.
 
 // claim is a limit in the version of a candidate.
 type claim struct {

@@ -111,7 +111,7 @@ func (l *ledger) unleased(now limit.Instant) limit.Amount {
 // negative.
 func (l *ledger) left(now limit.Instant) limit.Amount { return l.unleased(now).Sub(l.promised) }
 
-// visibleLeft returns the tokens that a client is told to have left. Those of allowances are among them, because they return on demand.
+// visibleLeft returns the tokens that a client is told to have left. It includes allowances, because the owner can recall them.
 func (l *ledger) visibleLeft(now limit.Instant) limit.Amount { return l.left(now).Add(l.allowances) }
 
 // leasedState returns the state with leases and allowances counted as used.

@@ -172,7 +172,7 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 		return
 	}
 	// The entries may be old ones from a hand-over. The cells of a bucket do not say when they last changed.
-	// But whoever sends a whole record has seen it used up, and sends that ban too.
+	// A node that sends a whole record has already begun the ban, and sends it separately.
 	isWholeRecord := in[0].kind != receipt && len(in) >= len(r.entries)
 	switch {
 	case rule.Params.Algorithm() != decide.Bucket:
