@@ -207,7 +207,11 @@ func (r *scaling) memory(of string) error {
 	if err := launch.SleepUntil(r.Context, time.Now().Add(settleTime)); err != nil {
 		return err
 	}
-	now, most, err := launch.Memory(r.manager)
+	now, err := r.manager.Memory()
+	if err != nil {
+		return err
+	}
+	most, err := r.manager.PeakMemory()
 	if err != nil {
 		return err
 	}

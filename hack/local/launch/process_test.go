@@ -66,7 +66,11 @@ func TestTheMemoryOfAProgram(t *testing.T) {
 		t.Skip("there is no /proc")
 	}
 	wait.For(t, "the program to be loaded", func() error {
-		now, most, err := Memory(p)
+		now, err := p.Memory()
+		if err != nil {
+			return err
+		}
+		most, err := p.PeakMemory()
 		if err == nil && (now < 100e3 || now > 100e6 || most < now) {
 			err = fmt.Errorf("%.0f bytes are resident, at most %.0f", now, most)
 		}
