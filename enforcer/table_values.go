@@ -3,14 +3,17 @@ package enforcer
 import (
 	"context"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
 )
 
-// This file looks for values that limits may misread. It checks the rows in force, so it covers files, the database and peers.
+// This file looks for values that limits may misread, and for overrides that match no row.
+// It checks the rows in force, so it covers files, the database and peers.
 
 const (
 	// valuesInterval is the shortest time between two checks.
@@ -19,7 +22,7 @@ const (
 	// valuesPause is the pause after a check, in multiples of its duration. It bounds the CPU time for a large table that keeps changing.
 	valuesPause = 50
 
-	// maxSuspectValues is the number of warnings that a table keeps.
+	// maxSuspectValues is the number of warnings that each check keeps.
 	maxSuspectValues = 3
 )
 
@@ -40,24 +43,74 @@ func (last checkedRows) followedBy(name table.Name, rows *table.Table, reads tab
 		return last
 	case isComparable && last.warnings == "" && tablefile.CheckRows(name, rows.ChangedSince(last.rows), reads) == nil:
 	default:
-		all := tablefile.CheckRows(name, rows.All(), reads)
-		next.warnings = strings.Join(all[:min(len(all), maxSuspectValues)], "; ")
+		next.warnings = firstWarnings(tablefile.CheckRows(name, rows.All(), reads)...)
 	}
 	return next
 }
 
-// checkValues checks the wanted tables whenever they have changed, until ctx ends.
+// checkedOverrides is the result of comparing one version of a table with one version of the policies.
+type checkedOverrides struct {
+	rows     *table.Table
+	policies *policy.Snapshot
+	warnings string
+}
+
+func (last checkedOverrides) followedBy(name table.Name, rows *table.Table, policies *policy.Snapshot) checkedOverrides {
+	if rows == nil || policies == nil {
+		return checkedOverrides{}
+	}
+	if rows == last.rows && policies == last.policies {
+		return last
+	}
+	var all []string
+	for _, l := range policies.TableReaders(name) {
+		all = append(all, l.WarningsWith(rows)...)
+	}
+	return checkedOverrides{rows: rows, policies: policies, warnings: firstWarnings(all...)}
+}
+
+func firstWarnings(all ...string) string {
+	all = slices.DeleteFunc(all, func(text string) bool { return text == "" })
+	return strings.Join(all[:min(len(all), maxSuspectValues)], "; ")
+}
+
+// checkedTable has the results of both checks.
+type checkedTable struct {
+	values    checkedRows
+	overrides checkedOverrides
+}
+
+func (c checkedTable) warnings() string {
+	return firstWarnings(c.values.warnings, c.overrides.warnings)
+}
+
+// check repeats the checks of a table, and logs new warnings.
+func (t *tables) check(name table.Name, reads table.Reads, last checkedTable) checkedTable {
+	rows := t.set.Of(name).Load()
+	next := checkedTable{
+		values:    last.values.followedBy(name, rows, reads),
+		overrides: last.overrides.followedBy(name, rows, t.e.engine.Snapshot()),
+	}
+	logNew := func(message, before, now string) {
+		if now != "" && now != before {
+			t.e.opts.Log.Warn(message, "table", name.String(), "warnings", now)
+		}
+	}
+	if !t.files.Has(name) { // the loader of a file logs these warnings, with line numbers
+		logNew("a table may not be as intended", last.values.warnings, next.values.warnings)
+	}
+	logNew("an override has no effect", last.overrides.warnings, next.overrides.warnings)
+	return next
+}
+
+// checkValues checks the wanted tables whenever they or the policies have changed, until ctx ends.
 func (t *tables) checkValues(ctx context.Context) {
 	for {
 		began := time.Now()
 		last := *t.checked.Load()
-		next := map[table.Name]checkedRows{}
+		next := map[table.Name]checkedTable{}
 		for name, reads := range *t.wanted.Load() {
-			c := last[name].followedBy(name, t.set.Of(name).Load(), reads)
-			if c.warnings != "" && c.warnings != last[name].warnings && !t.files.Has(name) { // those of a file are logged with their lines
-				t.e.opts.Log.Warn("a table may not be as intended", "table", name.String(), "warnings", c.warnings)
-			}
-			next[name] = c
+			next[name] = t.check(name, reads, last[name])
 		}
 		t.checked.Store(&next)
 		select {

@@ -28,7 +28,7 @@ type tables struct {
 	budgets map[string]int64 // bytes, by namespace
 
 	wanted  atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
-	checked atomic.Pointer[map[table.Name]checkedRows]
+	checked atomic.Pointer[map[table.Name]checkedTable]
 }
 
 // openTables reads the files of tables. The options must be valid.
@@ -36,7 +36,7 @@ func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
 	t := &tables{e: e, days: rowPeriods{e: e, disputed: map[table.Name]bool{}}}
 	t.wanted.Store(&map[table.Name]table.Reads{})
-	t.checked.Store(&map[table.Name]checkedRows{})
+	t.checked.Store(&map[table.Name]checkedTable{})
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{
 			Source: o.Postgres.source(), Pool: o.Postgres.Pool, Tables: &t.set,
@@ -184,7 +184,7 @@ func (t *tables) report() (all []report.Table) {
 	}
 	checked := *t.checked.Load()
 	for i := range all {
-		all[i].SuspectValues = checked[table.Name{Namespace: all[i].Namespace, Name: all[i].Name}].warnings
+		all[i].SuspectValues = checked[table.Name{Namespace: all[i].Namespace, Name: all[i].Name}].warnings()
 	}
 	return all
 }

@@ -62,6 +62,20 @@ func TestATableFollowsItsFile(t *testing.T) {
 	})
 }
 
+func TestAnOverrideWithoutARowIsReportedUntilItHasOne(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, path := withTable(t, "org,key,quota\nacme,alice,3\n")
+		r := start(t, o)
+		writePolicy(t, o.Policies, strings.Replace(quotaFromTable, "algorithm:", "overrides: [{key: [alice], deny: true}], algorithm:", 1))
+		r.awaitTable("the warning", func(t report.Table) bool {
+			return strings.HasPrefix(t.SuspectValues, "shop/web: overrides[0] of limit quota matches no row")
+		})
+
+		writePolicy(t, path, "org,key,quota\nacme,alice,3\nalice,bob,3\n")
+		r.awaitTable("the end of the warning", func(t report.Table) bool { return t.SuspectValues == "" })
+	})
+}
+
 func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 	const good = "key,org,quota\nalice,acme,30\nbob,globex,20\ncarol,initech,10\n"
 	for want, rows := range map[string]string{

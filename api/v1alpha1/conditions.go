@@ -191,7 +191,8 @@ const (
 	// ReasonBansSuspended: a limit begins no bans for one period after a pause.
 	ReasonBansSuspended = "BansSuspended"
 
-	// ReasonSuspectRows: the policy's table has values that limits may misread.
+	// ReasonSuspectRows: the policy's table has values that limits may misread,
+	// or no row for the key of an override.
 	ReasonSuspectRows = "SuspectRows"
 
 	// ReasonLimitsPaused: the pool has spec.limitsPaused, so its limits deny and

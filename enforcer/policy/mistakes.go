@@ -63,7 +63,7 @@ func (c *compiler) mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit
 			"select the requests that can fail, as with request.path == '/login', or write when: ['true'] if only those arrive here", out.Quota.Burst)
 	}
 	if at := slices.IndexFunc(out.overrides.list(), blocks); at >= 0 && l.Mode == Shadow {
-		add(fmt.Sprintf(".overrides[%d]", at), "it blocks nobody, because the limit is in mode Shadow: move it to a limit in mode Enforce")
+		add(fmt.Sprintf(".overrides[%d]", at), "this block has no effect, because the limit is in mode Shadow: move it to a limit in mode Enforce")
 	}
 	if at := slices.IndexFunc(l.Overrides, isTemporaryForAll); at >= 0 && slices.ContainsFunc(l.Overrides[at:], func(o Override) bool { return o.Deny }) {
 		add(fmt.Sprintf(".overrides[%d]", at), "it also admits the clients that a later override blocks: move it below all overrides with deny")

@@ -42,7 +42,7 @@ func TestWarnings(t *testing.T) {
 		{func(p *policy.Policy) {
 			overrides("a")(p)
 			p.Limits[0].Mode = policy.Shadow
-		}, ".overrides[0]: it blocks nobody"},
+		}, ".overrides[0]: this block has no effect"},
 		{key("'v2'", "source.address"), ""},
 		{key("'all'"), ".key: the key is constant"},
 		{key("request.path", "'source.address'"), ".key[1]: 1:1: 'source.address' is a constant text"},
@@ -159,6 +159,28 @@ func TestARaiseForAllMustKeepEachClientsQuota(t *testing.T) {
 		}
 		if got := s.Warnings(); len(got) != want {
 			t.Errorf("from.requests %q: the warnings are %q, want %d", requests, got, want)
+		}
+	}
+}
+
+func TestALastingRaiseMustNotCopyTheQuota(t *testing.T) {
+	from := policy.RateFrom{Requests: "int(request.headers['x-quota'])"}
+	raised := policy.Rate{Requests: 200, Per: "Month", From: from}
+	plan := policy.Override{When: []string{"request.headers['x-plan'] == 'pro'"}, Rate: &raised} // it has a fallback of its own
+	raise := policy.Override{Key: []string{"bob"}, Rate: &raised}
+	for want, override := range []policy.Override{plan, raise} {
+		p := plain()
+		l := &p.Limits[0]
+		l.Algorithm = policy.FixedWindow
+		l.Burst = 0
+		l.Rate = policy.Rate{Requests: 100, Per: "Month", From: from}
+		l.Overrides = []policy.Override{override}
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Warnings(); len(got) != want {
+			t.Errorf("the warnings are %q, want %d", got, want)
 		}
 	}
 }

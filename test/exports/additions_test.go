@@ -48,10 +48,11 @@ var additions = map[string]string{
 	"plugin.Config.Command":                   "its arguments, whose type is internal",
 	"plugin.Usage.NeverMatched":               "a field of top -o json",
 
-	"enforcer/expression.Size.Replace":     "package policy derives the document version from it",
-	"enforcer/policy.Policy.SuspendedBans": "the manager reports it, and only package policy knows the periods",
-	"enforcer/policy.Size.Replace":         "like the other fields that need a document version",
-	"enforcer/report.Table.SuspectValues":  "a field of GET /v1/state",
+	"enforcer/expression.Size.Replace":           "package policy derives the document version from it",
+	"enforcer/policy.CompiledLimit.WarningsWith": "only enforcers have the rows, and only package policy has the patterns",
+	"enforcer/policy.Policy.SuspendedBans":       "the manager reports it, and only package policy knows the periods",
+	"enforcer/policy.Size.Replace":               "like the other fields that need a document version",
+	"enforcer/report.Table.SuspectValues":        "a field of GET /v1/state",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.
