@@ -7,11 +7,11 @@ import (
 )
 
 // Most clients of a quota call too rarely for a lease. A node gets an allowance for them instead, which package record keeps
-// (see allowance.go there). Far from the limit, a request then needs neither a holder nor a ledger.
+// (see allowance.go there). Far from the limit, a request then needs no state in this package.
 //
-// This file connects allowances with leases. An Ask carries the AllowanceRequest, and its Grant the AllowanceGrant. A ledger withholds the
-// tokens of allowances. A request that needs them waits for their recall. It is denied only if a holder is missing, or
-// does not answer within Patience.
+// This file connects allowances with leases. An Ask carries the AllowanceRequest, and its Grant the AllowanceGrant. A ledger
+// withholds the tokens of allowances. A request that needs them waits for their recall. It is denied only if a node with an
+// allowance is missing, or does not answer within Patience.
 
 // suitsAllowance reports whether a charge can do without a lease. A reservation cannot: it needs the owner's latest count, because
 // one settlement may use up the limit. Nor can a bucket that all clients share, whose ledger serves a queue.

@@ -146,7 +146,7 @@ func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least lim
 func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
 	params := l.params.ChargeWhenAdmitted() // a reservation needs all its tokens
 	retry := params.RetryAfter(l.visibleState(now), now, cost)
-	if needed := max(1, cost); needed > l.left(now) && needed <= l.visibleLeft(now) { // a holder does not answer
+	if needed := max(1, cost); needed > l.left(now) && needed <= l.visibleLeft(now) { // a node with an allowance does not answer
 		return Term
 	}
 	withheld := l.leased

@@ -69,7 +69,7 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
 	l.state = n.records.Look(now, l.id.Key, rule)
-	if rule.IsLong() { // a release without records has joined, and holders use their allowances until they notice that too
+	if rule.IsLong() { // a release without records has joined, and nodes use their allowances until they notice that too
 		recallable, stranded := n.records.Granted(now, l.id.Key)
 		l.state = l.params.Debit(l.state, now, recallable.Add(stranded))
 	}

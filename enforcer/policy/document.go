@@ -32,7 +32,7 @@ import (
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
 // Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
 // Version 15 added Override.Reserved, Override.Until and Limit.Formerly. Its readers also know Document.Paused, and accept
-// Limit.Wait with a cost from the response. Version 16 added InFlight.KeepAbandoned.
+// Limit.Wait with a cost from the response. Version 16 added InFlight.KeepAbandoned, and its readers know replace().
 func NewestVersion() int { return 16 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.

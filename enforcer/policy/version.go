@@ -12,7 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
-		{16, "inFlight.keepAbandoned", func(l *Limit) bool { return l.InFlight != nil && l.InFlight.KeepAbandoned != "" }},
+		{version16, "inFlight.keepAbandoned", func(l *Limit) bool { return l.InFlight != nil && l.InFlight.KeepAbandoned != "" }},
 		{version15, "onInvalidCost", func(l *Limit) bool { return l.DeniesInvalidCost }},
 		{version15, "formerly", func(l *Limit) bool { return l.Formerly != nil }},
 		{version15, "overrides[].reserved", func(l *Limit) bool {
@@ -78,8 +78,8 @@ const bodiesVersion = 13
 // version15 is the lowest version whose readers know Override.Reserved, Limit.Formerly, Size.OpenSubstring and Size.WaitsForResponseCost.
 const version15 = 15
 
-// replaceVersion is the lowest version whose readers know the expressions of Size.Replace.
-const replaceVersion = 16
+// version16 is the lowest version whose readers know InFlight.KeepAbandoned and Size.Replace.
+const version16 = 16
 
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
@@ -115,8 +115,8 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
-	if size.Replace && f.version < replaceVersion {
-		return replaceVersion, "replace()"
+	if size.Replace && f.version < version16 {
+		return version16, "replace()"
 	}
 	if size.Identity && f.version < version15 {
 		return version15, "source.principal, source.namespace or source.serviceAccount"

@@ -28,7 +28,7 @@ type Options struct {
 type Stage struct {
 	*program.Stage
 	Options    Options
-	fixedPorts bool // people type the addresses, so they follow opts.BasePort
+	fixedPorts bool // people type the addresses, so they follow Options.BasePort
 	cleanup    []func()
 }
 

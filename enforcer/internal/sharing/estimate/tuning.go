@@ -143,8 +143,8 @@ const (
 	largeBurstLeeway     = 2.5
 	largeBurstLeewayPart = 0.375
 
-	// crowdedPart is the part of the refill above which usage and leeway together end all
-	// leeway. Larger than 1: they can exceed the limit without a report. Smaller: more messages.
+	// crowdedPart is the part of the refill that usage and leeway may add up to. Above it, no node has any
+	// leeway. Larger than 1: nodes can exceed the limit without a report. Smaller: more messages.
 	crowdedPart = 0.95
 
 	// endForecastBelow is the part of the leeway below which a node stops reporting. Near 1: it

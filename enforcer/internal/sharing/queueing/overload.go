@@ -9,8 +9,8 @@ import (
 // This file decides which request of a line goes first, see "Overload" in the package comment.
 
 const (
-	// An overload period begins at a score of overloadLosses. Larger: more capacity is wasted before each overload period. Smaller: a few callers that
-	// cancel make patient ones lose their places.
+	// An overload period begins at a score of overloadLosses. Larger: more capacity is wasted before it begins. Smaller: a few
+	// callers that cancel make patient ones lose their places.
 	overloadLosses = 4
 
 	// forgiven is what an answered request takes off the score. Larger: a slight overload goes unnoticed. Smaller: as for overloadLosses.

@@ -59,19 +59,18 @@
 // A client that begins to wait is raised to the minimum service, which is the least service of the waiting clients at the last
 // grant. So a pause earns no credit.
 //
-// That alone would starve regular clients in a crowd: each visitor would begin at the minimum service, leave after one request, and
-// so never raise it. Therefore a newcomer begins at the newcomers' start, which is never below the minimum service. The first request of each
-// newcomer raises the newcomers' start as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
+// That alone would starve regular clients in a crowd: each visitor would begin at the minimum service, leave after one request,
+// and so never raise it. Therefore newcomers have a start of their own, which is never below the minimum service. The first
+// request of each newcomer raises that start, as if all newcomers were one client with the sum of their weights.
 // Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
 // begins at a tenth of the way from the minimum service to the newcomers' start.
 //
 // # Costly requests
 //
 // A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
-// their shares. The ideal service decides that: it is the service that each client would have if they all got their shares of each
-// token as it refills. A client may pass if its service is not beyond the ideal service. So the bucket saves the share of the costly
-// request, and the tokens that the others leave.
-// For a costly request within a minimum, it saves that minimum.
+// their shares. That means that they have had no more than the ideal service: what each client would have if they all got
+// their shares of each token as it refills. So the bucket saves the share of the costly request, and the tokens that the others
+// leave. For a costly request within a minimum, it saves that minimum.
 //
 // # Overload
 //

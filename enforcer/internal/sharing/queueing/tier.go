@@ -129,7 +129,7 @@ func (t *tier) raiseMinService(now limit.Instant) {
 // first returns the least served of the waiting clients, or nil.
 func (t *tier) first() *contender { return t.waiting.leastServed(t.clock, math.Inf(1)) }
 
-// raiseNewcomerStart charges the first request of a newcomer to all later newcomers. It returns by how much the newcomers' start has risen.
+// raiseNewcomerStart charges the first request of a newcomer to all later newcomers. It returns by how much their start has risen.
 func (t *tier) raiseNewcomerStart(size float64) float64 {
 	if !t.isContended() {
 		return 0

@@ -95,8 +95,8 @@ func (sh *shard) nextSerial() uint32 {
 	return sh.serial
 }
 
-// RequestAllowance gives up the allowance of a counter, and returns the AllowanceRequest for the next one. That stays the same until it has an
-// AllowanceGrant, so that the answer to any of its repetitions counts. The result is zero if the pool has no allowances at present.
+// RequestAllowance gives up the allowance of a counter, and returns the request for the next one. That stays the same until it
+// is granted, so that the answer to any of its repetitions counts. The result is zero if the pool has no allowances at present.
 func (n *Node) RequestAllowance(now limit.Instant, key limit.Key, rule *Rule) AllowanceRequest {
 	v := n.view.Load()
 	if v.sharers == 0 {

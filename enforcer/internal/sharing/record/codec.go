@@ -114,10 +114,10 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 }
 
 // asEntry returns the form in which a grant follows the entries of its record in a frame.
-func (l *grant) asEntry(rule *Rule) entry {
+func (g *grant) asEntry(rule *Rule) entry {
 	return entry{
-		kind: sentGrant, rule: rule, since: l.until, at: l.until, end: l.until,
-		writer: l.writer, version: l.serial, charged: l.tokens, stamp: l.stamp, from: l.from,
+		kind: sentGrant, rule: rule, since: g.until, at: g.until, end: g.until,
+		writer: g.writer, version: g.serial, charged: g.tokens, stamp: g.stamp, from: g.from,
 	}
 }
 

@@ -65,13 +65,13 @@ func (u *unpacker) allowance(rs entries) (a allowance) {
 func packGrants(b []byte, r *record) []byte {
 	b = binary.AppendUvarint(b, uint64(len(r.grants)))
 	for i := range r.grants {
-		l := &r.grants[i]
-		writer := r.entries.position(func(c *entry) bool { return c.writer == l.writer })
-		b = appendUvarints(b, uint64(l.serial), uint64(l.tokens), writer)
+		g := &r.grants[i]
+		writer := r.entries.position(func(c *entry) bool { return c.writer == g.writer })
+		b = appendUvarints(b, uint64(g.serial), uint64(g.tokens), writer)
 		if writer == 0 {
-			b = binary.AppendUvarint(b, l.writer)
+			b = binary.AppendUvarint(b, g.writer)
 		}
-		b = packSecond(b, l.until, r.entries.baseSecond())
+		b = packSecond(b, g.until, r.entries.baseSecond())
 	}
 	return b
 }
@@ -79,14 +79,14 @@ func packGrants(b []byte, r *record) []byte {
 // grants appends the packed grants to out.
 func (u *unpacker) grants(out []grant, rs entries) []grant {
 	for range u.uvarint() {
-		l := grant{serial: uint32(u.uvarint()), tokens: limit.Amount(u.uvarint())}
+		g := grant{serial: uint32(u.uvarint()), tokens: limit.Amount(u.uvarint())}
 		if writer := u.uvarint(); writer != 0 {
-			l.writer = rs[writer-1].writer
+			g.writer = rs[writer-1].writer
 		} else {
-			l.writer = u.uvarint()
+			g.writer = u.uvarint()
 		}
-		l.until = u.second(rs.baseSecond())
-		out = append(out, l)
+		g.until = u.second(rs.baseSecond())
+		out = append(out, g)
 	}
 	return out
 }

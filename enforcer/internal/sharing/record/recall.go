@@ -36,9 +36,9 @@ func (n *Node) beginRecall(now limit.Instant, r *record) {
 		return
 	}
 	var open []grant
-	for _, l := range r.grants {
-		if l.tokens > 0 && v.holders.isReachable(l.writer) {
-			open = append(open, l)
+	for _, g := range r.grants {
+		if g.tokens > 0 && v.holders.isReachable(g.writer) {
+			open = append(open, g)
 		}
 	}
 	if len(open) == 0 {
@@ -52,7 +52,7 @@ func (n *Node) beginRecall(now limit.Instant, r *record) {
 
 // grantTo returns the recalled grant to a peer, or false if the peer has no grant.
 func (c *recall) grantTo(p *peer) (grant, bool) {
-	i := slices.IndexFunc(c.grants, func(l grant) bool { return l.writer == p.writer })
+	i := slices.IndexFunc(c.grants, func(g grant) bool { return g.writer == p.writer })
 	if i < 0 {
 		return grant{}, false
 	}
@@ -62,9 +62,9 @@ func (c *recall) grantTo(p *peer) (grant, bool) {
 // endGrant ends the grant of a peer that has answered a recall.
 func (n *Node) endGrant(now limit.Instant, p *peer, q *Query) {
 	n.ifActive(q.key, func(sh *shard, r *record) {
-		if l, ok := q.recall.grantTo(p); ok && len(r.entries) > 0 {
-			l.tokens = 0
-			n.setGrant(now, sh, r, r.entries.latestRule(), l)
+		if g, ok := q.recall.grantTo(p); ok && len(r.entries) > 0 {
+			g.tokens = 0
+			n.setGrant(now, sh, r, r.entries.latestRule(), g)
 		}
 	})
 	n.queries.known = append(n.queries.known, q.key)
