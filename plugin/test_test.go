@@ -52,6 +52,18 @@ func inFolderWith(t *testing.T, files map[string]string) {
 
 var currentFolder = plugin.Test{Paths: []string{"."}}
 
+func TestTheLoginRecipeOfTheGuide(t *testing.T) {
+	const head = "apiVersion: sluice.dev/v1alpha1\nkind: RateLimitPolicy\nmetadata: {name: guide}\nspec:\n  limits:"
+	limits := regexp.MustCompile("\n- name: logins\n[^`]*username[^`]*").FindString(textOfFile(t, "../docs/policies.md"))
+	inFolderWith(t, map[string]string{
+		"guide.yaml":      head + strings.ReplaceAll(limits, "\n", "\n  "),
+		"guide_test.yaml": textOfFile(t, "testdata/logins.yaml"),
+	})
+	if out, passed := runTests(t, currentFolder); !passed {
+		t.Error(out)
+	}
+}
+
 func TestEachRecipeIsListedAndPassesItsTests(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	page := textOfFile(t, "../docs/cookbook.md")
