@@ -91,15 +91,18 @@ func (t *tables) check(name table.Name, reads table.Reads, last checkedTable) ch
 		values:    last.values.followedBy(name, rows, reads),
 		overrides: last.overrides.followedBy(name, rows, t.e.engine.Snapshot()),
 	}
-	logNew := func(message, before, now string) {
-		if now != "" && now != before {
-			t.e.opts.Log.Warn(message, "table", name.String(), "warnings", now)
+	warn := func(message, warnings string) {
+		if warnings != "" {
+			t.e.opts.Log.Warn(message, "table", name.String(), "warnings", warnings)
 		}
 	}
-	if !t.files.Has(name) { // the loader of a file logs these warnings, with line numbers
-		logNew("a table may not be as intended", last.values.warnings, next.values.warnings)
+	if next.values.warnings != last.values.warnings && !t.files.Has(name) { // the loader of a file logs them, with line numbers
+		warn("a table may not be as intended", next.values.warnings)
 	}
-	logNew("an override has no effect", last.overrides.warnings, next.overrides.warnings)
+	isEdited := next.overrides.policies != last.overrides.policies // silence would look as if the edit had helped
+	if isEdited || next.overrides.warnings != last.overrides.warnings {
+		warn("an override has no effect", next.overrides.warnings)
+	}
 	return next
 }
 

@@ -17,7 +17,25 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		return nil, err
 	}
 	l := tableLoader{words: ofFlags, note: o.note, warn: o.note}
-	return l.load(ctx, snapshot, files)
+	missing, err = l.load(ctx, snapshot, files)
+	noteOverridesWithoutRow(o, snapshot)
+	return missing, err
+}
+
+// noteOverridesWithoutRow prints the warnings that enforcers would have with the same rows. They are only notes, because a
+// file may be a sample of the customers.
+func noteOverridesWithoutRow(o *Options, snapshot *policy.Snapshot) {
+	for _, name := range snapshot.Document.TableNames() {
+		rows := snapshot.Tables.Of(name).Load()
+		if rows == nil {
+			continue
+		}
+		for _, l := range snapshot.TableReaders(name) {
+			for _, warning := range l.WarningsWith(rows) {
+				o.note("Note: " + warning)
+			}
+		}
+	}
 }
 
 // tableLoader fills the tables of some policies from files.

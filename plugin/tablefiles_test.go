@@ -41,6 +41,12 @@ spec:
 	replay := plugin.Replay{Files: []string{policy}, Tables: tables, Logs: plugin.Logs{Paths: []string{log}}, Top: 1, MaxClients: 1000, MaxDenied: new(0.0)}
 	fails(t, plugin.Options{}, replay, "2 of 5 requests")
 
+	misspelled := explain
+	misspelled.Files = write("web.yaml", strings.Replace(text, "algorithm:", "overrides: [{key: [Acme], deny: true}], algorithm:", 1))
+	if _, err := run(t, plugin.Options{Err: &notes}, misspelled); err != nil || !strings.Contains(notes.String(), "matches no row") {
+		t.Errorf("with a misspelled override: %v: %s", err, &notes)
+	}
+
 	byClaim := replay
 	byClaim.Files = []string{write("web.yaml", strings.NewReplacer(`key: "source.address"`, `key: "jwt['sub']"`, "row['org']", "source.address").Replace(text))}
 	fails(t, plugin.Options{}, byClaim, "reads jwt['sub'], which the log lacks. A missing value is empty, so clients may get the wrong rate")

@@ -88,6 +88,7 @@ func TestEachChangeSaysWhatToWrite(t *testing.T) {
 		"rename with when":      {manifests, renamed("second", ", when: ['true']"), ""},
 		"rename twice":          {renamed("second", ""), renamed("third", ""), ""},
 		"twice, with when":      {renamed("second", ""), renamed("third", ", when: ['true']"), "BLOCKED shop/second/quota"},
+		"revert with an edit":   {renamed("second", ", when: ['true']"), manifests, "delete the policy second"},
 		"earlier counts":        {manifests, edited("storage: {", "storage: {keepCounts: Earlier, "), "keepCounts: Current"},
 		"set resetToJoin":       {manifests, edited("europe", "europe, resetToJoin: true"), "RESET EnforcerPool main"},
 	} {

@@ -61,10 +61,14 @@ func (r *report) checkIdentity(old, next *limit) {
 // checkTakeover reports a rename that the manager would take for a copy.
 func (r *report) checkTakeover(old, next *limit) {
 	isRename := old.pool == next.pool && old.origin() == next.origin() && old.policy.Name != next.policy.Name
-	if isRename && !assemble.MayReplace(next.policy, next.Limit, old.policy, old.Limit) {
-		r.add(blocked, "it is renamed again and edited, so the policy "+next.policy.Name+" is rejected while the old limit exists",
-			"Keep its when, key, targetRefs and domain, and change them in a later commit.")
+	if !isRename || assemble.MayReplace(next.policy, next.Limit, old.policy, old.Limit) {
+		return
 	}
+	advice := "Keep its when, key, targetRefs and domain, and change them in a later commit."
+	if next.Formerly == nil {
+		advice = "To revert the rename, delete the policy " + old.policy.Name + " when you apply this. Otherwise choose another name."
+	}
+	r.add(blocked, "it is renamed again and edited, so the policy "+next.policy.Name+" is rejected while the old limit exists", advice)
 }
 
 // renameAdvice says which value of formerly gives next the ID of old.
