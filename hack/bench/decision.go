@@ -126,6 +126,17 @@ func decisionCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 // affects all of them. Before the first round, the first servers (counting) get a run that
 // creates their 10,000 counters.
 func (s *stage) takeTurns(servers []*server, counting int) error {
+	p := oneOf(clientCalls())
+	for _, one := range servers[:counting] {
+		if _, err := s.turn(one, p); err != nil {
+			return err
+		}
+	}
+	return s.runRounds(servers, p, s.opts.rounds)
+}
+
+// clientCalls returns a call of each client.
+func clientCalls() []*rlsv3.RateLimitRequest {
 	requests := make([]*rlsv3.RateLimitRequest, manyClients)
 	for i := range requests {
 		name := fmt.Sprintf("client-%d", i)
@@ -134,12 +145,7 @@ func (s *stage) takeTurns(servers []*server, counting int) error {
 		}
 		requests[i] = load.Call(clientsQuota.domain, name)
 	}
-	for _, one := range servers[:counting] {
-		if _, err := s.turn(one, oneOf(requests)); err != nil {
-			return err
-		}
-	}
-	return s.runRounds(servers, oneOf(requests))
+	return requests
 }
 
 // printCPU prints the median of all rounds for each server.

@@ -41,8 +41,8 @@ func oneOf(requests []*rlsv3.RateLimitRequest) plan {
 }
 
 // runRounds gives each server one turn in each round, and keeps the results.
-func (s *stage) runRounds(servers []*server, p plan) error {
-	for round := range s.opts.rounds {
+func (s *stage) runRounds(servers []*server, p plan, rounds int) error {
+	for round := range rounds {
 		for _, one := range servers {
 			if err := s.takeTurn(round, one, p); err != nil {
 				return err

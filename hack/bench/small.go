@@ -101,5 +101,5 @@ func (s *stage) loopBesideSmallLimit(servers []*server) error {
 		login.Descriptors[0].Entries[0].Key = "login"
 		return login
 	}
-	return s.runRounds(servers, plan{call: call, warmUp: loopWarmUp, lasts: loopFor})
+	return s.runRounds(servers, plan{call: call, warmUp: loopWarmUp, lasts: loopFor}, s.opts.rounds)
 }

@@ -29,9 +29,9 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}{
 		{"three enforcers, Gossip", 3, farQuota, false},
 		{"three enforcers, Exact", 3, farQuota.shared(farQuota.domain, exactSharing), false},
+		{"a gRPC server that allows every call", 0, quota{}, false},
 		{"one enforcer, forward auth", 1, forwarded, true},
 		{"one enforcer, forward auth without a matching limit", 1, unmatched, true},
-		{"a gRPC server that allows every call", 0, quota{}, false},
 		{"an HTTP server with an empty handler", 0, quota{}, true},
 	} {
 		one, end, err := s.startServer(c.name, c.enforcers, c.quota, c.overHTTP)
@@ -41,7 +41,10 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		defer end()
 		servers = append(servers, one)
 	}
-	if err := s.takeTurns(servers, 4); err != nil {
+	if err := s.takeTurns(servers[:3], 2); err != nil {
+		return false, err
+	}
+	if err := s.takeShortTurns(servers[3:]); err != nil {
 		return false, err
 	}
 	printCPU(t, servers)
@@ -50,14 +53,24 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		of, to *server
 		goal   goal
 	}{
-		{servers[0], servers[4], goal{most: .85}},
+		{servers[0], servers[2], goal{most: .85}},
 		{servers[1], servers[0], goal{most: 1.5, ceiling: 1.7}},
-		{servers[2], servers[5], goal{most: 1.1, ceiling: 1.42}},
-		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.28}},
+		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.42}},
+		{servers[4], servers[5], goal{most: 1.1, ceiling: 1.28}},
 	} {
 		met = c.goal.judge(t, c.of.name+", relative to "+c.to.name, c.of.medianRatio(c.to)) && met
 	}
 	return met, nil
+}
+
+// takeShortTurns is takeTurns with many more turns in the same time, because the speed of a machine can change within seconds.
+// It suits only single servers: a pool does some of its work long after a call.
+func (s *stage) takeShortTurns(servers []*server) error {
+	const turnsInRound = 10
+	p := oneOf(clientCalls())
+	p.warmUp /= turnsInRound
+	p.lasts /= turnsInRound
+	return s.runRounds(servers, p, turnsInRound*s.opts.rounds)
 }
 
 // startServer starts a pool, or for 0 enforcers one server that allows every call.
