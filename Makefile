@@ -309,7 +309,7 @@ accuracy: build ## Compare what 3 and 10 real enforcers admit with the limits (1
 	@exec bin/local/bench accuracy --check $(BENCH)
 
 .PHONY: cost
-cost: build ## Measure the CPU, traffic and latency of real enforcers (8 minutes); BENCH=--help lists the flags
+cost: build ## Measure the CPU, traffic and latency of real enforcers (21 minutes); BENCH=--help lists the flags
 	go build -o bin/local/bench ./hack/bench
 	@exec bin/local/bench cost --check $(BENCH)
 

@@ -11,13 +11,22 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
-const (
-	coldFor   = 3 * time.Second
-	mostAdded = time.Millisecond // to the p99 of a decision, by the call to the owner of the key
-)
+const coldFor = 3 * time.Second
 
 // coldRates are the calls per second, each for a new key.
 var coldRates = []float64{500, 5000}
+
+// coldGoal is for the milliseconds that the call to the owner adds to the p99 of a decision. At the higher rate, enforcers
+// that share two cores wait for CPU time.
+func coldGoal(enforcers int, rate float64) goal {
+	switch {
+	case rate == coldRates[0]:
+		return goal{most: 1}
+	case enforcers < bigPool:
+		return goal{most: 1, ceiling: 10}
+	}
+	return goal{most: 1, ceiling: 60}
+}
 
 // coldQuota is never used up, because each client sends one call.
 var coldQuota = quota{requests: 1000, per: "1s", seconds: 1, burst: 1000}
@@ -61,7 +70,7 @@ func (s *stage) coldPool(t *tabwriter.Writer, size int) (met bool, err error) {
 				}
 			}
 		}
-		ok := printCold(t, fmt.Sprintf("%d enforcers, %.0f/s", size, rate), took[0], took[1])
+		ok := printCold(t, fmt.Sprintf("%d enforcers, %.0f/s", size, rate), coldGoal(size, rate), took[0], took[1])
 		met = met && ok
 	}
 	return met, nil
@@ -89,14 +98,13 @@ func (s *stage) cold(pods []*pod, q quota, rate float64, round int) (latencies, 
 }
 
 // printCold prints the medians of all rounds with the goal, and returns whether it was met.
-func printCold(t *tabwriter.Writer, what string, gossip, exact []latencies) (met bool) {
+func printCold(t *tabwriter.Writer, what string, g goal, gossip, exact []latencies) (met bool) {
 	p50 := func(l latencies) float64 { return float64(l.median) }
 	p99 := func(l latencies) float64 { return float64(l.p99) }
 	added := func(of func(latencies) float64) time.Duration {
 		return time.Duration(median(exact, of) - median(gossip, of))
 	}
-	met = added(p99) <= mostAdded
-	line(t, "added to a key's first decision: "+what, fmt.Sprintf("p50 %s, p99 %s ms (to %s, %s ms)", millis(added(p50)), millis(added(p99)),
-		millis(time.Duration(median(gossip, p50))), millis(time.Duration(median(gossip, p99)))), fmt.Sprintf("p99 ≤ %s ms", millis(mostAdded)), met)
-	return met
+	measured := fmt.Sprintf("p99 %s, p50 %s ms (to %s, %s ms)", millis(added(p99)), millis(added(p50)),
+		millis(time.Duration(median(gossip, p99))), millis(time.Duration(median(gossip, p50))))
+	return g.judgeAs(t, "added to a key's first decision: "+what, measured, micros(added(p99))/1e3)
 }

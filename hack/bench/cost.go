@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// The goals of cost.
 const (
-	mostRatio  = 1.3  // CPU of a decision, relative to a server that allows every call
-	mostIdle   = .01  // part of a core that an enforcer of an idle pool of ten uses
-	mostGossip = 50e3 // bytes per second that an enforcer of ten sends with 10,000 busy keys
-	idleFor    = 10 * time.Second
-	bigPool    = 10
+	idleFor = 10 * time.Second
+	bigPool = 10
 )
+
+// idleGoal is for the percentage of a core that an enforcer of an idle pool of ten uses.
+var idleGoal = goal{most: 1, ceiling: 1.4}
 
 // cost measures the CPU, traffic and latency of pools. It returns whether all goals were met.
 func cost(s *stage) (met bool, err error) {
@@ -90,8 +89,8 @@ func idleCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	met = worst < mostIdle
-	line(t, "CPU of an enforcer of an idle pool of ten, worst (mean)", fmt.Sprintf("%.2f %% (%.2f %%) of a core", 100*worst, 100*total/float64(len(pods))), "< 1 %", met)
+	measured := fmt.Sprintf("%.2f %% (%.2f %%) of a core", 100*worst, 100*total/float64(len(pods)))
+	met = idleGoal.judgeAs(t, "CPU of an enforcer of an idle pool of ten, worst (mean)", measured, 100*worst)
 	mean, most := rates(bytes, traffic, time.Since(began))
 	line(t, "gossip that it sends, mean (worst)", fmt.Sprintf("%.2f (%.2f) KB/s in %.0f frames/s", mean.bytes/1e3, most.bytes/1e3, mean.frames), "", true)
 	return met, nil

@@ -119,7 +119,7 @@ func decisionCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		return false, err
 	}
 	printCPU(t, servers)
-	return printRatios(t, servers, fmt.Sprintf("≤ %.1f", mostRatio)), nil
+	return printRatios(t, servers, goal{most: 1.3}), nil
 }
 
 // takeTurns runs the closed loop on each server in turn, so that other load on this machine
@@ -160,15 +160,12 @@ func printCPU(t *tabwriter.Writer, servers []*server) {
 
 // printRatios prints the CPU of the first server relative to each of the others. The goal
 // applies to the first ratio; printRatios returns whether it was met.
-func printRatios(t *tabwriter.Writer, servers []*server, goal string) (met bool) {
-	for i, one := range servers[1:] {
+func printRatios(t *tabwriter.Writer, servers []*server, g goal) (met bool) {
+	met = true
+	for _, one := range servers[1:] {
 		ratio := median(servers[0].results, perDecision) / median(one.results, perDecision)
-		if i == 0 {
-			met = ratio <= mostRatio
-		} else {
-			goal = ""
-		}
-		line(t, "ratio to "+one.name, fmt.Sprintf("%.2f", ratio), goal, met)
+		met = g.judge(t, "ratio to "+one.name, ratio) && met
+		g = goal{}
 	}
 	return met
 }

@@ -145,7 +145,7 @@ func (s *stage) compareCPU(t *tabwriter.Writer, contenders []contender) error {
 		return err
 	}
 	printCPU(t, servers)
-	printRatios(t, servers, "")
+	printRatios(t, servers, goal{})
 	line(t, "decisions without a call to the owner: "+contenders[0].name, percent(after.localSince(before)), "", true)
 	for _, one := range servers {
 		if len(one.pods) > 0 {

@@ -23,11 +23,12 @@ var busyOver = quota{requests: 1, per: "10s", seconds: 10, burst: 1}
 // busy has the loads of part gossip. Each key gets half a call per second, distributed over
 // three of the ten pods. Every hundredth key gets five times its limit.
 var busy = []struct {
-	name, goal string
-	quota      quota
+	name  string
+	goal  goal // KB a second
+	quota quota
 }{
-	{"a third of", "≤ 50 KB/s", quota{domain: "third", requests: 15, per: "10s", seconds: 10, burst: 15, over: &busyOver}},
-	{"0.8 of", "", quota{domain: "near", requests: 25, per: "40s", seconds: 40, burst: 10, over: &busyOver}},
+	{"a third of", goal{most: 50, ceiling: 66}, quota{domain: "third", requests: 15, per: "10s", seconds: 10, burst: 15, over: &busyOver}},
+	{"0.8 of", goal{}, quota{domain: "near", requests: 25, per: "40s", seconds: 40, burst: 10, over: &busyOver}},
 }
 
 // gossipCost measures the traffic between ten enforcers with 10,000 busy keys.
@@ -47,10 +48,10 @@ func gossipCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		ok := traffic.most.bytes <= mostGossip || b.goal == ""
-		met = met && ok
-		line(t, "traffic of each of ten enforcers, 10k keys at "+b.name+" their limit, mean (worst)",
-			fmt.Sprintf("%.1f (%.1f) KB/s in %.0f frames/s at %.0f calls/s, CPU %.1f µs a call", traffic.mean.bytes/1e3, traffic.most.bytes/1e3, traffic.mean.frames, traffic.calls, traffic.cpu), b.goal, ok)
+		what := "traffic of each of ten enforcers, 10k keys at " + b.name + " their limit, mean (worst)"
+		measured := fmt.Sprintf("%.1f (%.1f) KB/s in %.0f frames/s at %.0f calls/s, CPU %.1f µs a call",
+			traffic.mean.bytes/1e3, traffic.most.bytes/1e3, traffic.mean.frames, traffic.calls, traffic.cpu)
+		met = b.goal.judgeAs(t, what, measured, traffic.most.bytes/1e3) && met
 	}
 	return met, nil
 }

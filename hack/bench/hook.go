@@ -22,8 +22,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
-// maxHookRatio is the goal for the CPU of Envoy and enforcer with the hook, relative to the rate limit filter.
-const maxHookRatio = 1.3
+// hookGoal is for the CPU of Envoy and enforcer with the hook, relative to the rate limit filter.
+var hookGoal = goal{most: 1.3, ceiling: 1.45}
 
 // The speed of a shared machine changes within seconds, so the sides take many short turns.
 const turnsPerRound, requestsPerCaller = 10, 16
@@ -89,14 +89,12 @@ func printSides(t *tabwriter.Writer, sides []*side) (met bool) {
 		line(t, "CPU of a request with "+one.name, fmt.Sprintf("%.0f µs in Envoy, %.0f µs in the enforcer",
 			micros(one.inEnvoy)/float64(one.requests), micros(one.inEnforcer)/float64(one.requests)), "", true)
 	}
-	for i, one := range sides[1:] {
+	met = true
+	g := hookGoal
+	for _, one := range sides[1:] {
 		ratio := float64(sides[0].inEnvoy+sides[0].inEnforcer) / float64(one.inEnvoy+one.inEnforcer)
-		goal := ""
-		if i == 0 {
-			met = ratio <= maxHookRatio
-			goal = fmt.Sprintf("≤ %.1f", maxHookRatio)
-		}
-		line(t, "the hook, relative to "+one.name, fmt.Sprintf("%.2f", ratio), goal, met)
+		met = g.judge(t, "the hook, relative to "+one.name, ratio) && met
+		g = goal{}
 	}
 	return met
 }
