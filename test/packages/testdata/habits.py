@@ -2,9 +2,11 @@
 
 import asyncio
 import os
+import sys
 import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import Mock, patch
 
 import httpx
 
@@ -54,6 +56,14 @@ class Habits(unittest.TestCase):
         for _ in range(3):
             asyncio.run(limits.check("quota", self.request))
         self.assertEqual(asyncio.run(limits.balance("quota", self.request))[0].left, 7)
+
+    def test_only_the_first_call_searches_for_modules(self) -> None:
+        limits = AsyncClient(timeout=PATIENCE)
+        asyncio.run(limits.check("quota", self.request))
+        finder = Mock(find_spec=Mock(return_value=None))
+        with patch.object(sys, "meta_path", [finder, *sys.meta_path]):
+            asyncio.run(limits.check("quota", self.request))
+        finder.find_spec.assert_not_called()
 
     def test_a_cancelled_task_does_no_work(self) -> None:
         limits = AsyncClient(timeout=PATIENCE)

@@ -1,6 +1,7 @@
 """One attempt under asyncio, with a timeout that a blocked event loop cannot trigger."""
 
 import asyncio
+from collections.abc import Callable
 
 import httpx
 
@@ -22,13 +23,16 @@ async def attempt(transport: httpx.AsyncHTTPTransport, call: Call) -> Result:
         if event.endswith("send_request_headers.started"):
             sent.set()
 
+    def may_be_queued() -> bool:
+        return sent.is_set() and call.attempt_wait > 0
+
     request = call.request()
     request.extensions = {"trace": trace}  # in place of the timeouts of httpx
     exchange = asyncio.create_task(_exchange(transport, request))
     try:
-        await _wait_in_steps(exchange, call.pool.timeout)
-        if sent.is_set() and call.attempt_wait > 0:
-            await asyncio.wait([exchange], timeout=call.attempt_wait)
+        await _wait_in_steps(exchange, call.pool.timeout, until=may_be_queued)
+        if may_be_queued():  # with steps, many waiting calls would keep the loop busy
+            await asyncio.wait([exchange], timeout=call.pool.timeout + call.attempt_wait)
             await _wait_in_steps(exchange, call.pool.timeout)
     except asyncio.CancelledError:
         if sent.is_set():
@@ -46,9 +50,11 @@ async def attempt(transport: httpx.AsyncHTTPTransport, call: Call) -> Result:
     return httpx.ConnectTimeout("timed out")
 
 
-async def _wait_in_steps(exchange: asyncio.Task[Result], seconds: float) -> None:
+async def _wait_in_steps(
+    exchange: asyncio.Task[Result], seconds: float, until: Callable[[], bool] = lambda: False
+) -> None:
     for _ in range(STEPS):
-        if exchange.done():
+        if exchange.done() or until():
             return
         await asyncio.wait([exchange], timeout=seconds / STEPS)
 
