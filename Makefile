@@ -238,7 +238,7 @@ queue: build $(if $(QUEUE),,queue-servers) ## Measure how real enforcers share 2
 	@exec bin/local/queue $(QUEUE)
 
 .PHONY: queue-servers
-queue-servers: build module ## The part of make queue with real gunicorn and uvicorn, which do not cancel work; needs pip and nginx (1 minute)
+queue-servers: build module ## The part of make queue with real gunicorn and uvicorn, which do not cancel work; needs pip and nginx (2 minutes)
 	hack/packages.sh python
 	go build -o bin/local/queue-servers ./hack/queue/servers
 	@exec bin/local/queue-servers "$$(hack/proxies/install.sh envoy)" "$$(hack/proxies/install.sh nginx)"

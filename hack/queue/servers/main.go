@@ -27,7 +27,6 @@ func main() {
 	}
 }
 
-// measure runs all scenarios at once, because their workers only sleep.
 func measure(envoy, nginx string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -42,17 +41,27 @@ func measure(envoy, nginx string) error {
 	if err != nil {
 		return fmt.Errorf("%w; the logs are in %s", err, stage.Dir)
 	}
-	stage.Say("%d scenarios, for %v", len(runs), runTime)
+	stage.Say("%d scenarios, for %v", len(runs), 2*runTime)
 	meter := stall.Start()
-	var running sync.WaitGroup
-	for _, r := range runs {
-		running.Go(func() { r.play(ctx) })
-	}
-	running.Wait()
+	playAll(ctx, runs)
 	if err := errors.Join(ctx.Err(), report(runs, meter.Stalls())); err != nil {
 		return fmt.Errorf("%w\nthe logs are in %s", err, stage.Dir)
 	}
 	return os.RemoveAll(stage.Dir)
+}
+
+// playAll runs many scenarios at once, because their workers only sleep. Those with a hold inside the server follow the others,
+// because they need a core in total.
+func playAll(ctx context.Context, runs []*run) {
+	for _, withHold := range []bool{false, true} {
+		var running sync.WaitGroup
+		for _, r := range runs {
+			if (r.setup == holdInside) == withHold {
+				running.Go(func() { r.play(ctx) })
+			}
+		}
+		running.Wait()
+	}
 }
 
 // report prints the results, and returns the wrong counts and missed goals.
