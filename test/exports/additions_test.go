@@ -48,6 +48,7 @@ var additions = map[string]string{
 	"plugin.Config.Command":                   "its arguments, whose type is internal",
 	"plugin.Usage.NeverMatched":               "a field of top -o json",
 
+	"enforcer/engine.IndexedLimit.WarningsWith":  "that type embeds policy.CompiledLimit",
 	"enforcer/expression.Size.Replace":           "package policy derives the document version from it",
 	"enforcer/policy.CompiledLimit.WarningsWith": "only enforcers have the rows, and only package policy has the patterns",
 	"enforcer/policy.Policy.SuspendedBans":       "the manager reports it, and only package policy knows the periods",
