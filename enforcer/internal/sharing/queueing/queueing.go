@@ -68,8 +68,8 @@
 // # Costly requests
 //
 // A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
-// their shares. That means that they have had no more than the ideal service: what each client would have if they all got
-// their shares of each token as it refills. So the bucket saves the share of the costly request, and the tokens that the others
+// their shares. A client is within its share up to the ideal service. Each client would have that service if every new token
+// were divided among them by weight. So the bucket saves the share of the costly request, and the tokens that the others
 // leave. For a costly request within a minimum, it saves that minimum.
 //
 // # Overload
