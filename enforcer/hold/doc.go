@@ -68,8 +68,8 @@
 //
 // After Queued, the asking node (the asker) parks its Ask: it stops resending it. When the Ask's turn comes, the owner calls
 // it with a Turn, and serves it only when it arrives again. So a node that has crashed gets nothing. A queue is neither
-// copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes an Ask from
-// its queue.
+// copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Asks, see wait_rebuild.go. A Settle
+// removes an Ask from its queue.
 //
 // Package queueing lists the stages of the whole request. At each owner, its Ask has a status:
 //
@@ -81,7 +81,7 @@
 //	pushedOut  has lost its place, and has been sent a Turn so that it fetches that answer
 //
 //	from       to         when
-//	gone       inLine     others are ahead of it, or too little is free; it gets Queued
+//	gone       inLine     others are ahead of it, too little is free, or it returns during a takeover; it gets Queued
 //	gone       kept       a Keep need not wait; a Take or Reserve would be granted without entering the queue
 //	inLine     called     it is next, and its slot or tokens are free
 //	inLine     pushedOut  the queue overflows, the bucket can never cover its cost, or its hold arrives from another node
@@ -91,7 +91,7 @@
 //	kept       gone       a Take or Reserve collects what was kept, keepTime is over, the asker is unreachable, or its
 //	                      hold arrives from another node
 //	pushedOut  gone       it arrives again, and gets PushedOut
-//	any        gone       a Settle cancels it, the asker leaves a Turn unanswered for callTime, or the owner drops its queues
+//	any        gone       a Settle cancels it, the asker leaves a Turn unanswered for callTime, or the owner drops its queue
 //
 // A new Ask gets PushedOut at once if a full queue picks it as the one to drop, or if its tokens would come too late. The
 // owner does not time out an Ask in line: the asker cancels it.

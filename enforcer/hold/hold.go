@@ -151,7 +151,7 @@ func New(o Options) *Node {
 		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
 	}
 	n.announced = map[uint64]announcement{}
-	n.unanswered = map[uint64]uint64{}
+	n.queues = newQueues()
 	n.forget()
 	return n
 }
@@ -195,12 +195,12 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.peers = map[int32]*peer{}
 	n.byAddr = map[string]*peer{}
 	n.sorted = nil
-	stayed := 0
+	var stayed []*peer
 	for _, m := range v.Peers {
 		n.hadGuests = n.hadGuests || m.Guest
 		p := cmp.Or(oldPeers[m.Number], &peer{})
 		if oldPeers[m.Number] != nil && p.Incarnation == m.Incarnation {
-			stayed++
+			stayed = append(stayed, p)
 		}
 		n.sorted = append(n.sorted, p)
 		n.peers[m.Number] = p
@@ -218,8 +218,8 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if n.digest != oldDigest || n.minority != wasMinority || len(n.peers) != len(oldPeers) {
 		n.recountOwned()
 	}
-	if n.digest != oldDigest || n.minority != wasMinority || stayed < len(oldPeers) {
-		n.restartWaits(oldPeers)
+	if n.digest != oldDigest || n.minority != wasMinority || len(stayed) < len(oldPeers) {
+		n.restartWaits(now, oldPeers, stayed)
 	}
 	if n.missesNodes(oldPeers) {
 		for _, r := range n.expiries {

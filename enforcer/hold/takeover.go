@@ -101,6 +101,9 @@ func (n *Node) receiveClaim(now limit.Instant, p *peer, e *entry) {
 		n.startTakeover(now, n.owners, true)
 		return
 	}
+	if e.epoch != p.epoch {
+		n.resendBeforeConfirm(p)
+	}
 	p.claimed = true
 	p.epoch = e.epoch
 	p.digest = e.digest

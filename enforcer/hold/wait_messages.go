@@ -63,7 +63,8 @@ func (n *Node) call(now limit.Instant, e *queued, why status) {
 func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
 	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
-		n.dropAsksOf(p.Number)
+		n.dequeueAsksOf(p.Number)
+		n.beginEpoch(p)
 		return
 	}
 	for _, e := range p.calls {
@@ -74,8 +75,8 @@ func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	}
 }
 
-// dropAsksOf forgets the waiting Asks of one asker, which repeats them if it still can.
-func (n *Node) dropAsksOf(asker int32) {
+// dequeueAsksOf forgets the waiting Asks of one asker.
+func (n *Node) dequeueAsksOf(asker int32) {
 	var all []*queued
 	for _, e := range n.byHold {
 		if e.asker == asker {
@@ -86,29 +87,12 @@ func (n *Node) dropAsksOf(asker int32) {
 	for _, e := range all {
 		n.dequeue(e)
 	}
-	if p := n.peers[asker]; p != nil {
-		n.beginEpoch(p)
-	} else {
-		n.unpark(n.asks.parked)
-	}
 }
 
-// dropQueues forgets all waiting Asks, which their askers then repeat.
-func (n *Node) dropQueues() {
-	n.withdrawPromises()
-	n.byLimit = map[uint64]*queue{}
-	n.byHold = map[ID]*queued{}
-	n.changed = nil
-	n.unpark(n.asks.parked)
-	for _, p := range n.sorted {
-		n.beginEpoch(p)
-	}
-}
-
-// beginEpoch tells a peer that this node has forgotten the peer's queued Asks, so that it sends them again. The signal is a
+// beginEpoch tells a peer that this node may have forgotten the peer's queued Asks, so that it sends them again. The signal is a
 // new epoch number. If the message is lost, the peer learns that number from its next Poll.
 func (n *Node) beginEpoch(p *peer) {
-	p.calls = nil
+	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return n.byHold[e.ask.Hold] != e })
 	if p.queueEpoch > 0 {
 		p.queueEpoch = 0
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
@@ -123,20 +107,6 @@ func (n *Node) epochOf(p *peer) uint32 {
 		p.queueEpoch = n.lastEpoch
 	}
 	return p.queueEpoch
-}
-
-// restartWaits drops this node's queues after a change of the view, and resends its own queued Asks. All nodes do that, which
-// rebuilds the queues at the current owners.
-func (n *Node) restartWaits(oldPeers map[int32]*peer) {
-	n.dropQueues()
-	for _, number := range slices.Sorted(maps.Keys(oldPeers)) {
-		p := oldPeers[number]
-		n.unpark(p.parked)
-		p.heard = 0
-	}
-	for _, a := range n.asks.list {
-		a.alerted = false
-	}
 }
 
 // park stops resending an Ask that is waiting in the queue of the owner p. Pass nil for p if this node is the owner.

@@ -104,6 +104,14 @@ type queues struct {
 	paused     bool // see SetPaused
 }
 
+func newQueues() queues {
+	before := func(a, b *supply) bool { return a.refillAt < b.refillAt }
+	return queues{
+		byLimit: map[uint64]*queue{}, byHold: map[ID]*queued{}, unanswered: map[uint64]uint64{},
+		refills: queueing.NewRanking(before, func(s *supply) *int { return &s.position }),
+	}
+}
+
 // SetPaused says whether the limits of the pool are paused. The owner then serves each Ask at a limit with a queue, because its
 // node may not know of the pause yet.
 func (n *Node) SetPaused(paused bool) { n.paused = paused }
@@ -195,7 +203,7 @@ func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
 		return n.granted(r)
 	case r != nil:
 		return PushedOut // a late frame, because the ID is not used again
-	case !n.decides(now, a.Hold), from != self && n.canceled.has(now, a.Hold):
+	case !n.decides(now, a.Hold) && !n.returnsToLine(a), from != self && n.canceled.has(now, a.Hold):
 		return Waiting
 	case q != nil && !q.Shadow && q.hasSlots() == (a.Parts[0].Tokens == 0):
 		return n.advance(now, q, a, from)
@@ -221,7 +229,7 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 		q.gauge.NoteMove(now)
 	}
 	switch {
-	case e == nil && n.isContended(q, a.Parts[0].Counter):
+	case e == nil && (n.isContended(q, a.Parts[0].Counter) || !n.decides(now, a.Hold)):
 		return n.enqueue(now, q, a, from)
 	case e == nil:
 		return n.serve(now, q, a, from, nil)

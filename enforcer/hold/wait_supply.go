@@ -336,6 +336,11 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 	var free, missing limit.Amount
 	if q.order != nil {
 		level, full := n.buckets.Level(now, q.counterOf(s.client))
+		if n.awaitsTakeover(now, q, level) { // the order would take the saved tokens for a refill, and share them out
+			s.refillAt = now.Add(interval)
+			n.refills.Put(s)
+			return false
+		}
 		free = level.Sub(s.aside)
 		key, missing = q.order.FirstForTokens(now, queueing.Tokens{Free: free, Overflows: full})
 	}
@@ -376,15 +381,12 @@ func (n *Node) callServed(now limit.Instant, e *queued) {
 	n.tellOrder(now, q, e.client())
 }
 
-// withdrawPromises makes the tokens that buckets were saving for queued Asks available to all requests again, and clears the
-// schedule of refills. It is part of dropping all queues.
-func (n *Node) withdrawPromises() {
-	for _, q := range n.byLimit {
-		for key := range q.supplies {
-			if !q.hasSlots() {
-				n.buckets.Promise(key, 0)
-			}
-		}
+// withdrawPromises makes the tokens that buckets were saving for a queue available to all requests again.
+func (n *Node) withdrawPromises(q *queue) {
+	if q.hasSlots() {
+		return
 	}
-	n.refills = queueing.NewRanking(func(a, b *supply) bool { return a.refillAt < b.refillAt }, func(s *supply) *int { return &s.position })
+	for key := range q.supplies {
+		n.buckets.Promise(key, 0)
+	}
 }

@@ -75,16 +75,25 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 
 // announce makes the nodes see each other with a revision, and lets some time pass.
 func (p *simulatedPool) announce(revision uint8, wait limit.Span) {
-	for i, e := range p.nodes {
-		v := gossip.View{Expected: len(p.nodes)}
-		for j := range p.nodes {
-			if name := fmt.Sprint(j); j != i {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: revision})
-			}
-		}
-		e.SetView(p.Now(), v)
+	for i := range p.nodes {
+		p.announceTo(i, revision)
 	}
 	p.Run(wait)
+}
+
+// announceTo makes one node see all others, of which some may be leaving.
+func (p *simulatedPool) announceTo(node int, revision uint8, leaving ...int) {
+	v := gossip.View{Expected: len(p.nodes), Leaving: slices.Contains(leaving, node)}
+	for i := range p.nodes {
+		state := gossip.Alive
+		if slices.Contains(leaving, i) {
+			state = gossip.Leaving
+		}
+		if name := fmt.Sprint(i); i != node {
+			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: state, Revision: revision})
+		}
+	}
+	p.nodes[node].SetView(p.Now(), v)
 }
 
 type polling struct{}

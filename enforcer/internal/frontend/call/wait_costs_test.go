@@ -51,6 +51,43 @@ func TestACostlyRequestDelaysNoModestClient(t *testing.T) {
 	}
 }
 
+// The costly request needs its third of the rate for 4 s. Meanwhile, a node joins and the owner leaves, three times over. The
+// nodes learn of each change one by one.
+func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
+	snapshot := compile(t, sharedRate(30, 60))
+	for seed := range uint64(10) {
+		c := newCrowd(newSeededPool(t, seed, 3, snapshot))
+		c.costs = map[string]limit.Amount{"costly": 40}
+		c.loops("greedy", anyNode, 40, ms)
+		c.loops("also greedy", anyNode, 40, ms)
+		c.Every(c.Now(), 2*ms, func() bool {
+			v := c.newVisit("cannot wait", c.Rand().IntN(3), ms, nil)
+			v.Request.MaxWait = 0
+			v.step()
+			return true
+		})
+		c.Run(limit.Second)
+		costly := c.send("costly", anyNode, ms, nil)
+		var leaving []int
+		for step := range 6 {
+			c.Run(250 * ms)
+			if step%2 == 0 {
+				c.add(snapshot)
+			} else {
+				leaving = append(leaving, c.owner())
+			}
+			for _, node := range c.Rand().Perm(len(c.nodes)) {
+				c.announceTo(node, gossip.NewestRevision(), leaving...)
+				c.Run(limit.Span(c.Rand().Int64N(int64(120 * ms))))
+			}
+		}
+		c.Run(2 * limit.Second)
+		if !costly.granted || costly.took < 3500*ms || costly.took > 4800*ms { // each new owner lets each client pass once
+			t.Errorf("seed %d: granted: %v after %v, want about 4s", seed, costly.granted, costly.took.Duration())
+		}
+	}
+}
+
 // Some tokens are always kept for cheap requests that wait for a slot, so the bucket never has the whole burst to spare.
 func TestARequestThatCostsTheBurstGetsWhatOthersLeave(t *testing.T) {
 	c := waitingCrowd(t, capacity(2), sharedRate(100, 100))

@@ -141,3 +141,10 @@ func TestAForgivenEstimateIsNotRefunded(t *testing.T) {
 	t.Parallel()
 	check(t, robustness.Generate(1109))
 }
+
+// In this seed, a new enforcer gives an honest request a high estimate, and the rollout goes on while the bucket saves up for it.
+func TestARolloutDoesNotStarveACostlyRequest(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	check(t, robustness.Generate(247661453))
+}
