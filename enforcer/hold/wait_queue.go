@@ -54,6 +54,7 @@ type queue struct {
 
 	usage    usage         // of a SharedRate
 	refundAt limit.Instant // of its last request that has cost less than its estimate
+	inherits bool          // its Asks have returned in a takeover, and the order does not know the saved tokens yet
 	lengths  lengths       // of the requests of a Shadow
 }
 
@@ -229,7 +230,10 @@ func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
 		q.gauge.NoteMove(now)
 	}
 	switch {
-	case e == nil && (n.isContended(q, a.Parts[0].Counter) || !n.decides(now, a.Hold)):
+	case e == nil && !n.decides(now, a.Hold):
+		q.inherits = true
+		return n.enqueue(now, q, a, from)
+	case e == nil && n.isContended(q, a.Parts[0].Counter):
 		return n.enqueue(now, q, a, from)
 	case e == nil:
 		return n.serve(now, q, a, from, nil)

@@ -342,6 +342,10 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 			return false
 		}
 		free = level.Sub(s.aside)
+		if q.inherits {
+			q.inherits = false
+			q.order.Inherit(now, free)
+		}
 		key, missing = q.order.FirstForTokens(now, queueing.Tokens{Free: free, Overflows: full})
 	}
 	e := q.lines.Of(key).Next().Value

@@ -2,6 +2,7 @@ package call
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -52,7 +53,7 @@ func TestACostlyRequestDelaysNoModestClient(t *testing.T) {
 }
 
 // The costly request needs its third of the rate for 4 s. Meanwhile, a node joins and the owner leaves, three times over. The
-// nodes learn of each change one by one.
+// nodes learn of each change one by one. The next costly request must not pay for the first one again.
 func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
 	snapshot := compile(t, sharedRate(30, 60))
 	for seed := range uint64(10) {
@@ -67,7 +68,7 @@ func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
 			return true
 		})
 		c.Run(limit.Second)
-		costly := c.send("costly", anyNode, ms, nil)
+		c.loops("costly", anyNode, 1, ms)
 		var leaving []int
 		for step := range 6 {
 			c.Run(250 * ms)
@@ -81,9 +82,15 @@ func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
 				c.Run(limit.Span(c.Rand().Int64N(int64(120 * ms))))
 			}
 		}
-		c.Run(2 * limit.Second)
-		if !costly.granted || costly.took < 3500*ms || costly.took > 4800*ms { // each new owner lets each client pass once
-			t.Errorf("seed %d: granted: %v after %v, want about 4s", seed, costly.granted, costly.took.Duration())
+		c.Run(7 * limit.Second)
+		costly := slices.DeleteFunc(c.ended, func(v *visit) bool { return v.client != "costly" })
+		if len(costly) < 2 {
+			t.Errorf("seed %d: %d costly requests have ended, want 2", seed, len(costly))
+		}
+		for i, v := range costly {
+			if !v.granted || v.took < 3*limit.Second || v.took > 4800*ms { // each new owner lets each client pass once
+				t.Errorf("seed %d: request %d got %v after %v, want about 4s", seed, i, v.Answer.Outcome, v.took.Duration())
+			}
 		}
 	}
 }

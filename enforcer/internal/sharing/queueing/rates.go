@@ -1,6 +1,7 @@
 package queueing
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -106,6 +107,24 @@ func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
 		credit := minimumCredit + min(refill, now.Sub(c.waitsSince))
 		c.owedAt = min(max(c.owedAt, now.Add(-credit)), now).Add(refill)
 	}
+}
+
+// Inherit credits the tokens that an earlier Order has saved up to the client with the costliest request. Otherwise that client
+// would pay for them again with its next request.
+func (o *Order) Inherit(now limit.Instant, saved limit.Amount) {
+	var saver *contender
+	for _, c := range o.clients {
+		if c.Waits && (saver == nil || cmp.Or(cmp.Compare(saver.Cost, c.Cost), c.compareAge(saver)) < 0) {
+			saver = c
+		}
+	}
+	if saver == nil || saver.known || saved <= 0 {
+		return
+	}
+	o.withdraw(now, saver)
+	saver.service -= float64(min(saved, saver.Cost)) / saver.class.Weight
+	saver.known = true // its cost must not delay the other returning clients, which count as newcomers
+	o.enter(now, saver)
 }
 
 // refillOf returns the time in which a client's minimum yields some tokens, at most an hour.
