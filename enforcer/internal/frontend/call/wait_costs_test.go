@@ -95,6 +95,29 @@ func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
 	}
 }
 
+// Eight visitors at a time count as eight clients, so each of the other two has a tenth of the rate.
+func TestACrowdTakesNoMoreWhileTheBucketSavesUp(t *testing.T) {
+	c := waitingCrowd(t, sharedRate(60, 60))
+	c.costs = map[string]limit.Amount{"costly": 30}
+	visitors := 0
+	var visitAgain func()
+	visitAgain = func() {
+		visitors++
+		c.send(fmt.Sprint("visitor", visitors), anyNode, ms, visitAgain)
+	}
+	c.loops("plain", anyNode, 2, ms)
+	c.Run(limit.Second)
+	costly := c.send("costly", anyNode, ms, nil)
+	c.Run(700 * ms)
+	for range 8 {
+		visitAgain()
+	}
+	c.Run(10 * limit.Second)
+	if !costly.granted || costly.took > 3*limit.Second { // half the rate for 0.7 s, and then a tenth for 1.5 s
+		t.Errorf("the costly request got %v after %v", costly.Answer.Outcome, costly.took.Duration())
+	}
+}
+
 // Some tokens are always kept for cheap requests that wait for a slot, so the bucket never has the whole burst to spare.
 func TestARequestThatCostsTheBurstGetsWhatOthersLeave(t *testing.T) {
 	c := waitingCrowd(t, capacity(2), sharedRate(100, 100))

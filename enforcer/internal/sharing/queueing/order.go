@@ -253,7 +253,7 @@ func (o *Order) welcome(now limit.Instant, c *contender, size float64) {
 	if c.known {
 		return
 	}
-	c.startStep = o.tierOf(c).raiseNewcomerStart(size)
+	c.startStep = o.tierOf(c).raiseNewcomerStart(c, size)
 	o.withdraw(now, c)
 	c.known = true
 	o.enter(now, c)

@@ -108,12 +108,17 @@ func (t *tier) beginWait(now limit.Instant, c *contender) {
 	c.service = max(c.service, t.startOf(c))
 }
 
-// startOf returns the least service of a client that begins to wait.
-func (t *tier) startOf(c *contender) float64 {
-	start := t.minService
+// baseOf returns the least service of a known client that begins to wait.
+func (t *tier) baseOf(c *contender) float64 {
 	if c.Cost > 0 && t.isContended() && t.first().size() > c.size() { // it must not get what has been saved up
-		start = max(start, t.ideal.at)
+		return max(t.minService, t.ideal.at)
 	}
+	return t.minService
+}
+
+// startOf returns the least service of any client that begins to wait.
+func (t *tier) startOf(c *contender) float64 {
+	start := t.baseOf(c)
 	if c.known {
 		return start
 	}
@@ -130,7 +135,7 @@ func (t *tier) raiseMinService(now limit.Instant) {
 func (t *tier) first() *contender { return t.waiting.leastServed(t.clock, math.Inf(1)) }
 
 // raiseNewcomerStart charges the first request of a newcomer to all later newcomers. It returns by how much their start has risen.
-func (t *tier) raiseNewcomerStart(size float64) float64 {
+func (t *tier) raiseNewcomerStart(c *contender, size float64) float64 {
 	if !t.isContended() {
 		return 0
 	}
@@ -138,7 +143,7 @@ func (t *tier) raiseNewcomerStart(size float64) float64 {
 	size = min(size, outlier*t.usual)
 	t.usual += (size - t.usual) / usualSamples
 	weight := max(1, t.newWeight, t.knownWeight*newcomersPart/(1-newcomersPart))
-	t.newcomerStart = max(t.newcomerStart, t.minService) + size/weight
+	t.newcomerStart = max(t.newcomerStart, t.baseOf(c)) + size/weight
 	return size / weight
 }
 
