@@ -61,10 +61,10 @@
 //	Turn    owner to that node     "Ask again": its turn has come, or it has lost its place
 //	Poll    node to the owner      one message for all its queued Asks
 //	Load    owner to all           how busy a shared limit is; once a second, if a request can have several
-//	Cost    any node to the owner  the estimate and the real cost of a request at a shared rate; sent once
+//	Cost    any node to the owner  the estimate and the real cost of a request at a shared rate
 //	Loss    owner to another       a request has left unanswered; its Ask for a slot names its shared rates in further Parts
 //
-// A Cost or Loss has a number, by which the owner ignores a duplicate.
+// A Cost or Loss is sent twice. It has a number, by which the owner ignores a duplicate.
 //
 // After Queued, the asking node (the asker) parks its Ask: it stops resending it. When the Ask's turn comes, the owner calls
 // it with a Turn, and serves it only when it arrives again. So a node that has crashed gets nothing. A queue is neither

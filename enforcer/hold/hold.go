@@ -300,6 +300,7 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.sweepQueues(now)
 	n.noteRefills(now)
 	for _, p := range n.sorted {
+		n.repeatNotices(p, out)
 		n.repeatCalls(now, p)
 		n.poll(now, p)
 	}
@@ -316,7 +317,7 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 // busy reports whether there is something to send or to repeat.
 func (n *Node) busy() bool {
 	return len(n.asks.list) > 0 || n.takeover.partitions != nil || n.sending() || len(n.changed) > 0 ||
-		slices.ContainsFunc(n.sorted, (*peer).awaitsAnswer)
+		slices.ContainsFunc(n.sorted, (*peer).mayRepeat)
 }
 
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a

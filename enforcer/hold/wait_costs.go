@@ -3,7 +3,6 @@ package hold
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
 // ReportCost tells the queue of a shared rate what a request has really cost. It ignores the Corrections of other limits.
-// The message is sent once, because losing it affects only the order of clients.
 func (n *Node) ReportCost(now limit.Instant, c Correction) {
 	if n.queueRules[c.Counter.Limit].SharedRate == nil {
 		return
@@ -14,11 +13,11 @@ func (n *Node) ReportCost(now limit.Instant, c Correction) {
 	}
 }
 
-// tellOwner sends a message to the owner of a capacity, if that understands it. It returns false if this node is the owner.
+// tellOwner sends a notice to the owner of a capacity, if that understands it. It returns false if this node is the owner.
 func (n *Node) tellOwner(limitID uint64, message []byte) (isPeer bool) {
 	owner, _ := n.keepers(ID(Capacity(limitID)))
 	if p := n.peers[owner]; p != nil && p.Revision >= loadRevision {
-		n.send(p, message)
+		n.sendNotice(p, message)
 	}
 	return owner != self
 }

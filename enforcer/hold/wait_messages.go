@@ -35,13 +35,14 @@ type waits struct {
 	parked   map[uint64]*pendingAsk // Asks in the peer's queues, by number
 	heard    uint32                 // the peer's queueEpoch
 	polledAt limit.Instant
-	polling  bool // the last Poll has no answer yet
+	polling  bool     // the last Poll has no answer yet
+	toRepeat [][]byte // notices that have been sent once
 }
 
-// awaitsAnswer reports whether a Turn or a Poll may have to be sent to the peer again.
-func (w *waits) awaitsAnswer() bool {
+// mayRepeat reports whether a Turn, a Poll or a notice may have to be sent to the peer again.
+func (w *waits) mayRepeat() bool {
 	needsPollAnswer := w.polling && len(w.parked) > 0
-	return len(w.calls) > 0 || needsPollAnswer
+	return len(w.calls) > 0 || needsPollAnswer || len(w.toRepeat) > 0
 }
 
 // call tells the node that sent a queued Ask to send it again, to collect the answer. The Ask's status becomes why, which says

@@ -2,7 +2,8 @@ package hold
 
 import "slices"
 
-// A notice is a Cost or a Loss. It gets no answer, so it needs a number of its own to count only once.
+// A notice is a Cost or a Loss. It gets no answer, because it affects only the order of clients. But a lost Cost leaves a client
+// charged with its estimate, which may be seconds of its share. So a notice is sent twice, and has a number to count only once.
 
 // noticeWindow is how many notices of a node may overtake an earlier one before that is dropped.
 const noticeWindow = 64
@@ -10,6 +11,27 @@ const noticeWindow = 64
 func (n *Node) nextNotice() uint64 {
 	n.lastNotice++
 	return n.lastNotice
+}
+
+// sendNotice sends a notice, and keeps it for the next Tick. The peer would drop a repeat from beyond its window.
+func (n *Node) sendNotice(p *peer, message []byte) {
+	n.send(p, message)
+	if len(p.toRepeat) == noticeWindow {
+		p.toRepeat = p.toRepeat[1:]
+	}
+	p.toRepeat = append(p.toRepeat, slices.Clone(message))
+}
+
+// repeatNotices sends the notices since the last Tick again, in another frame than the first time.
+func (n *Node) repeatNotices(p *peer, out Outbox) {
+	if len(p.toRepeat) == 0 {
+		return
+	}
+	p.Flush(p.Address, out)
+	for _, message := range p.toRepeat {
+		n.send(p, message)
+	}
+	p.toRepeat = nil
 }
 
 // seenNotices has the highest numbers of the notices from one peer.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -156,6 +157,25 @@ func (c *crowd) reserveAndSettle(client string, node int, estimate, cost limit.A
 	}
 	again()
 	return used
+}
+
+func TestALostFrameDoesNotLeaveAClientWithItsEstimate(t *testing.T) {
+	c := waitingCrowd(t, sharedRate(20, 200))
+	c.Link = func(string, string) sim.Link { return sim.Link{Loss: .03, Min: ms / 5, Max: ms} }
+	c.loops("greedy", anyNode, 4, ms)
+	for range 3 {
+		c.reserveAndSettle("generous", anyNode, 50, 1)
+	}
+	c.Run(limit.Minute)
+	served := map[string]int{}
+	for _, v := range c.ended {
+		if v.granted && v.began > c.Now().Add(-50*limit.Second) {
+			served[v.client]++
+		}
+	}
+	if served["generous"] < served["greedy"]*3/4 {
+		t.Errorf("the clients have equal costs, but got %v requests", served)
+	}
 }
 
 func TestACostAboveItsEstimateIsADebtOfASharedRate(t *testing.T) {
