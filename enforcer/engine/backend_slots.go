@@ -190,7 +190,9 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
 	for i := range s.slots {
 		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
-			if s.waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
+			mayHaveGotIt := s.waited && c.result != hold.Full && c.result != hold.PushedOut // in an earlier attempt
+			wasKept := s.turn != nil && s.turn.HadTurnFor(limit.Key(c.ask.Hold))            // perhaps by another owner than the one that refuses
+			if mayHaveGotIt || wasKept {
 				c.result = hold.Done
 			}
 			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))

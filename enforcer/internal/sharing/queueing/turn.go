@@ -1,6 +1,10 @@
 package queueing
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // Waiter is woken when its request should be decided again. Wake must not block, and must not call the Table.
 type Waiter interface{ Wake() }
@@ -86,6 +90,11 @@ type sleeper struct {
 
 // Waits reports whether the request has a place in a queue.
 func (t *Turn) Waits() bool { return t.atStop.queue != nil || t.inLine.queue != nil }
+
+// HadTurnFor reports whether an owner has kept or granted a hold at one of the request's stops.
+func (t *Turn) HadTurnFor(hold limit.Key) bool {
+	return slices.ContainsFunc(t.Stops, func(s Stop) bool { return s.Hold == hold && s.HadTurn() })
+}
 
 // Left returns how much longer a request that Waits may do so.
 func (t *Turn) Left(now limit.Instant) limit.Span {

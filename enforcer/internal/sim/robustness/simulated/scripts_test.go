@@ -148,3 +148,10 @@ func TestARolloutDoesNotStarveACostlyRequest(t *testing.T) {
 	t.Parallel()
 	check(t, robustness.Generate(247661453))
 }
+
+// In this seed, the owner of a kept slot briefly counts as down without knowing it, and its stand-in refuses the slot.
+func TestAKeptSlotReturnsIfAnotherOwnerRefusesIt(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	check(t, robustness.Generate(132143710))
+}
