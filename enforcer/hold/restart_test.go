@@ -24,6 +24,31 @@ func TestAGuestKeepsItsOwnHoldsWhenThePoolReturns(t *testing.T) {
 	}
 }
 
+// The first enforcer of a restarted pool grants slots alone. When the others bring another seed tag, it reads its storage again.
+func TestTheStorageDoesNotReviveASlotThatHasJustReturned(t *testing.T) {
+	enforcer := hold.New(hold.Options{Life: 1, MaxHolds: 10, KeepChanges: true})
+	view := sharing.View{Self: sharing.Member{Owns: true, Reachable: true}, SeedTag: 1, Expected: 3, Minority: true}
+	enforcer.SetView(start, &view)
+	returned, running := take(limit.Key{Hi: 1}, 1, 2), take(limit.Key{Hi: 1}, 2, 2)
+	enforcer.GrantAlone(start, returned)
+	enforcer.GrantAlone(start, running)
+	var stored [][]byte
+	enforcer.TakeChanges(start, func(_ hold.ID, value []byte) { stored = append(stored, value) })
+	enforcer.Do(start, hold.Ask{Op: hold.Settle, Hold: returned.Hold, Number: 99}, nil)
+
+	joined := view
+	joined.SeedTag = 2
+	enforcer.SetView(start, &joined)
+	for _, value := range stored {
+		if err := enforcer.Restore(start, value, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := enforcer.InUse(running); got != 1 {
+		t.Errorf("%d slots are in use, want 1", got)
+	}
+}
+
 func TestAHoldIsNotUnknownWhileGuestsMayReturn(t *testing.T) {
 	enforcer := hold.New(hold.Options{Life: 1, MaxHolds: 10})
 	enforcer.SetView(start, &sharing.View{

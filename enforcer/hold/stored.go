@@ -29,12 +29,16 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 }
 
 // unsavedHolds returns the open holds that this node has granted without their owner and has not passed to storage (a guest
-// has none). They must survive a change of the hash seed, which is common when all enforcers of a pool restart.
+// has none). They must survive a change of the hash seed, which is common when all enforcers of a pool restart. So must the
+// ends that the storage lacks, because it would restore those holds as open.
 func (n *Node) unsavedHolds() []*hold {
 	return slices.DeleteFunc(slices.Clone(n.all), func(r *hold) bool {
 		_, changed := n.changes[r.id]
+		if !r.open() {
+			return !changed
+		}
 		saved := n.keepsChanges && !changed
-		return saved || !r.alone || !r.open()
+		return saved || !r.alone
 	})
 }
 
