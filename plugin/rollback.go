@@ -34,6 +34,7 @@ var (
 	release04 = earlierRelease{"0.4", 12}
 	release05 = earlierRelease{"0.5", 14}
 	release06 = earlierRelease{"0.6", 15}
+	release07 = earlierRelease{"0.7", 16}
 )
 
 func (r earlierRelease) precedes(o earlierRelease) bool { return r.version < o.version }
@@ -71,12 +72,13 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 
 // findRelease reads the name of a release, such as 0.4 or v0.4.1.
 func findRelease(text string) (earlierRelease, error) {
-	for _, r := range []earlierRelease{release03, release04, release05, release06} {
+	for _, r := range []earlierRelease{release03, release04, release05, release06, release07} {
 		if strings.HasPrefix(strings.TrimPrefix(text, "v")+".", r.name+".") {
 			return r, nil
 		}
 	}
-	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s or %s", text, release06.name, release05.name, release04.name, release03.name)
+	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s, %s or %s",
+		text, release07.name, release06.name, release05.name, release04.name, release03.name)
 }
 
 // blockers returns those of all namespaces, unless the options select one.
@@ -175,7 +177,7 @@ func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []s
 			fields = append(fields, field)
 		}
 	}
-	if r == release06 {
+	if !r.precedes(release06) {
 		return nil
 	}
 	add("spec.limitsPaused", spec.LimitsPaused)

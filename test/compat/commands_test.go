@@ -105,6 +105,12 @@ func (c *comparison) pluginWithFiles() {
 	c.plugin("explains slots for a front end without them", "0", explain+"slots --front-end forward-auth -o json")
 	c.plugin("compares equal files", "0", "diff --strict --old testdata/plans.yaml -f testdata/plans.yaml")
 	c.plugin("finds removed limits", "3", "diff --strict --old testdata/plans.yaml -f testdata/paused/policy.yaml")
+	for _, proxy := range []string{"nginx", "haproxy", "caddy", "traefik", "envoy"} {
+		c.step("plugin configures "+proxy, "0", func(s *side) answer { // the file may change, so only the exit code counts
+			a, _ := s.run(s.plugin, "config "+proxy+" -f testdata/paused/policy.yaml --app web:8000 --balancer 192.0.2.0/24")
+			return a
+		})
+	}
 	c.plugin("imports a missing file", "1", "import -f testdata/nothing.conf")
 	for _, args := range []string{
 		"suggest --key source.address testdata/access.txt",

@@ -77,6 +77,8 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 	c.denials()
 	c.bodies()
 	c.overrides()
+	c.abandonedSlots()
+	c.spellings()
 	c.admin("a profile", "200", "GET /debug/pprof/goroutine?debug=1", "")
 	c.metrics("plans")
 	c.stop("plans")

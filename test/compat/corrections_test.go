@@ -8,6 +8,4 @@ type correction struct {
 
 // corrections has the corrections by the names of their steps. docs/upgrade.md tells users about each one. Empty the list
 // when you add a release.
-var corrections = map[string]correction{
-	"plugin explains a route": {"a small limit with a cost from the response admitted too many parallel requests", []string{"stdout.limits.1.counting"}},
-}
+var corrections = map[string]correction{}

@@ -64,6 +64,22 @@ func (c *comparison) overrides() {
 	c.http("only the reserved slot is free", "429", reserve, client("b"))
 }
 
+func (c *comparison) abandonedSlots() {
+	const reserve, settle = "POST /v1/reserve/abandoned", "POST /v1/settle/$HOLD"
+	c.http("a slot with keepAbandoned", "200", reserve, client("a"))
+	c.http("settle a failed request", "200", settle, `{"response": {"status": 500}}`)
+	c.http("a failed request returns its slot", "200", reserve, client("a"))
+	c.http("settle an abandoned request", "200", settle, `{"response": {"aborted": true}}`)
+	c.http("an abandoned request keeps its slot", "429", reserve, client("a"))
+	c.admin("explain keepAbandoned", "200", "POST /v1/explain", client("b", `"domain": "abandoned"`))
+}
+
+func (c *comparison) spellings() {
+	const check = "POST /v1/check/phones"
+	c.http("a condition with replace()", "200", check, client("555-0100"))
+	c.http("another spelling matches the same condition", "429", check, client("5550100"))
+}
+
 // why searches the log of the last release, which its enforcer completes when it stops.
 func (c *comparison) why() {
 	c.plugin("finds a denial", "0", "why --key acme "+c.old.Log)

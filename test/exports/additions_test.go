@@ -16,45 +16,7 @@ import (
 
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
-var additions = map[string]string{
-	"enforcer/account.Store.Renumber": "only package engine sees that overrides have moved, and the store names them by position",
-	"enforcer/gossip.Node.Renumber":   "the same, for the ledgers of Gossip rates",
-	"enforcer/lease.Node.Renumber":    "the same, for the ledgers and leases of Exact limits",
-	"enforcer/hold.Node.WakeQueued":   "package engine calls it once a new policy is in force, which is after SetQueues",
-
-	"controllers/workload.Input.AssignedGroup": "package controllers reads it from the namespace",
-	"enforcer/admin.Counts.PeersOverTCP":       "a metric, which package state fills in",
-	"enforcer/discovery.Endpoint.Node":         "membership and the manager both need it",
-	"enforcer/gossip.Stats.Founded":            "only gossip knows it, and the state reports it",
-	"enforcer/report.Peer.OverTCP":             "a field of GET /v1/state",
-	"enforcer/report.State.CountsID":           "a field of GET /v1/state",
-	"enforcer/report.State.DoubleCrash":        "a field of GET /v1/state",
-	"enforcer/report.State.CountsSince":        "a field of GET /v1/state",
-
-	"enforcer/hold.Abandoned":                "front ends send this remark",
-	"enforcer/hold.Node.SetKeepAbandoned":    "package engine sets it from the policy",
-	"enforcer/inspect.Finding.KeepAbandoned": "a field of the answer to explain",
-	"enforcer/policy.InFlight.KeepAbandoned": "a field of the document",
-	"enforcer/request.Answer.KeepsAbandoned": "three front ends ask it",
-	"enforcer/request.Quota.KeepAbandoned":   "front ends know a limit only by its Quota",
-	"enforcer/request.Verdict.ExcessiveCost": "only the engine knows a computed cost, and front ends name it",
-
-	"enforcer/report.Guest.Unmatched":         "a field of a guest's report",
-	"enforcer/report.Usage.HasMatched":        "the manager, the plugin and the console ask it",
-	"enforcer/report.Usage.HasTraffic":        "a field of GET /v1/state",
-	"enforcer/report.Usage.Matched":           "a field of GET /v1/state",
-	"enforcer/request.Request.UntrustedProxy": "only the front end knows it, and the status reports it",
-	"plugin.Config":                           "a command",
-	"plugin.Config.Command":                   "its arguments, whose type is internal",
-	"plugin.Usage.NeverMatched":               "a field of top -o json",
-
-	"enforcer/engine.IndexedLimit.WarningsWith":  "that type embeds policy.CompiledLimit",
-	"enforcer/expression.Size.Replace":           "package policy derives the document version from it",
-	"enforcer/policy.CompiledLimit.WarningsWith": "only enforcers have the rows, and only package policy has the patterns",
-	"enforcer/policy.Policy.SuspendedBans":       "the manager reports it, and only package policy knows the periods",
-	"enforcer/policy.Size.Replace":               "like the other fields that need a document version",
-	"enforcer/report.Table.SuspectValues":        "a field of GET /v1/state",
-}
+var additions = map[string]string{}
 
 // guarded has the folders whose packages are public only because they were released that way.
 var guarded = []string{"enforcer", "controllers", "plugin"}

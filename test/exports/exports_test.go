@@ -47,6 +47,7 @@ var releases = map[string]map[string]string{
 	"7a5e3013": {},
 	"e99e1770": {},
 	"27a39f61": {},
+	"f382857c": {},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

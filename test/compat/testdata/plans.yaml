@@ -123,3 +123,23 @@ spec:
     wait: {upTo: 5s}
     overrides:
     - {key: [checkout], minimum: 1, reserved: true}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: abandoned, namespace: shop}
+spec:
+  domain: abandoned
+  limits:
+  - name: main
+    key: ["request.headers['x-api-key']"]
+    inFlight: {requests: 1, timeout: 10m, keepAbandoned: 5m}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: phones, namespace: shop}
+spec:
+  domain: phones
+  limits:
+  - name: main
+    when: ["request.headers['x-api-key'].replace('-', '') == '5550100'"]
+    rate: {requests: 1, per: 1000h}
