@@ -8,7 +8,7 @@ const abandonedTime = 3 * time.Second
 // abandoner leaves each request before its response, while the work goes on.
 var abandoner = behaviour{every: 70 * time.Millisecond, parallel: 2, keeps: 300 * time.Millisecond, quits: aborts}
 
-// addAbandoning gives the field to every fourth seed. None of these starts with the previous release, which lacks it.
+// addAbandoning gives the field to every fourth seed.
 func addAbandoning(s *Script) {
 	for i := range s.Limits {
 		s.Limits[i].KeepsAbandoned = s.Seed%4 == 3 && s.Limits[i].Kind == Slots

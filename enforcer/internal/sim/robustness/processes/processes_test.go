@@ -32,7 +32,7 @@ var (
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
 	wave     = flag.Bool("wave", false, "start all clients at once, and judge only the counts")
-	udp      = flag.Bool("udp", true, "let UDP pass; without it, no seed starts with the previous release")
+	udp      = flag.Bool("udp", true, "let UDP pass; without it, no seed starts with a release before 0.7")
 
 	binaries processes.Binaries
 	stalls   *stall.Meter
@@ -94,7 +94,8 @@ func (t *total) add(e stall.Excused) {
 // has them among its own.
 func generate(seed uint64) robustness.Script {
 	s := robustness.Generate(seed)
-	s.Previous = *previous != "" && seed%4 == 0 && !*database && *udp
+	before07 := previousIs(release03, release04, release05, release06) // these need UDP, and lack keepAbandoned
+	s.Previous = *previous != "" && seed%4 == 0 && !*database && (*udp || !before07)
 	if !*udp {
 		s.UDP = robustness.Closed
 	}
@@ -104,6 +105,11 @@ func generate(seed uint64) robustness.Script {
 		return robustness.WithDatabaseFaults(s)
 	case seed%5 == 2 || *database:
 		return robustness.WithMixedFaults(s)
+	}
+	if s.Previous && !before07 && seed%8 == 0 { // Generate sets the field only in odd seeds
+		for i := range s.Limits {
+			s.Limits[i].KeepsAbandoned = s.Limits[i].Kind == robustness.Slots
+		}
 	}
 	mixes := func(f robustness.Fault) bool { return f.Kind == robustness.Rollout || f.Kind == robustness.Kill }
 	if s.Previous && !slices.ContainsFunc(s.Faults, mixes) {
@@ -137,6 +143,7 @@ const (
 	release03 = "57c9df9"
 	release04 = "7a5e301"
 	release05 = "e99e177"
+	release06 = "27a39f6"
 )
 
 func previousIs(releases ...string) bool {
