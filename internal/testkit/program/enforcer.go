@@ -25,6 +25,7 @@ type Enforcer struct {
 	Peers                    []string // gossip addresses; may include its own
 	Flags                    []string // further flags, which override those made from the fields
 	Env                      []string // added to the environment of this process
+	Launcher                 []string // a command line that precedes the program, such as that of nsenter
 
 	stage *Stage
 }
@@ -56,7 +57,8 @@ func (e *Enforcer) command() *exec.Cmd {
 	if len(e.Peers) > 0 {
 		args = append(args, "--peers", strings.Join(e.Peers, ","))
 	}
-	return command(e.Env, e.Binary, append(args, e.Flags...))
+	words := slices.Concat(e.Launcher, []string{e.Binary}, args, e.Flags)
+	return command(e.Env, words[0], words[1:])
 }
 
 // Start starts the enforcer, and does not wait until it is ready. Closing the stage stops it.

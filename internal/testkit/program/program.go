@@ -92,6 +92,12 @@ func (p *Program) Kill() {
 	<-p.done
 }
 
+// KillGroup is Kill for a program with worker processes.
+func (p *Program) KillGroup() {
+	_ = syscall.Kill(-p.PID(), syscall.SIGKILL) // fails only if all have ended
+	<-p.done
+}
+
 // Stop asks programs to end, and kills those that take too long. A program that hangs since a
 // SIGSTOP continues first.
 func Stop(all ...*Program) {

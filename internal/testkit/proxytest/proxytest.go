@@ -1,4 +1,4 @@
-// Package proxytest runs real proxies with the files of config/proxies, on loopback addresses.
+// Package proxytest runs real proxies with the files of config/proxies.
 package proxytest
 
 import (
@@ -19,6 +19,12 @@ type Site struct {
 	Inner     string // address at which the proxy asks itself
 	App       string
 	Enforcers program.Pool
+}
+
+// Host returns the address of V4, without its port.
+func (at Site) Host() string {
+	host, _, _ := net.SplitHostPort(at.V4) // the proxy rejects a wrong one
+	return host
 }
 
 // Port returns the port of V4 and V6.

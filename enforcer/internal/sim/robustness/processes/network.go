@@ -4,16 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"sync/atomic"
-	"syscall"
-)
 
-// isolatedVariable is set in the environment of a process that Isolate has started.
-const isolatedVariable = "SLUICE_ROBUSTNESS_ISOLATED"
+	"github.com/sluice-dev/sluice/internal/testkit/netns"
+)
 
 // setup makes all of 10.0.0.0/8 local. Table 1 leads to a device whose other end ignores all packets. Unlike a
 // blackhole route, that returns no error to the sender. The rule for local addresses moves back, so that the
@@ -28,33 +24,13 @@ rule add priority 100 lookup local
 rule del priority 0
 `
 
-// Isolated reports whether this process has been started by Isolate.
-func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
-
-// Isolate starts this program again in new namespaces for the network and for processes. So no packet
-// leaves the test, and no enforcer outlives it. That call returns only with an error. In the new process,
-// call Isolate again to set up the network.
+// Isolate calls netns.Isolate, and sets up the network of the new process.
 func Isolate() error {
-	if Isolated() {
-		if lo, err := net.InterfaceByName("lo"); err != nil || lo.Flags&net.FlagUp != 0 {
-			return errors.Join(err, fmt.Errorf("this network namespace is already in use: unset %s", isolatedVariable))
-		}
-		raisePriority()
-		return ip(setup)
+	if err := netns.Isolate(); err != nil {
+		return err
 	}
-	setsid, err := exec.LookPath("setsid")
-	if err != nil {
-		return fmt.Errorf("real processes need Linux, with util-linux and iproute2: %w", err)
-	}
-	args := []string{
-		setsid, "--fork", "--wait", // so that raisePriority leaves the caller's session alone
-		"setpriv", "--pdeathsig=KILL", // Ctrl-C reaches only setsid
-		"unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-	}
-	if os.Getuid() != 0 {
-		args = append(args, "--map-root-user")
-	}
-	return syscall.Exec(setsid, append(args, os.Args...), append(os.Environ(), isolatedVariable+"=1"))
+	raisePriority()
+	return netns.IP(setup)
 }
 
 // raisePriority lets the clients and the enforcers run before the database, as if that had a machine of its own. A kernel
@@ -66,19 +42,6 @@ func raisePriority() {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		log.Printf("the database may stall the enforcers, because only root can raise their priority: %v", err)
 	}
-}
-
-// ip runs commands of the program ip, one on each line.
-func ip(commands string) error {
-	if !Isolated() {
-		return errors.New("refusing to change the network of this machine: call Isolate first")
-	}
-	cmd := exec.Command("ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader(commands)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ip, of the package iproute2: %w\n%s%s", err, commands, out)
-	}
-	return nil
 }
 
 // subnets is the number of subnets so far.
@@ -107,7 +70,7 @@ func (s *subnet) dropUDP(drops bool) error {
 	if drops {
 		verb = "add"
 	}
-	return ip(fmt.Sprintf("rule %s priority 10 to %s0/24 ipproto udp lookup 1\n", verb, s.prefix))
+	return netns.IP(fmt.Sprintf("rule %s priority 10 to %s0/24 ipproto udp lookup 1\n", verb, s.prefix))
 }
 
 // cut drops the packets on some links, and repairs the others that were broken. Enforcers send from their gossip
@@ -122,5 +85,5 @@ func (s *subnet) cut(broken *[][2]int, links [][2]int) error {
 	rules("del", *broken)
 	rules("add", links)
 	*broken = links
-	return ip(commands.String())
+	return netns.IP(commands.String())
 }
