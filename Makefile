@@ -249,11 +249,14 @@ envoy: build module ## Check the module in a real Envoy: counts, failures, load 
 	@exec bin/local/envoy --envoy "$$(hack/proxies/install.sh envoy)" check $(ENVOY)
 
 .PHONY: proxies
-proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy and Envoy (15 minutes); PROXIES=--help lists the flags
-	@mkdir -p bin/proxies
-	hack/proxies/install.sh >bin/proxies/programs
-	go build -o bin/local/proxies ./hack/proxies
+proxies: bin/local/proxies ## Check docs/proxies.md with real nginx, HAProxy, Caddy and Envoy (15 minutes); PROXIES=--help lists the flags
 	@exec bin/local/proxies --previous $(firstword $(RELEASES)) $(PROXIES)
+
+.PHONY: flood
+flood: bin/local/proxies ## Flood each proxy, hook and package, and count at the application; needs root on Linux, and nftables (15 minutes); FLOOD=--help lists the flags
+	hack/packages.sh flood
+	go build -o bin/local/flooded ./hack/proxies/server
+	@exec bin/local/proxies flood --previous $(firstword $(RELEASES)) $(call length,,--length 90s --ports 28232) $(FLOOD)
 
 .PHONY: models
 models: build module ## Drive the SDKs of OpenAI and Anthropic through a real Envoy; needs pip; MODELS=--help lists the flags
@@ -382,6 +385,12 @@ need-REGISTRY:
 .PHONY: bin/local/suite
 bin/local/suite:
 	@go build -o $@ ./hack/suite
+
+.PHONY: bin/local/proxies
+bin/local/proxies: build module
+	@mkdir -p bin/proxies
+	hack/proxies/install.sh >bin/proxies/programs
+	go build -o $@ ./hack/proxies
 
 .PHONY: bin/local/release
 bin/local/release:

@@ -4,6 +4,7 @@
 #   hack/packages.sh build    write the wheel and the npm archive to bin/packages/dist
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
 #   hack/packages.sh python   only install the servers and libraries of the tests in bin/packages/venv
+#   hack/packages.sh flood    build the servers of make flood
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
@@ -29,8 +30,8 @@ build() {
 
 lint() {
   install_libraries
-  cp test/packages/testdata/*.py hack/queue/servers/*.py "$work/python/src"
-  cp test/packages/testdata/*.ts "$work/typescript" # the tests compile them against the installed package
+  cp test/packages/testdata/*.py hack/queue/servers/*.py hack/proxies/server/*.py "$work/python/src"
+  cp test/packages/testdata/*.ts hack/proxies/server/*.ts "$work/typescript" # the tests compile them against the installed package
   cd "$work/python"
   ../venv/bin/ruff check --no-respect-gitignore src
   ../venv/bin/ruff format --no-respect-gitignore --diff src
@@ -38,8 +39,17 @@ lint() {
   npm run --prefix ../typescript --silent lint
 }
 
+flood() {
+  install_libraries
+  cp hack/proxies/server/flooded.py "$work/python/src"
+  cp hack/proxies/server/flooded.ts "$work/typescript/src"
+  cd "$work/typescript"
+  npx tsc
+  chmod +x dist/flooded.js
+}
+
 case ${1-} in
-  build | lint) copy_sources; "$1" ;;
+  build | lint | flood) copy_sources; "$1" ;;
   python) make_venv; install_libraries ;;
-  *) echo "usage: $0 build|lint|python" >&2; exit 2 ;;
+  *) echo "usage: $0 build|lint|python|flood" >&2; exit 2 ;;
 esac

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -24,6 +25,22 @@ func readDiffs(config string) (diffs, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseDiffs(page)
+}
+
+// diffs returns those that go with the proxy's files.
+func (p proxy) diffs(config string) (diffs, error) {
+	if p.release == "" {
+		return readDiffs(config)
+	}
+	page, err := exec.Command("git", "show", p.release+":"+diffsPage).Output()
+	if err != nil {
+		return nil, err
+	}
+	return parseDiffs(page)
+}
+
+func parseDiffs(page []byte) (diffs, error) {
 	all := diffs{}
 	file := ""
 	for _, block := range diffBlock.FindAllStringSubmatch(string(page), -1) {

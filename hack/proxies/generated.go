@@ -27,7 +27,7 @@ type generated struct {
 
 // forEachGenerated runs a check for each proxy with a generator, if --only selects the check's name.
 func (s *stage) forEachGenerated(name string, check func(generated) error) error {
-	if !s.selects(name) {
+	if !s.opts.selects(name) {
 		return nil
 	}
 	programs, err := readPrograms(s.opts.programs)

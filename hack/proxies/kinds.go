@@ -134,9 +134,9 @@ var proxies = []proxy{
 	},
 }
 
-// caddyMain returns a Caddyfile with the global options that keep Caddy on loopback.
+// caddyMain returns a Caddyfile with the global options that keep Caddy at the site's addresses.
 func caddyMain(at site, file string) (string, error) {
-	options := fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n", ifAny("%.0s::1", at.V6))
+	options := fmt.Sprintf("{\n\tadmin off\n\tdefault_bind %s %s\n\tservers {\n\t\tprotocols h1 h2c\n", at.Host(), ifAny("%.0s::1", at.V6))
 	text, err := os.ReadFile(file)
 	if _, rest, hasOwn := strings.Cut(string(text), "\n{\n\tservers {\n"); hasOwn { // Caddy allows only one such block
 		return options + rest, nil

@@ -1,6 +1,6 @@
 // Command proxies starts real proxies with the files of config/proxies, in front of real
 // enforcers, and checks the statements in docs/proxies.md. All programs listen on loopback
-// addresses only.
+// addresses only. With the argument flood, it runs make flood instead, in network namespaces.
 package main
 
 import (
@@ -35,35 +35,53 @@ type options struct {
 	hookTimeout           time.Duration
 }
 
-func main() {
-	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
-	var opts options
-	known := append(names(proxies), balancersName, browsersName, boundName, releasedName, sitesName, globalName, floodsName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
-	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
-	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
-	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
-	flags.StringVar(&opts.previous, "previous", "", "revision of the last release, whose files must still work")
-	flags.StringSliceVar(&opts.only, "only", nil, "names of the proxies to check, separated by commas: "+strings.Join(known, ", "))
-	flags.DurationVar(&opts.hookTimeout, "hook-timeout", 10*time.Second, "replaces the message_timeout of the hook, so that a busy machine does not change the result; 0 keeps it")
+// parse adds the common flags to a set, and reads the arguments. It ends the process unless they are valid.
+func (o *options) parse(flags *pflag.FlagSet, args []string, usage string, known []string) {
+	flags.StringVar(&o.bin, "bin", "bin", "folder of the enforcer binary (make build)")
+	flags.StringVar(&o.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
+	flags.StringVar(&o.config, "config", "config/proxies", "folder of the proxies' configurations")
+	flags.StringVar(&o.previous, "previous", "", "revision of the last release, whose files must still work")
+	flags.StringSliceVar(&o.only, "only", nil, "names of the proxies to check, separated by commas: "+strings.Join(known, ", "))
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
 
-	switch err := flags.Parse(os.Args[1:]); {
+	switch err := flags.Parse(args); {
 	case errors.Is(err, pflag.ErrHelp):
-		return
+		os.Exit(0)
 	case err != nil || flags.NArg() > 0:
 		flags.Usage()
 		os.Exit(2)
 	}
-	for _, name := range opts.only {
+	for _, name := range o.only {
 		if !slices.Contains(known, name) {
 			fmt.Fprintf(os.Stderr, "proxies: --only %s: use %s\n", name, strings.Join(known, ", "))
 			os.Exit(2)
 		}
 	}
+}
 
+// selects reports whether --only is absent, or has one of some names.
+func (o *options) selects(names ...string) bool {
+	return len(o.only) == 0 || slices.ContainsFunc(names, func(name string) bool { return slices.Contains(o.only, name) })
+}
+
+func parseFlags(args []string) (opts options) {
+	known := append(names(proxies), balancersName, browsersName, boundName, releasedName, sitesName, globalName, spikesName, hedgingName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
+	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
+	flags.DurationVar(&opts.hookTimeout, "hook-timeout", 10*time.Second, "replaces the message_timeout of the hook, so that a busy machine does not change the result; 0 keeps it")
+	opts.parse(flags, args, usage, known)
+	return opts
+}
+
+func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	if err := run(ctx, opts); err != nil {
+	var err error
+	if args := os.Args[1:]; len(args) > 0 && args[0] == "flood" {
+		err = runFlood(ctx, parseFloodFlags(args[1:]))
+	} else {
+		err = run(ctx, parseFlags(args))
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "proxies:", err)
 		os.Exit(1) //nolint:gocritic // the stage is closed
 	}
@@ -78,7 +96,7 @@ func run(ctx context.Context, opts options) error {
 	defer s.close()
 	for _, check := range []func() error{
 		s.checkBalancers, s.checkBrowsers, s.checkBounds, s.checkReleased,
-		s.checkSites, s.checkGlobalProxies, s.checkFloods, s.checkBursts, s.checkHook, s.checkLost,
+		s.checkSites, s.checkGlobalProxies, s.checkSpikes, s.checkHedging, s.checkBursts, s.checkHook, s.checkLost,
 		s.checkQueue, s.checkWaits, s.checkReplay, s.checkMesh, s.checkPairs,
 	} {
 		if err := check(); err != nil {

@@ -244,14 +244,9 @@ func canListen(address string) bool {
 	return listener.Close() == nil
 }
 
-// selects reports whether --only is absent, or has one of some names.
-func (s *stage) selects(names ...string) bool {
-	return len(s.opts.only) == 0 || slices.ContainsFunc(names, func(name string) bool { return slices.Contains(s.opts.only, name) })
-}
-
 // programOf returns the path of a proxy's program, or "" if the proxy is not checked.
 func (s *stage) programOf(name, program string) (string, error) {
-	if !s.selects(name) {
+	if !s.opts.selects(name) {
 		return "", nil
 	}
 	programs, err := readPrograms(s.opts.programs)

@@ -13,7 +13,7 @@ const releasedName = "released"
 
 // checkReleased checks the facts with the files of the last release, which users have copied.
 func (s *stage) checkReleased() error {
-	if !s.selects(releasedName) {
+	if !s.opts.selects(releasedName) {
 		return nil
 	}
 	if s.opts.previous == "" {
@@ -48,7 +48,7 @@ func (s *stage) checkReleasedFile(p proxy, pool program.Pool) error {
 		return err
 	}
 	for _, f := range facts {
-		if p.lacks[f.name] != "" || f.name == factAnyHeader { // up to 0.6, ext_authz sent only one header
+		if p.lacks[f.name] != "" {
 			continue
 		}
 		if err := f.check(s.Context, i); err != nil && !errors.Is(err, errSkipped) {

@@ -93,7 +93,7 @@ func fromBrowser(a ask, key string) ask {
 
 // checkSites checks that a shipped file limits the requests of an existing site, and changes nothing else.
 func (s *stage) checkSites() error {
-	sites := slices.DeleteFunc(realSites(), func(r realSite) bool { return !s.selects(sitesName, r.with.name) })
+	sites := slices.DeleteFunc(realSites(), func(r realSite) bool { return !s.opts.selects(sitesName, r.with.name) })
 	if len(sites) == 0 {
 		return nil
 	}

@@ -18,47 +18,47 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
-// floodsName selects this check in --only.
-const floodsName = "floods"
+// spikesName selects this check in --only.
+const spikesName = "spikes"
 
-// flood is a number of simultaneous requests of a client that has used up its limit.
-type flood struct {
+// spike is a number of simultaneous requests of a client that has used up its limit.
+type spike struct {
 	name     string
 	requests int
 	padding  int // bytes in a header
 }
 
-var floods = []flood{{"small requests", 900, 0}, {"small requests", 3000, 0}, {"requests with huge headers", 20, 900_000}}
+var spikes = []spike{{"small requests", 900, 0}, {"small requests", 3000, 0}, {"requests with huge headers", 20, 900_000}}
 
-// checkFloods checks that a client cannot make forward auth fail open while the enforcers are healthy.
-func (s *stage) checkFloods() error {
+// checkSpikes checks that a client cannot make a proxy fail open while the enforcers are healthy.
+func (s *stage) checkSpikes() error {
 	var errs []error
-	for _, name := range []string{"nginx", "HAProxy", "Caddy", "Traefik"} {
-		if err := s.checkFloodsAt(proxyNamed(name)); err != nil {
-			errs = append(errs, fmt.Errorf("floods at %s: %w; files and logs are in %s", name, err, s.Dir))
+	for _, name := range []string{"nginx", "HAProxy", "Caddy", "Traefik", "Envoy", "Envoy-ext_authz", "Istio", "Envoy-Gateway"} {
+		if err := s.checkSpikesAt(proxyNamed(name)); err != nil {
+			errs = append(errs, fmt.Errorf("spikes at %s: %w; files and logs are in %s", name, err, s.Dir))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (s *stage) checkFloodsAt(p proxy) error {
-	path, err := s.programOf(floodsName, p.program)
+func (s *stage) checkSpikesAt(p proxy) error {
+	path, err := s.programOf(spikesName, p.program)
 	if path == "" {
 		return err
 	}
-	pool, err := s.startPool("flood-"+p.name+"-enforcer", 1)
+	pool, err := s.startPool("spike-"+p.name+"-enforcer", 1)
 	if err != nil {
 		return err
 	}
 	defer pool[0].Kill()
 	p.hasty = true
-	i, err := s.startProxy(p, path, "flood-"+p.name, false, slices.Repeat(pool, poolSize))
+	i, err := s.startProxy(p, path, "spike-"+p.name, false, slices.Repeat(pool, poolSize))
 	if err != nil {
 		return err
 	}
 	defer program.Stop(i.Program)
 	err = s.Eventually(i.Name+" to deny", func() error {
-		_, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/flood"})
+		_, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/spike"})
 		return err
 	})
 	if err != nil {
@@ -66,9 +66,9 @@ func (s *stage) checkFloodsAt(p proxy) error {
 	}
 	meter := stall.Start()
 	miss := s.checkSlow(i, pool[0])
-	for _, f := range floods {
+	for _, f := range spikes {
 		statuses := f.send(i.V4)
-		s.Say("floods: %s answers %d %s with %v", p.name, f.requests, f.name, statuses)
+		s.Say("spikes: %s answers %d %s with %v", p.name, f.requests, f.name, statuses)
 		if passed := statuses[http.StatusOK]; passed > 0 {
 			miss = errors.Join(miss, fmt.Errorf("%d of %d %s passed unchecked", passed, f.requests, f.name))
 		}
@@ -76,7 +76,7 @@ func (s *stage) checkFloodsAt(p proxy) error {
 	return meter.Judge(os.Stdout, miss)
 }
 
-// checkSlow delays an answer beyond the short timeouts of a proxy, as a flood does on a busy machine.
+// checkSlow delays an answer beyond the short timeouts of a proxy, as a spike does on a busy machine.
 func (s *stage) checkSlow(i instance, e *program.Enforcer) error {
 	const delay = time.Second
 	e.Signal(syscall.SIGSTOP)
@@ -86,15 +86,15 @@ func (s *stage) checkSlow(i instance, e *program.Enforcer) error {
 	}
 	resume := time.AfterFunc(delay, func() { e.Signal(syscall.SIGCONT) })
 	defer resume.Stop()
-	if _, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/flood"}); err != nil {
+	if _, err := i.expect(s.Context, http.StatusTooManyRequests, ask{target: "/path/spike"}); err != nil {
 		return fmt.Errorf("with an answer that takes %v: %w", delay, err)
 	}
 	return nil
 }
 
 // send counts the answers by status, with 0 for no answer. It connects first, so that the requests arrive together.
-func (f flood) send(address string) map[int]int {
-	request := "GET /path/flood HTTP/1.1\r\nHost: shop\r\nX-Padding: " + strings.Repeat("x", f.padding) + "\r\n\r\n"
+func (f spike) send(address string) map[int]int {
+	request := "GET /path/spike HTTP/1.1\r\nHost: shop\r\nX-Padding: " + strings.Repeat("x", f.padding) + "\r\n\r\n"
 	statuses := make([]int, f.requests)
 	start := make(chan struct{})
 	var sending sync.WaitGroup
