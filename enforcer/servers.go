@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/extproc"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/limitsgrpc"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/reset"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/sidecar"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/state"
@@ -130,7 +131,7 @@ func (e *Enforcer) newExtProc() {
 func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 	config := e.callerTLS("h2", "http/1.1")
 	if e.listeners.http != nil {
-		e.listeners.http = calls.Listen(e.listeners.http)
+		e.listeners.http = reset.Listen(calls.Listen(e.listeners.http))
 		if e.opts.TLSPermissive {
 			e.listeners.http = certificate.Either(e.listeners.http, e.callerTLS("http/1.1"))
 			config = nil
@@ -153,7 +154,9 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 		}
 		checks.ServeHTTP(w, r)
 	}
-	return e.newHTTPServer(config, e.admission("http").Handler(e.withCallHeaders(http.HandlerFunc(routes))))
+	server := e.newHTTPServer(config, reset.Handler(e.admission("http").Handler(e.withCallHeaders(http.HandlerFunc(routes)))))
+	server.ConnContext = reset.ConnContext
+	return server
 }
 
 // newHTTPServer returns a server that limits how long and how much a client can send. With nil

@@ -81,6 +81,9 @@ func (c *undecided) Write(p []byte) (int, error) {
 	return conn.Write(p)
 }
 
+// NetConn returns the connection without TLS, like the method of tls.Conn.
+func (c *undecided) NetConn() net.Conn { return c.Conn }
+
 // Close implements net.Conn. It does not wait for the first byte.
 func (c *undecided) Close() error {
 	if conn := c.decided.Load(); conn != nil {

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package reset
+
+import "syscall"
+
+func cork(syscall.Conn) bool { return false }

@@ -1,0 +1,133 @@
+package reset
+
+import (
+	"bufio"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
+)
+
+const call = "GET / HTTP/1.1\r\nHost: sluice\r\n"
+
+// connect starts a server that answers with a body, and returns a connection to it with its socket.
+func connect(t *testing.T, secure bool, body string) (net.Conn, *net.TCPConn) {
+	t.Helper()
+	s := httptest.NewUnstartedServer(Handler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) })))
+	s.Listener = Listen(s.Listener)
+	s.Config.ConnContext = ConnContext
+	t.Cleanup(s.Close)
+	tcp, err := net.DialTCP("tcp", nil, s.Listener.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { tcp.Close() })
+	if secure {
+		s.StartTLS()
+		return tls.Client(tcp, &tls.Config{InsecureSkipVerify: true}), tcp
+	}
+	s.Start()
+	return tcp, tcp
+}
+
+func withAndWithoutTLS(t *testing.T, test func(t *testing.T, secure bool)) {
+	t.Run("plain", func(t *testing.T) { test(t, false) })
+	t.Run("TLS", func(t *testing.T) { test(t, true) })
+}
+
+func expectAnswer(t *testing.T, c net.Conn, want string) {
+	t.Helper()
+	resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if got, err := io.ReadAll(resp.Body); err != nil || string(got) != want {
+		t.Fatalf("%d of %d bytes arrive: %v", len(got), len(want), err)
+	}
+}
+
+// stateOf returns the kernel's state of a connection, or 0 if its port is free.
+func stateOf(t *testing.T, c net.Conn) (state int) {
+	t.Helper()
+	table, err := os.ReadFile("/proc/net/tcp")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ends := fmt.Sprintf("0100007F:%04X 0100007F:%04X ", c.LocalAddr().(*net.TCPAddr).Port, c.RemoteAddr().(*net.TCPAddr).Port)
+	if _, rest, ok := strings.Cut(string(table), ends); ok {
+		fmt.Sscanf(rest, "%X", &state)
+	}
+	return state
+}
+
+func expectFreePort(t *testing.T, c net.Conn) {
+	t.Helper()
+	_, err := wait.Within(t.Context(), "a free port", wait.Patience, func() error {
+		switch state := stateOf(t, c); state {
+		case 0:
+			return nil
+		case unix.BPF_TCP_TIME_WAIT:
+			return wait.Final(errors.New("the port is blocked for a minute"))
+		default:
+			return fmt.Errorf("the connection has the state %d", state)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestACallerThatClosesFirstKeepsNoPort(t *testing.T) {
+	withAndWithoutTLS(t, func(t *testing.T, secure bool) {
+		c, _ := connect(t, secure, "denied")
+		io.WriteString(c, call+"\r\n")
+		expectAnswer(t, c, "denied")
+		c.Close()
+		expectFreePort(t, c)
+	})
+}
+
+// nginx announces the client's body by default, and never sends it.
+func TestACallerWithConnectionCloseKeepsNoPort(t *testing.T) {
+	withAndWithoutTLS(t, func(t *testing.T, secure bool) {
+		c, _ := connect(t, secure, "denied")
+		io.WriteString(c, call+"Connection: close\r\nContent-Length: 10\r\n\r\n")
+		expectAnswer(t, c, "denied")
+		c.Close()
+		expectFreePort(t, c)
+	})
+}
+
+func TestAHalfClosedCallerGetsItsWholeAnswerAndNoReset(t *testing.T) {
+	withAndWithoutTLS(t, func(t *testing.T, secure bool) {
+		for _, size := range []int{10, 1 << 20} {
+			body := strings.Repeat("x", size)
+			c, tcp := connect(t, secure, body)
+			io.WriteString(c, call+"\r\n")
+			tcp.CloseWrite()
+			expectAnswer(t, c, body)
+			if _, err := io.ReadAll(tcp); err != nil {
+				t.Errorf("after %d bytes: %v", size, err)
+			}
+		}
+	})
+}
+
+func TestAConnectionEndsEvenIfItsCallerStays(t *testing.T) {
+	_, tcp := connect(t, true, "")
+	tcp.Write([]byte{tlsHandshake, 0xff, 0xff, 0, 0})
+	if _, err := io.ReadAll(tcp); err != nil {
+		t.Error(err)
+	}
+}
