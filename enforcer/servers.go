@@ -129,7 +129,9 @@ func (e *Enforcer) newExtProc() {
 
 // newHTTP returns the server of the HTTP port, behind a throttle.
 func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
-	config := e.callerTLS("h2", "http/1.1")
+	// Only a caller without HTTP/1.1 gets HTTP/2. There, an answer can arrive before Traefik's retry middleware has learned
+	// that the call was sent. It then drops the status of a denial, and passes the body on with 200.
+	config := e.callerTLS("http/1.1", "h2")
 	if e.listeners.http != nil {
 		e.listeners.http = reset.Listen(calls.Listen(e.listeners.http))
 		if e.opts.TLSPermissive {

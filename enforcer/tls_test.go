@@ -121,6 +121,28 @@ func TestProxiesNeedCertificatesAndProbesDoNot(t *testing.T) {
 	}
 }
 
+// Traefik offers both versions, and loses denials with HTTP/2.
+func TestOnlyACallerWithoutHTTP1GetsHTTP2(t *testing.T) {
+	t.Parallel()
+	authority := certtest.New(t)
+	e := startTLS(t, t.TempDir(), false, authority, authority)
+	for want, offersHTTP1 := range map[string]bool{"HTTP/1.1": true, "HTTP/2.0": false} {
+		transport := enforcertest.Transport(authority.Client(serverName, authority.Issue("proxy")))
+		transport.DisableKeepAlives = true
+		transport.Protocols = new(http.Protocols)
+		transport.Protocols.SetHTTP1(offersHTTP1)
+		transport.Protocols.SetHTTP2(true)
+		resp, err := (&http.Client{Transport: transport}).Get("https://" + e.HTTP + "/v1/auth/web")
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if resp.StatusCode != http.StatusOK || resp.Proto != want {
+			t.Errorf("the answer is %s %s, want %s 200", resp.Proto, resp.Status, want)
+		}
+	}
+}
+
 func TestTheConsoleUsesTLS(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		authority := certtest.New(t)

@@ -34,6 +34,8 @@ http:
         healthCheck: {path: /, status: 404, interval: 500ms, timeout: 5s}  # a ready enforcer answers / with 404
   serversTransports:
     quick:
+      disableHTTP2: true  # with TLS and HTTP/2, the retry middleware turns some denials into 200
+      maxIdleConnsPerHost: 1024  # with the default, a flood makes Traefik reconnect all the time
       # Timeouts also expire while Traefik is busy. With responseHeaderTimeout: 250ms, a flood passes unchecked.
       forwardingTimeouts: {dialTimeout: 3s, responseHeaderTimeout: 6s}
   middlewares:
