@@ -168,7 +168,7 @@ func (b *batch) send() {
 			b.fail(err)
 			return
 		}
-		if err = b.begin(requests); err == nil {
+		if err = b.begin(requests, tried); err == nil {
 			break
 		}
 		err = b.end(err)
@@ -187,7 +187,7 @@ func (b *batch) send() {
 }
 
 // begin starts an attempt, and receives its first message.
-func (b *batch) begin(requests []*limitsv1.Request) (err error) {
+func (b *batch) begin(requests []*limitsv1.Request, tried []*member) (err error) {
 	backlog := b.pool.backlog
 	began := time.Now()
 	within := backlog.timeout + backlog.extension()
@@ -196,7 +196,7 @@ func (b *batch) begin(requests []*limitsv1.Request) (err error) {
 	}
 	b.deadline = backlog.newDeadline(context.Background(), began, b.to.extends())
 	b.cancel = nil
-	ctx := b.deadline.Context
+	ctx := markRetry(b.deadline.Context, tried)
 	if b.to.needsDeadline.Load() {
 		ctx, b.cancel = context.WithTimeout(ctx, within)
 	}

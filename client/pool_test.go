@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -28,8 +29,8 @@ type fakeEnforcer struct {
 	listener *bufconn.Listener
 	server   *grpc.Server
 
-	frozen, starting, earlierRelease atomic.Bool
-	perRequest, perReserve           atomic.Int64 // nanoseconds that the work takes
+	frozen, starting, overloaded, earlierRelease atomic.Bool
+	perRequest, perReserve                       atomic.Int64 // nanoseconds that the work takes
 
 	requests, deadlines atomic.Int64
 	settled             chan *limitsv1.SettleRequest
@@ -45,6 +46,9 @@ func (e *fakeEnforcer) enter(ctx context.Context) error {
 	}
 	if e.starting.Load() {
 		return status.Error(codes.Unavailable, "this enforcer is starting")
+	}
+	if e.overloaded.Load() && metadata.ValueFromIncomingContext(ctx, "sluice-last-attempt") == nil {
+		return status.Error(codes.Unavailable, "this enforcer is overloaded")
 	}
 	return nil
 }
@@ -190,6 +194,24 @@ func fallbacks(t *testing.T, c *Client, duration time.Duration) (n int, longest 
 	}
 	all.Wait()
 	return n, longest
+}
+
+func TestAnOverloadedPoolCausesNoFallback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		n.start("a").overloaded.Store(true)
+		for _, c := range []*Client{n.client(), n.waitingClient(time.Second)} {
+			c.OnFallback(func(_ string, d Decision) { t.Errorf("the fallback decides: %v", d.Cause) })
+			if d, err := c.Allow(t.Context(), Request{}); err != nil || d.Admitted {
+				t.Errorf("%+v, %v", d, err)
+			}
+			hold, err := c.Reserve(t.Context(), Request{}, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			hold.Release()
+		}
+	})
 }
 
 func TestTheFirstCallWaitsForAConnection(t *testing.T) {

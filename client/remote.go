@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/lastattempt"
 	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
@@ -21,6 +23,15 @@ const maxAttempts = 3
 // pauseAfter returns the pause after some attempts of a call: 1 ms, then 4 ms.
 func pauseAfter(attempts int) time.Duration {
 	return time.Duration(attempts*attempts) * time.Millisecond
+}
+
+// markRetry keeps an overloaded enforcer from refusing a repeated call. After the last refusal, the fallback could admit the
+// flood that has caused the overload.
+func markRetry(ctx context.Context, tried []*member) context.Context {
+	if len(tried) == 0 {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, lastattempt.Key, "1")
 }
 
 // remote is the Enforcer for a pool.
@@ -114,7 +125,7 @@ func (u unary[T]) call(ctx context.Context) (answer T, err error) {
 			return answer, err
 		}
 		var waited bool
-		answer, waited, err = u.attempt(ctx, s)
+		answer, waited, err = u.attempt(markRetry(ctx, tried), s)
 		tried = append(tried, s.member)
 		wasWaiting = wasWaiting || waited || err != nil && maxwait.IsStopping(err)
 		timedOut := errors.Is(err, errNoAnswer)

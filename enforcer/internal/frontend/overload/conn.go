@@ -56,21 +56,18 @@ type conn struct {
 	stale   int // bytes in the socket that have waited too long
 	late    atomic.Bool
 
-	extraPatience atomic.Int64 // nanoseconds, see SetPatience
-	attached      atomic.Value
+	attached atomic.Value
 }
 
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.io.Read(p)
 	if n >= leastCall {
-		behind, late := c.throttle.wait(n, c.patience())
+		behind, late := c.throttle.wait(n)
 		c.late.Store(c.overdue(n, behind && n == len(p)) || late)
 	}
 	return n, err
 }
-
-func (c *conn) patience() time.Duration { return patience + time.Duration(c.extraPatience.Load()) }
 
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) { return c.io.Write(p) }
@@ -92,7 +89,7 @@ func (c *conn) overdue(n int, more bool) bool {
 	if c.emptyAt.IsZero() {
 		c.emptyAt = now
 	}
-	if now.Sub(c.emptyAt) <= c.patience() {
+	if now.Sub(c.emptyAt) <= patience {
 		return false
 	}
 	c.stale = unread(c.TCPConn)
@@ -113,21 +110,6 @@ type address struct {
 func Late(local net.Addr) bool {
 	a, ok := local.(*address)
 	return ok && a.conn.late.Load()
-}
-
-// SetPatience sets how long calls may wait on the connection with this local address, for a client with a long
-// timeout. If that changes the time, the call that was read last is not late.
-func SetPatience(local net.Addr, d time.Duration) {
-	a, ok := local.(*address)
-	if !ok || a.conn.patience() == d {
-		return
-	}
-	c := a.conn
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.extraPatience.Store(int64(d - patience))
-	c.stale = 0
-	c.late.Store(false)
 }
 
 // Attach stores a value with the connection that has this local address, such as the identity of its

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,10 +19,14 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/internal/lastattempt"
 )
 
 // Filter refuses the calls of one front end until the enforcer is ready for the first time, and those that have waited too
-// long. A refused call is neither decoded nor charged, and the proxy can try another enforcer.
+// long. A refused call is neither decoded nor charged, and its caller can try another enforcer.
+//
+// A call is never too late if a refusal could make its caller fail open, which would admit the flood that has caused the
+// overload. It still waits at the throttle like any other.
 type Filter struct {
 	opened             *atomic.Bool
 	starting, overload prometheus.Counter
@@ -38,24 +43,18 @@ var (
 	errOverload = status.Error(codes.Unavailable, "this enforcer is overloaded: ask another one")
 )
 
-// refusal returns the reason to refuse a call that arrived at a local address, and counts it.
-// It returns nil if the call is allowed.
-func (f *Filter) refusal(local net.Addr) error {
+// refusal returns the reason to refuse a call, and counts it. It returns nil if the call is allowed.
+func (f *Filter) refusal(late bool) error {
 	switch {
 	case !f.opened.Load():
 		f.starting.Inc()
 		return ErrStarting
-	case Late(local):
+	case late:
 		f.overload.Inc()
 		return errOverload
 	}
 	return nil
 }
-
-// extProcPatience is how long a call of ext_proc may wait at the throttle. The hook waits 1 s, and admits a request
-// unchecked if all its attempts are refused. Smaller: a burst of requests switches limits off. Larger: under overload,
-// Envoy gives up before it has tried another enforcer.
-const extProcPatience = 250 * time.Millisecond
 
 // Tap returns the function that guards the gRPC port: extProc guards ext_proc, and calls guards the other services.
 // It runs before a call's message is decoded and before the call gets a goroutine. Health checks always pass, and so
@@ -66,34 +65,45 @@ func Tap(calls, extProc *Filter) tap.ServerInHandle {
 		if !ok {
 			return ctx, nil
 		}
+		late := Late(p.LocalAddr) && len(call.Header.Get(lastattempt.Key)) == 0
 		switch call.FullMethodName {
-		case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName,
-			limitsv1.Balances_Balance_FullMethodName:
-			return ctx, calls.refusal(p.LocalAddr)
+		case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName:
+			return ctx, calls.refusal(late && !isPatient(ctx))
+		case limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName, limitsv1.Balances_Balance_FullMethodName:
+			return ctx, calls.refusal(late)
 		case extprocv3.ExternalProcessor_Process_FullMethodName:
-			SetPatience(p.LocalAddr, extProcPatience)
-			return ctx, extProc.refusal(p.LocalAddr)
+			return ctx, extProc.refusal(false)
 		}
 		return ctx, nil
 	}
 }
 
-// lastAttemptHeader marks a call after which the proxy fails open. It waits at the throttle like any other, but is never
-// too late: a refusal would let the flood through that has caused the overload.
-const lastAttemptHeader = "Sluice-Last-Attempt"
+// patientTimeout is the timeout above which a call of Envoy's rate limit filter is never too late. The timeout is all that
+// the users of some gateways can set. Smaller: an overloaded enforcer decides calls that Envoy has given up, and answers none in
+// time. Larger: more refusals become admissions.
+const patientTimeout = 100 * time.Millisecond
+
+func isPatient(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) > patientTimeout
+}
 
 // Handler refuses HTTP calls before next reads their bodies.
 func (f *Filter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var local net.Addr // without it, a call is not late
-		if r.Header.Get(lastAttemptHeader) == "" {
-			local, _ = r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-		}
-		if err := f.refusal(local); err != nil {
+		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+		late := Late(local) && !isFromProxy(r) && r.Header.Get(lastattempt.Key) == ""
+		if err := f.refusal(late); err != nil {
 			w.Header().Set("Retry-After", "1")
 			jsonhttp.Problem(w, http.StatusServiceUnavailable, status.Convert(err).Message())
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// isFromProxy reports whether a call is forward auth or a health check. A proxy whose health checks all fail does not ask at all.
+func isFromProxy(r *http.Request) bool {
+	path := r.URL.Path
+	return path == "/" || strings.HasPrefix(path, "/v1/auth/") || strings.HasPrefix(path, "/v1/route/")
 }

@@ -1,7 +1,7 @@
 // Package overload limits the work in progress of a process under overload. It works on
 // connections: while the process is behind, their data waits unread, so a waiting call
 // costs no CPU and no memory. Calls that have waited too long are refused, which costs far
-// less than a decision.
+// less than a decision, unless their caller would admit the request instead: see filter.go.
 //
 // The measure of work in progress is the number of runnable goroutines. It covers
 // everything that competes for the CPU, and excludes calls that wait for something else.
@@ -24,8 +24,7 @@ const (
 	// A call takes about 20 µs of CPU, so one CPU gets through as many in 5 ms.
 	mostRunnable = 256
 
-	// patience is how long a call may wait unread, unless its connection has another time, see
-	// SetPatience. Envoy waits 20 ms for an answer by default.
+	// patience is how long a call may wait unread. Envoy waits 20 ms for an answer by default.
 	patience = 10 * time.Millisecond
 
 	// callSize is the size of a small call in bytes. It estimates the number of calls, and
@@ -85,7 +84,7 @@ func runnable() func() int {
 
 // wait returns when received data may be processed. It reports whether the process is
 // behind, so that the data had to wait, and whether it has waited too long.
-func (g *Throttle) wait(size int, patience time.Duration) (behind, late bool) {
+func (g *Throttle) wait(size int) (behind, late bool) {
 	if g.unmeasured.Add(int64(size)) < measureEvery && !g.behind.Load() {
 		return false, false
 	}

@@ -26,7 +26,7 @@ func newStage() *stage {
 
 // late has a call wait and reports whether it took too long.
 func (s *stage) late(size int) bool {
-	_, late := s.wait(size, patience)
+	_, late := s.wait(size)
 	return late
 }
 
@@ -147,25 +147,6 @@ func TestCallsThatWaitInTheSocketAreRefused(t *testing.T) {
 	read(100, false)
 }
 
-func TestAPatientConnectionWaitsLonger(t *testing.T) {
-	s := newStage()
-	_, server := connect(t, s.Throttle)
-	server.late.Store(true)
-	SetPatience(server.LocalAddr(), time.Second)
-	if Late(server.LocalAddr()) {
-		t.Error("the first call is late by the default patience")
-	}
-	server.overdue(100, true)
-	s.passed.Add(int64(time.Second))
-	if server.overdue(100, true) {
-		t.Error("a call is late within its patience")
-	}
-	s.passed.Add(1)
-	if !server.overdue(100, true) {
-		t.Error("a call is not late after its patience")
-	}
-}
-
 func TestOtherAddressesAreNeverLate(t *testing.T) {
 	if Late(nil) || Late(&net.TCPAddr{}) {
 		t.Error("an address is late that belongs to no throttle")
@@ -192,6 +173,6 @@ func TestTheBacklogIsMeasured(t *testing.T) {
 func BenchmarkAnIdleThrottle(b *testing.B) {
 	g := New()
 	for b.Loop() {
-		g.wait(callSize, patience)
+		g.wait(callSize)
 	}
 }
