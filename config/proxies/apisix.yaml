@@ -16,7 +16,7 @@ routes:
       uri: http://sluice.sluice-system:8080/v1/auth/shop?headers=x-forwarded&hops=1
       request_headers: [X-Api-Key]  # each header that a policy reads; by default none is sent
       client_headers: [Retry-After, RateLimit, RateLimit-Policy, Content-Type, X-Should-Retry, Retry-After-Ms]  # for clients that get 429
-      timeout: 250                  # milliseconds
+      timeout: 10000                # milliseconds; with a short one, a burst passes unchecked. Not tested with APISIX.
       allow_degradation: true       # fail open; false: clients get status_on_error
       status_on_error: 503
 #END

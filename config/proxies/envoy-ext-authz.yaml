@@ -43,6 +43,7 @@ static_resources:
                   - {key: x-forwarded-host, value: "%REQ(:authority)%"}
                   - {key: x-forwarded-uri, value: "%REQ(:path)%"}
                   - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
+                  - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
                 authorization_response:
                   allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
                 retry_policy:                       # another enforcer answers while one restarts
@@ -51,12 +52,12 @@ static_resources:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
-                  # max_interval also limits each try.
+                  # A try is late after max_interval. The timeout is for all tries: with a short one, a burst passes unchecked.
                   # To let requests wait for 5 s, make the four changes marked "to wait".
-                  retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}       # to wait: 6s
+                  retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}       # to wait: 6s
                   num_retries: 2                    # to wait: 12
                 path_override: /v1/auth/shop?headers=x-forwarded&hops=1              # to wait: append &wait=5s
-                server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}  # to wait: 21s, which is four waits and 1 s
+                server_uri: {uri: "http://sluice", cluster: sluice, timeout: 10s}    # to wait: 21s, which is four waits and 1 s
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   clusters:
@@ -69,7 +70,7 @@ static_resources:
         - endpoint: {address: {socket_address: {address: app, port_value: 8080}}}
   - name: sluice
     type: STRICT_DNS
-    connect_timeout: 0.1s
+    connect_timeout: 5s
     circuit_breakers:                  # by default, 1,024 waiting requests let further ones pass unchecked, and only 3 can retry
       thresholds:
       - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}

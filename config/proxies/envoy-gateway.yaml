@@ -31,16 +31,22 @@ spec:
             patterns: [{prefix: sluice-}, {exact: connection}, {exact: upgrade}, {safe_regex: {regex: "x-envoy-(upstream|retr|max|hedge).*"}}]
           encode_raw_headers: true   # or Envoy joins a repeated header, and it names a new client
           http_service:
-            server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}
+            server_uri: {uri: "http://sluice", cluster: sluice, timeout: 10s}  # with a short one, a burst passes unchecked
             path_prefix: /v1/auth/shop  # Envoy appends the path of the request
             authorization_request:
-              headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
+              headers_to_add:
+              - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
+              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
             authorization_response:
               allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
             retry_policy:            # another enforcer answers while one restarts
               retry_on: connect-failure,reset,5xx
+              retry_host_predicate:
+              - name: envoy.retry_host_predicates.previous_hosts
+                typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
+              host_selection_retry_max_attempts: 3
               num_retries: 2
-              retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}  # the latter also limits each try
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after the latter, a try is late
   - type: type.googleapis.com/envoy.config.cluster.v3.Cluster
     name: sluice
     operation:
@@ -49,7 +55,7 @@ spec:
       value:
         name: sluice
         type: STRICT_DNS
-        connect_timeout: 0.1s
+        connect_timeout: 5s
         health_checks:                     # an enforcer that hangs is excluded after a second or two
         - timeout: 0.5s
           interval: 1s

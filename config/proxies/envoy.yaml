@@ -37,7 +37,7 @@ static_resources:
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
               domain: shop
-              timeout: 0.2s            # the default, 20 ms, is too short for sharing: Exact
+              timeout: 10s             # for all tries; with a short one, a burst passes unchecked
               failure_mode_deny: false # fail open; true: clients get 500
               rate_limited_as_resource_exhausted: true  # for gRPC clients, instead of UNAVAILABLE
               response_headers_to_add: # the type of the body of a 429; without it clients get text/plain
@@ -47,10 +47,12 @@ static_resources:
                 transport_api_version: V3
                 grpc_service:
                   envoy_grpc: {cluster_name: sluice}
+                  initial_metadata:    # a late try goes on beside the next one, until the timeout
+                  - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}
                   retry_policy:        # another enforcer answers while one restarts or hangs
                     num_retries: 2
                     retry_on: connect-failure,refused-stream,reset,unavailable
-                    retry_back_off: {base_interval: 0.001s, max_interval: 0.075s}  # the latter also limits each try
+                    retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after the latter, a try is late
                     retry_host_predicate:
                     - name: envoy.retry_host_predicates.previous_hosts
                       typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
@@ -67,7 +69,7 @@ static_resources:
         - endpoint: {address: {socket_address: {address: app, port_value: 8080}}}
   - name: sluice
     type: STRICT_DNS                   # LOGICAL_DNS would ask one enforcer only
-    connect_timeout: 0.1s
+    connect_timeout: 5s
     typed_extension_protocol_options:  # gRPC needs HTTP/2; without it every request passes, and no log says so
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions

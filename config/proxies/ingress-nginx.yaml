@@ -10,10 +10,10 @@ kind: ConfigMap
 metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
 data:
   # These times are for all external authentication; without them a hanging enforcer holds
-  # clients for 60 s.
+  # clients for 60 s. With shorter ones, a burst passes unchecked.
   http-snippet: |
-    proxy_connect_timeout 100ms;
-    proxy_read_timeout 250ms;
+    proxy_connect_timeout 5s;
+    proxy_read_timeout 5s;
     error_page 403 = @sluice_limited;  # in a server, it would hide the error pages of http{}
   location-snippet: |
     auth_request_set $sluice_status $upstream_http_x_ratelimit_status;

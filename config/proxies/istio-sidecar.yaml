@@ -75,7 +75,7 @@ spec:
     patch:
       operation: MERGE                 # so that requests leave a lost enforcer quickly
       value: &settings
-        connect_timeout: 0.2s
+        connect_timeout: 5s            # includes the handshake of TLS, which is slow during a flood
         ignore_health_on_host_removal: true
         common_lb_config: {healthy_panic_threshold: {value: 1}}
         upstream_connection_options: &keepalive {tcp_keepalive: {keepalive_time: 1, keepalive_interval: 1}}
@@ -141,7 +141,7 @@ spec:
       operation: ADD                   # for a pool that requires its own TLS
       value:
         name: sluice-tls
-        connect_timeout: 0.2s
+        connect_timeout: 5s
         ignore_health_on_host_removal: true
         common_lb_config: {healthy_panic_threshold: {value: 1}}
         upstream_connection_options: *keepalive
@@ -166,7 +166,7 @@ spec:
       operation: ADD
       value:
         name: sluice-tunnel
-        connect_timeout: 1s
+        connect_timeout: 5s
         circuit_breakers: *unlimited
         typed_extension_protocol_options: *http2
         transport_socket: *tls
@@ -196,7 +196,7 @@ spec:
       value:
         name: sluice-tunnel-exit
         type: STRICT_DNS
-        connect_timeout: 0.2s
+        connect_timeout: 5s
         load_assignment: *pods
         upstream_connection_options: *keepalive
         upstream_bind_config: *timeout

@@ -35,10 +35,12 @@ spec:
             patterns: [{prefix: sluice-}, {exact: connection}, {exact: upgrade}, {safe_regex: {regex: "x-envoy-(upstream|retr|max|hedge).*"}}]
           encode_raw_headers: true   # or Envoy joins a repeated header, and it names a new client
           http_service:
-            server_uri: {uri: "http://sluice", cluster: "outbound|8080||sluice.sluice-system.svc.cluster.local", timeout: 0.25s}
+            server_uri: {uri: "http://sluice", cluster: "outbound|8080||sluice.sluice-system.svc.cluster.local", timeout: 10s}  # with a short one, a burst passes unchecked
             path_prefix: /v1/auth/shop  # Envoy appends the path of the request
             authorization_request:
-              headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
+              headers_to_add:
+              - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
+              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
             authorization_response:
               allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
             retry_policy:            # another enforcer answers if one is lost
@@ -47,7 +49,7 @@ spec:
               - name: envoy.retry_host_predicates.previous_hosts
                 typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
               host_selection_retry_max_attempts: 3
-              retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}  # max_interval also limits each try
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after the latter, a try is late
               num_retries: 2
   - applyTo: CLUSTER
     match: {context: GATEWAY, cluster: {name: "outbound|8080||sluice.sluice-system.svc.cluster.local"}}
@@ -70,4 +72,4 @@ metadata: {name: sluice, namespace: istio-ingress}
 spec:
   host: sluice.sluice-system.svc.cluster.local
   trafficPolicy:
-    connectionPool: {tcp: {connectTimeout: 0.1s}}
+    connectionPool: {tcp: {connectTimeout: 5s}}

@@ -163,7 +163,7 @@ func TestMistakesAreFound(t *testing.T) {
 		{"envoy-gateway-module.yaml", "initContainers:", "initcontainers:"},
 		{"ingress-nginx.yaml", "pathType:", "type:"},
 		{"istio.yaml", "INSERT_BEFORE", "BEFORE"},
-		{"istio.yaml", "timeout: 0.25s", "timeout: 250ms"},
+		{"istio.yaml", "timeout: 10s", "timeout: 10000ms"},
 		{"istio.yaml", "connectTimeout:", "connectionTimeout:"},
 		{"istio-module.yaml", "filter_name:", "filter:"},
 		{"istio-module.yaml", "kind: EnvoyFilter", "kind: Filter"},

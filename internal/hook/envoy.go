@@ -45,6 +45,10 @@ const (
 	// holds requests for longer.
 	minTimeout = 10 * time.Second
 
+	// tlsConnectTimeout includes the handshake, each step of which waits while Envoy is busy. Smaller: Envoy cannot connect
+	// during a flood, which then passes unchecked. Larger: a frozen enforcer holds the requests of a new connection for longer.
+	tlsConnectTimeout = "5s"
+
 	// overprovisioning is how many percent of their usual load the healthy enforcers may get before Envoy uses the fallback.
 	overprovisioning int64 = 100_000
 
@@ -172,6 +176,7 @@ func namedCluster(name string, pool Pool) fields {
 	}
 	if pool.CA != "" {
 		cluster["transport_socket"] = transportSocket(pool)
+		cluster["connect_timeout"] = tlsConnectTimeout
 	}
 	return cluster
 }

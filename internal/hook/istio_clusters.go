@@ -103,8 +103,9 @@ func outboundSettings(pool Pool) fields {
 	return throughSidecars(cluster, pool)
 }
 
-// throughSidecars adapts the protocol and the health check of a cluster that has Istio's mTLS, and returns the cluster.
+// throughSidecars adapts the timeout, the protocol and the health check of a cluster that has Istio's mTLS, and returns the cluster.
 func throughSidecars(cluster fields, pool Pool) fields {
+	cluster["connect_timeout"] = tlsConnectTimeout
 	check := cluster["health_checks"].(list)[0].(fields)
 	if pool.RequiresTLS { // the cluster cannot see into the tunnel
 		delete(check, "grpc_health_check")
