@@ -41,8 +41,9 @@ http:
   middlewares:
     again:  # asks another enforcer if the first one is gone, starts or stops
       retry:
-        status: ["502-503"]  # before Traefik 3.7, remove this line
-        attempts: 3
+        status: ["502-504"]  # before Traefik 3.7, remove this line and the next
+        timeout: 8s  # no attempt begins later, so that Traefik fails open before forwardAuth gives up
+        attempts: 12  # parallel calls share one rotation, so several attempts can reach the same stopped enforcer
         initialInterval: 1ms
     sluice:
       forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}

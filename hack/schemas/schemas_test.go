@@ -52,7 +52,7 @@ func decodes[T any](document []byte) error { return decode(document, new(T)) }
 // traefikDynamic checks the file as a user of Traefik 3.6 has it, whose types this module pins: without the statuses to
 // retry. make proxies runs the whole file.
 func traefikDynamic(document []byte) error {
-	return decodes[dynamic.Configuration](bytes.Replace(document, []byte(`,"status":["502-503"]`), nil, 1))
+	return decodes[dynamic.Configuration](bytes.Replace(document, []byte(`,"status":["502-504"],"timeout":"8s"`), nil, 1))
 }
 
 // gatewayValues has the values of Istio's chart "gateway" that the file sets, with the types of their places in its pod.
