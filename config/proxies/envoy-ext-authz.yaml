@@ -43,7 +43,7 @@ static_resources:
                   - {key: x-forwarded-host, value: "%REQ(:authority)%"}
                   - {key: x-forwarded-uri, value: "%REQ(:path)%"}
                   - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
-                  - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
+                  - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # hedging: a slow try is not cancelled
                 authorization_response:
                   allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
                 retry_policy:                       # another enforcer answers while one restarts
@@ -52,8 +52,8 @@ static_resources:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
-                  # A try is late after max_interval. The timeout is for all tries: with a short one, a burst passes unchecked.
-                  # To let requests wait for 5 s, make the four changes marked "to wait".
+                  # After max_interval, Envoy also asks another enforcer. The timeout is for all tries: with a short one, a burst passes unchecked.
+                  # To let requests wait for 5 s, make the five changes marked "to wait".
                   retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}       # to wait: 6s
                   num_retries: 2                    # to wait: 12
                 path_override: /v1/auth/shop?headers=x-forwarded&hops=1              # to wait: append &wait=5s
@@ -73,7 +73,11 @@ static_resources:
     connect_timeout: 5s
     circuit_breakers:                  # by default, 1,024 waiting requests let further ones pass unchecked, and only 3 can retry
       thresholds:
-      - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
+      - max_pending_requests: 1000000
+        max_requests: 1000000
+        max_retries: 1000000
+        # A burst waits for these connections. Thousands of new ones would outlast the timeout, above all with TLS.
+        max_connections: 256           # to wait: 10000
     health_checks:                     # an enforcer that hangs is excluded after a second or two
     - timeout: 0.5s
       interval: 1s

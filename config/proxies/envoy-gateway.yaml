@@ -36,7 +36,7 @@ spec:
             authorization_request:
               headers_to_add:
               - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
-              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
+              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # hedging: a slow try is not cancelled
             authorization_response:
               allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
             retry_policy:            # another enforcer answers while one restarts
@@ -46,7 +46,7 @@ spec:
                 typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
               host_selection_retry_max_attempts: 3
               num_retries: 2
-              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after the latter, a try is late
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after max_interval, Envoy also asks another enforcer
   - type: type.googleapis.com/envoy.config.cluster.v3.Cluster
     name: sluice
     operation:
@@ -69,7 +69,11 @@ spec:
           socket_options: [{description: TCP_USER_TIMEOUT, level: 6, name: 18, int_value: 2000}]
         circuit_breakers:                  # by default, a burst of 1,024 requests lets further ones pass unchecked, and only 3 can retry
           thresholds:
-          - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
+          - max_pending_requests: 1000000
+            max_requests: 1000000
+            max_retries: 1000000
+            # A burst waits for these connections. Thousands of new ones would outlast the timeout, above all with TLS.
+            max_connections: 256
         load_assignment:
           cluster_name: sluice
           endpoints:

@@ -40,7 +40,7 @@ spec:
             authorization_request:
               headers_to_add:
               - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
-              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # a late try goes on beside the next one
+              - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}  # hedging: a slow try is not cancelled
             authorization_response:
               allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
             retry_policy:            # another enforcer answers if one is lost
@@ -49,7 +49,7 @@ spec:
               - name: envoy.retry_host_predicates.previous_hosts
                 typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
               host_selection_retry_max_attempts: 3
-              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after the latter, a try is late
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.25s}  # after max_interval, Envoy also asks another enforcer
               num_retries: 2
   - applyTo: CLUSTER
     match: {context: GATEWAY, cluster: {name: "outbound|8080||sluice.sluice-system.svc.cluster.local"}}
@@ -72,4 +72,4 @@ metadata: {name: sluice, namespace: istio-ingress}
 spec:
   host: sluice.sluice-system.svc.cluster.local
   trafficPolicy:
-    connectionPool: {tcp: {connectTimeout: 5s}}
+    connectionPool: {tcp: {connectTimeout: 5s, maxConnections: 256}}  # thousands of handshakes would outlast the timeout
