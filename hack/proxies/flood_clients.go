@@ -79,7 +79,7 @@ func (r *row) visit(client, path string) int {
 	}
 	_ = conn.SetDeadline(time.Now().Add(floodPatience))
 	_, _ = io.WriteString(conn, requestOf(client, path)) // the read fails too
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil) //nolint:bodyclose // the goroutine below closes it
 	if err != nil {
 		_ = conn.Close()
 		return 0

@@ -47,6 +47,9 @@ func (s *stage) checkHedgingAt(p proxy, path string) error {
 	}
 	meter := stall.Start()
 	pool[0].Signal(syscall.SIGSTOP)
+	if err := s.Eventually(pool[0].Name+" to hang", func() error { return hangs(pool[0]) }); err != nil {
+		return err
+	}
 	took := make([]time.Duration, 4*poolSize)
 	var miss error
 	for n := range took {

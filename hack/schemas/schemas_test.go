@@ -49,8 +49,8 @@ func decode(document []byte, into any) error {
 
 func decodes[T any](document []byte) error { return decode(document, new(T)) }
 
-// traefikDynamic checks the file as a user of Traefik 3.6 has it, whose types this module pins: without the statuses to
-// retry. make proxies runs the whole file.
+// traefikDynamic checks the file as a user of Traefik 3.6 has it, whose types this module pins: without the statuses and
+// the timeout of retry. make proxies runs the whole file.
 func traefikDynamic(document []byte) error {
 	return decodes[dynamic.Configuration](bytes.Replace(document, []byte(`,"status":["502-504"],"timeout":"8s"`), nil, 1))
 }
@@ -150,7 +150,7 @@ func TestEveryFileFitsItsTypes(t *testing.T) {
 func TestMistakesAreFound(t *testing.T) {
 	for _, c := range []struct{ file, right, wrong string }{
 		{"apisix.yaml", "allow_degradation:", "allow_degrade:"},
-		{"apisix.yaml", "timeout: 250 ", "timeout: 0.25 "},
+		{"apisix.yaml", "timeout: 10000 ", "timeout: 0.25 "},
 		{"apisix.yaml", "status_on_error: 503", "status_on_error: 0"},
 		{"envoy.yaml", "failure_mode_deny:", "failure_mode_denied:"},
 		{"envoy.yaml", "domain: shop", `domain: ""`},
