@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/lastattempt"
+	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
@@ -31,7 +31,7 @@ func markRetry(ctx context.Context, tried []*member) context.Context {
 	if len(tried) == 0 {
 		return ctx
 	}
-	return metadata.AppendToOutgoingContext(ctx, lastattempt.Key, "1")
+	return metadata.AppendToOutgoingContext(ctx, headers.LastAttempt, "1")
 }
 
 // remote is the Enforcer for a pool.

@@ -78,7 +78,7 @@ func (r *row) visit(client, path string) int {
 		return 0
 	}
 	_ = conn.SetDeadline(time.Now().Add(floodPatience))
-	_, _ = io.WriteString(conn, requestOf(client, path)) // the read fails too
+	_, _ = io.WriteString(conn, requestOf(client, path))       // the read fails too
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil) //nolint:bodyclose // the goroutine below closes it
 	if err != nil {
 		_ = conn.Close()

@@ -29,7 +29,7 @@ type floor struct {
 // floors are the layers, lowest first.
 var floors = []floor{
 	{"rules and types that several programs share need no other part of Sluice", []string{
-		"api", "config/crd", "internal/textfile internal/table", "internal/plot", "internal/headers", "internal/maxwait", "internal/lastattempt", "internal/hook",
+		"api", "config/crd", "internal/textfile internal/table", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook",
 		"internal/clientname internal/denial", "internal/network", "internal/heap", "internal/logging", "internal/version",
 	}},
 	{"programs that ask for limits must not need the enforcer", []string{"client"}},

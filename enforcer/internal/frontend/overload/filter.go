@@ -19,7 +19,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
-	"github.com/sluice-dev/sluice/internal/lastattempt"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Filter refuses the calls of one front end until the enforcer is ready for the first time, and those that have waited too
@@ -65,7 +65,7 @@ func Tap(calls, extProc *Filter) tap.ServerInHandle {
 		if !ok {
 			return ctx, nil
 		}
-		late := Late(p.LocalAddr) && len(call.Header.Get(lastattempt.Key)) == 0
+		late := Late(p.LocalAddr) && len(call.Header.Get(headers.LastAttempt)) == 0
 		switch call.FullMethodName {
 		case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName:
 			return ctx, calls.refusal(late && !isPatient(ctx))
@@ -92,7 +92,7 @@ func isPatient(ctx context.Context) bool {
 func (f *Filter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-		late := Late(local) && !isFromProxy(r) && r.Header.Get(lastattempt.Key) == ""
+		late := Late(local) && !isFromProxy(r) && r.Header.Get(headers.LastAttempt) == ""
 		if err := f.refusal(late); err != nil {
 			w.Header().Set("Retry-After", "1")
 			jsonhttp.Problem(w, http.StatusServiceUnavailable, status.Convert(err).Message())
