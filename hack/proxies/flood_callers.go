@@ -72,9 +72,11 @@ func replacing(p proxy, pairs ...string) proxy {
 // server returns a caller with one of the packages. Its program is in the folder of --bin.
 func server(name, path string, args ...string) caller {
 	return caller{proxy: proxy{name: name, waits: true}, start: func(r *row) error {
-		scheme, ca := "http://", ""
+		scheme := "http://"
+		ca := ""
 		if r.tls {
-			scheme, ca = "https://", r.Dir+"/ca.crt"
+			scheme = "https://"
+			ca = r.Dir+"/ca.crt"
 		}
 		return r.launch([]string{
 			"SLUICE_URL=" + scheme + serviceHTTP, "SLUICE_TARGET=" + serviceRLS, "SSL_CERT_FILE=" + ca,
