@@ -76,7 +76,7 @@ func server(name, path string, args ...string) caller {
 		ca := ""
 		if r.tls {
 			scheme = "https://"
-			ca = r.Dir+"/ca.crt"
+			ca = r.Dir + "/ca.crt"
 		}
 		return r.launch([]string{
 			"SLUICE_URL=" + scheme + serviceHTTP, "SLUICE_TARGET=" + serviceRLS, "SSL_CERT_FILE=" + ca,

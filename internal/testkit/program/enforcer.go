@@ -136,7 +136,7 @@ func (e *Enforcer) get(path string) ([]byte, error) {
 		return nil, err
 	}
 	scheme := "http://"
-	if slices.Contains(e.Flags, "--tls-cert-file") {
+	if slices.Contains(e.Flags, "--tls-cert-file") && !slices.Contains(e.Flags, "--ratelimit-config") { // the drop-in mode keeps this port plain
 		scheme = "https://"
 	}
 	resp, err := adminClient.Get(scheme + e.Admin + path)
