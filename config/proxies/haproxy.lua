@@ -66,36 +66,69 @@ local function read_answer(socket)
   return {status = tonumber(status), headers = headers, body = read_body(socket, headers)}
 end
 
--- ask returns the answer of `listen sluice`, or nil.
---
--- When a client leaves, `option abortonclose` interrupts the script, and HAProxy closes the script's socket. That takes a
--- waiting request out of the queue. A call with core.httpclient would keep waiting, and use up a token.
-local function ask(call)
+-- When a client leaves, `option abortonclose` interrupts the script. If a script has opened more sockets than it has closed,
+-- HAProxy then collects all garbage. That closes the socket, and takes a waiting request out of the queue. But thousands of
+-- collections in a row stall HAProxy. So under load each script closes a decoy first, and one task collects for all of them.
+local large_heap = 1024                          -- KiB; a collection then takes a millisecond or more
+local decoys = {}                                -- lists of unused sockets, by the thread that may close them
+local watched = setmetatable({}, {__mode = "k"}) -- the sockets that rely on the task
+
+local function take_decoy(thread)
+  local decoy = table.remove(decoys[thread] or {})
+  if decoy then return decoy end
+  local batch = {}  -- newer versions count a socket when it is made, so each batch costs one collection
+  for i = 1, 100 do batch[i] = core.tcp() end
+  decoys[thread] = batch
+  return core.tcp()
+end
+
+core.register_task(function()
+  while true do
+    core.msleep(200)
+    if next(watched) or next(decoys) then
+      decoys = {}
+      collectgarbage()
+    end
+  end
+end)
+
+-- new_socket returns a socket, and the function that closes it.
+local function new_socket(txn)
+  local socket = core.tcp()
+  if not txn:get_var("txn.sluice_waits") or collectgarbage("count") < large_heap then return socket, socket.close end
+  take_decoy(txn.f:thread()):close()
+  watched[socket] = true
+  return socket, getmetatable(socket).__gc  -- socket.close would count a second time
+end
+
+-- ask returns the answer of `listen sluice`, or nil. A call with core.httpclient would stay in the queue without its client.
+local function ask(txn, call)
   for _ = 1, tries do
-    local socket = core.tcp()
+    local socket, close = new_socket(txn)
     local answer
     if socket:connect(address) then
       socket:settimeout(patience)
       socket:send(call)
       answer = read_answer(socket)
     end
-    socket:close()
+    close(socket)
     if answer then return answer end
   end
 end
 
 -- decide is like ask, but makes a last attempt with a long timeout if no enforcer has decided. Otherwise a flood could pass
 -- by slowing the enforcers down.
-local function decide(domain, headers)
+local function decide(txn, domain)
+  local headers = describe(txn)
   headers["sluice-last-attempt"] = nil  -- a client must not set it
-  local answer = ask(encode(domain, headers))
+  local answer = ask(txn, encode(domain, headers))
   if not answer or answer.status < 500 then return answer end
   headers["sluice-last-attempt"] = {"1"}
-  return ask(encode(domain, headers))
+  return ask(txn, encode(domain, headers))
 end
 
 core.register_action("sluice", {"http-req"}, function(txn, domain)
-  local answer = decide(domain, describe(txn))
+  local answer = decide(txn, domain)
   -- `listen sluice` answers even if all enforcers are down. So the request itself may be at fault, and must not fail open.
   if not answer then return txn:done(txn:reply{status = 503}) end
 
