@@ -17,13 +17,17 @@ http:
     sluice:
       entryPoints: [sluice]
       rule: PathPrefix(`/`)
-      middlewares: [open, again]
-      service: enforcers
+      service: enforcers-or-open
+    sluice-open:
+      entryPoints: [sluice]
+      rule: Path(`/fail-open`)
+      service: ping@internal
   services:
     app:
       loadBalancer:
         servers: [{url: "http://app:8080"}]
     enforcers:
+      middlewares: [again]
       loadBalancer:
         serversTransport: quick
         servers:
@@ -32,7 +36,20 @@ http:
         - url: http://enforcer-3:8080
         # No passiveHealthCheck: a few failed calls would turn the limits off for all clients.
         healthCheck: {path: /, status: 404, interval: 500ms, timeout: 5s}  # a ready enforcer answers / with 404
+    enforcers-or-open:
+      failover: {service: enforcers, fallback: open, errors: {status: ["500-599"]}}
+    # Answers 200, but only while Traefik can connect to itself. Otherwise a flood that uses up its file descriptors or
+    # its ports would look like an outage.
+    open:
+      middlewares: [open]
+      loadBalancer:
+        serversTransport: fresh
+        servers: [{url: "http://127.0.0.1:8079"}]
+        healthCheck: {path: /fail-open, interval: 250ms, timeout: 3s, unhealthyInterval: 5s}
   serversTransports:
+    fresh:
+      maxIdleConnsPerHost: -1  # a new connection for each call
+      forwardingTimeouts: {dialTimeout: 3s, responseHeaderTimeout: 3s}
     quick:
       disableHTTP2: true  # with TLS and HTTP/2, the retry middleware turns some denials into 200
       maxIdleConnsPerHost: 1024  # with the default, a flood makes Traefik reconnect all the time
@@ -41,11 +58,11 @@ http:
   middlewares:
     again:  # asks another enforcer if the first one is gone, starts or stops
       retry:
-        status: ["502-504"]  # before Traefik 3.7, remove this line and the next
+        status: ["502-504"]
         timeout: 8s  # no attempt begins later, so that Traefik fails open before forwardAuth gives up
         attempts: 12  # parallel calls share one rotation, so several attempts can reach the same stopped enforcer
         initialInterval: 1ms
     sluice:
       forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}
-    open:  # answers 200 if no enforcer does
-      errors: {status: ["500-599"], statusRewrites: {"500-599": 200}, service: ping@internal, query: /}
+    open:
+      replacePath: {path: /fail-open}

@@ -42,6 +42,9 @@ type variation struct {
 	name        string
 	connections int
 	hangUp      bool // the client closes each connection just after its request
+	relentless  bool // with hangUp, it never waits for an answer
+	starved     bool // the caller has too few file descriptors for the flood
+	rollout     bool // the enforcers restart during the flood
 	tls         bool // between the caller and the enforcers
 	waiting     bool // a second greedy client fills a queue
 	readme      bool // the pool has the README's rate instead of a quota
@@ -58,9 +61,18 @@ var variations = map[string]func(*variation){
 	"wait":    func(v *variation) { v.waiting = true },
 	"README":  func(v *variation) { v.readme = true },
 	"copied":  func(v *variation) { v.copied = true },
+	"starved": func(v *variation) { v.starved = true },
+	"rollout": func(v *variation) { v.rollout = true },
+	"churn": func(v *variation) {
+		v.hangUp = true
+		v.relentless = true
+	},
 }
 
-var usualRows = []string{"patient", "hang-up", "3000", "TLS", "wait", "README", "3000+TLS", "copied", "copied+hang-up", "copied+TLS"}
+var usualRows = []string{
+	"patient", "hang-up", "3000", "TLS", "wait", "README", "3000+TLS", "copied", "copied+hang-up", "copied+TLS",
+	"starved", "rollout", "churn", "churn+wait",
+}
 
 func parseVariation(text string) (variation, error) {
 	v := variation{name: text, connections: usualConnections}

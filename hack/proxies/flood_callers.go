@@ -36,6 +36,12 @@ func (c *caller) supports(v variation) bool {
 	if v.waiting && !c.waits || v.readme && c.limit != "" || v.tls && c.lacksTLS {
 		return false
 	}
+	if v.starved { // HAProxy would not start, and Envoy would exit
+		return slices.Contains([]string{"nginx", "Caddy", "Traefik"}, c.name)
+	}
+	if v.rollout || v.relentless {
+		return c.generator != nil
+	}
 	return !v.copied || c.generator != nil || c.isOutdated()
 }
 

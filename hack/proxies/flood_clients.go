@@ -116,11 +116,21 @@ func (r *row) useUpQuota() error {
 }
 
 // offerLoad runs all clients of the row, and waits for their last answers. It returns how many requests the greedy ones have sent.
-func (r *row) offerLoad() (int, experience) {
-	ctx, cancel := context.WithTimeout(r.Context, r.opts.length)
-	defer cancel()
+func (r *row) offerLoad() (_ int, _ experience, err error) {
+	ctx, cancel := context.WithCancel(r.Context)
 	var sent atomic.Int64
 	var running sync.WaitGroup
+	running.Go(func() {
+		defer cancel()
+		end := time.After(r.opts.length)
+		if r.rollout {
+			err = r.restartPool()
+		}
+		select {
+		case <-end:
+		case <-ctx.Done():
+		}
+	})
 	for n := range r.connections {
 		client := spentClient
 		if r.readme || r.waiting && n%2 == 0 {
@@ -138,7 +148,7 @@ func (r *row) offerLoad() (int, experience) {
 	}
 	honest := r.visitHonestly(ctx)
 	running.Wait()
-	return int(sent.Load()), honest
+	return int(sent.Load()), honest, err
 }
 
 // sendPatiently sends one request after another until its connection or ctx ends, and returns their number.
@@ -162,7 +172,7 @@ func (r *row) sendPatiently(ctx context.Context, request string) (sent int64) {
 }
 
 // sendAndHangUp sends a request, and closes or resets its connection at a random moment, which is often during the caller's call.
-// After some of them it waits for one answer. Otherwise the flood would only fill the caller's queue of new connections.
+// Unless it is relentless, it waits for one answer after some of them, so that the flood keeps pace with the caller.
 func (r *row) sendAndHangUp(ctx context.Context, request string) (sent int64) {
 	for range 4 {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", r.at.V4)
@@ -177,6 +187,9 @@ func (r *row) sendAndHangUp(ctx context.Context, request string) (sent int64) {
 			_ = conn.(*net.TCPConn).SetLinger(0)
 		}
 		_ = conn.Close()
+	}
+	if r.relentless {
+		return sent
 	}
 	path := r.pathOf(spentClient)
 	if r.readme { // then no client has a used-up quota

@@ -6,12 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/internal/testkit/netns"
 	"github.com/sluice-dev/sluice/internal/testkit/podspec"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // The pool's Service.
@@ -125,6 +127,21 @@ func (r *row) startPool() error {
 		r.pool = append(r.pool, e)
 	}
 	return errors.Join(r.node.SetEndpoints(r.endpoints), r.pool.AwaitConnected())
+}
+
+// restartPool restarts one enforcer after another. The Service drops each one only after it has stopped.
+func (r *row) restartPool() error {
+	for i, e := range r.pool {
+		program.Stop(e.Program)
+		others := slices.Delete(slices.Clone(r.endpoints), i, i+1)
+		if err := errors.Join(r.node.SetEndpoints(others), e.Restart()); err != nil {
+			return err
+		}
+		if err := errors.Join(e.AwaitReady(), r.node.SetEndpoints(r.endpoints)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *row) enforcerFlags() (flags []string, _ error) {

@@ -95,6 +95,9 @@ func (r *row) setUp() (err error) {
 // launch starts a program in the caller's pod.
 func (r *row) launch(env []string, path string, args ...string) error {
 	words := append(r.pod.Command(path), args...)
+	if r.starved { // a request needs at least two
+		words = append([]string{"prlimit", fmt.Sprint("--nofile=", 2*r.connections)}, words...)
+	}
 	p, err := r.Start(r.id(), append(environment(r.at, path), env...), words[0], words[1:]...)
 	if err == nil {
 		r.started = append(r.started, p)
@@ -148,7 +151,9 @@ func (r *row) measure() (o outcome, err error) {
 		return o, err
 	}
 	began := time.Now()
-	o.sent, o.honest = r.offerLoad()
+	if o.sent, o.honest, err = r.offerLoad(); err != nil {
+		return o, err
+	}
 	o.spent = r.app.count(r.pathOf(spentClient))
 	o.fast = r.app.count(r.pathOf(fastClient))
 	o.allowed = r.bound(time.Since(began))
@@ -198,7 +203,7 @@ func (r *row) faults(o *outcome) (all []string) {
 	add(o.spent > 0, "a used-up quota admits %d requests", o.spent)
 	add(o.fast > o.allowed, "a rate admits too much")
 	add(o.fast == 0 && o.allowed > 0 && !r.hangUp, "a rate admits nothing")
-	add(o.honest.statuses[http.StatusOK] < o.honest.sent, "the honest client gets the statuses %v", o.honest.statuses)
+	add(o.honest.statuses[http.StatusOK] < o.honest.sent && !r.starved, "the honest client gets the statuses %v", o.honest.statuses)
 	add(o.memory > podDefaults().MemoryLimit, "an enforcer exceeds the memory limit of its pod")
 	mustReuse := r.caller.generator != nil && r.name == "patient"
 	add(mustReuse && o.connects > poolSize*r.connections+o.sent/20, "the caller does not reuse its connections")
