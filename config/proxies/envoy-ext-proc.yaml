@@ -40,7 +40,7 @@ static_resources:
               - connection.uri_san_peer_certificate  # source.principal; remove it if the listener has ACCEPT_UNTRUSTED
               - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.37 to 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
-              message_timeout: 10s
+              message_timeout: 20s     # long enough to leave an enforcer that hangs
               # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
               max_message_timeout: 300s  # keeps an early response from timing out behind a large upload
               grpc_service:            # without a timeout, which would end the streams of long responses

@@ -159,7 +159,7 @@ class Stage:
             # As docs/proxies.md says for requests that wait.
             domain = "- {key: sluice-domain, value: shop}"
             changes[domain] = f"{domain}\n{' ' * 16}- {{key: sluice-max-wait, value: 30s}}"
-            changes["message_timeout: 10s"] = "message_timeout: 121s"
+            changes["message_timeout: 20s"] = "message_timeout: 121s"
         file = f"envoy-{self.front_end.replace('_', '-')}.yaml"
         return replace((ROOT / "config" / "proxies" / file).read_text(), changes)
 

@@ -16,9 +16,8 @@ import (
 )
 
 // clientTimeout is how long a client waits for an answer. By default, proxies wait at least 30
-// s for a hanging enforcer. The files in config/proxies set much shorter timeouts, so a busy
-// machine does not change the result.
-const clientTimeout = 15 * time.Second
+// s for a hanging enforcer. The files in config/proxies set timeouts of at most 20 s.
+const clientTimeout = 25 * time.Second
 
 // ask is a request of a client.
 type ask struct {

@@ -161,9 +161,6 @@ func (g *gateway) startEnvoy(name, envoy string, listeners []object, clusters ..
 func (g *gateway) listener(address string, onFailure hook.OnFailure, cluster string) object {
 	filter := hook.Filter("edge/public", hook.Options{OnFailure: onFailure, QuotaHeaders: address == g.deny})
 	find(filter, "typed_config", "grpc_service", "envoy_grpc")["cluster_name"] = cluster
-	if g.opts.hookTimeout > 0 {
-		find(filter, "typed_config")["message_timeout"] = fmt.Sprintf("%gs", g.opts.hookTimeout.Seconds())
-	}
 	l := envoytest.Listener(address, hookRoutes(), authorization(), authentication(), filter)
 	find(l, "filter_chains", 0, "filters", 0, "typed_config")["xff_num_trusted_hops"] = frontends.TrustedHops
 	return l

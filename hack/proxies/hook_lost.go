@@ -32,7 +32,7 @@ type loss struct {
 
 	pause time.Duration // the longest pause of a stream
 
-	// Requests that begin after settled take at most slowest. With decides, a limit denies each of them.
+	// Requests that begin after settled take at most slowest. With decides, a limit denies each request, also an earlier one.
 	settled, slowest time.Duration
 	decides          bool
 }
@@ -192,9 +192,11 @@ func (g *gateway) measureLoss(l loss) error {
 			if !l.decides {
 				err = nil
 			}
-			if sent.Sub(began) >= l.settled {
-				seen.note(&seen.slowest, time.Since(sent), err)
+			took := time.Since(sent)
+			if sent.Sub(began) < l.settled {
+				took = 0
 			}
+			seen.note(&seen.slowest, took, err)
 		})
 	}
 	close(g.app.event(lostName))

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/pflag"
 )
@@ -32,7 +31,6 @@ type options struct {
 	bin, programs, config string
 	previous              string
 	only                  []string
-	hookTimeout           time.Duration
 }
 
 // parse adds the common flags to a set, and reads the arguments. It ends the process unless they are valid.
@@ -67,7 +65,6 @@ func (o *options) selects(names ...string) bool {
 func parseFlags(args []string) (opts options) {
 	known := append(names(proxies), balancersName, browsersName, boundName, releasedName, sitesName, globalName, spikesName, hedgingName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
-	flags.DurationVar(&opts.hookTimeout, "hook-timeout", 10*time.Second, "replaces the message_timeout of the hook, so that a busy machine does not change the result; 0 keeps it")
 	opts.parse(flags, args, usage, known)
 	return opts
 }

@@ -41,9 +41,9 @@ const (
 	coveredWaits = 4
 
 	// minTimeout is the shortest timeout of a hook. Envoy's timers also expire while Envoy itself is busy. Smaller: a burst of
-	// requests is not decided, large bodies cannot wait, and requests fail with a lost enforcer. Larger: an enforcer that hangs
-	// holds requests for longer.
-	minTimeout = 10 * time.Second
+	// requests is not decided, large bodies cannot wait, and requests time out before a ping has exposed a frozen enforcer.
+	// Larger: requests wait longer while all enforcers hang.
+	minTimeout = 20 * time.Second
 
 	// tlsConnectTimeout includes the handshake, each step of which waits while Envoy is busy. Smaller: Envoy cannot connect
 	// during a flood, which then passes unchecked. Larger: a frozen enforcer holds the requests of a new connection for longer.

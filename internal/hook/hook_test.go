@@ -85,7 +85,7 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 }
 
 func TestEnvoyOutlastsTheWaitAtSeveralEnforcers(t *testing.T) {
-	for maxWait, want := range map[time.Duration]string{0: "10s []", 2500 * time.Millisecond: "11s [map[key:sluice-max-wait value:2.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
+	for maxWait, want := range map[time.Duration]string{0: "20s []", 7500 * time.Millisecond: "31s [map[key:sluice-max-wait value:7.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
 		config := Filter("edge/public", Options{MaxWait: maxWait, OnFailure: Deny})["typed_config"].(fields)
 		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[2:]); got != want {
 			t.Errorf("%v: the timeout and the metadata are %s, want %s", maxWait, got, want)
@@ -130,7 +130,7 @@ func TestOnlyAHookWithAWaitOpensTheConnectionWindow(t *testing.T) {
 }
 
 func TestAHookThatFailsOpenOutlastsABurst(t *testing.T) {
-	for maxWait, want := range map[time.Duration]string{0: "10s", 5 * time.Second: "21s"} {
+	for maxWait, want := range map[time.Duration]string{0: "20s", 5 * time.Second: "21s"} {
 		if got := Filter("edge/public", Options{MaxWait: maxWait})["typed_config"].(fields)["message_timeout"]; got != want {
 			t.Errorf("%v: the timeout is %s, want %s", maxWait, got, want)
 		}

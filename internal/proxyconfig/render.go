@@ -74,7 +74,7 @@ func (v *values) TryTimeout(withoutWait string) (string, error) {
 	return duration(timeout), err
 }
 
-// MessageTimeout covers all tries of Envoy with a wait. Envoy reads only seconds.
+// MessageTimeout covers all tries of Envoy. Envoy reads only seconds.
 func (v *values) MessageTimeout() time.Duration {
 	return (4*v.Wait + 20*time.Second).Round(time.Second)
 }

@@ -1838,7 +1838,7 @@ spec:
                         MaxWait is how long a request may wait its turn at a limit with wait, from
                         1ms to 60s. By default no request waits. Traefik waits only for tokens, and
                         at most 25s. Envoy asks another enforcer if one stops, and the wait then begins
-                        again. After four times this long plus 1s, and at least 10s, onFailure decides.
+                        again. After four times this long plus 1s, and at least 20s, onFailure decides.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
