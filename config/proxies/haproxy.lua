@@ -66,69 +66,88 @@ local function read_answer(socket)
   return {status = tonumber(status), headers = headers, body = read_body(socket, headers)}
 end
 
--- When a client leaves, `option abortonclose` interrupts the script. If a script has opened more sockets than it has closed,
--- HAProxy then collects all garbage. That closes the socket, and takes a waiting request out of the queue. But thousands of
--- collections in a row stall HAProxy. So under load each script closes a decoy first, and one task collects for all of them.
-local large_heap = 1024                          -- KiB; a collection then takes a millisecond or more
-local decoys = {}                                -- lists of unused sockets, by the thread that may close them
-local watched = setmetatable({}, {__mode = "k"}) -- the sockets that rely on the task
-
-local function take_decoy(thread)
-  local decoy = table.remove(decoys[thread] or {})
-  if decoy then return decoy end
-  local batch = {}  -- newer versions count a socket when it is made, so each batch costs one collection
-  for i = 1, 100 do batch[i] = core.tcp() end
-  decoys[thread] = batch
-  return core.tcp()
-end
-
-core.register_task(function()
-  while true do
-    core.msleep(200)
-    if next(watched) or next(decoys) then
-      decoys = {}
-      collectgarbage()
-    end
-  end
-end)
-
--- new_socket returns a socket, and the function that closes it.
-local function new_socket(txn)
-  local socket = core.tcp()
-  if not txn:get_var("txn.sluice_waits") or collectgarbage("count") < large_heap then return socket, socket.close end
-  take_decoy(txn.f:thread()):close()
-  watched[socket] = true
-  return socket, getmetatable(socket).__gc  -- socket.close would count a second time
-end
-
--- ask returns the answer of `listen sluice`, or nil. A call with core.httpclient would stay in the queue without its client.
-local function ask(txn, call)
+-- ask returns the answer of `listen sluice`, or nil.
+--
+-- When a client leaves, `option abortonclose` interrupts the script, and HAProxy closes the script's socket. That takes a
+-- waiting request out of the queue. A call with core.httpclient would keep waiting, and use up a token.
+local function ask(call)
   for _ = 1, tries do
-    local socket, close = new_socket(txn)
+    local socket = core.tcp()
     local answer
     if socket:connect(address) then
       socket:settimeout(patience)
       socket:send(call)
       answer = read_answer(socket)
     end
-    close(socket)
+    socket:close()
     if answer then return answer end
   end
 end
 
 -- decide is like ask, but makes a last attempt with a long timeout if no enforcer has decided. Otherwise a flood could pass
 -- by slowing the enforcers down.
-local function decide(txn, domain)
-  local headers = describe(txn)
+local function decide(domain, headers)
   headers["sluice-last-attempt"] = nil  -- a client must not set it
-  local answer = ask(txn, encode(domain, headers))
+  local answer = ask(encode(domain, headers))
   if not answer or answer.status < 500 then return answer end
   headers["sluice-last-attempt"] = {"1"}
-  return ask(txn, encode(domain, headers))
+  return ask(encode(domain, headers))
 end
 
+-- HAProxy collects all garbage whenever it interrupts a script with an open socket. Thousands of collections in a row would
+-- stall it, so calls take turns, and the other scripts wait without a socket.
+local turns = 40
+local round_length = 100  -- milliseconds; a longer call loses its turn, because it waits in Sluice or has been interrupted
+local round = 0
+local free = turns
+local line = setmetatable({}, {__mode = "v"})  -- tickets by number; those of interrupted scripts vanish
+local first = 1
+local last = 0
+
+local function grant_turns()
+  while free > 0 and first <= last do
+    local ticket = line[first]
+    first = first + 1
+    if ticket then
+      ticket.round = round
+      free = free - 1
+    end
+  end
+end
+
+local function take_turn()
+  core.msleep(1)  -- ends the script if its client has left already
+  last = last + 1
+  local ticket = {number = last, round = round}
+  line[last] = ticket
+  grant_turns()
+  while ticket.number >= first do
+    core.msleep(1 + (ticket.number - first) // 10)
+  end
+  return ticket
+end
+
+-- end_turn passes a turn on. So does a call that has waited, or the rounds would bound the throughput of a queue.
+local function end_turn(ticket)
+  if ticket.round == round - 1 then return end  -- a quick call, whose turn the new round has replaced
+  free = free + 1
+  grant_turns()
+end
+
+core.register_task(function()
+  while true do
+    core.msleep(round_length)
+    if first <= last then collectgarbage() end
+    round = round + 1
+    free = turns
+    grant_turns()
+  end
+end)
+
 core.register_action("sluice", {"http-req"}, function(txn, domain)
-  local answer = decide(txn, domain)
+  local ticket = txn:get_var("txn.sluice_waits") and take_turn()
+  local answer = decide(domain, describe(txn))
+  if ticket then end_turn(ticket) end
   -- `listen sluice` answers even if all enforcers are down. So the request itself may be at fault, and must not fail open.
   if not answer then return txn:done(txn:reply{status = 503}) end
 
