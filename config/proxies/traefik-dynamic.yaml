@@ -17,10 +17,12 @@ http:
     sluice:
       entryPoints: [sluice]
       rule: PathPrefix(`/`)
+      priority: 2147482000  # a router or an Ingress without entryPoints also listens here, and must not get the calls
       service: enforcers-or-open
     sluice-open:
       entryPoints: [sluice]
       rule: Path(`/fail-open`)
+      priority: 2147482001
       service: ping@internal
   services:
     app:

@@ -148,7 +148,7 @@ func traefikSite() realSite {
     secure: {headers: {stsSeconds: 600, forceSTSHeader: true, accessControlAllowOriginList: ["*"], accessControlAllowMethods: [PUT]}}
     sorry: {errors: {status: ["404", "502"], service: app, query: /sorry}}
     uploads: {buffering: {maxRequestBodyBytes: 50000000}}
-`)
+`).rewritten(file, `\n  routers:\n`, "$0    everywhere: {rule: 'PathPrefix(`/v1`)', service: app}\n")
 	const chain = `middlewares: \[sluice\]`
 	return realSite{
 		name:    p.name,
