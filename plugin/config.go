@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
@@ -60,6 +63,11 @@ func (c configCommand) run(ctx context.Context, o *Options) error {
 		for _, note := range slices.Concat(assumed, proxy.Doubts(config), steps) {
 			o.note("Note: " + note + ".")
 		}
+		for _, l := range source.snapshot.Domain(source.domain).Limits {
+			for _, warning := range l.Warnings() {
+				o.note(fmt.Sprintf("Warning: %s/%s: %s", l.Quota.Namespace, l.Quota.Policy, warning))
+			}
+		}
 	}
 	if o.Output == outputJSON {
 		return o.writeJSON(map[string]string{"file": file, "text": text})
@@ -90,19 +98,69 @@ func (c configCommand) completeSite(o *Options, proxy *proxyconfig.Proxy, pool *
 }
 
 func (c configCommand) fromFiles(ctx context.Context, o *Options) (*limitSource, error) {
-	read, err := Explain{Files: c.Files, Recursive: c.Recursive}.readFiles(ctx, o)
+	namespace, whence, contextErr := o.contextNamespace()
+	q := Question{Policy: c.Policy}
+	q.Request.Domain = c.Domain
+	inContext := *o
+	inContext.Namespace = namespace
+	read, err := Explain{Files: c.Files, Recursive: c.Recursive, Question: q}.readFiles(ctx, &inContext)
 	if err != nil {
 		return nil, err
 	}
-	q := Question{Policy: c.Policy}
-	q.Request.Domain = c.Domain
 	request, snapshot, err := q.inFiles(o, c.Files, read, nil)
 	if err != nil {
 		return nil, err
 	}
 	source := &limitSource{snapshot: snapshot, domain: request.Domain}
-	source.pool.Name = o.Pool
-	return source, nil
+	var pools []string
+	for i, origin := range read.origins {
+		p := &read.policies[i]
+		if p.Domain != source.domain {
+			continue
+		}
+		if c.Policy == "" || p.Name == c.Policy {
+			pools = append(pools, origin.pool)
+		}
+		if origin.guessedDomain && o.Namespace == "" && c.Domain == "" {
+			if contextErr != nil {
+				return nil, fmt.Errorf("policy %s has no namespace, and the context cannot be read: %w; add -n", p.Name, contextErr)
+			}
+			o.note(fmt.Sprintf("Note: policy %s has no namespace, so the file asks for the domain %s, %s. "+
+				"Add -n for another namespace; enforcer --policies uses default.", p.Name, p.Domain, whence))
+		}
+	}
+	source.pool.Name, err = c.choosePool(o, pools)
+	return source, err
+}
+
+// contextNamespace returns the namespace that kubectl apply gives to an object without one, and a phrase that says why.
+func (o *Options) contextNamespace() (namespace, whence string, err error) {
+	if o.Namespace != "" {
+		return o.Namespace, "as -n says", nil
+	}
+	namespace, _, err = o.kubeconfig().Namespace()
+	if clientcmd.IsEmptyConfig(err) {
+		return "default", "because no kubeconfig has a context", nil
+	}
+	return namespace, "with the namespace of the context", err
+}
+
+// choosePool returns the pool to ask, given the poolRef of each selected policy.
+func (c configCommand) choosePool(o *Options, pools []string) (string, error) {
+	slices.Sort(pools)
+	pools = slices.Compact(pools)
+	switch {
+	case len(pools) == 1 && pools[0] != v1alpha1.DefaultPool:
+		return pools[0], nil
+	case len(pools) <= 1:
+		return o.Pool, nil
+	}
+	several := "the policies of the domain are in the pools " + strings.Join(pools, ", ") + ", but a proxy asks only one"
+	if len(c.Site.Enforcers) == 0 && !slices.Contains(pools, o.Pool) {
+		return "", errors.New(several + ": give them the same poolRef, or add --pool")
+	}
+	o.note("Note: " + several + ".")
+	return o.Pool, nil
 }
 
 // fromCluster reads only one namespace, because a domain belongs to one. It needs no running enforcer.

@@ -54,3 +54,41 @@ func TestConfigReadsAllPoliciesOfTheDomainInACluster(t *testing.T) {
 	mustPrint(t, o, plugin.Config{Command: proxyconfig.Command{Proxy: "nginx", Domain: "web"}}, "&wait=4s")
 	fails(t, o, plugin.Config{Command: proxyconfig.Command{Proxy: "nginx", Policy: "e"}}, "namespace shop has no policy e")
 }
+
+func TestConfigNeverGuessesInSilence(t *testing.T) {
+	const inShop = `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, namespace: shop}}],
+ clusters: [{name: c, cluster: {server: "https://cluster.invalid"}}]}`
+	policy := func(metadata, spec string) string {
+		return "---\napiVersion: sluice.dev/v1alpha1\nkind: RateLimitPolicy\nmetadata: {" + metadata + "}\n" +
+			"spec: {limits: [{name: l, rate: {requests: 2, per: 1s}}], " + spec + "}\n"
+	}
+	bare := policy("name: web", "")
+	inEdge := policy("name: a", "domain: web, poolRef: {name: edge}")
+	for name, c := range map[string]struct {
+		policies, kubeconfig, namespace, domain string
+		want, note                              string
+	}{
+		"a context":          {policies: bare, kubeconfig: inShop, want: "/shop.web?", note: "has no namespace"},
+		"no kubeconfig":      {policies: bare, want: "/default.web?", note: "has no namespace, so the file asks for the domain default.web, because no"},
+		"a broken one":       {policies: bare, kubeconfig: "{", note: "has no namespace, and the context cannot be read"},
+		"an unneeded one":    {policies: policy("name: web, namespace: blog", ""), kubeconfig: "{", want: "/blog.web?"},
+		"-n":                 {policies: bare, kubeconfig: inShop, namespace: "blog", want: "/blog.web?"},
+		"--domain as in 0.7": {policies: bare, kubeconfig: inShop, domain: "default.web", want: "/default.web?"},
+		"poolRef":            {policies: inEdge, want: "sluice-edge.sluice-system"},
+		"also the default":   {policies: inEdge + policy("name: b", "domain: web"), want: "sluice.sluice-system", note: "asks only one"},
+		"two other pools":    {policies: inEdge + policy("name: b", "domain: web, poolRef: {name: core}"), note: "or add --pool"},
+		"a warning":          {policies: strings.Replace(inEdge, "name: l", `name: l, when: ["request.method == 'post'"]`, 1), want: "/web?", note: "Warning: default/a"},
+	} {
+		var notes strings.Builder
+		o := plugin.Options{Kubeconfig: enforcertest.PolicyFile(t, c.kubeconfig), Namespace: c.namespace, Err: &notes}
+		command := proxyconfig.Command{Proxy: "nginx", Domain: c.domain, Files: enforcertest.PolicyFile(t, c.policies)}
+		out, err := run(t, o, plugin.Config{Command: command})
+		said := fmt.Sprint(&notes, err)
+		if !strings.Contains(out, c.want) || (err != nil) != (c.want == "") || !strings.Contains(said, c.note) {
+			t.Errorf("%s: want %q and the note %q, got %s\n%.400s", name, c.want, c.note, said, out)
+		}
+		if c.note == "" && strings.Contains(said, "has no namespace") {
+			t.Errorf("%s: a needless note: %s", name, said)
+		}
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -20,8 +22,15 @@ const standardInput = "-"
 // policyFiles is what a command has read from its files.
 type policyFiles struct {
 	policies       []policy.Policy
-	subfolders     []string // that were skipped
-	unusedDefaults bool     // a skipped pool has defaults
+	origins        []policyOrigin // of each policy
+	subfolders     []string       // that were skipped
+	unusedDefaults bool           // a skipped pool has defaults
+}
+
+// policyOrigin is what a manifest says beyond its policy.
+type policyOrigin struct {
+	pool          string
+	guessedDomain bool // the manifest has neither a namespace nor a domain
 }
 
 // readPolicies reads files and folders. With -R or standard input, they are the manifests of a cluster. Otherwise each path is
@@ -88,6 +97,10 @@ func (f *policyFiles) add(ctx context.Context, in files.Input) error {
 	}
 	for _, d := range m.Documents {
 		f.policies = append(f.policies, d.Policies...)
+		for i := range d.Policies {
+			origin := m.Origins[types.NamespacedName{Namespace: d.Policies[i].Namespace, Name: d.Policies[i].Name}]
+			f.origins = append(f.origins, policyOrigin{origin.Pool, origin.GuessedDomain})
+		}
 	}
 	f.subfolders = append(f.subfolders, m.Subfolders...)
 	f.unusedDefaults = f.unusedDefaults || m.UnusedDefaults

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -45,12 +46,12 @@ Examples:
 		var c proxyconfig.Command
 		site := &c.Site
 		set.StringVar(&site.App, "app", "", "`address` of your application, as HOST:PORT (default: app:8080)")
-		set.StringSliceVar(&site.Enforcers, "enforcers", nil, "`addresses` of the enforcers, separated by commas; their port is 8080 for HTTP, or with Envoy 8081 for gRPC (default: the Service of the pool)")
+		set.Var((*listFlag)(&site.Enforcers), "enforcers", "`addresses` of the enforcers, separated by commas or white space; their port is 8080 for HTTP, or with Envoy 8081 for gRPC (default: the Service of the pool)")
 		set.StringVar(&site.Listen, "listen", "", "`port` for clients, or IP:PORT (default: 80)")
-		set.StringSliceVar(&site.Balancer, "balancer", nil, "`networks` of the load balancers or the CDN in front of the proxy, separated by commas; only they can name a client")
+		set.Var((*listFlag)(&site.Balancer), "balancer", "`networks` of the load balancers or the CDN in front of the proxy, separated by commas or white space; only they can name a client")
 		set.StringVar(&site.BalancerHeader, "balancer-header", "", "`header` in which the balancer names the client (default: X-Forwarded-For)")
 		set.IntVar(&site.BalancerHops, "balancer-hops", 0, "`number` of balancers that each request passes; only Traefik needs it (default: 1, if --balancer has one network)")
-		set.StringSliceVar(&site.Origins, "cors-origin", nil, "`origins` of the pages that may read a denial, separated by commas; * allows all, but without cookies")
+		set.Var((*listFlag)(&site.Origins), "cors-origin", "`origins` of the pages that may read a denial, separated by commas or white space; * allows all, but without cookies")
 		set.BoolVar(&site.FailClosed, "fail-closed", false, "refuse requests while no enforcer answers")
 		set.IntVar(&site.MaxConnections, "max-connections", 0, "highest `number` of requests that nginx or HAProxy sends to the application at once")
 		set.StringVar(&c.File, "file", "", "`name` of the second file to print: haproxy.lua or traefik.yaml")
@@ -77,3 +78,16 @@ Examples:
 		}
 	},
 }
+
+// listFlag splits its values at commas and white space. The lists of pflag end at the first line break.
+type listFlag []string
+
+func (l *listFlag) Set(text string) error {
+	isSeparator := func(r rune) bool { return r == ',' || r == '"' || r == '\uFEFF' || unicode.IsSpace(r) } // pflag allows quotes
+	*l = append(*l, strings.FieldsFunc(text, isSeparator)...)
+	return nil
+}
+
+func (l *listFlag) String() string { return strings.Join(*l, ",") }
+
+func (*listFlag) Type() string { return "strings" }

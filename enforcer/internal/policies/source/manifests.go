@@ -36,6 +36,7 @@ type Input struct {
 type Manifests struct {
 	Documents []*policy.Document                // the valid policies of each pool, ordered by pool
 	Pools     map[string]*v1alpha1.EnforcerPool // by name; only with UsePools
+	Origins   map[types.NamespacedName]Origin   // of all policies
 
 	Invalid error // names each object that a cluster would reject
 	Empty   error // names each path without any Kubernetes object
@@ -43,6 +44,12 @@ type Manifests struct {
 	Subfolders     []string // that were skipped
 	UnusedDefaults bool     // a skipped pool has spec.defaults
 	LeftOut        []string // other skipped files and objects, with reasons
+}
+
+// Origin is what the manifest of a policy says beyond its document.
+type Origin struct {
+	Pool          string // of poolRef, also without UsePools
+	GuessedDomain bool   // it has neither a namespace nor a domain, so Input.Namespace decides
 }
 
 // Read reads manifests once. It returns an error only if it cannot read a path.
@@ -191,16 +198,16 @@ func (r *manifestReader) decodePools() {
 // assemble builds the document of each pool that has policies.
 func (r *manifestReader) assemble() {
 	byPool := map[string][]located{}
-	seen := map[types.NamespacedName]bool{}
+	r.out.Origins = map[types.NamespacedName]Origin{}
 	for _, p := range r.policies {
 		pool := v1alpha1.DefaultPool
 		if r.in.UsePools {
 			pool = p.Pool()
 		}
-		if !seen[nameOf(&p)] { // a duplicate is already rejected
+		if _, seen := r.out.Origins[nameOf(&p)]; !seen { // a duplicate is already rejected
 			byPool[pool] = append(byPool[pool], p)
 		}
-		seen[nameOf(&p)] = true
+		r.out.Origins[nameOf(&p)] = Origin{Pool: p.Pool(), GuessedDomain: p.lacksNamespace && p.Spec.Domain == ""}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byPool)) {
 		in := assemble.Input{Pool: name}

@@ -22,7 +22,8 @@ import (
 // located is a policy and its origin: "FILE, document N".
 type located struct {
 	v1alpha1.RateLimitPolicy
-	at string
+	at             string
+	lacksNamespace bool // in its manifest
 }
 
 // parser reads RateLimitPolicies from YAML and JSON.
@@ -144,16 +145,18 @@ func (p *parser) list(ctx context.Context, at string, object map[string]any) ([]
 
 // policy validates a RateLimitPolicy as the API server does for a new object.
 func (p *parser) policy(ctx context.Context, at string, object map[string]any) ([]located, error) {
+	lacksNamespace := false
 	if meta, ok := object["metadata"].(map[string]any); ok {
 		if namespace, ok := meta["namespace"]; !ok || namespace == "" {
 			meta["namespace"] = cmp.Or(p.namespace, "default")
+			lacksNamespace = true
 		}
 		at = fmt.Sprintf("%s (%v/%v)", at, meta["namespace"], meta["name"])
 	}
 	if err := p.schema.Check(ctx, object); err != nil {
 		return nil, prefix(at, err)
 	}
-	policy := located{at: at}
+	policy := located{at: at, lacksNamespace: lacksNamespace}
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &policy.RateLimitPolicy); err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
