@@ -37,6 +37,7 @@ Usage:
 
 Examples:
   kubectl sluice config nginx storefront -n shop --app web:8000 --balancer 10.0.0.0/24
+  kubectl sluice config nginx -f blog.yaml --app blog:8000 --host blog.example
   kubectl sluice config envoy -f config/cookbook/workers.yaml --app web:8000 --fail-closed
   kubectl sluice config caddy -f policy.yaml --app 127.0.0.1:3000 --enforcers 127.0.0.1
   kubectl sluice config traefik -f policy.yaml --cors-origin https://shop.example
@@ -47,6 +48,7 @@ Examples:
 		site := &c.Site
 		set.StringVar(&site.App, "app", "", "`address` of your application, as HOST:PORT (default: app:8080)")
 		set.Var((*listFlag)(&site.Enforcers), "enforcers", "`addresses` of the enforcers, separated by commas or white space; their port is 8080 for HTTP, or with Envoy 8081 for gRPC (default: the Service of the pool)")
+		set.Var((*listFlag)(&site.Hosts), "host", "`names` of the site, for nginx and Caddy; the file then loads beside those of other sites")
 		set.StringVar(&site.Listen, "listen", "", "`port` for clients, or IP:PORT (default: 80)")
 		set.Var((*listFlag)(&site.Balancer), "balancer", "`networks` of the load balancers or the CDN in front of the proxy, separated by commas or white space; only they can name a client")
 		set.StringVar(&site.BalancerHeader, "balancer-header", "", "`header` in which the balancer names the client (default: X-Forwarded-For)")
@@ -73,6 +75,9 @@ Examples:
 			}
 			if set.Changed("balancer") && len(site.Balancer) == 0 { // as with an unset variable in a script
 				return nil, errors.New("--balancer is empty: write its networks, or remove the flag")
+			}
+			if set.Changed("host") && len(site.Hosts) == 0 {
+				return nil, errors.New("--host is empty: write the site's name, or remove the flag")
 			}
 			return plugin.Config{Command: c}, atMost(args, 2, "PROXY and POLICY")
 		}

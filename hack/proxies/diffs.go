@@ -12,7 +12,7 @@ import (
 // hunk replaces some lines of a file.
 type hunk struct{ before, after string }
 
-// diffs are the changes that add credentials, by the name of the file.
+// diffs are the changes that a page of the manual shows, by the name of the file.
 type diffs map[string][]hunk
 
 const diffsPage = "docs/proxies/credentials.md"
@@ -54,7 +54,7 @@ func parseDiffs(page []byte) (diffs, error) {
 				continue
 			}
 			if file == "" {
-				return nil, fmt.Errorf("%s: begin the diff of %q with --- FILE", diffsPage, line)
+				return nil, fmt.Errorf("docs/proxies: begin the diff of %q with --- FILE", line)
 			}
 			h := &all[file][len(all[file])-1]
 			if line[0] != '+' {
@@ -72,7 +72,7 @@ func parseDiffs(page []byte) (diffs, error) {
 func (d diffs) apply(file, text string) (string, error) {
 	for _, h := range d[file] {
 		if n := strings.Count(text, h.before); n != 1 {
-			return "", fmt.Errorf("%s: %s has %q %d times, not once", diffsPage, file, h.before, n)
+			return "", fmt.Errorf("docs/proxies: %s has %q %d times, not once", file, h.before, n)
 		}
 		text = strings.Replace(text, h.before, h.after, 1)
 	}

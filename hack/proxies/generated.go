@@ -37,6 +37,7 @@ func (s *stage) forEachGenerated(name string, check func(generated) error) error
 	policies := filepath.Join(s.Dir, name+".yaml")
 	text := limits + "---\n" + waitLimits
 	text += "---\n" + strings.NewReplacer("domain: shop", "domain: "+slashedDomain, "namespace: shop", "namespace: team").Replace(text)
+	text += "---\n" + blogLimits
 	if err := os.WriteFile(policies, []byte(text), 0o644); err != nil {
 		return err
 	}

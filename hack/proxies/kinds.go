@@ -63,7 +63,7 @@ var proxies = []proxy{
 		name: "Caddy", program: "caddy", files: []string{"Caddyfile"}, waits: true,
 		place: func(at site) []string {
 			_, port, _ := net.SplitHostPort(at.Inner)
-			return append(at.EnforcerHTTP(), "app:8080", at.App, ":8079", ":"+port, "\n:80 {", "\n:"+at.Port()+" {")
+			return append(at.EnforcerHTTP(), "app:8080", at.App, ":8079", ":"+port, ":80 {", ":"+at.Port()+" {")
 		},
 		generator: proxyconfig.Caddy,
 		rotates:   true,

@@ -63,7 +63,7 @@ func (o *options) selects(names ...string) bool {
 }
 
 func parseFlags(args []string) (opts options) {
-	known := append(names(proxies), balancersName, browsersName, boundName, releasedName, sitesName, globalName, spikesName, hedgingName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
+	known := append(names(proxies), balancersName, browsersName, boundName, neighboursName, releasedName, sitesName, globalName, spikesName, hedgingName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	opts.parse(flags, args, usage, known)
 	return opts
@@ -92,7 +92,7 @@ func run(ctx context.Context, opts options) error {
 	}
 	defer s.close()
 	for _, check := range []func() error{
-		s.checkBalancers, s.checkBrowsers, s.checkBounds, s.checkReleased,
+		s.checkBalancers, s.checkBrowsers, s.checkBounds, s.checkNeighbours, s.checkReleased,
 		s.checkSites, s.checkGlobalProxies, s.checkSpikes, s.checkHedging, s.checkBursts, s.checkHook, s.checkLost,
 		s.checkQueue, s.checkWaits, s.checkReplay, s.checkMesh, s.checkPairs,
 	} {

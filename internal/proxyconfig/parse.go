@@ -41,6 +41,11 @@ func (p *Proxy) parse(c Config) (*values, error) {
 	check(plainName.MatchString(strings.ReplaceAll(c.Domain, "/", "")), "spec.domain", c.Domain, "use only letters, digits, dots, slashes, hyphens and underscores")
 	check(c.MaxConnections >= 0, "--max-connections", strconv.Itoa(c.MaxConnections), "write a positive number, such as twice the application's workers")
 
+	for _, host := range c.Hosts {
+		check(plainName.MatchString(strings.TrimPrefix(host, "*.")), "--host", host, "write a name without a scheme or a port, such as shop.example or *.shop.example")
+		v.Hosts = append(v.Hosts, strings.ToLower(host))
+	}
+
 	var ok bool
 	v.Listen, ok = parseListener(cmp.Or(c.Listen, ":80"))
 	check(ok, "--listen", c.Listen, "write a port, or an IP address and a port, such as 127.0.0.1:8000")

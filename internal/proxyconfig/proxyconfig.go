@@ -22,7 +22,7 @@ type Proxy struct {
 	Files    []string // the first is the main one
 
 	enforcerPort  int
-	asksItself    bool // at innerPort
+	asksItself    bool // on loopback
 	keepsRequests bool // it can keep a connection to the application after the client has left
 }
 
@@ -66,6 +66,7 @@ type Command struct {
 
 // Site has the flags that describe a site, as the user has written them.
 type Site struct {
+	Hosts          []string // the site's names; none for a proxy with one site
 	Listen         string   // [ADDRESS]:PORT; "" for port 80
 	App            string   // HOST:PORT
 	Enforcers      []string // HOST or HOST:PORT

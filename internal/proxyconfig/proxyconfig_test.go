@@ -46,6 +46,8 @@ func TestValuesAreWrittenAsEachProxyReadsThem(t *testing.T) {
 		{Nginx, func(c *Config) { c.Headers = []string{"api_key"} }, "underscores_in_headers on;"},
 		{Nginx, func(c *Config) { c.Balancer = []string{"10.1.2.3/8", " 192.0.2.1"} }, "10.0.0.0/8;\n  set_real_ip_from 192.0.2.1/32;"},
 		{Nginx, func(c *Config) { c.Origins = []string{"https://Shop.example:443/", "app://b:80"} }, `^(https://shop\.example|app://b:80)$`},
+		{Nginx, func(c *Config) { c.Hosts = []string{"A.example", "*.b.example"} }, "server_name a.example *.b.example;"},
+		{Caddy, func(c *Config) { c.Hosts = []string{"a", "b"} }, "\nhttp://a:80 http://b:80 {"},
 		{HAProxy, func(c *Config) { c.Wait = time.Minute }, "timeout server 61s"},
 		{Caddy, func(c *Config) { c.Wait = time.Second }, "response_header_timeout 6s"},
 		{Caddy, func(c *Config) { c.Wait = time.Minute }, "response_header_timeout 61s"},
@@ -82,6 +84,8 @@ func TestARefusalNamesItsCause(t *testing.T) {
 		{Nginx, func(c *Config) { c.Origins = []string{"*", "https://a"} }, "either"},
 		{Nginx, func(c *Config) { c.Headers = []string{"api.key"} }, "nginx drops"},
 		{Nginx, func(c *Config) { c.MaxConnections = -1 }, "positive"},
+		{Nginx, func(c *Config) { c.Hosts = []string{"https://a"} }, "without a scheme"},
+		{HAProxy, func(c *Config) { c.Hosts = []string{"a"} }, "haproxy.md#several-sites"},
 		{Caddy, func(c *Config) { c.MaxConnections = 40 }, "use nginx or haproxy"},
 		{Caddy, func(c *Config) { c.Domain = "team/shop" }, "write a dot"},
 		{Caddy, func(c *Config) { c.Listen = "8079" }, "asks itself"},
@@ -116,6 +120,7 @@ func FuzzValuesStayText(f *testing.F) {
 		"sluice":     func(c *Config, text string) { c.Enforcers = []string{text} },
 		"10.0.0.0/8": func(c *Config, text string) { c.Balancer = []string{text} },
 		"a.example":  func(c *Config, text string) { c.Origins = []string{"https://" + text} },
+		"b.example":  func(c *Config, text string) { c.Hosts = []string{text} },
 		"Ip": func(c *Config, text string) {
 			c.Balancer = []string{"::1"}
 			c.BalancerHeader = "Client-" + text

@@ -3,6 +3,7 @@ package proxyconfig
 import (
 	"embed"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"reflect"
 	"regexp"
@@ -24,6 +25,7 @@ type values struct {
 	Proxy *Proxy
 	Limits
 
+	Hosts          []string
 	Listen, App    address
 	Enforcers      []address
 	Balancer       []netip.Prefix
@@ -48,6 +50,24 @@ func (v *values) render(file string) (string, error) {
 	var text strings.Builder
 	err = t.Execute(&text, v)
 	return text.String(), err
+}
+
+// Suffix ends each name that must differ between the sites of one proxy. It is a checksum, because nginx allows only short
+// names for variables.
+func (v *values) Suffix() string {
+	if len(v.Hosts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("_%08x", crc32.ChecksumIEEE([]byte(v.Hosts[0]+" "+v.Listen.String())))
+}
+
+// InnerPort is where Caddy and Traefik ask themselves. Sites with names share one port, at which Host selects the domain.
+// A site without a name passes its client's Host on, so it must not use that port.
+func (v *values) InnerPort() int {
+	if len(v.Hosts) > 0 {
+		return 8078
+	}
+	return 8079
 }
 
 // Servers repeats the enforcers until there are three, for proxies that try each line only once. A Service leads to another

@@ -16,9 +16,6 @@ import (
 // This file compares the limits and the flags with what a proxy can do.
 
 const (
-	// innerPort is where Caddy and Traefik ask themselves.
-	innerPort = 8079
-
 	// traefikWait is the longest wait with Traefik, whose forwardAuth gives up after 30 s.
 	traefikWait = 28 * time.Second
 
@@ -102,8 +99,10 @@ func (v *values) checkSupport() error {
 	case v.MaxConnections > 0 && !p.keepsRequests:
 		return fmt.Errorf("--max-connections: %s closes a connection when its client leaves, although the application may still work on it: "+
 			"use nginx or haproxy, or envoy with the limits of docs/shares.md", p.Title)
-	case p.asksItself && v.Listen.Port == innerPort:
-		return fmt.Errorf("--listen: %s asks itself at port %d: choose another one", p.Title, innerPort)
+	case len(v.Hosts) > 0 && p != Nginx && p != Caddy:
+		return fmt.Errorf("--host: %s has one file for all sites: remove the flag, and see docs/proxies/%s.md#several-sites", p.Title, p.Name)
+	case p.asksItself && v.Listen.Port == v.InnerPort():
+		return fmt.Errorf("--listen: %s asks itself at port %d: choose another one", p.Title, v.InnerPort())
 	case p == Traefik && !v.UsesForwardedFor():
 		return fmt.Errorf("--balancer-header: Traefik reads only %s: remove the flag if the balancer sets that header too, or use nginx, haproxy, caddy or envoy", forwardedFor)
 	case p == Traefik && len(v.Balancer) > 1 && v.BalancerHops == 0:
@@ -138,6 +137,9 @@ func (p *Proxy) Doubts(c Config) (notes []string) {
 	}
 	if c.ByAddress && len(v.Balancer) == 0 {
 		notes = append(notes, "if a load balancer or a CDN is in front of the proxy, add --balancer, or all visitors share its address")
+	}
+	if p == Caddy && len(v.Hosts) > 0 && len(v.Balancer) > 0 {
+		notes = append(notes, "Caddy allows only one block of global options: move the file's first block to the top of your Caddyfile, once for all sites")
 	}
 	if p == Traefik && len(v.Origins) > 0 && !v.AnyOrigin() {
 		notes = append(notes, "if your page sends cookies, check that its other headers are in Access-Control-Allow-Headers at the end of the file")
