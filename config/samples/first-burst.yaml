@@ -10,7 +10,7 @@ spec:
   domain: sign-up
   limits:
   - name: per-device
-    when: ["request.method == 'POST'", "request.path.matches('(?i)^/sign-up/?([.;].*)?$')"]
+    when: ["request.method == 'POST'", "request.path.matches('(?i)^/sign-up([/.;]|$)')"]
     key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 300, per: 1m}
     firstBurst: Share

@@ -10,7 +10,7 @@ spec:
   domain: login
   limits:
   - name: attempts
-    when: ["request.path.matches('(?i)^/login/?([.;].*)?$') && request.method == 'POST'"]
+    when: ["request.path.matches('(?i)^/login([/.;]|$)') && request.method == 'POST'"]
     key: [source.address.network(64)]
     algorithm: SlidingWindow
     strict: true

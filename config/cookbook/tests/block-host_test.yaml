@@ -22,6 +22,14 @@ tests:
   - after: 1h
     request: {target: httproute/api}
     expect: {status: 200}
+- name: a path after the script's name counts, even with a line break
+  steps:
+  - request: {target: httproute/api, method: POST, path: /login.php/x%0Ay}
+    response: {status: 401}
+    expect: {remaining: {logins: 19}}
+  - request: {target: httproute/api, method: POST, path: /login/x}
+    response: {status: 401}
+    expect: {remaining: {logins: 18}}
 - name: a visit to the login page and a preflight use no quota
   steps:
   - request: {target: httproute/api, path: /login}
