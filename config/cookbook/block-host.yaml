@@ -1,5 +1,6 @@
 # 20 failed logins in an hour block an address from the whole host for a day.
 # The limit has no `when`, so that its ban denies every path.
+# It counts only the status 401, which most forms never send: see docs/failed-logins.md.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

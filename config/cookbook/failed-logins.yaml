@@ -1,4 +1,6 @@
 # Five failed logins in ten minutes ban an address from logging in for eleven minutes. Parallel attempts count too.
+# It counts only the status 401. Most forms answer a wrong password with 200 or 302, and need failed-form-logins.yaml.
+# For Basic authentication, use failed-basic-logins.yaml. Check your application as docs/failed-logins.md describes.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

@@ -44,6 +44,8 @@ var named = map[string]frontEnds{
 
 	"cookbook/certificates.yaml":         application,
 	"cookbook/consecutive-failures.yaml": application,
+	"cookbook/failed-basic-logins.yaml":  {capability.ExtProc, capability.Module},
+	"cookbook/failed-form-logins.yaml":   {capability.ExtProc, capability.Module},
 	"cookbook/query-points.yaml":         application,
 	"cookbook/vendor.yaml":               application,
 	"cookbook/workers.yaml":              {capability.ExtProc, capability.Module},
