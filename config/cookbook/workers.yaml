@@ -1,5 +1,7 @@
 # A server with 20 workers that go on working after a client has left, as those of gunicorn and FastAPI do.
 # Requests wait their turn. Those without a key count as one client.
+# Warning: eight cancelled requests lock their client out for up to 30 s, and a search box cancels one with each keystroke.
+# If your clients include browsers, use slow-routes.yaml.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

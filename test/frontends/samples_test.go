@@ -47,6 +47,7 @@ var named = map[string]frontEnds{
 	"cookbook/failed-basic-logins.yaml":  {capability.ExtProc, capability.Module},
 	"cookbook/failed-form-logins.yaml":   {capability.ExtProc, capability.Module},
 	"cookbook/query-points.yaml":         application,
+	"cookbook/slow-routes.yaml":          {capability.ExtProc, capability.Module},
 	"cookbook/vendor.yaml":               application,
 	"cookbook/workers.yaml":              {capability.ExtProc, capability.Module},
 }

@@ -2,6 +2,7 @@ package shipped
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/files"
@@ -18,15 +19,17 @@ func TestBystandersShareNoEmptyKey(t *testing.T) {
 		}
 		for _, p := range file.Document.Policies {
 			for _, l := range p.Limits {
-				// A FairShare divides a capacity, which requests without a key use too. And if they could skip keepAbandoned,
-				// a client would take all workers by leaving out its key.
-				if l.Algorithm != policy.FairShare && (l.InFlight == nil || l.InFlight.KeepAbandoned == "") {
+				// A FairShare divides a capacity, which requests without a key use too. And if they could skip the slots for each client
+				// in a policy with keepAbandoned, a client would take all workers by leaving out its key.
+				if l.Algorithm != policy.FairShare && (l.InFlight == nil || !slices.ContainsFunc(p.Limits, keepsAbandoned)) {
 					checkBystanders(t, p, l)
 				}
 			}
 		}
 	}
 }
+
+func keepsAbandoned(l policy.Limit) bool { return l.InFlight != nil && l.InFlight.KeepAbandoned != "" }
 
 // checkBystanders sends a visit to the login page, and a preflight for each path that a limit may select.
 func checkBystanders(t *testing.T, p policy.Policy, l policy.Limit) {
