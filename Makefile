@@ -281,6 +281,12 @@ alerts: bin/local/suite ## Check the alerts with promtool, and run their tests
 console: bin/local/suite build ## Test the console and the pages of replay and suggest in headless Chromium (1 minute); SCREENSHOTS=FOLDER keeps pictures of them
 	@chromium=$$(hack/console/chromium.sh) && CHROMIUM=$$chromium SCREENSHOTS='$(abspath $(SCREENSHOTS))' $(SUITE) browser $(ALONE) $(TEST)
 
+.PHONY: applications
+applications: bin/local/suite build ## Run the manual's recipes with Django, PHP, git and Chromium; needs PHP, pip and nginx (1 minute)
+	hack/packages.sh python
+	bin/packages/venv/bin/pip install -q --disable-pip-version-check --no-compile --constraint hack/models/requirements.txt django
+	@CHROMIUM=$$(hack/console/chromium.sh) ENVOY=$$(hack/proxies/install.sh envoy) NGINX=$$(hack/proxies/install.sh nginx) $(SUITE) applications $(ALONE) $(TEST)
+
 .PHONY: e2e
 e2e: bin/local/suite build bin/helm bin/local/release ## Test installation, failures and upgrades on a cluster of three nodes (root on Linux); TEST='-run /kill' selects scenarios, FROM=REVISION the old release
 	hack/cluster/cluster.sh preflight

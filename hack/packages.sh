@@ -30,7 +30,7 @@ build() {
 
 lint() {
   install_libraries
-  cp test/packages/testdata/*.py hack/queue/servers/*.py hack/proxies/server/*.py "$work/python/src"
+  cp test/packages/testdata/*.py hack/console/testdata/applications/*.py hack/queue/servers/*.py hack/proxies/server/*.py "$work/python/src"
   cp test/packages/testdata/*.ts hack/proxies/server/*.ts "$work/typescript" # the tests compile them against the installed package
   cd "$work/python"
   ../venv/bin/ruff check --no-respect-gitignore src

@@ -33,10 +33,11 @@ type page struct {
 }
 
 // open starts the browser with a page. It may request only addresses that begin with its own.
-func open(t *testing.T, address string) *page {
+func open(t *testing.T, address string, more ...chromedp.ExecAllocatorOption) *page {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(chromium(t)), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
+	options = append(options, more...)
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium does not start as root otherwise
 	}
@@ -109,11 +110,19 @@ func (p *page) isClean() {
 	if value[bool](p, "document.title === 'ran' || document.images.length > 0") {
 		p.t.Error("markup has become a part of the page")
 	}
+	if err := p.err(); err != nil {
+		p.t.Error(err)
+	}
+}
+
+// err returns the problems of the page so far.
+func (p *page) err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.problems != nil {
-		p.t.Errorf("the browser reports: %q", p.problems)
+		return fmt.Errorf("the browser reports: %q", p.problems)
 	}
+	return nil
 }
 
 // point moves the pointer to a part of the width of a plot, and returns the text that appears.

@@ -41,6 +41,8 @@ const (
 	Monitoring Name = "monitoring"
 	// Browser has the tests with Chromium.
 	Browser Name = "browser"
+	// Applications has the recipes of the manual in front of real applications.
+	Applications Name = "applications"
 	// Cluster has the tests on a Kubernetes cluster with nodes.
 	Cluster Name = "cluster"
 
@@ -48,7 +50,7 @@ const (
 	Release Name = "release"
 )
 
-var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Cluster, Release}
+var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Applications, Cluster, Release}
 
 // Variable is the environment variable that names the suite of a run.
 const Variable = "SLUICE_SUITE"
