@@ -20,4 +20,5 @@ spec:
     strict: true
     rate: {requests: 5, per: 10m}
     sharing: Exact
+    onUnreachable: Deny # a slow or lost enforcer allows no extra guesses, but users may have to retry
     ban: 11m # longer than the window, so that a second ban does not follow at once
