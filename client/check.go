@@ -68,7 +68,10 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 	if err != nil || ctx.Err() != nil {
 		c.discard(answer) // an enforcer in this process may decide just after the timeout
 	}
-	conflict := q.known.conflict(q.Request)
+	var conflict string
+	if err != nil || !answer.GetDescriptionIsCurrent() { // otherwise the enforcer has looked for one
+		conflict = q.known.conflict(q.Request)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return Decision{}, nil, ctx.Err()

@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // maxDomains is the number of domains whose descriptions a client keeps.
@@ -25,6 +26,7 @@ type description struct {
 
 	headers    map[string]string // the lower-case names that limits read, each as key and value; nil if they read all
 	enforced   *limitsv1.Names   // the headers that enforced limits read
+	spellings  headers.Spellings
 	limits     []*describedLimit
 	limitNamed map[string]*describedLimit
 
@@ -45,9 +47,11 @@ type describedLimit struct {
 
 func newDescription(m *limitsv1.Description) *description {
 	d := &description{digest: m.GetDigest(), enforced: m.GetEnforcedReads().GetHeaders(), limitNamed: map[string]*describedLimit{}}
-	if headers := m.GetReads().GetHeaders(); !headers.GetAll() {
+	read := m.GetReads().GetHeaders()
+	d.spellings = headers.NewSpellings(read.GetNames(), d.enforced.GetNames())
+	if !read.GetAll() {
 		d.headers = map[string]string{}
-		for _, name := range headers.GetNames() {
+		for _, name := range read.GetNames() {
 			d.headers[name] = name
 		}
 	}
@@ -59,7 +63,7 @@ func newDescription(m *limitsv1.Description) *description {
 	return d
 }
 
-// header returns the lower-case name of a header, and whether a limit reads it. A nil description reads all.
+// header returns the lower-case name of a header, and whether a limit reads it in any spelling. A nil description reads all.
 func (d *description) header(name string) (lower string, read bool) {
 	if d == nil || d.headers == nil {
 		return strings.ToLower(valid(name)), true
@@ -71,15 +75,43 @@ func (d *description) header(name string) (lower string, read bool) {
 		}
 	}
 	lower, read = d.headers[string(text)]
+	if !read && d.spellings.Has(name) {
+		return string(text), true
+	}
 	return lower, read
 }
 
-// conflict returns a header that has different values in a request, and that an enforced limit reads. Otherwise it
-// returns "".
+// conflict returns a header that has different values in a request, in any spelling, and that an enforced limit reads.
+// Otherwise it returns "".
 func (d *description) conflict(r *limitsv1.Request) string {
+	if d == nil {
+		return ""
+	}
 	for _, name := range r.GetConflictingHeaders() {
-		if d != nil && (d.enforced.GetAll() || slices.Contains(d.enforced.GetNames(), name)) {
+		if selects(d.enforced, name) {
 			return name
+		}
+	}
+	respelled := d.spellings.AppendConflicts(nil, r.GetConflictingHeaders())
+	for name, value := range r.GetHeaders() {
+		respelled = d.spellings.Append(respelled, name, value, anyCaseHeaders(r.GetHeaders()))
+	}
+	for _, name := range respelled {
+		if slices.Contains(d.enforced.GetNames(), name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// anyCaseHeaders are the headers of a Request, whose caller chooses the case of their names.
+type anyCaseHeaders map[string]string
+
+// Get implements headers.Getter.
+func (h anyCaseHeaders) Get(name string) string {
+	for sent, value := range h {
+		if strings.EqualFold(sent, name) {
+			return value
 		}
 	}
 	return ""

@@ -161,6 +161,9 @@ func TestDuplicateHeaders(t *testing.T) {
 				t.Errorf("%s: a call with two keys gets %v", pool, code)
 			}
 			wantStatus(t, pool+": two spellings", c, respelled, http.StatusBadRequest)
+			wantStatus(t, pool+": underscores", c, get("/", "random", "X_Api_Key", "carol"), http.StatusBadRequest)
+			wantStatus(t, pool+": underscores twice", c, get("/", "random", "X_Api_Key", "random", "X_Api_Key", "carol"), http.StatusBadRequest)
+			wantStatus(t, pool+": harmless underscores", c, get("/", "carol", "X_Api_Key", "carol", "X_Api_Kez", "other"), http.StatusNoContent)
 			wantStatus(t, pool+": equal values, and an unread header", c, get("/", "ann", "X-Api-Key", "ann", "X-Tag", "a", "X-Tag", "b"), http.StatusNoContent)
 		}
 	})

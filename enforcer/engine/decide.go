@@ -93,7 +93,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	}
 	ans.KnownDomain = true
 	conflicts := conflictsOf(domain, req)
-	if len(conflicts) > 0 && refuseConflict(domain, conflicts, ans) {
+	if conflicts.exist() && refuseConflict(domain, conflicts, ans) {
 		return false
 	}
 	s.matcher.NoteName = e.noteName
@@ -105,7 +105,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		e.decideWithoutTable(now, s, e.lease.TakeShare)
 		s.questions = nil // another attempt would take from that share again
 	}
-	if len(conflicts) > 0 || s.stage != nil {
+	if conflicts.exist() || s.stage != nil {
 		s.addShadowRefusals(conflicts)
 	}
 	if s.rules.Paused {
@@ -200,7 +200,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	}
 	ans.KnownDomain = true
 	conflicts := conflictsOf(domain, req)
-	if len(conflicts) > 0 && refuseConflict(domain, conflicts, ans) {
+	if conflicts.exist() && refuseConflict(domain, conflicts, ans) {
 		return nil
 	}
 	s.matcher.Now = now

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -14,29 +15,52 @@ import (
 // This file has the requests that a limit refuses for their content. An enforced limit ends the decision before anything is
 // charged. A shadow limit gets a match that denies, so the refusal counts like its other denials.
 
-// conflictsOf returns the headers of a request that have different values, if a limit reads any header.
-func conflictsOf(domain *policy.Domain, req *request.Request) []string {
+// headerConflicts names the headers for which an application may read another value than the limits.
+type headerConflicts struct {
+	repeated  []string // see request.Repeater
+	respelled []string // see policy.Domain.RespelledHeaders
+}
+
+func (c headerConflicts) exist() bool { return len(c.repeated)+len(c.respelled) > 0 }
+
+// conflictsOf returns the conflicts of a request, if a limit reads any header.
+func conflictsOf(domain *policy.Domain, req *request.Request) (c headerConflicts) {
 	if !domain.ReadsHeaders() || req.HTTP == nil {
-		return nil
+		return c
 	}
 	if headers, ok := req.HTTP.Headers.(request.Repeater); ok {
-		return headers.Conflicts()
+		c.repeated = headers.Conflicts()
 	}
-	return nil
+	c.respelled = domain.RespelledHeaders(req.HTTP.Headers, c.repeated)
+	return c
+}
+
+// enforced returns a conflicting header that an enforced limit reads, or "".
+func (c headerConflicts) enforced(domain *policy.Domain) string {
+	for _, name := range c.repeated {
+		if name != "" && domain.HeaderReader(name) != nil {
+			return name
+		}
+	}
+	for _, name := range c.respelled {
+		if slices.Contains(domain.EnforcedLookups(), expression.Lookup{From: expression.Header, Name: name}) {
+			return name
+		}
+	}
+	return ""
 }
 
 // refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.
 // It reports whether it did. Conditions are ignored, because they may depend on that header.
-func refuseConflict(domain *policy.Domain, conflicts []string, ans *request.Answer) bool {
-	for _, name := range conflicts {
-		if l := domain.HeaderReader(name); l != nil && name != "" {
-			ans.Outcome = request.Denied
-			ans.Conflict = name
-			ans.Verdict = request.Verdict{Quota: l.Quota, Denied: true, RetryAfter: limit.Forever}
-			return true
-		}
+func refuseConflict(domain *policy.Domain, conflicts headerConflicts, ans *request.Answer) bool {
+	name := conflicts.enforced(domain)
+	if name == "" {
+		return false
 	}
-	return false
+	ans.Outcome = request.Denied
+	ans.Conflict = name
+	ans.Verdict = request.Verdict{Quota: domain.HeaderReader(name).Quota, Denied: true, RetryAfter: limit.Forever}
+	return true
 }
 
 // refuseUnreadable denies a request that the match of an enforced limit refuses. It reports whether it did.
@@ -58,13 +82,13 @@ func (s *scratch) refuseUnreadable(ans *request.Answer) bool {
 }
 
 // addShadowRefusals notes the shadow limits that would refuse a request for its conflicting headers, or for its body.
-func (s *scratch) addShadowRefusals(conflicts []string) {
-	conflicts = slices.DeleteFunc(slices.Clone(conflicts), func(name string) bool {
+func (s *scratch) addShadowRefusals(conflicts headerConflicts) {
+	conflicts.repeated = slices.DeleteFunc(slices.Clone(conflicts.repeated), func(name string) bool {
 		return !s.domain.Lookups().Has(expression.Lookup{From: expression.Header, Name: name})
 	})
-	for i := 0; len(conflicts) > 0 && i < len(s.domain.Limits); i++ {
+	for i := 0; conflicts.exist() && i < len(s.domain.Limits); i++ {
 		if l := s.domain.Limits[i]; l.Shadow() {
-			s.setRefusal(l, match.ConflictOf(l, conflicts))
+			s.setRefusal(l, cmp.Or(match.ConflictOf(l, conflicts.repeated), match.RespellingOf(l, conflicts.respelled)))
 		}
 	}
 	if s.stage == nil || s.stage.Refusals == nil {

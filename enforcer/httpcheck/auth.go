@@ -180,6 +180,19 @@ func (f *fields) Get(name string) string {
 // Conflicts implements request.Repeater.
 func (f *fields) Conflicts() []string { return headers.Conflicts(f.header) }
 
+// Respelled implements headers.Speller.
+func (f *fields) Respelled(s *headers.Spellings) (names []string) {
+	for name, values := range f.header {
+		if !s.MayHave(name) {
+			continue
+		}
+		for _, value := range values {
+			names = s.Append(names, name, value, f)
+		}
+	}
+	return names
+}
+
 // All implements request.Lister.
 func (f *fields) All() iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {

@@ -188,7 +188,7 @@ paths:
       responses: &authResponses
         "200": {description: "The request is admitted, or no limit applies. The body is empty.", headers: *quota}
         "400":
-          description: The call is invalid, or it has different values for a header that a limit reads.
+          description: The call is invalid, or it has different values or another spelling for a header that a limit reads.
           headers: {X-Sluice-Node: *node}
           content: *problem
         "401": *unauthorized

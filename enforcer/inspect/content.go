@@ -68,9 +68,13 @@ func (r *Request) findings(now limit.Instant, domain *policy.Domain, req *reques
 	all := match.ExplainAt(now, domain, req)
 	body := r.readBody(domain, req)
 	conflicts := slices.DeleteFunc(slices.Clone(r.ConflictingHeaders), headers.IsList)
+	var respelled []string
+	if req.HTTP != nil {
+		respelled = domain.RespelledHeaders(req.HTTP.Headers, conflicts)
+	}
 	refusals := map[*policy.CompiledLimit]*request.Refusal{}
 	for _, f := range all {
-		switch conflict := match.ConflictOf(f.Limit, conflicts); {
+		switch conflict := cmp.Or(match.ConflictOf(f.Limit, conflicts), match.RespellingOf(f.Limit, respelled)); {
 		case conflict != nil:
 			refusals[f.Limit] = conflict
 		case body == nil || f.Charge == nil || !f.Limit.Reads.JSON:

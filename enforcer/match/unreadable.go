@@ -2,6 +2,7 @@ package match
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -40,6 +41,16 @@ func ConflictOf(l *policy.CompiledLimit, conflicts []string) *request.Refusal {
 	for _, name := range conflicts {
 		if name != "" && lookups.Has(expression.Lookup{From: expression.Header, Name: name}) {
 			return &request.Refusal{Status: badRequest, Detail: headers.ConflictMessage(name), OfValue: true, Reason: request.ConflictingHeaders}
+		}
+	}
+	return nil
+}
+
+// RespellingOf is ConflictOf for the result of policy.Domain.RespelledHeaders. A computed name does not count.
+func RespellingOf(l *policy.CompiledLimit, respelled []string) *request.Refusal {
+	for _, name := range respelled {
+		if slices.Contains(l.Lookups(), expression.Lookup{From: expression.Header, Name: name}) {
+			return ConflictOf(l, []string{name})
 		}
 	}
 	return nil

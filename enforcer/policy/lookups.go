@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Lookups returns the values of a request that the limits of the domain can read. No other value affects a decision.
@@ -25,6 +27,37 @@ func (d *Domain) HeaderReader(name string) *CompiledLimit {
 		return l
 	}
 	return d.headerReaders[""]
+}
+
+// RespelledHeaders returns the sorted names that limits spell out, and for which a request has a different value in another
+// spelling, such as x_api_key for x-api-key. The conflicts are those of request.Repeater.
+func (d *Domain) RespelledHeaders(sent request.Lookup, conflicts []string) (names []string) {
+	if d.spellings.IsEmpty() {
+		return nil
+	}
+	switch all := sent.(type) {
+	case headers.Speller:
+		names = all.Respelled(&d.spellings)
+	case request.Values:
+		for name, value := range all {
+			names = d.spellings.Append(names, name, value, all)
+		}
+	case request.Lister:
+		names = d.respelledInList(all)
+	}
+	if len(names)+len(conflicts) > 0 {
+		names = d.spellings.AppendConflicts(names, conflicts)
+		slices.Sort(names)
+	}
+	return names
+}
+
+// respelledInList is a function of its own, because the iterator moves its variables to the heap.
+func (d *Domain) respelledInList(sent request.Lister) (names []string) {
+	for name, value := range sent.All() {
+		names = d.spellings.Append(names, name, value, sent)
+	}
+	return names
 }
 
 // collectLookups notes what the limits read. Call it when the domain has all its limits.
@@ -49,6 +82,9 @@ func (d *Domain) collectLookups() {
 	}
 	// Most limits read the same values, so the copies are much smaller.
 	d.lookups, d.enforcedLookups = slices.Clone(expression.NewLookups(all)), slices.Clone(expression.NewLookups(enforced))
+	names, _ := d.lookups.Names(expression.Header)
+	enforcedNames, _ := d.enforcedLookups.Names(expression.Header)
+	d.spellings = headers.NewSpellings(names, enforcedNames)
 }
 
 // Lookups returns the values of a request that the expressions of the limit can read.

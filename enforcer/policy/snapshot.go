@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -173,6 +174,7 @@ type Domain struct {
 
 	lookups, enforcedLookups expression.Lookups
 	headerReaders            map[string]*CompiledLimit // see HeaderReader; "" is for computed names
+	spellings                headers.Spellings
 }
 
 // RefusesRefunds reports whether any limit of the domain refuses refunds.

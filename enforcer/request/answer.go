@@ -55,7 +55,7 @@ type Answer struct {
 	// AwaitsResponse reports that the request was a reservation, whose settlement can bring a cost from the response.
 	AwaitsResponse bool
 
-	// Conflict is the name of a header that a limit reads, if the request has different values for it. The
+	// Conflict is the name of a header that a limit reads, if the request has different values for it, in any spelling. The
 	// application might use another value than the limit, so the request is invalid. Outcome is then Denied,
 	// Verdict is that limit's, and nothing is charged.
 	Conflict string

@@ -64,6 +64,16 @@ func (h *Headers) Conflicts() []string {
 	return headers.Conflicts(all)
 }
 
+// Respelled implements headers.Speller.
+func (h *Headers) Respelled(s *headers.Spellings) (names []string) {
+	for i := range *h {
+		if f := &(*h)[i]; s.MayHave(f.Name) {
+			names = s.Append(names, f.Name, f.Value, h)
+		}
+	}
+	return names
+}
+
 // mayRepeat reports whether two headers have the same name. Only names with the same length and last byte are compared.
 // It does not compare the headers of a huge request, because that takes quadratic time.
 func (h *Headers) mayRepeat() bool {

@@ -26,7 +26,7 @@ func Conflicts(headers map[string][]string) (names []string) {
 
 // ConflictMessage returns the reason for refusing a request with a conflicting header.
 func ConflictMessage(name string) string {
-	return "the header " + name + " has different values, and a rate limit reads it: send it once"
+	return "the header " + name + " has different values or another spelling, and a rate limit reads it: send it once, with exactly that name"
 }
 
 // IsList reports whether clients and proxies may split a header over several lines. The name may have any case.

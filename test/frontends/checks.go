@@ -147,6 +147,19 @@ func (t *trial) repeatsPass() error {
 	return errors.Join(t.expect(http.StatusOK, oncePath, h), t.expect(http.StatusTooManyRequests, oncePath, h))
 }
 
+func (t *trial) spellingIsRefused() error {
+	return errors.Join(
+		t.expect(http.StatusBadRequest, oncePath, http.Header{"X_user": {t.user}}),
+		t.expect(http.StatusBadRequest, oncePath, t.header("X.User", rand.Text())),
+		t.expect(http.StatusOK, oncePath, t.header()), // the refusals have charged nothing
+	)
+}
+
+func (t *trial) spellingsPass() error {
+	h := t.header("X_User", t.user, "X-Unread", "one", "X_Unread", "two")
+	return errors.Join(t.expect(http.StatusOK, oncePath, h), t.expect(http.StatusTooManyRequests, oncePath, h))
+}
+
 // ownQuota raises a quota by one in each step.
 func (t *trial) ownQuota() error {
 	for _, header := range []http.Header{t.header(), t.header("X-Quota", "2"), t.header("X-Plan", "pro")} {

@@ -78,7 +78,7 @@ type object = map[string]any
 func reserving(enforcer string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		headers := object{}
-		for _, name := range []string{"x-user", "x-team", "x-quota", "x-plan"} {
+		for name := range r.Header {
 			headers[name] = r.Header.Get(name)
 		}
 		body := object{"path": r.RequestURI, "cost": 1, "headers": headers}

@@ -60,6 +60,10 @@ var table = []row{
 		"no: Envoy sends only the first value", yes, yes, "the caller sends the one value that it uses", yes, yes, yes,
 	}},
 	{"other repeated headers pass", (*trial).repeatsPass, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
+	{"[another spelling](#other-spellings-of-a-header) of a header that a limit reads is refused", (*trial).spellingIsRefused, [columns]string{
+		"no: the shipped files drop it", yes, yes, yes, yes, yes, yes,
+	}},
+	{"other spellings pass with an equal value, or if no limit reads the header", (*trial).spellingsPass, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
 	{"`source.address` is the client behind a trusted proxy, and cannot be forged", (*trial).trustedHops, [columns]string{
 		"Envoy decides: it sends descriptors", "yes, with `trustedHops`", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
 		"yes, with `Options.TrustedHops`", "yes, with `Options.TrustedHops`",
