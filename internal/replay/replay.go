@@ -148,7 +148,7 @@ func (r *run) decide(e *accesslog.Entry) {
 	}
 	point := r.timeline.point(int64(now) / int64(limit.Second))
 	verdicts := r.answer.Applied
-	if r.answer.Refusal != nil {
+	if r.answer.Refusal != nil || r.answer.Conflict != "" {
 		verdicts = append(verdicts, r.answer.Verdict)
 	}
 	for len(verdicts) > 0 {

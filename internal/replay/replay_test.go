@@ -217,3 +217,14 @@ func TestRunStopsWithItsContext(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestAnotherSpellingCountsForItsLimit(t *testing.T) {
+	const log = `{"ts":1796119200,"logger":"http.log.access","msg":"handled request","status":200,` +
+		`"request":{"remote_ip":"192.0.2.1","method":"GET","uri":"/","headers":{"X_api_key":["alice"]}}}` + "\n"
+	for mode, enforced := range map[string]int64{policy.Enforce: 1, policy.Shadow: 0} {
+		perKey := perAddress(9, "1h", keyed("request.headers['x-api-key']"), func(l *policy.Limit) { l.Mode = mode })
+		if r := run(t, web(perKey), log, replay.Options{}); r.Enforced != enforced || r.Limits[0].Denied != 1 {
+			t.Errorf("%s: %d requests are refused, and the limit has %+v", mode, r.Enforced, r.Limits[0])
+		}
+	}
+}
