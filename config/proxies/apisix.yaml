@@ -19,4 +19,7 @@ routes:
       timeout: 10000                # milliseconds; with a short one, a burst passes unchecked. Not tested with APISIX.
       allow_degradation: true       # fail open; false: clients get status_on_error
       status_on_error: 503
+    proxy-rewrite:                  # if the route or its service has this plugin already, add the list there
+      headers:                      # some applications read these as X-Api-Key, but Sluice never sees them; nginx drops names with dots
+        remove: [X_Api_Key, X_Api-Key, X-Api_Key]
 #END

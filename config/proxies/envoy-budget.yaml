@@ -3,6 +3,8 @@
 #   models     spec.domain of the RateLimitPolicy, such as config/samples/budget.yaml
 #   x-tokens   the header field in which your application returns the cost of the request;
 #              for a cost in Envoy's metadata, write %DYNAMIC_METADATA(ai:tokens)%
+request_headers_to_remove:       # some applications read these as x-api-key, but Sluice never sees them
+  [x_api_key, x_api-key, x-api_key, x.api.key, x.api-key, x-api.key, x_api.key, x.api_key]
 typed_per_filter_config:
   envoy.filters.http.ratelimit:
     "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimitPerRoute

@@ -1,7 +1,8 @@
 # For Envoy 1.38 or newer.
 # Limits the requests in flight. Add this to a route in envoy.yaml, and replace:
 #   exports      spec.domain of the RateLimitPolicy, such as config/samples/in-flight.yaml
-#   x-customer   the header field that identifies the client
+#   x-customer   the header field that identifies the client, and its other spellings
+request_headers_to_remove: [x_customer, x.customer]  # some applications read these as x-customer, but Sluice never sees them
 typed_per_filter_config:
   envoy.filters.http.ratelimit:
     "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimitPerRoute

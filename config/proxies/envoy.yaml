@@ -29,6 +29,8 @@ static_resources:
                 - request_headers: {header_name: ":path", descriptor_key: path}  # with the query: descriptor.query('path', 'user')
                 - request_headers: {header_name: x-api-key, descriptor_key: api_key, skip_if_absent: true}
                 - query_parameters: {query_parameter_name: user, descriptor_key: user, skip_if_absent: true}  # only the first value; prefer query()
+              # Some applications read these as x-api-key, but Sluice never sees them. Do the same for each header that you add above.
+              request_headers_to_remove: [x_api_key, x_api-key, x-api_key, x.api.key, x.api-key, x-api.key, x_api.key, x.api_key]
               routes:
               - match: {prefix: /}
                 route: {cluster: app}

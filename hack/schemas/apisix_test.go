@@ -7,7 +7,7 @@ import (
 
 // apisixConfig has the fields that apisix.yaml sets. APISIX has its schemas only in Lua, and the Go type of its
 // ingress controller for forward-auth lacks timeout, allow_degradation and status_on_error. Look up a new field
-// in apisix/schema_def.lua or apisix/plugins/forward-auth.lua.
+// in apisix/schema_def.lua or apisix/plugins.
 type apisixConfig struct {
 	Routes []struct {
 		ID              string `json:"id"`
@@ -26,6 +26,11 @@ type apisixConfig struct {
 				AllowDegradation bool     `json:"allow_degradation"`
 				StatusOnError    int      `json:"status_on_error"`
 			} `json:"forward-auth"`
+			ProxyRewrite struct {
+				Headers struct {
+					Remove []string `json:"remove"`
+				} `json:"headers"`
+			} `json:"proxy-rewrite"`
 		} `json:"plugins"`
 	} `json:"routes"`
 }

@@ -69,6 +69,11 @@ func TestAPolicyLimitsRequestsAtRealProxies(t *testing.T) {
 				})
 			}
 
+			for _, name := range keySpellings() {
+				_, err := getWith(t.Context(), c.address, name, c.key)
+				must(t, err)
+			}
+
 			if served := w.app.served(c.key); served != quota {
 				t.Errorf("the application has served %d requests, want %d", served, quota)
 			}

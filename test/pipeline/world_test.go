@@ -170,7 +170,22 @@ func startApplication(t *testing.T) *application {
 func (a *application) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.byKey[r.Header.Get(keyHeader)]++
+	for _, name := range keySpellings() { // as PHP does
+		if key := r.Header.Get(name); key != "" {
+			a.byKey[key]++
+			return
+		}
+	}
+}
+
+// keySpellings returns keyHeader with all mixtures of dashes, underscores and dots.
+func keySpellings() (names []string) {
+	for _, first := range "-_." {
+		for _, second := range "-_." {
+			names = append(names, fmt.Sprintf("X%cApi%cKey", first, second))
+		}
+	}
+	return names
 }
 
 func (a *application) served(key string) int {
@@ -181,13 +196,18 @@ func (a *application) served(key string) int {
 
 // get sends a request with an API key.
 func get(ctx context.Context, address, key string) (status int, err error) {
+	return getWith(ctx, address, keyHeader, key)
+}
+
+// getWith sends a request with one header.
+func getWith(ctx context.Context, address, name, value string) (status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s/orders", address), http.NoBody)
 	if err != nil {
 		return 0, err
 	}
-	req.Header.Set(keyHeader, key)
+	req.Header.Set(name, value)
 	req.Close = true
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
