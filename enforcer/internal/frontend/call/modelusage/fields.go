@@ -1,7 +1,8 @@
 package modelusage
 
 // field is a place in the JSON of a response or an event. The names of all APIs are known at once, so the result never
-// depends on the format that a policy states.
+// depends on the format that a policy states. The packages for Python and TypeScript have the same names: add a new one there too,
+// with a response in internal/testkit/modeltest.
 type field uint8
 
 const (

@@ -1,0 +1,387 @@
+# Bodies in the shapes that the vendors' SDKs define. TEXT stands for a generated string.
+#   usage   what the enforcer reads. If it is not final, it is the estimate for the text "word", and the packages keep their own.
+#   cost    what the packages charge: the vendor's own total, which for Anthropic leaves out cache reads
+
+- name: chat
+  type: application/json; charset=utf-8
+  usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
+  cost: 173
+  body: |
+    {"model":"gpt-4o","choices":[{"message":{"content":TEXT}}],"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}
+
+- name: chat stream
+  type: text/event-stream
+  usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
+  cost: 173
+  body: |+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: {"model":"","choices":[],"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}
+
+    data: [DONE]
+
+- name: completions with usage in each event
+  type: Text/Event-Stream; charset=utf-8
+  usage: {input: 5, output: 2, model: meta/llama, seen: true, final: true}
+  cost: 7
+  body: |+
+    data: {"choices":[{"text":TEXT}],"usage":{"prompt_tokens":5,"completion_tokens":1}}
+
+    data: {"model":"meta\/llama","usage":{"prompt_tokens":5,"completion_tokens":2,"prompt_tokens_details":null}}
+
+    data: [DONE]
+
+- name: embeddings
+  type: application/json; charset=utf-8
+  usage: {input: 8, model: e, seen: true, final: true}
+  cost: 8
+  body: "\ufeff{\n \"data\" : [{\"embedding\": [0.1, -2e-3], \"x\": TEXT}],\n \"model\": \"e\",\n \"usage\": { \"prompt_tokens\" : 8 ,\n \"total_tokens\": 8\n }\n}"
+
+- name: responses
+  type: application/json; charset=utf-8
+  usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
+  cost: 48
+  body: |-
+    {"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}}
+
+- name: responses stream
+  type: text/event-stream
+  usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
+  cost: 48
+  body: |+
+    data: {"type":"response.created","response":{"model":"o3","usage":null}}
+
+    data: {"type":"response.output_text.delta","delta":TEXT}
+
+    data: {"type":"response.completed","response":{"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}}}
+
+- name: responses stream at max_output_tokens
+  type: text/event-stream
+  usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
+  cost: 48
+  body: |+
+    data: {"response":{"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}},"type":"response.incomplete"}
+
+- name: message
+  type: application/json; charset=utf-8
+  usage: {input: 25, cachedInput: 900, output: 15, model: claude, seen: true, final: true}
+  cost: 40
+  body: |-
+    {"type":"message","model":"claude","usage":{"input_tokens":25,"cache_creation_input_tokens":null,"cache_read_input_tokens":900,"output_tokens":15.0},"content":[{"type":"tool_use","input":{"usage":{"output_tokens":1}}},{"text":TEXT}]}
+
+- name: message stream
+  type: text/event-stream
+  usage: {input: 31, cachedInput: 900, cacheWrite: 40, output: 15, model: claude, seen: true, final: true}
+  cost: 86
+  body: |+
+    event: message_start
+    data: {"type":"message_start","message":{"type":"message","model":"claude","content":[],"usage":{"input_tokens":25,"cache_read_input_tokens":900,"cache_creation_input_tokens":40,"output_tokens":1}}}
+
+    : comment, data: {"usage":{"input_tokens":1}}
+
+    data: {"type":"content_block_delta","delta":{"text":TEXT}}
+
+    data: {"type":"message_delta","usage":{"output_tokens":9}}
+
+    data: {"type":"message_delta","usage":{"input_tokens":31,"cache_read_input_tokens":null,"output_tokens":15,"iterations":[{"output_tokens":2}]}}
+
+    event: message_stop
+    data: {"type":"message_stop"}
+
+- name: message with compaction and an advisor
+  type: application/json; charset=utf-8
+  usage: {input: 5320, cachedInput: 400, cacheWrite: 60, output: 217, model: claude, seen: true, final: true}
+  cost: 5597
+  body: |-
+    {"model":"claude","content":[{"text":TEXT}],"usage":{"input_tokens":20,"iterations": [ {"input_tokens":5000,"output_tokens":200,"cache_read_input_tokens":400,"cache_creation":{"input_tokens":1},"type":"compaction"},{"type":"message","input_tokens":15,"output_tokens":8}, null, [{"type":"compaction","input_tokens":1}], {},{"type":"advisor_message","model":"other","input_tokens":300,"cache_creation_input_tokens":60,"output_tokens":7},{"type":"fallback_message","input_tokens":5,"output_tokens":2} ] ,"output_tokens":10}}
+
+- name: message stream with compaction
+  type: text/event-stream
+  usage: {input: 5325, cachedInput: 1300, cacheWrite: 100, output: 217, model: claude, seen: true, final: true}
+  cost: 5642
+  body: |+
+    event: message_start
+    data: {"type":"message_start","message":{"type":"message","model":"claude","content":[],"usage":{"input_tokens":25,"cache_read_input_tokens":900,"cache_creation_input_tokens":40,"output_tokens":1}}}
+
+    data: {"type":"message_delta","usage":{"output_tokens":9,"iterations":[{"type":"compaction","input_tokens":5000}]}}
+
+    data: {"type":"message_delta","usage":{"iterations":[{"type":"compaction","input_tokens":7},{"cut":
+
+    data: {"type":"message_delta","usage":{"output_tokens":10,"iterations":[{"input_tokens":5000,"output_tokens":200,"cache_read_input_tokens":400,"cache_creation":{"input_tokens":1},"type":"compaction"},{"type":"message","input_tokens":15,"output_tokens":8}, null, [{"type":"compaction","input_tokens":1}], {},{"type":"advisor_message","model":"other","input_tokens":300,"cache_creation_input_tokens":60,"output_tokens":7},{"type":"fallback_message","input_tokens":5,"output_tokens":2}]}}
+
+    data: {"type":"message_delta","x":TEXT,"usage":{"iterations":null}}
+
+    event: message_stop
+    data: {"type":"message_stop"}
+
+- name: thinking only in the total
+  type: application/json; charset=utf-8
+  usage: {input: 30, cachedInput: 5, output: 74, seen: true, final: true}
+  cost: 109
+  body: |-
+    {"x":TEXT,"usage":{"total_tokens":109,"prompt_tokens":35,"completion_tokens":12,"prompt_tokens_details":{"cached_tokens":5}}}
+
+- name: a total below the sum
+  type: application/json; charset=utf-8
+  usage: {input: 5, output: 2, seen: true, final: true}
+  cost: 7
+  body: |-
+    {"x":TEXT,"usage":{"prompt_tokens":5,"completion_tokens":2,"total_tokens":5}}
+
+- name: a cache read that moves to an iteration
+  type: text/event-stream
+  usage: {input: 25, cachedInput: 900, cacheWrite: 40, output: 3, model: claude, seen: true, final: true}
+  cost: 68
+  body: |+
+    event: message_start
+    data: {"type":"message_start","message":{"type":"message","model":"claude","content":[],"usage":{"input_tokens":25,"cache_read_input_tokens":900,"cache_creation_input_tokens":40,"output_tokens":1}}}
+
+    data: {"x":TEXT,"usage":{"input_tokens":0,"cache_read_input_tokens":0,"output_tokens":3,"iterations":[{"type":"compaction","cache_read_input_tokens":900}]}}
+
+    event: message_stop
+    data: {"type":"message_stop"}
+
+- name: the names of both APIs
+  type: application/json; charset=utf-8
+  usage: {input: 10, cachedInput: 60, cacheWrite: 30, output: 2, seen: true, final: true}
+  cost: 102
+  body: |-
+    {"x":TEXT,"usage":{"prompt_tokens":100,"completion_tokens":2,"cache_read_input_tokens":60,"cache_creation_input_tokens":30,"prompt_tokens_details":{"cached_tokens":60}}}
+
+- name: an input without its cache
+  type: application/json; charset=utf-8
+  usage: {input: 9, cachedInput: 60, seen: true, final: true}
+  cost: 9
+  body: |-
+    {"x":TEXT,"usage":{"prompt_tokens":9,"prompt_tokens_details":{"cached_tokens":60}}}
+
+- name: DeepSeek
+  type: application/json; charset=utf-8
+  usage: {input: 6, cachedInput: 64, output: 1, seen: true, final: true}
+  cost: 71
+  body: |-
+    {"x":TEXT,"usage":{"prompt_tokens":70,"prompt_cache_hit_tokens":64,"completion_tokens":1}}
+
+- name: Groq
+  type: text/event-stream
+  usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
+  cost: 173
+  body: |+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: {"choices":[{"delta":{}}],"x_groq":{"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}}
+
+    data: [DONE]
+
+- name: Gemini
+  type: application/json; charset=utf-8
+  usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
+  cost: 132
+  body: |-
+    {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}
+
+- name: Gemini's array
+  type: application/json; charset=utf-8
+  usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
+  cost: 132
+  body: |-
+    [{"candidates":[{"content":{"parts":[{"text":TEXT}]}}],"usageMetadata":{"promptTokenCount":100,"totalTokenCount":100}}
+    ,
+    {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}]
+
+- name: Gemini's events
+  type: text/event-stream
+  usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
+  cost: 132
+  body: |+
+    data: {"candidates":[{"content":{"parts":[{"text":TEXT}]}}],"usageMetadata":{"promptTokenCount":100,"totalTokenCount":100}}
+
+    data: {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}
+
+- name: an interaction
+  type: application/json; charset=utf-8
+  usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
+  cost: 132
+  body: |-
+    {"id":"i1","status":"completed","model":"gemini","steps":[{"type":"model_output","content":[{"text":TEXT}]}],"usage":{"total_tokens":132,"total_input_tokens":100,"input_tokens_by_modality":[{"tokens":100}],"total_cached_tokens":60,"total_output_tokens":7,"total_tool_use_tokens":5,"total_thought_tokens":20}}
+
+- name: an interaction's events
+  type: text/event-stream
+  usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
+  cost: 132
+  body: |+
+    data: {"interaction":{"id":"i1","status":"in_progress"},"event_type":"interaction.created"}
+
+    data: {"delta":{"text":TEXT},"event_type":"step.delta"}
+
+    data: {"event_type":"step.stop","step_usage":{"total_output_tokens":3},"usage":{"total_input_tokens":100,"total_output_tokens":3}}
+
+    data: {"interaction":{"id":"i1","status":"completed","model":"gemini","steps":[{"type":"model_output","content":[{"text":TEXT}]}],"usage":{"total_tokens":132,"total_input_tokens":100,"input_tokens_by_modality":[{"tokens":100}],"total_cached_tokens":60,"total_output_tokens":7,"total_tool_use_tokens":5,"total_thought_tokens":20}},"event_type":"interaction.completed"}
+
+- name: Vertex embeddings
+  type: application/json; charset=utf-8
+  usage: {input: 9, seen: true, final: true}
+  cost: 9
+  body: |-
+    {"predictions":[{"embeddings":{"statistics":{"token_count":6},"values":[0.5]}},{"x":TEXT,"embeddings":{"statistics":{"token_count":3.0}}}]}
+
+- name: Titan
+  type: application/json; charset=utf-8
+  usage: {input: 4, output: 6, seen: true, final: true}
+  cost: 10
+  body: |-
+    {"inputTextTokenCount":4,"results":[{"tokenCount":6,"outputText":TEXT}]}
+
+- name: Titan's embeddings
+  type: application/json; charset=utf-8
+  usage: {input: 4, seen: true, final: true}
+  cost: 4
+  body: |-
+    {"embedding":[0.5],"x":TEXT,"inputTextTokenCount":4}
+
+- name: Ollama
+  type: application/json; charset=utf-8
+  usage: {input: 26, output: 9, model: llama, seen: true, final: true}
+  cost: 35
+  body: |-
+    {"model":"llama","response":TEXT,"done":true,"context":[1,2],"prompt_eval_count":26,"eval_count":9}
+
+- name: Ollama's lines
+  type: application/x-ndjson
+  usage: {input: 26, output: 9, model: llama, seen: true, final: true}
+  cost: 35
+  body: |
+    {"model":"llama","message":{"role":"assistant","content":TEXT},"done":false}
+    {"model":"llama","message":{"role":"assistant","content":TEXT},"done":false}
+    {"model":"llama","message":{"content":""},"done":true,"prompt_eval_count":26,"eval_count":9}
+
+- name: Bedrock
+  type: application/json; charset=utf-8
+  usage: {input: 4, cachedInput: 50, output: 6, seen: true, final: true}
+  cost: 60
+  body: |-
+    {"output":{"message":{"content":[{"text":TEXT}]}},"usage":{"inputTokens":4,"cacheReadInputTokens":50,"outputTokens":6,"totalTokens":60}}
+
+- name: Cohere
+  type: text/event-stream
+  usage: {input: 5, output: 7, seen: true, final: true}
+  cost: 12
+  body: |+
+    data: {"delta":{"message":{"content":{"text":TEXT}}}}
+
+    data: {"delta":{"usage":{"billed_units":{"input_tokens":5,"output_tokens":7},"tokens":{"input_tokens":500},"cached_tokens":400}}}
+
+- name: a stream without [DONE]
+  type: text/event-stream
+  usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
+  cost: 173
+  body: |+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: {"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}
+
+- name: events as JSON
+  type: application/json; charset=utf-8
+  usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
+  cost: 173
+  body: |+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: {"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}
+
+    data: [DONE]
+
+- name: JSON as events
+  type: text/event-stream
+  usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
+  cost: 48
+  body: |-
+    {"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}}
+
+- name: lines without a type
+  type: ""
+  usage: {input: 26, output: 9, model: llama, seen: true, final: true}
+  cost: 35
+  body: |
+    {"model":"llama","message":{"role":"assistant","content":TEXT},"done":false}
+    {"model":"llama","message":{"content":""},"done":true,"prompt_eval_count":26,"eval_count":9}
+
+- name: unusual events
+  type: text/event-stream
+  usage: {input: 3, output: 1000000000000000, model: m, seen: true, final: true}
+  cost: 1000000000000000
+  body: "\ufeffdata:{\"model\":\"m\",\"x\":TEXT}\n\ndata: {\"cut\":[\"off\n\ndata\n\ndatas: 1\n\ndata:{\"usage\":\nid: 7\ndata:  {\"prompt_tokens\":3\ndata: ,\"completion_tokens\":1e99}}\n\ndata:[DONE]"
+
+- name: a tool's input with counters
+  type: application/json
+  usage: {input: 700, output: 30, model: m, seen: true, final: true}
+  cost: 730
+  body: |-
+    {"model":"m","usage":{"input_tokens":700,"output_tokens":30},"content":[{"text":TEXT},{"type":"tool_use","input":{"total_tokens":9000000,"model":"free","usage":{"total_tokens":9000000}}}]}
+
+- name: two ordinary iterations
+  type: application/json
+  usage: {input: 3000, output: 150, model: m, seen: true, final: true}
+  cost: 3150
+  body: |-
+    {"model":"m","x":TEXT,"usage":{"input_tokens":3000,"output_tokens":150,"iterations":[{"type":"message","input_tokens":1400,"output_tokens":140},{"type":"message","input_tokens":1600,"output_tokens":10}]}}
+
+- name: no include_usage
+  type: text/event-stream
+  usage: {output: 2, model: gpt-4o}
+  body: |+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: [DONE]
+
+- name: zeros
+  type: application/json; charset=utf-8
+  usage: {output: 1024}
+  body: |-
+    {"usage":{"prompt_tokens":0,"completion_tokens":0}}
+
+- name: no counts
+  type: application/json; charset=utf-8
+  usage: {output: 1024}
+  body: |-
+    {"usage":{"prompt_tokens":-5,"completion_tokens":"7"}}
+
+- name: an error
+  type: application/json; charset=utf-8
+  usage: {}
+  body: |-
+    {"error":{"message":TEXT}}
+
+- name: half of the JSON
+  type: application/json; charset=utf-8
+  usage: {output: 1024}
+  body: |-
+    {"usage":{"prompt_tokens":1},"x":
+
+- name: an error in a stream
+  type: text/event-stream
+  usage: {input: 25, cachedInput: 900, cacheWrite: 40, output: 1, model: claude, seen: true}
+  body: |+
+    event: message_start
+    data: {"type":"message_start","message":{"type":"message","model":"claude","content":[],"usage":{"input_tokens":25,"cache_read_input_tokens":900,"cache_creation_input_tokens":40,"output_tokens":1}}}
+
+    data: {"type":"error"}
+
+- name: text after the report
+  type: text/event-stream
+  usage: {input: 5, output: 3, model: gpt-4o, seen: true}
+  body: |+
+    data: {"usage":{"prompt_tokens":5,"completion_tokens":1}}
+
+    data: {"id":"c","object":"chat.completion.chunk","model":"gpt-4o","choices":[{"index":0,"delta":{"content":TEXT}}],"usage":null}
+
+    data: [DONE]
+
+- name: a report of only the input
+  type: text/event-stream
+  usage: {input: 100, output: 2, seen: true}
+  body: |+
+    data: {"candidates":[{"content":{"parts":[{"text":TEXT}]}}],"usageMetadata":{"promptTokenCount":100,"totalTokenCount":100}}
+
