@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -62,10 +63,17 @@ func (h *Hold) serveHTTP(next http.Handler, w http.ResponseWriter, r *http.Reque
 	recorder := &statusRecorder{ResponseWriter: w, client: r.Context(), response: &h.awaited.response}
 	next.ServeHTTP(recorder, r.WithContext(h.awaited.begin(r.Context())))
 	recorder.note(http.StatusOK)
-	if response := recorder.response; r.Context().Err() == nil {
+	if response := recorder.response; isWaiting(r.Context()) {
 		response.Trailers = w.Header() // a handler sets its trailers in the map of the headers
 		response.Aborted = false
 	}
+}
+
+// isWaiting reports whether the client of a request still waits for the response. If a handler passes its deadline on to a
+// gRPC call, that call can fail just before the context's own timer fires.
+func isWaiting(client context.Context) bool {
+	deadline, limited := client.Deadline()
+	return client.Err() == nil && (!limited || time.Now().Before(deadline))
 }
 
 // statusRecorder notes the status and the headers of a response.
@@ -79,7 +87,7 @@ type statusRecorder struct {
 // note keeps the first final status. After the client has left, a handler may answer anything, so the status stays unknown.
 func (s *statusRecorder) note(code int) {
 	final := code >= http.StatusOK || code == http.StatusSwitchingProtocols
-	if final && s.response.Status == 0 && s.client.Err() == nil {
+	if final && s.response.Status == 0 && isWaiting(s.client) {
 		if s.edit != nil {
 			s.edit(s.Header())
 		}
@@ -127,7 +135,7 @@ func (h *Hold) serveCall(ctx context.Context, next func(context.Context) error) 
 		return next(ctx)
 	}
 	err := next(h.awaited.begin(ctx))
-	if ctx.Err() == nil {
+	if isWaiting(ctx) {
 		h.awaited.response = Response{Status: http.StatusOK, Trailers: http.Header{"grpc-status": {strconv.Itoa(int(status.Code(err)))}}}
 	}
 	return err

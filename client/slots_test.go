@@ -248,8 +248,7 @@ func TestCloseWaitsForSlotsToReturn(t *testing.T) {
 	})
 }
 
-func TestMiddlewareReportsAnAbandonedRequest(t *testing.T) {
-	const keeping = `apiVersion: sluice.dev/v1alpha1
+const keeping = `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: uploads, namespace: shop}
 spec:
@@ -257,6 +256,8 @@ spec:
   limits:
   - {name: parallel, key: [request.path], inFlight: {requests: 1, timeout: 1h, keepAbandoned: 20s}}
 `
+
+func TestMiddlewareReportsAnAbandonedRequest(t *testing.T) {
 	for name, serve := range middlewares {
 		t.Run(name, func(t *testing.T) {
 			enforcertest.InMemory(t, func(t *testing.T) {
@@ -271,6 +272,43 @@ spec:
 					t.Error("the slot has returned early")
 				}
 				awaitFreeSlot(t, c)
+			})
+		})
+	}
+}
+
+// lateTimer is a context that does not end at its deadline yet.
+type lateTimer struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c *lateTimer) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func TestADeadlineKeepsTheSlot(t *testing.T) {
+	for name, serve := range middlewares {
+		t.Run(name, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				c := connect(t, client.Options{Enforcer: startWith(t, enforcer.Options{}, keeping)})
+				wantFree := func(what string, want bool) {
+					synctest.Wait()
+					if free := slotIsFree(t, c); free != want {
+						t.Errorf("%s: the slot is free: %t, want %t", what, free, want)
+					}
+					if !want {
+						time.Sleep(21 * time.Second) // in virtual time
+					}
+					awaitFreeSlot(t, c)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				serve(ctx, c, "/", func() {})
+				wantFree("in time", true)
+				serve(ctx, c, "/", func() { <-ctx.Done() })
+				wantFree("after the deadline", false)
+				late := &lateTimer{t.Context(), time.Now().Add(time.Minute)}
+				serve(late, c, "/", func() { late.deadline = time.Now() })
+				wantFree("before the timer fires", false)
 			})
 		})
 	}

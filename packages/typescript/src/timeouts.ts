@@ -2,6 +2,9 @@
 const notSent = /ConnectTimeout|ECONNREFUSED/;
 const gaveUp = /Timeout|Abort|Canceled|ECONNABORTED|ETIMEDOUT/;
 
+// Other libraries use the numbers of gRPC's codes too, so the message has to confirm them.
+const grpcGaveUp = /^(4 .*deadline.exceeded|1 .*(CANCELLED:|\[canceled\]))/i;
+
 const maxCauses = 10; // they can form a cycle
 
 /** Returns whether a call has stopped waiting for a server that may still be working. */
@@ -9,7 +12,9 @@ export function mayLeaveWork(thrown: unknown): boolean {
   const names: unknown[] = [];
   let error = thrown;
   for (let i = 0; i < maxCauses && error instanceof Error; i++) {
-    names.push(error.name, error.constructor.name, "code" in error ? error.code : "");
+    const code = "code" in error ? error.code : "";
+    if (typeof code === "number" && grpcGaveUp.test(`${code} ${error.message}`)) return true;
+    names.push(error.name, error.constructor.name, code);
     error = error.cause;
   }
   return gaveUp.test(names.join()) && !notSent.test(names.join());

@@ -6,6 +6,7 @@ import sys
 import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 from unittest.mock import Mock, patch
 
 import httpx
@@ -17,6 +18,7 @@ from sluice_client import (
     FakeAsyncClient,
     FakeCall,
     FakeClient,
+    RejectedError,
     Request,
     UnknownDomainError,
 )
@@ -31,6 +33,13 @@ class FlaskHeaders:
 
     def __getitem__(self, name: str) -> str:
         return "flask"
+
+
+class RpcError(Exception):
+    """Like that of grpcio."""
+
+    def code(self) -> SimpleNamespace:
+        return SimpleNamespace(name=self.args[0])
 
 
 class Habits(unittest.TestCase):
@@ -120,6 +129,12 @@ class Habits(unittest.TestCase):
             post("stubborn")
         self.assertEqual(["stubborn/tokens" in line for line in logs.output], [True])
 
+    def test_another_spelling_of_a_header(self) -> None:
+        with self.assertRaisesRegex(RejectedError, "another spelling") as refusal:
+            self.limits.check("quota", {"headers": {"X_Work": self.id()}})
+        self.assertEqual(refusal.exception.status, 400)
+        self.limits.check("quota", {"headers": {"X_Work": self.id(), "X-Work": self.id()}}, wait=PATIENCE)
+
     def test_a_cost_that_never_fits(self) -> None:
         with self.assertRaisesRegex(DeniedError, "costs 11, but the burst is 10"):
             self.limits.check("quota", self.request, cost=11, wait=PATIENCE)
@@ -135,6 +150,9 @@ class Habits(unittest.TestCase):
             (httpx.ConnectTimeout(""), 0),
             (httpx.ReadTimeout(""), 2),
             (TimeoutError(), 4),
+            (RpcError("UNAVAILABLE"), 4),
+            (RpcError("DEADLINE_EXCEEDED"), 6),
+            (RpcError("CANCELLED"), 8),
         ]:
             with self.assertRaises(RuntimeError), self.limits.hold("stubborn", self.request, wait=PATIENCE):
                 raise RuntimeError("as an SDK wraps it") from error

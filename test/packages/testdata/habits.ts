@@ -84,11 +84,21 @@ test("only a timeout keeps a slot", async () => {
     [failure("ConnectTimeoutError"), 0],
     [failure("HeadersTimeoutError"), 1],
     [new DOMException("", "TimeoutError"), 2],
+    [Object.assign(new Error("14 UNAVAILABLE: No connection established"), { code: 14 }), 2],
+    [Object.assign(new Error("a program has failed"), { code: 4 }), 2],
+    [Object.assign(new Error("4 DEADLINE_EXCEEDED: Deadline exceeded"), { code: 4 }), 3],
+    [Object.assign(new Error("1 CANCELLED: Cancelled on client"), { code: 1 }), 4],
   ] as const) {
     const work = () => Promise.reject(error);
     await assert.rejects(limits.hold("stubborn", { headers, waitMs: patienceMs }, work));
     assert.equal((await limits.balance("stubborn", { headers }))[0]?.used, kept);
   }
+});
+
+test("another spelling of a header", async () => {
+  const headers = { X_Work: "spellings" };
+  await assert.rejects(limits.check("quota", { headers }), { status: 400, message: /another spelling/ });
+  await limits.check("quota", { headers: { ...headers, "X-Work": "spellings" }, waitMs: patienceMs });
 });
 
 test("warnings about estimates", async () => {
