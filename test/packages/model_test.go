@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-dev/sluice/internal/testkit/modeltest"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -43,6 +44,13 @@ func (p project) tryHabits(t *testing.T, url string) {
 	env := []string{"SLUICE_URL=" + url, "VENDOR_URL=" + serve(t, model(func() {})), "NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1"}
 	p.start(t, env, python, "habits.py").succeeds()
 	p.start(t, env, "node", "habits.js").succeeds()
+}
+
+// tryUsage lets both packages read the responses with which the enforcer is tested.
+func (p project) tryUsage(t *testing.T) {
+	check(t, os.WriteFile(filepath.Join(string(p), "responses.json"), must(json.Marshal(modeltest.Responses())), 0o600))
+	t.Run("Python", func(t *testing.T) { p.run(t, python, "usage.py") })
+	t.Run("TypeScript", func(t *testing.T) { p.run(t, "node", "--expose-gc", "usage.js") })
 }
 
 // The workers call the function ask of the guide's examples, each from eight threads or tasks.

@@ -54,7 +54,7 @@ func newProject(t *testing.T) project {
 	p.run(t, "python3", "-m", "venv", "venv")
 	p.run(t, pip, "install", built("*.whl"))
 	p.run(t, "npm", "install", "--no-audit", "--ignore-scripts", built("*.tgz"))
-	p.compile(t, "driver.ts habits.ts check.ts hold.ts app.ts fake.ts vendor.ts")
+	p.compile(t, "driver.ts habits.ts usage.ts check.ts hold.ts app.ts fake.ts vendor.ts")
 	return p
 }
 

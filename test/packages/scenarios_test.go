@@ -62,6 +62,7 @@ var scenarios = []struct {
 func TestPackages(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	project := newProject(t)
+	t.Run("usage", project.tryUsage)
 	// The examples install the packages again, so all forms must have ended by then.
 	t.Run("scenarios", func(t *testing.T) {
 		for _, f := range forms {

@@ -23,12 +23,13 @@ export function limitedFetch(
     // Other methods only read the usage of an earlier call.
     const isPost = (init?.method ?? request?.method)?.toUpperCase() === "POST";
     const cost = estimate && isPost ? Math.ceil(estimate(await textOf(request, init))) : undefined;
+    const call = { url: request?.url ?? String(input), isUpload: isUpload(request, init), estimate: cost };
     return new Promise((resolve, reject) => {
       const attempt = async (hold: Hold) => {
-        const tokens = isPost ? new Tokens(cost) : undefined;
         const response = await base(input, init);
+        const tokens = isPost ? new Tokens(call, response) : undefined;
         const isComplete = await pass(response, resolve, tokens);
-        if (tokens) hold.report(tokens.report(response.status, isComplete));
+        if (tokens) hold.report(tokens.report(isComplete));
       };
       client.hold(domain, { ...holdOptions, cost, signal }, attempt).catch((error) => {
         // An SDK hides the reason behind its own "Connection error".
@@ -38,6 +39,12 @@ export function limitedFetch(
       });
     });
   };
+}
+
+function isUpload(request?: Request, init?: RequestInit): boolean {
+  const type = new Headers(init?.headers ?? request?.headers).get("content-type") ?? "";
+  // The FormData of another library, such as undici, is no instance of the global class.
+  return /^multipart\//i.test(type) || Object.prototype.toString.call(init?.body) === "[object FormData]";
 }
 
 async function textOf(request?: Request, init?: RequestInit): Promise<string> {

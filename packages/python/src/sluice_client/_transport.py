@@ -107,7 +107,7 @@ def _wrap(
 ) -> httpx.Response:
     """Returns a response whose end is that of the turn. It is decompressed if its tokens count."""
     # Other methods only read the usage of an earlier call.
-    tokens = Tokens(estimate, response.status_code) if response.request.method == "POST" else None
+    tokens = Tokens(estimate, response) if response.request.method == "POST" else None
     headers = response.headers.copy()
     if tokens and headers.pop("content-encoding", None):
         headers.pop("content-length", None)
