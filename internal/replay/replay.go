@@ -75,6 +75,7 @@ func Run(ctx context.Context, snapshot *policy.Snapshot, log *accesslog.Reader, 
 		return nil, err
 	}
 	r := newRun(p, n, &o)
+	r.headers.logHas = summary.Has.Header
 	for i := 0; i%requestsPerCheck != 0 || ctx.Err() == nil; i++ {
 		entry, err := log.Next()
 		if errors.Is(err, io.EOF) {
@@ -102,9 +103,10 @@ type run struct {
 	logged429 int64
 	noRoom    int64 // requests that the engine could not check
 
-	router Router
-	answer request.Answer
-	input  expression.Input
+	router  Router
+	headers loggedHeaders
+	answer  request.Answer
+	input   expression.Input
 }
 
 // limitCounts is what a replay counts for one limit.
@@ -130,6 +132,10 @@ func newRun(p *plan, n *node, o *Options) *run {
 func (r *run) decide(e *accesslog.Entry) {
 	r.node.advance(e.Time)
 	req := r.router.Request(e)
+	if logged, ok := req.HTTP.Headers.(*canonical.Headers); ok {
+		r.headers.Headers = logged
+		req.HTTP.Headers = &r.headers
+	}
 	if r.options.FrontEnd.SeesBodies() {
 		req.Body = request.BodyAbsent
 		req.HTTP.JSON = nil
