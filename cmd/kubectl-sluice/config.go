@@ -38,7 +38,7 @@ Usage:
 Examples:
   kubectl sluice config nginx storefront -n shop --app web:8000 --balancer 10.0.0.0/24
   kubectl sluice config nginx -f blog.yaml --app blog:8000 --host blog.example
-  kubectl sluice config envoy -f config/cookbook/workers.yaml --app web:8000 --fail-closed
+  kubectl sluice config envoy -f config/cookbook/slow-routes.yaml --app web:8000 --fail-closed
   kubectl sluice config caddy -f policy.yaml --app 127.0.0.1:3000 --enforcers 127.0.0.1
   kubectl sluice config traefik -f policy.yaml --cors-origin https://shop.example
   kubectl sluice config haproxy -f policy.yaml --file haproxy.lua
