@@ -44,7 +44,8 @@ func originOf(states map[string]*report.State) (o countsOrigin) {
 	return o
 }
 
-// isConfirmed reports whether two enforcers have started soon after the DoubleCrash of a witness. After a split, none does.
+// isConfirmed reports whether two enforcers have started soon after the DoubleCrash of a witness.
+// Otherwise the witness may only be cut off.
 func isConfirmed(witness *report.State, states map[string]*report.State) bool {
 	const longestReplacement = 10 * time.Minute // by default, Kubernetes gives up on a node after five
 	started := 0

@@ -1,28 +1,60 @@
 package membership
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// crashSpread is how far apart SWIM may notice two crashes between which no count was copied.
-const crashSpread = 10 * time.Second
+const (
+	// crashSpread is how far apart SWIM may notice two crashes between which no count was copied.
+	crashSpread = 10 * time.Second
 
-// crashes follows the enforcers that stop answering without handing over their counts.
-type crashes struct {
-	last   node      // the latest one
-	double time.Time // see DoubleCrash
-}
+	// maxCrashes is how many an enforcer remembers.
+	maxCrashes = 64
+)
+
+// crashes has the enforcers that stopped answering without handing over their counts, as of that moment. The oldest is first.
+type crashes []node
 
 func (c *crashes) add(n *node) {
-	shareCounts := n.name != c.last.name && (n.zone != c.last.zone || n.zone == "") // a count's copy is in another zone
-	if shareCounts && n.since.Sub(c.last.since) <= crashSpread {
-		c.double = c.last.since
+	*c = append(*c, *n)
+	*c = (*c)[max(0, len(*c)-maxCrashes):]
+}
+
+// double returns the result of DoubleCrash.
+func (c crashes) double() time.Time {
+	for i := len(c) - 1; i > 0; i-- {
+		first, second := &c[i-1], &c[i]
+		shareCounts := first.name != second.name && (first.zone != second.zone || first.zone == "") // a count's copy is in another zone
+		if shareCounts && second.since.Sub(first.since) <= crashSpread {
+			return first.since
+		}
 	}
-	c.last = *n
+	return time.Time{}
+}
+
+// heard is Membership.Heard.
+func (r *roster) heard(name string, process uint64, at time.Time) {
+	n := r.nodes[name]
+	if n == nil || !n.alive {
+		return
+	}
+	n.process = process
+	r.crashes = slices.DeleteFunc(r.crashes, func(c node) bool { return c.name == name && c.process == process && at.After(c.since) })
+}
+
+// Heard notes when a member's process has last sent a frame. If it had seemed to crash before that, it was only cut off.
+// SWIM cannot tell, because a restarted enforcer has the same name and address.
+func (m *Membership) Heard(name string, process uint64, at time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.roster.heard(name, process, at)
 }
 
 // DoubleCrash returns when two enforcers last stopped answering that may have had both copies of a count, or zero. They may
-// only have been cut off.
+// still be cut off.
 func (m *Membership) DoubleCrash() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.roster.crashes.double
+	return m.roster.crashes.double()
 }

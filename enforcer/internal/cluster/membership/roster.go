@@ -40,6 +40,8 @@ type node struct {
 
 	// since is when alive last changed.
 	since time.Time
+
+	process uint64 // see Membership.Heard; 0 if unknown
 }
 
 // seed is an address at which discovery expects an enforcer. Its name is unknown.

@@ -103,7 +103,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.CountsSince = s.Started
 	}
 	if e.Membership != nil && s.Storage == nil {
-		s.DoubleCrash = e.Membership.DoubleCrash()
+		s.DoubleCrash = e.doubleCrash(&r)
 	}
 	overTCP := e.Transport.PeersOverTCP()
 	for _, p := range r.Peers {
@@ -116,6 +116,20 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.Peers = append(s.Peers, peer)
 	}
 	return s
+}
+
+// doubleCrash tells membership which processes have answered, and returns the crash that remains.
+func (e *Reporter) doubleCrash(r *engine.Report) time.Time {
+	processes := map[limit.NodeID]uint64{}
+	for _, m := range e.Engine.Members().Peers { // after the report, so that no frame is credited to an earlier process
+		processes[m.Name] = m.Incarnation
+	}
+	for _, p := range r.Peers {
+		if process := processes[p.Name]; p.Heard && process != 0 {
+			e.Membership.Heard(string(p.Name), process, time.Now().Add(-e.Now().Sub(p.LastHeard).Duration()))
+		}
+	}
+	return e.Membership.DoubleCrash()
 }
 
 // storage describes the stored counts, for the state and the metrics. It returns nil if the enforcer stores none.
