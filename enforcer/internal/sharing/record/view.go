@@ -174,18 +174,33 @@ func (n *Node) greetFreshPeers() {
 // taken over. A new peer normally gets them from their owner when the two first meet. But owners change quickly while a pool
 // forms, so each node may have left that to another.
 func (n *Node) greetAgain(now limit.Instant, old, next *view) {
+	var taken *pool.Partitions
 	for _, p := range n.peers {
 		if p.scan.fresh || now.Sub(p.scan.since) > formingTime {
 			continue
 		}
-		for i := range ring.Partitions {
-			before, _ := old.table.At(uint16(i))
-			if after, _ := next.table.At(uint16(i)); after == self && before != self {
-				p.scan.told.Add(uint16(i))
+		if taken == nil {
+			taken = takenOver(old.table, next.table)
+		}
+		for i, word := range taken {
+			if word != 0 {
+				p.scan.told[i] |= word
 				p.scan.restart()
 			}
 		}
 	}
+}
+
+// takenOver returns the partitions that this node owns in the next table, but not in the old one.
+func takenOver(old, next *ring.Table) *pool.Partitions {
+	taken := new(pool.Partitions)
+	for i := range ring.Partitions {
+		before, _ := old.At(uint16(i))
+		if after, _ := next.At(uint16(i)); after == self && before != self {
+			taken.Add(uint16(i))
+		}
+	}
+	return taken
 }
 
 // resendActive sends the entries of recently used records again if their owner has changed. The old one may have crashed
