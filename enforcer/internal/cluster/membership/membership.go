@@ -263,9 +263,15 @@ func (m *Membership) publishViews(ctx context.Context) {
 		for _, err := range reports {
 			m.opts.Report(err)
 		}
+		if pause := pauseAfter(time.Since(now), len(view.Members)); pause > 0 {
+			select {
+			case <-ctx.Done():
+			case <-time.After(pause):
+			}
+		}
 		var timer <-chan time.Time
 		if !nextChange.IsZero() {
-			timer = time.After(nextChange.Sub(now))
+			timer = time.After(time.Until(nextChange))
 		}
 		select {
 		case <-ctx.Done():

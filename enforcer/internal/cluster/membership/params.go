@@ -60,6 +60,16 @@ const (
 	maxPad = 127
 )
 
+// pauseAfter returns how long the next view waits after one that took some time to apply. An enforcer answers no probes during that
+// time. Without pauses, a large pool with little CPU never settles: each view causes suspicions, and those cause further views.
+func pauseAfter(applying time.Duration, members int) time.Duration {
+	const smallPool = 6 // its views are too few to feed each other
+	if applying < probeTimeout || members < smallPool {
+		return 0
+	}
+	return min(8*applying, 2*time.Second)
+}
+
 // config returns the configuration of memberlist.
 func config(o Options, port uint16, t memberlist.Transport, d *delegate) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()

@@ -259,3 +259,20 @@ func TestAPodWithTwoAddressesIsExpectedOnce(t *testing.T) {
 		t.Errorf("the pool expects %d enforcers, want 2", v.Expected)
 	}
 }
+
+func TestOnlyASlowViewOfALargePoolDelaysTheNext(t *testing.T) {
+	for _, c := range []struct {
+		applying time.Duration
+		members  int
+		want     time.Duration
+	}{
+		{20 * time.Millisecond, 100, 0},
+		{time.Second, 2, 0},
+		{100 * time.Millisecond, 14, 800 * time.Millisecond},
+		{time.Minute, 14, 2 * time.Second},
+	} {
+		if got := pauseAfter(c.applying, c.members); got != c.want {
+			t.Errorf("%+v: the pause is %v", c, got)
+		}
+	}
+}
