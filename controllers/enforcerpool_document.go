@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,8 +184,11 @@ func (m *poolMemory) publishInterval() time.Duration {
 // policyResults returns the result of each policy.
 func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Result) map[types.NamespacedName]policyResult {
 	omitted := map[attach.Key]bool{}
+	omittedBelow := map[string]string{} // one route of each Gateway
 	for _, r := range assembled.Omitted {
-		omitted[attach.Key{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name}] = true
+		key := attach.Key{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name}
+		omitted[key] = true
+		omittedBelow[r.Gateway] = key.String()
 	}
 	results := make(map[types.NamespacedName]policyResult, len(policies))
 	for i := range policies {
@@ -198,6 +202,8 @@ func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Resul
 			if key := (attach.Key{Kind: string(t.Kind), Namespace: p.Namespace, Name: string(t.Name)}); omitted[key] {
 				result.omittedRoute = key.String()
 			}
+			target := policy.Target{Kind: string(t.Kind), Name: string(t.Name)}
+			result.omittedBelow = cmp.Or(result.omittedBelow, omittedBelow[target.Key(p.Namespace)])
 		}
 		results[name] = result
 	}

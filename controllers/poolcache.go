@@ -47,6 +47,7 @@ type policyResult struct {
 	outcome    assemble.Outcome
 
 	omittedRoute                         string // a target that does not fit into the document, or ""
+	omittedBelow                         string // the same for a route of a targeted Gateway
 	removedQuotas                        string // the warning about quotas that this policy may continue, or ""
 	pause, suspendedBans, endedOverrides string // see noteIncident
 
@@ -69,6 +70,17 @@ func (c *poolCache) all() map[string]poolState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.pools)
+}
+
+// equalShare returns one divided by the number of pools that have policies.
+func (c *poolCache) equalShare() float64 {
+	pools := 0
+	for _, state := range c.all() {
+		if state.result != nil && len(state.result.policies) > 0 {
+			pools++
+		}
+	}
+	return 1 / float64(max(1, pools))
 }
 
 // setResult stores the result of a pool, and returns the policies for which it differs from

@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -79,8 +80,8 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 		pool:      types.NamespacedName{Namespace: r.namespace, Name: policy.Pool()},
 		movedFrom: r.cache.movedFrom(name, policy.UID, policy.Generation),
 	}
+	plan := r.cache.lastPlan().Policies[name]
 	if len(policy.Spec.TargetRefs) > 0 {
-		plan := r.cache.lastPlan().Policies[name]
 		if plan.UID != policy.UID || plan.Generation != policy.Generation {
 			return facts, false, nil
 		}
@@ -106,6 +107,9 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	}
 	facts.outcome = result.outcome
 	facts.omittedRoute = result.omittedRoute
+	if plan.ReadsRoute { // route.* is empty for the requests of an omitted route
+		facts.omittedRoute = cmp.Or(result.omittedRoute, result.omittedBelow)
+	}
 	facts.removedQuotas = result.removedQuotas
 	facts.pause = result.pause
 	facts.suspendedBans = result.suspendedBans

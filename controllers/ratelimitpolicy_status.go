@@ -24,7 +24,7 @@ type policyFacts struct {
 	usage        policyUsage             // nil before the first measurement
 	movedFrom    string                  // the pool that enforced the policy until this generation; "" for none
 	ancestors    []attach.Ancestor       // of its targets
-	omittedRoute string                  // a target that does not fit into the document, or ""
+	omittedRoute string                  // a route that the policy needs and that does not fit into the document, or ""
 	traffic      traffic                 // of the pool
 	records      []limitRecords          // of the version in force
 	following    following               // of this generation
@@ -119,7 +119,7 @@ func (f *policyFacts) programmedCondition(generation int64, accepted metav1.Cond
 		c.Message = "the last good version stays in force: " + f.summary(f.outcome.InForce)
 	case f.omittedRoute != "":
 		c.Reason = v1alpha1.ReasonBudgetExceeded
-		c.Message = fmt.Sprintf("the Gateways of pool %s have too many routes, so enforcers do not know %s: move some Gateways to another pool", f.pool.Name, f.omittedRoute)
+		c.Message = fmt.Sprintf("the Gateways of pool %s have too many routes, so enforcers do not know %s, and its requests can escape this policy: move some Gateways to another pool, or attach policies only to the routes that need them", f.pool.Name, f.omittedRoute)
 	case len(f.enforcers) == 0:
 		c.Reason = v1alpha1.ReasonNoEnforcers
 		c.Message = fmt.Sprintf("pool %s has no ready enforcer", f.pool.Name)

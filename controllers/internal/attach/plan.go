@@ -62,6 +62,7 @@ type GatewayState struct {
 type PolicyPlan struct {
 	UID        types.UID
 	Generation int64
+	ReadsRoute bool       // it has targets, and an expression reads route.*
 	Ancestors  []Ancestor // ordered by kind, namespace and name
 }
 
@@ -117,7 +118,8 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 	for i := range c.Policies {
 		policy := &c.Policies[i]
 		name := types.NamespacedName{Namespace: policy.Namespace, Name: policy.Name}
-		p.plan.Policies[name] = PolicyPlan{policy.UID, policy.Generation, p.ancestors(policy)}
+		readsRoute := len(policy.Spec.TargetRefs) > 0 && p.reads.of(policy).readsRoute()
+		p.plan.Policies[name] = PolicyPlan{policy.UID, policy.Generation, readsRoute, p.ancestors(policy)}
 	}
 	pl.reads.sweep()
 	p.removeObsolete()

@@ -55,6 +55,10 @@ func (c *readsCache) of(p *v1alpha1.RateLimitPolicy) *policyReads {
 	return entry
 }
 
+func (r *policyReads) readsRoute() bool {
+	return slices.ContainsFunc(r.limits, func(l limitReads) bool { return l.features.Has(capability.Route) })
+}
+
 // readsHeader reports whether the policy may read a header for which selects is true.
 func (r *policyReads) readsHeader(selects func(name string) bool) bool {
 	names, all := r.lookups.Names(expression.Header)
