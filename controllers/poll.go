@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -97,13 +98,35 @@ func (p *poller) pollOnce(ctx context.Context, members []discovery.Endpoint) (la
 	if ctx.Err() != nil {
 		return false
 	}
+	p.tracker.meter.share = p.cache.equalShare()
+	previous := p.cache.get(p.pool).observation
 	o, unanswered := p.tracker.observe(p.now(), members, responses)
 	policies, poolChanged, digest := p.cache.setObservation(p.pool, o)
-	p.policyRequests.enqueue(policies...)
+	p.enqueuePolicies(policies, previous, o)
 	if poolChanged {
 		p.poolRequests.enqueue(types.NamespacedName{Namespace: p.namespace, Name: p.pool})
 	}
 	return unanswered || o.lags(digest)
+}
+
+// enqueuePolicies puts edits before the many statuses that traffic or scaling changes. The previous observation may be nil.
+func (p *poller) enqueuePolicies(policies []types.NamespacedName, previous, next *observation) {
+	before := map[string]policyVersions{}
+	if previous != nil {
+		for _, e := range previous.enforcers {
+			before[e.name] = e.versions
+		}
+	}
+	for _, name := range policies {
+		hasLoadedEdit := func(e enforcer) bool {
+			return before[e.name] != nil && e.versions != nil && before[e.name][name] != e.versions[name]
+		}
+		if slices.ContainsFunc(next.enforcers, hasLoadedEdit) {
+			p.policyRequests.enqueue(name)
+		} else {
+			p.policyRequests.enqueueLast(name)
+		}
+	}
 }
 
 // fetchAll asks all enforcers for their state, and returns the responses by name.

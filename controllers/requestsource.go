@@ -6,6 +6,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
@@ -30,12 +32,23 @@ func (s *requestSource) Start(_ context.Context, queue workqueue.TypedRateLimiti
 // enqueue has objects reconciled. Before the controller starts it does nothing, because a
 // controller reconciles all objects when it starts.
 func (s *requestSource) enqueue(names ...types.NamespacedName) {
+	for _, name := range names {
+		s.add(name, 0)
+	}
+}
+
+// enqueueLast lets all objects of enqueue go first.
+func (s *requestSource) enqueueLast(name types.NamespacedName) { s.add(name, handler.LowPriority) }
+
+func (s *requestSource) add(name types.NamespacedName, priority int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.queue == nil {
-		return
-	}
-	for _, name := range names {
-		s.queue.Add(reconcile.Request{NamespacedName: name})
+	request := reconcile.Request{NamespacedName: name}
+	switch queue := s.queue.(type) {
+	case nil:
+	case priorityqueue.PriorityQueue[reconcile.Request]:
+		queue.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, request)
+	default:
+		queue.Add(request)
 	}
 }

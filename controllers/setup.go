@@ -284,7 +284,7 @@ func (r *policyReconciler) setup(mgr ctrl.Manager, requests *requestSource) erro
 		For(&v1alpha1.RateLimitPolicy{}, builder.WithPredicates(specChanges)).
 		Watches(&v1alpha1.EnforcerPool{}, handler.EnqueueRequestsFromMapFunc(r.policiesOfPool), builder.WithPredicates(createdOrDeleted, in(r.namespace))).
 		WatchesRawSource(requests).
-		WithOptions(controller.Options{MaxConcurrentReconciles: maxStatusWriters}).
+		WithOptions(controller.Options{MaxConcurrentReconciles: maxStatusWriters, UsePriorityQueue: new(true)}).
 		Complete(r)
 }
 

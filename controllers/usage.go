@@ -20,10 +20,10 @@ const (
 	// one policy. It limits the writes to the API server.
 	refreshInterval = 15 * time.Second
 
-	// maxRefreshes is the highest number of policies of a pool whose usage changes with one
-	// sample. It limits the writes to 100 a second. If more than 1,500 policies change all the
+	// maxRefreshes is the highest number of policies of all pools whose usage changes with one
+	// sample. It keeps the writes below five a second. If more than 72 policies change all the
 	// time, each waits longer than refreshInterval for its turn.
-	maxRefreshes = 500
+	maxRefreshes = 24
 
 	// overAdmissionStep is by how many thousandths the over-admission must change to be shown
 	// again.
@@ -64,6 +64,9 @@ type usageMeter struct {
 	base    map[string]*counters // the last sample, by enforcer
 	shown   map[types.UID]shownUsage
 	view    map[types.UID]policyUsage // the usage in shown; replaced, never changed
+
+	share float64 // the pool's fraction of maxRefreshes
+	carry float64 // the fraction of a refresh that earlier samples have left
 }
 
 type shownUsage struct {
@@ -72,7 +75,7 @@ type shownUsage struct {
 }
 
 func newUsageMeter() usageMeter {
-	return usageMeter{base: map[string]*counters{}, shown: map[types.UID]shownUsage{}}
+	return usageMeter{base: map[string]*counters{}, shown: map[types.UID]shownUsage{}, share: 1}
 }
 
 // measure returns the usage to show for each policy. Latest has the last counters of each running
@@ -117,7 +120,9 @@ func (m *usageMeter) show(now time.Time, latest map[types.UID]policyUsage) {
 	slices.SortFunc(changed, func(a, b types.UID) int {
 		return cmp.Or(m.shown[a].since.Compare(m.shown[b].since), cmp.Compare(a, b))
 	})
-	for _, uid := range changed[:min(len(changed), maxRefreshes)] {
+	turns, carry := math.Modf(m.carry + m.share*maxRefreshes)
+	m.carry = carry
+	for _, uid := range changed[:min(len(changed), int(turns))] {
 		m.shown[uid] = shownUsage{now, latest[uid]}
 	}
 }

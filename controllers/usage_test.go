@@ -221,7 +221,7 @@ func TestUsageChangesAtMostEachRefreshInterval(t *testing.T) {
 
 // If too many policies change at the same time, each has its turn.
 func TestUsageOfManyPoliciesChangesInTurns(t *testing.T) {
-	const policies, turns = 2000, 4
+	const policies, turns = 4 * maxRefreshes, 4
 	m := newUsageMeter()
 	shown := map[types.UID]policyUsage{}
 	last := map[types.UID]int{}

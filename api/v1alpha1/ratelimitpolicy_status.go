@@ -69,7 +69,8 @@ type RateLimitPolicyStatus struct {
 	Table *TableStatus `json:"table,omitempty"`
 
 	// Limits describe how much each limit is used. They are updated at most every
-	// 15 seconds, and only after a noticeable change.
+	// 15 seconds, and only after a noticeable change. In a large cluster, policies take
+	// turns: with 1,000 busy ones, an update takes minutes.
 	//
 	// +optional
 	// +listType=map

@@ -1804,7 +1804,8 @@ spec:
               limits:
                 description: |-
                   Limits describe how much each limit is used. They are updated at most every
-                  15 seconds, and only after a noticeable change.
+                  15 seconds, and only after a noticeable change. In a large cluster, policies take
+                  turns: with 1,000 busy ones, an update takes minutes.
                 items:
                   description: LimitStatus describes how much one limit is used, over
                     all enforcers.
