@@ -12,7 +12,9 @@ spec:
   limits:
   - name: logins
     key: ["source.address.network(64)", request.host]
-    cost: "request.path.matches('(?i)^/login([/.;]|$)') && response.status == 401 ? 1 : 0"
+    cost: >-
+      (request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c'))
+      && response.status == 401 ? 1 : 0
     algorithm: SlidingWindow
     rate: {requests: 20, per: 1h}
     sharing: Exact

@@ -1,5 +1,6 @@
 # Ten failed logins with Basic authentication in ten minutes ban an address from logging in for eleven minutes. It needs Envoy.
-# Each request carries the password, so an address can have only ten at once. That suits git and APIs; for web pages, write 200.
+# Each request carries the password, so an address can have only ten at once, and a cancelled one counts as a failure.
+# That suits git and APIs. For browsers, use failed-basic-pages.yaml.
 # Check your application as docs/failed-logins.md describes.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy

@@ -1,6 +1,6 @@
 # Five failed logins at a form in ten minutes ban an address from logging in for eleven minutes. It needs Envoy.
 # A form may answer a wrong password with 200 or a redirect, so an attempt is free only if its response proves a login.
-# List every path that takes a password, and check your application as docs/failed-logins.md describes.
+# List every path and field that takes a password, and check your application as docs/failed-logins.md describes.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:
@@ -10,11 +10,11 @@ spec:
   limits:
   - name: failures
     when:
-    - request.path.matches('(?i)^/login([/.;]|$)')
+    - request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
     - "!(request.method in ['GET', 'HEAD', 'OPTIONS']) || 'password' in request.query" # viewing the form is free
     key: ["source.address.network(64)"]
     # After a login, Django redirects and renews this cookie. In other applications, every attempt counts until you adapt the cost.
-    # If a wrong password never gets a redirect, as in WordPress, write "response.status in [302, 303] ? 0 : 1".
+    # If a wrong password never gets a redirect, write "response.status in [302, 303] ? 0 : 1".
     cost: "response.status in [302, 303] && response.headers['set-cookie'].startsWith('csrftoken=') ? 0 : 1"
     algorithm: SlidingWindow
     strict: true

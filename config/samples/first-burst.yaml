@@ -10,7 +10,9 @@ spec:
   domain: sign-up
   limits:
   - name: per-device
-    when: ["request.method == 'POST'", "request.path.matches('(?i)^/sign-up([/.;]|$)')"]
+    when:
+    - request.method == 'POST'
+    - request.path.matches('(?i)^/sign-up([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
     key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 300, per: 1m}
     firstBurst: Share

@@ -10,7 +10,9 @@ spec:
   domain: login
   limits:
   - name: attempts
-    when: ["request.path.matches('(?i)^/login([/.;]|$)') && request.method == 'POST'"]
+    when:
+    - request.method == 'POST'
+    - request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
     key: [source.address.network(64)]
     algorithm: SlidingWindow
     strict: true

@@ -45,6 +45,7 @@ var named = map[string]frontEnds{
 	"cookbook/certificates.yaml":         application,
 	"cookbook/consecutive-failures.yaml": application,
 	"cookbook/failed-basic-logins.yaml":  {capability.ExtProc, capability.Module},
+	"cookbook/failed-basic-pages.yaml":   {capability.ExtProc, capability.Module},
 	"cookbook/failed-form-logins.yaml":   {capability.ExtProc, capability.Module},
 	"cookbook/query-points.yaml":         application,
 	"cookbook/slow-routes.yaml":          {capability.ExtProc, capability.Module},

@@ -24,3 +24,11 @@ tests:
   - expect: {status: 429, limit: failures, retryAfter: 11m}
   - after: 11m
     expect: {status: 200}
+- name: a backslash hides no login, and other escapes are free
+  steps:
+  - request: {method: POST, path: /%5Clogin}
+    expect: {remaining: {failures: 4}}
+  - request: {method: POST, path: '/x/\../../login'}
+    expect: {remaining: {failures: 3}}
+  - request: {method: POST, path: '/files/a%5Bb?user=SHOP%5Calice'}
+    expect: {outcome: not_limited}
