@@ -116,7 +116,8 @@ defaults
   http-response cache-store pages
   http-after-response set-header `+hsts+` max-age=600
   http-after-response set-header `+cors+` *
-$0`).rewritten(file, `\nbackend app`, "\ndefaults\n  mode http\n  timeout connect 1m\n  timeout client 1m\n  timeout server 1m\n  option forwardfor$0")
+$0`).rewritten(file, `\nbackend app`, "\ndefaults\n  mode http\n  timeout connect 1m\n  timeout client 1m\n  timeout server 1m\n  option forwardfor$0").
+		rewritten(file, `\nlisten sluice`, "\ndefaults\n  mode http\n  default-server send-proxy$0")
 	return realSite{name: p.name, with: p, without: p.rewritten(file, `.*(lua\.sluice|var\(txn\.).*`, ""), caches: true}
 }
 
