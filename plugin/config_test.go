@@ -74,6 +74,7 @@ func TestConfigNeverGuessesInSilence(t *testing.T) {
 		"an unneeded one":    {policies: policy("name: web, namespace: blog", ""), kubeconfig: "{", want: "/blog.web?"},
 		"-n":                 {policies: bare, kubeconfig: inShop, namespace: "blog", want: "/blog.web?"},
 		"--domain as in 0.7": {policies: bare, kubeconfig: inShop, domain: "default.web", want: "/default.web?"},
+		"an unused -n":       {policies: policy("name: web, namespace: shop", ""), namespace: "blog", want: "/shop.web?", note: "-n does not apply"},
 		"poolRef":            {policies: inEdge, want: "sluice-edge.sluice-system"},
 		"also the default":   {policies: inEdge + policy("name: b", "domain: web"), want: "sluice.sluice-system", note: "asks only one"},
 		"two other pools":    {policies: inEdge + policy("name: b", "domain: web, poolRef: {name: core}"), note: "or add --pool"},
