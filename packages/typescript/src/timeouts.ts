@@ -8,12 +8,14 @@ const grpcGaveUp = /^(4 .*deadline.exceeded|1 .*(CANCELLED:|\[canceled\]))/i;
 const maxCauses = 10; // they can form a cycle
 
 /** Returns whether a call has stopped waiting for a server that may still be working. */
-export function mayLeaveWork(thrown: unknown): boolean {
+export function mayLeaveWork(thrown: unknown, depth = maxCauses): boolean {
   const names: unknown[] = [];
   let error = thrown;
-  for (let i = 0; i < maxCauses && error instanceof Error; i++) {
+  for (let i = 0; i < depth && error instanceof Error; i++) {
     const code = "code" in error ? error.code : "";
     if (typeof code === "number" && grpcGaveUp.test(`${code} ${error.message}`)) return true;
+    const members: unknown[] = error instanceof AggregateError ? error.errors : [];
+    if (members.some((each) => mayLeaveWork(each, depth - i - 1))) return true;
     names.push(error.name, error.constructor.name, code);
     error = error.cause;
   }

@@ -1,7 +1,8 @@
 import type { Report } from "./types.js";
 import { UsageReader } from "./usage.js";
 
-const countingUrl = /^[^?#]*\/(messages\/count_tokens|responses\/input_tokens)($|[?#])/;
+const countingUrl =
+  /^[^?#]*(\/messages\/count_tokens|\/responses\/input_tokens|:countTokens|:computeTokens)($|[?#])/;
 const structured = /json|event-stream/i;
 
 /** Decides what the call of a language model costs. */

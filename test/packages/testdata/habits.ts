@@ -88,6 +88,8 @@ test("only a timeout keeps a slot", async () => {
     [Object.assign(new Error("a program has failed"), { code: 4 }), 2],
     [Object.assign(new Error("4 DEADLINE_EXCEEDED: Deadline exceeded"), { code: 4 }), 3],
     [Object.assign(new Error("1 CANCELLED: Cancelled on client"), { code: 1 }), 4],
+    [new AggregateError([new Error()]), 4],
+    [new AggregateError([new Error(), failure("HeadersTimeoutError")]), 5],
   ] as const) {
     const work = () => Promise.reject(error);
     await assert.rejects(limits.hold("stubborn", { headers, waitMs: patienceMs }, work));

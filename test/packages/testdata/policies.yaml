@@ -47,5 +47,5 @@ metadata: {name: stubborn, namespace: shop}
 spec:
   domain: stubborn
   limits:
-  - {name: slot, key: ["request.headers['x-work']"], inFlight: {requests: 9, timeout: 1h, keepAbandoned: 1h}}
+  - {name: slot, key: ["request.headers['x-work']"], inFlight: {requests: 20, timeout: 1h, keepAbandoned: 1h}}
   - {name: tokens, key: ["request.headers['x-work']"], rate: {requests: 1000, per: 8760h}}

@@ -65,7 +65,7 @@ class Usage(unittest.TestCase):
             self.assertEqual(settle(split(bytes(body), 3)), settle([bytes(body)]), body)
 
     def test_counting_is_free(self) -> None:
-        for path in ["/v1/messages/count_tokens?beta=true", "/v1/responses/input_tokens"]:
+        for path in ["/v1/messages/count_tokens?beta=true", "/v1/responses/input_tokens", "/m:countTokens"]:
             report = settle([b'{"input_tokens":25000}'], path=path)
             self.assertEqual((report["cost"], report["usage"]["input"]), (1, 0))
             self.assertEqual(settle([b"{" + USAGE], path=path)["cost"], 7)

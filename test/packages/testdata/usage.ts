@@ -84,7 +84,8 @@ test("chunks have no effect on a damaged body", async () => {
 });
 
 test("counting is free", async () => {
-  for (const path of ["/v1/messages/count_tokens?beta=true", "/v1/responses/input_tokens"]) {
+  const paths = ["/v1/messages/count_tokens?beta=true", "/v1/responses/input_tokens", "/m:countTokens"];
+  for (const path of paths) {
     const report = await settle(split('{"input_tokens":25000}'), "", path);
     assert.deepEqual([report.cost, report.usage?.input], [1, 0]);
     assert.equal((await settle(split(`{${usage}`), "", path)).cost, 7);

@@ -10,13 +10,15 @@ GRPC_GAVE_UP = ("DEADLINE_EXCEEDED", "CANCELLED")
 MAX_CAUSES = 10  # they can form a cycle
 
 
-def may_leave_work(error: BaseException | None) -> bool:
+def may_leave_work(error: BaseException | None, depth: int = MAX_CAUSES) -> bool:
     """Reports whether a call has stopped waiting for a server that may still be working."""
     gave_up = False
-    for _ in range(MAX_CAUSES):
+    for left in reversed(range(depth)):
         if error is None:
             break
         names = " ".join(kind.__name__ for kind in type(error).__mro__)
+        if "ExceptionGroup" in names:  # Python 3.10 has it only as a backport
+            return gave_up or any(may_leave_work(each, left) for each in getattr(error, "exceptions", ()))
         if NOT_SENT.search(names) or isinstance(error, ConnectionRefusedError):
             return False
         if SENT.search(names) or ("RpcError" in names and _grpc_code(error) in GRPC_GAVE_UP):

@@ -7,7 +7,7 @@ import httpx
 
 from ._usage import PARTS, UsageReader
 
-COUNTING_PATHS = ("/messages/count_tokens", "/responses/input_tokens")
+COUNTING_PATHS = ("/messages/count_tokens", "/responses/input_tokens", ":countTokens", ":computeTokens")
 STRUCTURED = re.compile("json|event-stream", re.IGNORECASE)
 
 
