@@ -96,6 +96,10 @@ func TestFormerFailures(t *testing.T) {
 		"a LocalShare outlasts its period":                `{"seed":822,"enforcers":7,"storage":true,"limits":[{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket","onUnreachable":"LocalShare","large":true,"plans":"when"},{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow"},{"kind":"quota","sharing":"Exact","algorithm":"SlidingWindow","plans":"when"}],"faults":[{"kind":"restart","node":5,"at":4000,"millis":100,"gap":2000},{"kind":"rollout","at":23600}],"milestones":[{"kind":"typo","at":3000,"millis":4000,"per":"15m"},{"kind":"pauseLimits","at":3000,"millis":6000}]}`,
 		"a lowered window has leases":                     `{"seed":588,"enforcers":5,"storage":true,"limits":[{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"LocalShare","large":true},{"kind":"always","sharing":"Exact","algorithm":"FixedWindow"},{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"LocalShare","perMinute":60,"pace":80}],"faults":[{"kind":"policy","at":7000,"millis":1500},{"kind":"overrides","at":16000}],"milestones":[{"kind":"monthEnd","at":9500}]}`,
 		"a quota becomes a smaller rate":                  `{"seed":344,"enforcers":2,"limits":[{"kind":"quota","algorithm":"TokenBucket"}],"faults":[{"kind":"halve","at":11600}],"milestones":[{"kind":"typo","at":11610,"millis":4000,"per":"1m"}]}`,
+		"a crash leaves a shared slot in use":             `{"seed":305,"enforcers":2,"static":true,"limits":[{"kind":"quota","algorithm":"FixedWindow","zoned":true,"plans":"from"},{"kind":"rate","sharing":"Local","algorithm":"FixedWindow","pace":70},{"kind":"fairSlots","wait":true},{"kind":"budget","asks":true,"plans":"when"},{"kind":"banning","algorithm":"FixedWindow","asks":true},{"kind":"rate","sharing":"Exact","algorithm":"TokenBucket","wait":true,"paired":true},{"kind":"small","algorithm":"SlidingWindow","asks":true,"seconds":60},{"kind":"fairRate","wait":true}],"faults":[{"kind":"policy"},{"kind":"kill","count":2,"millis":2000},{"kind":"kill","node":1,"count":1,"millis":5000}]}`,
+		"a forgiven estimate is not refunded":             `{"seed":1109,"enforcers":3,"guests":2,"limits":[{"kind":"quota","algorithm":"FixedWindow","asks":true},{"kind":"fairSlots","onUnreachable":"LocalShare"},{"kind":"fairRate","onUnreachable":"Admit","wait":true,"usage":true},{"kind":"quota","algorithm":"SlidingWindow","plans":"when"},{"kind":"banning","sharing":"Exact","algorithm":"TokenBucket"},{"kind":"rate","sharing":"Exact","algorithm":"TokenBucket","wait":true,"paired":true},{"kind":"small","algorithm":"TokenBucket","asks":true,"seconds":60},{"kind":"fairSlots","wait":true}],"faults":[{"kind":"scale","node":2,"count":6},{"kind":"killGuests","node":1,"count":1,"millis":2000},{"kind":"scale","count":2}]}`,
+		"a rollout goes on while a bucket saves up":       `{"seed":247661453,"enforcers":5,"static":true,"limits":[{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"LocalShare","pace":90},{"kind":"slots"},{"kind":"quota","algorithm":"SlidingWindow","plans":"when"},{"kind":"fairRate","onUnreachable":"Admit","wait":true,"usage":true},{"kind":"banning","sharing":"Exact","algorithm":"TokenBucket"},{"kind":"slots","wait":true,"paired":true}],"faults":[{"kind":"rollout"},{"kind":"scale","node":2,"count":1},{"kind":"scale","count":3},{"kind":"overrides"},{"kind":"halve"}]}`,
+		"a stand-in owner refuses a kept slot":            `{"seed":132143710,"enforcers":5,"static":true,"limits":[{"kind":"fairSlots","onUnreachable":"LocalShare","wait":true},{"kind":"slots","onUnreachable":"LocalShare","wait":true},{"kind":"rate","sharing":"Local","algorithm":"TokenBucket","pace":70},{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","zoned":true,"huge":true,"plans":"from"},{"kind":"priced","sharing":"Exact","algorithm":"FixedWindow","zoned":true,"plans":"from"},{"kind":"slots","wait":true,"paired":true}],"faults":[{"kind":"rollout"},{"kind":"split","count":1,"millis":400}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -126,32 +130,4 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 			})
 		}
 	}
-}
-
-// In this seed, a crash leaves a slot of a shared limit in use.
-func TestAnAbandonedSlotDoesNotKeepThePoolTalking(t *testing.T) {
-	suite.Only(t, suite.Checker)
-	t.Parallel()
-	check(t, robustness.Generate(305))
-}
-
-// In this seed, onUnreachable admits high estimates of a shared rate during a hand-over.
-func TestAForgivenEstimateIsNotRefunded(t *testing.T) {
-	suite.Only(t, suite.Checker)
-	t.Parallel()
-	check(t, robustness.Generate(1109))
-}
-
-// In this seed, a new enforcer gives an honest request a high estimate, and the rollout goes on while the bucket saves up for it.
-func TestARolloutDoesNotStarveACostlyRequest(t *testing.T) {
-	suite.Only(t, suite.Checker)
-	t.Parallel()
-	check(t, robustness.Generate(247661453))
-}
-
-// In this seed, the owner of a kept slot briefly counts as down without knowing it, and its stand-in refuses the slot.
-func TestAKeptSlotReturnsIfAnotherOwnerRefusesIt(t *testing.T) {
-	suite.Only(t, suite.Checker)
-	t.Parallel()
-	check(t, robustness.Generate(132143710))
 }
