@@ -50,7 +50,7 @@ func (a *account) mayDeny(c *Call) bool {
 	if a.isShortGossip() && (a.excuses(burstInPause, a.followsBurst(c)) || a.excuses(aboveShare, a.exceedsShareOfMinority(c))) {
 		return true
 	}
-	if a.Kind == Rate && a.isExact() && a.excuses(leasedForBurst, a.mayBeUnlimited(c) && a.followsBurst(c)) {
+	if a.Kind == Rate && a.isExact() && a.excuses(leasedForBurst, a.followsBurst(c)) {
 		return true
 	}
 	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))
