@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
@@ -38,8 +39,11 @@ func (n *Node) joinLine(q *queue, e *queued) {
 
 // crowdOf returns the key of a crowd. Each priority and weight has one for newcomers, and one for other clients.
 func (q *queue) crowdOf(client estimate.ID) limit.Key {
-	class := q.order.Class(client.Variant)
-	return limit.Key{Hi: uint64(class.Priority)<<1 | bit(q.order.IsNewcomer(client.Key)), Lo: uint64(class.Weight)}
+	return crowdKey(q.order.Class(client.Variant), q.order.IsNewcomer(client.Key))
+}
+
+func crowdKey(class fair.Class, isNew bool) limit.Key {
+	return limit.Key{Hi: uint64(class.Priority)<<1 | bit(isNew), Lo: uint64(class.Weight)}
 }
 
 // isWithinMinimum reports whether a client's minimum covers all its waiting requests. A minimum rate covers one request, plus
@@ -63,10 +67,23 @@ func (q *queue) loser(last *queued) *queued {
 		return line.Newest.Value
 	}
 	e := line.Oldest.Value // its caller is the first to leave
-	if crowd := e.inCrowd.Line(); crowd != nil {
+	if crowd := cmp.Or(q.excessNewcomers(e.client()), e.inCrowd.Line()); crowd != nil {
 		return crowd.Oldest.Value
 	}
 	return e
+}
+
+// excessNewcomers returns the newcomers of a client's priority and weight if they have more than their part of the places, or
+// else nil. Each of their lines is short, so they would otherwise push out every known client.
+func (q *queue) excessNewcomers(client estimate.ID) *queueing.Line[*queued] {
+	if q.order == nil {
+		return nil
+	}
+	crowd := q.crowds.Of(crowdKey(q.order.Class(client.Variant), true))
+	if crowd == nil || float64(crowd.Len) <= queueing.MaxNewcomersPart*float64(q.lines.Len()) {
+		return nil
+	}
+	return crowd
 }
 
 // standIn returns the Ask that gets the turn of e. That may be another one of its crowd, unless it

@@ -62,7 +62,8 @@
 // That alone would starve regular clients in a crowd: each visitor would begin at the minimum service, leave after one request,
 // and so never raise it. Therefore newcomers have a start of their own, which is never below the minimum service. The first
 // request of each newcomer raises that start, as if all newcomers were one client with the sum of their weights.
-// Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
+// Rare newcomers go first, because together they count for at least 30 % of the weight. They count for at most 70 %, or else
+// a crowd would gain weight as its backlog grows. A newcomer of weight 10
 // begins at a tenth of the way from the minimum service to the newcomers' start.
 //
 // # Costly requests
@@ -88,7 +89,8 @@
 // # A full queue
 //
 // The priority with the most places loses one, and within it the longest line for its weight. So a flood pushes out only its
-// own requests, and a crowd spares the other priorities. Requests within a minimum keep their places.
+// own requests, and a crowd spares the other priorities. Requests within a minimum keep their places. Newcomers with more
+// than 70 % of the places lose one in place of a known client of their priority and weight.
 package queueing
 
 import "github.com/sluice-dev/sluice/enforcer/limit"

@@ -12,6 +12,10 @@ const (
 	// known clients. Smaller: modest newcomers wait behind greedy clients at a lower load.
 	newcomersPart = 0.3
 
+	// MaxNewcomersPart is the largest such part, and also bounds their places in a full queue. Larger: a crowd of one-time visitors
+	// leaves less to steady clients. Smaller: one greedy client takes more from such a crowd.
+	MaxNewcomersPart = 0.7
+
 	// A newcomer's request raises the newcomers' start as if it were at most outlier times as large as the usual one. Larger: after one
 	// long stream, all newcomers wait for long. Smaller: a crowd with uneven lengths gets more than its share.
 	outlier = 8
@@ -143,6 +147,7 @@ func (t *tier) raiseNewcomerStart(c *contender, size float64) float64 {
 	size = min(size, outlier*t.usual)
 	t.usual += (size - t.usual) / usualSamples
 	weight := max(1, t.newWeight, t.knownWeight*newcomersPart/(1-newcomersPart))
+	weight = min(weight, max(1, t.knownWeight)*MaxNewcomersPart/(1-MaxNewcomersPart))
 	t.newcomerStart = max(t.newcomerStart, t.baseOf(c)) + size/weight
 	return size / weight
 }
