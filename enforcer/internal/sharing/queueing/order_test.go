@@ -103,6 +103,9 @@ func (s *service) parts() (all []float64) {
 			continue
 		}
 		due := g.due
+		if g.invents { // the oracle counts each key as a client, and does not know the bound on all newcomers together
+			due *= MaxNewcomersPart
+		}
 		if g.load > 0 { // it is due no more than it sends
 			due = min(due, g.load*(min(g.end, s.end)-max(g.begin, s.begin))/measured)
 		}
