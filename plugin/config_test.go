@@ -13,7 +13,7 @@ import (
 func TestConfigFollowsThePolicy(t *testing.T) {
 	for _, c := range []struct{ proxy, key, fields, want, refusal string }{
 		{proxy: "nginx", key: "source.address", want: "sluice.sluice-system:8080"},
-		{proxy: "nginx", key: "source.address", fields: "wait: {upTo: 2s}", want: "write sharing: Exact"},
+		{proxy: "nginx", key: "source.address", fields: "wait: {upTo: 2s}", want: "wait=2s"},
 		{proxy: "nginx", key: "source.address", want: "add --balancer"},
 		{proxy: "HAProxy", key: "source.address", want: "--file haproxy.lua"},
 		{proxy: "caddy", key: "source.address", fields: "wait: {upTo: 2s}, mode: Shadow", want: "/v1/auth/shop.web?headers=x-forwarded&hops=1&wait=2s"},

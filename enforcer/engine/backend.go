@@ -105,12 +105,14 @@ func (b *backendSet) assign(s *scratch, i int) {
 // takeAll charges a request through all backends, notes each limit's decision in s.results, and returns whether the request is
 // admitted, denied or pending. If an enforced limit denies, only shadow limits and those with charge: Always are charged. Pass
 // allowed=false if the request is already denied, for example by a ban.
-func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+func (b *backendSet) takeAll(now limit.Instant, s *scratch, q *queues, allowed bool, w lease.Waiter) outcome {
 	so := standing{allowed: allowed}
 	for k, next := range b.all {
 		// Slots stay taken while a request waits, but tokens do not. So it asks for approval between the two.
-		if ruleset.Kind(k) == ruleset.Exact && s.questions != nil && so.allowed && b.awaitApproval(now, s, w) {
-			return outcomePending
+		if ruleset.Kind(k) == ruleset.Exact && s.questions != nil && so.allowed {
+			if b.awaitApproval(now, s, w) || q.awaitRejected(now, s, w) {
+				return outcomePending
+			}
 		}
 		o := next.take(now, s, so, w)
 		if o == outcomePending {

@@ -155,7 +155,7 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 // decide charges the gathered matches through their backends, updates queues, bans and statistics, and fills in ans. It returns
 // true if the request must wait and try again. Pass allowed=false if the request is already denied, for example by a ban.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
-	outcome := e.backends.takeAll(now, s, allowed, w)
+	outcome := e.backends.takeAll(now, s, &e.queues, allowed, w)
 	if outcome == outcomePending {
 		return true
 	}

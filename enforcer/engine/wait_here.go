@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -18,6 +19,28 @@ func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcom
 		}
 	}
 	return outcomeAdmitted
+}
+
+// awaitRejected queues a request at this node if the owner of a small bucket has rejected it, and reports whether it waits. Call
+// it before any tokens are charged: some limits charge a denied request, which then cannot try again.
+func (q *queues) awaitRejected(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	if s.turn == nil || s.turn.Stage != queueing.Passed || holdWaiter(w) == nil {
+		return false
+	}
+	for i, r := range s.counters {
+		verdict, owned := s.questions.About(s.matched[i].Key)
+		if verdict != approval.Rejected || q.placeOf(s, i) != atThisNode {
+			continue
+		}
+		r.admits = false
+		r.reading = owned
+		if q.awaitTokens(now, s, i, w) == outcomePending {
+			return true
+		}
+		s.turn.Stage = queueing.Refused
+		break
+	}
+	return false
 }
 
 // awaitTokens queues a request at this node if the bucket of match i lacks tokens, or if other requests already wait for it. A

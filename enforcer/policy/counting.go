@@ -66,8 +66,6 @@ func (m *Meter) whyNotAsked() string {
 		return "it has sharing Gossip"
 	case m.From != nil:
 		return "it has rate.from"
-	case m.HasQueue():
-		return "it has wait"
 	case !approval.IsSmall(&m.Params):
 		return fmt.Sprintf("it allows more than %d at once or %d a second", approval.MaxBurst, approval.MaxRate)
 	case m.Params.ChargesAlways() && !m.ResponseCost:
@@ -106,10 +104,6 @@ func (m *Meter) Advice() string {
 	if isBucket && m.Params.Burst() == 1 && !m.HasQueue() {
 		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
 			"of its calls: write burst: 2 to allow for such jitter"
-	}
-	if isBucket && m.HasQueue() && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) {
-		return "with wait, each enforcer has its own queue and first burst, so too many requests pass at once, and the waiting ones " +
-			"are denied instead: write sharing: Exact"
 	}
 	return m.banAdvice()
 }

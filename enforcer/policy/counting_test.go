@@ -25,7 +25,7 @@ func TestWhichLimitsAskTheirOwner(t *testing.T) {
 		"Exact":                    {func(l *policy.Limit) { l.Sharing = "Exact" }, false, "exactly"},
 		"Local":                    {func(l *policy.Limit) { l.Sharing = "Local" }, false, "separately"},
 		"Shadow":                   {func(l *policy.Limit) { l.Mode = policy.Shadow }, false, "Shadow"},
-		"wait":                     {func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }, false, "it has wait"},
+		"wait":                     {func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }, true, "it is small"},
 		"FairShare":                {func(l *policy.Limit) { l.Algorithm = policy.FairShare }, false, "FairShare"},
 		"firstBurst":               {func(l *policy.Limit) { l.FirstBurst = policy.Share }, false, "firstBurst"},
 		"charge":                   {func(l *policy.Limit) { l.Charge = policy.Always }, false, "charge Always"},

@@ -32,17 +32,24 @@ func TestABurstIsDelayedToTheRate(t *testing.T) {
 	long := bucket("Exact") // its hourly override gives it records
 	long.Overrides = []policy.Override{{Key: []string{"idle"}, Rate: &policy.Rate{Requests: 1, Per: "1h"}}}
 	longGossip := long
-	longGossip.Sharing = ""
+	longGossip.Sharing = "Gossip"
+	longSmall := long
+	longSmall.Sharing = ""
+	shadow := policy.Limit{Algorithm: policy.TokenBucket, Mode: "Shadow", Rate: policy.Rate{Requests: 1000, Per: "1s"}}
 	for name, c := range map[string]struct {
 		limits []policy.Limit
 		early  int // requests that may pass before their time
 	}{
-		"Exact":            {[]policy.Limit{bucket("Exact")}, 0},
-		"Gossip":           {[]policy.Limit{bucket("")}, 10},
-		"Exact records":    {[]policy.Limit{long}, 0},
-		"Gossip records":   {[]policy.Limit{longGossip}, 10},
-		"beside a queue":   {[]policy.Limit{bucket("Exact"), capacity(2)}, 0},
-		"beside any slots": {[]policy.Limit{bucket("Exact"), {Algorithm: policy.TokenBucket, InFlight: &policy.InFlight{Requests: 50, Timeout: "1m"}}}, 0},
+		"Exact":              {[]policy.Limit{bucket("Exact")}, 0},
+		"Gossip":             {[]policy.Limit{bucket("Gossip")}, 10},
+		"small":              {[]policy.Limit{bucket("")}, 0},
+		"small records":      {[]policy.Limit{longSmall}, 0},
+		"small and a queue":  {[]policy.Limit{bucket(""), capacity(20)}, 0},
+		"small and a shadow": {[]policy.Limit{bucket(""), shadow}, 0},
+		"Exact records":      {[]policy.Limit{long}, 0},
+		"Gossip records":     {[]policy.Limit{longGossip}, 10},
+		"beside a queue":     {[]policy.Limit{bucket("Exact"), capacity(2)}, 0},
+		"beside any slots":   {[]policy.Limit{bucket("Exact"), {Algorithm: policy.TokenBucket, InFlight: &policy.InFlight{Requests: 50, Timeout: "1m"}}}, 0},
 	} {
 		pool := waitingCrowd(t, c.limits...)
 		for i := range 40 {
@@ -123,6 +130,27 @@ func TestWaitingChargesOtherLimitsOnce(t *testing.T) {
 			if got := fmt.Sprint(usage.Admitted, usage.Limited); got != "20 0" || len(c.waits()) != 20 {
 				t.Errorf("%s: limit %x has admitted and denied %s tokens of %d requests", sharing, id, got, len(c.waits()))
 			}
+		}
+	}
+}
+
+// An enforcer of release 0.7 treats a small limit with wait as one with sharing Gossip: it neither asks nor approves.
+func TestASmallBurstIsNoLargerBesideNodesThatDoNotAsk(t *testing.T) {
+	for earlier := range 1 << 3 { // one bit for each node
+		c := waitingCrowd(t, bucket(""))
+		for i, e := range c.nodes {
+			if earlier>>i&1 == 1 {
+				e.SetPolicy(c.Now(), compile(t, bucket("Gossip")))
+			}
+		}
+		for i := range 40 {
+			c.send("a", i%3, ms, nil)
+		}
+		c.Run(50 * ms)
+		atOnce := len(c.waits())
+		c.Run(4 * limit.Second)
+		if all := len(c.waits()); atOnce < 5 || atOnce > 3*5 || all != 40 {
+			t.Errorf("earlier nodes %03b: %d requests pass at once, and %d of 40 in the end", earlier, atOnce, all)
 		}
 	}
 }
