@@ -302,7 +302,8 @@ func (n *Node) sendAsks(now limit.Instant) {
 		if a.sentTo != nil && (a.sentTo != p || now.Sub(a.sentAt) >= p.backoff.Timeout(now, resendAfter)) {
 			a.leaveWindow()
 		}
-		if a.Wait > 0 && !a.alerted && n.Unreachable(now, a.Hold) { // its caller may decide without the owner
+		callerMayWait := a.Wait > 0 || a.Op == Take || a.Terms.fromQueue
+		if callerMayWait && !a.alerted && n.Unreachable(now, a.Hold) { // its caller may decide without the owner
 			a.alerted = true
 			a.wake()
 		} else if now.Sub(a.began) > askTime+a.Wait {

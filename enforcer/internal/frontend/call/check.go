@@ -115,8 +115,8 @@ func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 }
 
 // Timeout returns how much longer the request may wait. An owner normally gets lease.Patience to answer. That is extended step
-// by step, up to a maximum, while the pool hands over counters or owners are busy. Time spent in queues comes on top. The
-// request never waits beyond its caller's deadline.
+// by step, up to a maximum, while the pool hands over counters or owners are busy. Time spent in queues comes on top, and a
+// request that has been in a queue may use the rest of its wait. It never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if c.asksOwner() {
 		return c.questions.Timeout(now)
@@ -128,6 +128,9 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 		}
 	}
 	if left := c.remaining(now, lease.Patience); left > 0 {
+		return left
+	}
+	if left := c.turn.Unused(now); left > 0 { // an owner may have crashed, and its successor can still answer in time
 		return left
 	}
 	longest := limit.Span(0)

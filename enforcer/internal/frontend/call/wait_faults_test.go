@@ -225,3 +225,30 @@ func TestARequestWaitsLongerWhileAnEnforcerIsMissing(t *testing.T) {
 		}
 	}
 }
+
+// With several limits, a request also needs owners outside of a line, for example to collect a slot that was kept for it.
+func TestACrashEndsNoWaitEarly(t *testing.T) {
+	denying := callRate(40, 1)
+	denying.OnUnreachable = "Deny"
+	for name, limits := range map[string][]policy.Limit{
+		"two slots":        {capacity(12), slotsOfEach(8)},
+		"a rate and slots": {capacity(12), callRate(40, 1)},
+		"a denying rate":   {capacity(12), denying},
+	} {
+		for seed := range 12 {
+			unused := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
+			c := waitingCrowd(t, append(slices.Repeat([]policy.Limit{unused}, seed), limits...)...) // which changes the owners
+			for i := range 80 {
+				c.send(fmt.Sprint(i%5), i%2, 200*ms, nil)
+			}
+			c.Run(300 * ms)
+			c.nodes = c.nodes[:2]
+			c.Run(1500 * ms)
+			c.announce(gossip.NewestRevision(), 6*limit.Second)
+			early := slices.DeleteFunc(c.ended, func(v *visit) bool { return v.granted || v.took >= 5*limit.Second })
+			if len(early) > 0 {
+				t.Errorf("%s, seed %d: %d waits end early, the first after %v: %+v", name, seed, len(early), early[0].took.Duration(), early[0].Answer.Verdict)
+			}
+		}
+	}
+}

@@ -117,6 +117,7 @@ func (t *Table) take(now limit.Instant, turn *Turn, s *seat, q *queue) bool {
 	}
 	s.queue = q
 	s.deadline = turn.deadline(q.Rule)
+	turn.lastDeadline = s.deadline
 	t.requests.add(q.requests, 1)
 	t.bytes.add(q.bytes, extra)
 	q.Waiting++

@@ -32,6 +32,7 @@ type Turn struct {
 	FullLimit      uint64 // the limit on requests in flight that has last denied it, or 0
 
 	atStop, inLine seat
+	lastDeadline   limit.Instant // of the latest seat, which it may have left
 	sleeper
 }
 
@@ -103,5 +104,8 @@ func (t *Turn) Left(now limit.Instant) limit.Span {
 	}
 	return max(0, t.inLine.deadline.Sub(now))
 }
+
+// Unused returns how much longer a request could have waited in the last queue that it has joined, or 0 if it has joined none.
+func (t *Turn) Unused(now limit.Instant) limit.Span { return max(0, t.lastDeadline.Sub(now)) }
 
 func (t *Turn) deadline(r Rule) limit.Instant { return t.Began.Add(min(t.MaxWait, r.UpTo)) }
