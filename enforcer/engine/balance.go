@@ -45,7 +45,8 @@ func accountOf(rules *ruleset.Rules, name policy.Name, key []string) (Account, b
 // compute a per-client rate from, so it gets the client's last known rate.
 func (e *Engine) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 	if a.byKey != nil && a.byKey.DependsOnRequest() {
-		match.LastKnown(a.byKey, &a.charge, e.records.ClientRule(now, a.charge.Key))
+		latest := e.records.ClientRule(now, a.charge.Key)
+		match.LastKnown(a.byKey, &a.charge, a.rules.Renumbered(latest))
 	}
 	return a.charge
 }

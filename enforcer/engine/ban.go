@@ -47,7 +47,7 @@ func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
 			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: next.ResumedAt.Add(m.Params.Period())})
 		}
 		if end := next.Snapshot.EndedAt(i); end > 0 {
-			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: end.Add(m.Params.Period()), Variant: m.Variant})
+			pardons[m.Limit] = append(pardons[m.Limit], record.Pardon{Until: end.Add(m.Params.Period()), Ended: ruleset.RuleOfMeter(m)})
 		}
 	}
 	e.records.SetPardons(pardons)
@@ -102,7 +102,7 @@ func (e *Engine) announceBans(now limit.Instant, s *decision) {
 		if ban == nil || !r.rejected || r.banLeft > 0 || r.reading.Remaining > 0 || s.reservesFor(m) {
 			continue
 		}
-		if ban.BansAtLastToken(e.paramsOf(r)) && e.records.MayBan(now, m.Key, ban) {
+		if ban.BansAtLastToken(e.paramsOf(r)) && e.records.MayBan(now, m.Key, r.rule, ban) {
 			r.banLeft = ban.Params.Per()
 			showBan(r)
 		}
@@ -122,7 +122,7 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		case r.admits && !ban.BansAtLastToken(e.paramsOf(r)):
 		case r.rule == nil:
 			if e.looksUsedUp(now, s, m, r, charged) {
-				r.banLeft = e.records.BanDenied(now, m.Key, ban)
+				r.banLeft = e.records.BanDenied(now, m.Key, r.rule, ban)
 			}
 		case charged && r.reading.Remaining == 0:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
@@ -130,7 +130,7 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		case r.rule.Params.ChargesAlways(): // its cost is an estimate
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
 		case r.kind == ruleset.Exact && r.hold == nil && provesUsedUp(now, &r.rule.Params, r, m.Cost): // other holds may have the tokens of a reservation
-			r.banLeft = e.records.BanDenied(now, m.Key, ban)
+			r.banLeft = e.records.BanDenied(now, m.Key, r.rule, ban)
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -13,6 +14,15 @@ type charge struct {
 	hold.Part
 	onBill  bool
 	billDay uint8 // the start day of the client's billing period, or 0 for the limit's own
+
+	numbering *ruleset.Numbering // in which the variant of the Counter is valid
+}
+
+// counterIn returns the charge's counter under later rules, in which its override may have moved.
+func (c *charge) counterIn(rules *ruleset.Rules) estimate.ID {
+	id := c.Counter
+	id.Variant = rules.Follow(c.numbering, id.Limit, id.Variant)
+	return id
 }
 
 // chargeOf returns the tokens that a match charges, and where they count: in the client's counter, or on the bill of an
@@ -21,7 +31,7 @@ func (s *scratch) chargeOf(m *match.Charge) charge {
 	if m.Unlimited {
 		return billCharge(m)
 	}
-	return charge{Part: hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}}
+	return charge{Part: hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}, numbering: s.rules.Numbering}
 }
 
 // billCharge returns what a match adds to its client's bill.
@@ -38,7 +48,8 @@ func (e *Engine) billRuleOf(c charge) *record.Rule {
 // addToChargeLocked adds tokens to the counter or the bill of a charge. Negative tokens refund a charge that was made just now.
 func (e *Engine) addToChargeLocked(now limit.Instant, c charge, tokens limit.Amount) {
 	if !c.onBill {
-		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: c.Counter, Tokens: tokens}, Cost: max(0, tokens), Since: now})
+		part := hold.Part{Counter: c.counterIn(e.meters.rules()), Tokens: tokens}
+		e.backends.correctLocked(now, hold.Correction{Part: part, Cost: max(0, tokens), Since: now})
 		return
 	}
 	if rule := e.billRuleOf(c); rule != nil {

@@ -113,7 +113,7 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.meters.storedMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
+	id, ref, ok := e.meters.storedMeterLocked(now, e.meters.counterOf(key, l.Rule))
 	if !ok || l.Rule.Params.IdleAt(l.State) <= now {
 		return
 	}

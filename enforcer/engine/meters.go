@@ -54,6 +54,11 @@ func (t *meterTable) recordRule(id uint64, variant uint16) *record.Rule {
 	return rules.RuleOf(id, variant)
 }
 
+// counterOf returns the present ID of a counter that was written under a rule, whose override may have moved since.
+func (t *meterTable) counterOf(key limit.Key, written *record.Rule) estimate.ID {
+	return estimate.ID{Key: key, Limit: written.Limit, Variant: t.rules().VariantOf(written)}
+}
+
 // setMetersLocked replaces the policies' meters in the store, and returns their Refs. It keeps the meters of limits that
 // callers have sent in requests.
 func (t *meterTable) setMetersLocked(now limit.Instant, policies []account.Meter) []account.Ref {
@@ -107,7 +112,7 @@ func keepsMore(a, b *decide.Params) bool {
 // successorLocked returns the ID and meter of the counter that takes over a record's usage when its limit stops having
 // records. It returns false if the limit is gone, or now counts slots or fair shares.
 func (t *meterTable) successorLocked(now limit.Instant, key limit.Key, rule *record.Rule) (estimate.ID, account.Ref, bool) {
-	id, ref, ok := t.currentMeterLocked(estimate.ID{Key: key, Limit: rule.Limit, Variant: rule.Variant})
+	id, ref, ok := t.currentMeterLocked(t.counterOf(key, rule))
 	if r, sent := callerrate.ByID(id.Limit, id.Variant); sent {
 		ref, ok = t.addCallerMeterLocked(now, r)
 	}

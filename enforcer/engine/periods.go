@@ -38,16 +38,24 @@ func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *tabl
 	return disagreement
 }
 
-// followEdits records the new periods of the limits whose own rate an edit has changed, and of overrides that have kept their
-// position. Other pools may have other versions of a Global limit, so only requests change its periods.
+// followEdits records the new periods of the limits and overrides whose rate an edit has changed.
+// Other pools may have other versions of a Global limit, so only requests change its periods.
 func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
 	edited := map[uint64]bool{}
-	for i, rule := range next.RecordRules {
-		if rule == nil || next.Snapshot.Meters[i].Global {
+	successor := func(id uint64, variant uint16) *record.Rule {
+		return next.RuleOf(id, next.Follow(old.Numbering, id, variant))
+	}
+	for _, before := range old.RecordRules {
+		if before == nil {
 			continue
 		}
-		if before := old.RuleOf(rule.Limit, rule.Variant); before != nil && !before.SamePeriods(rule) {
+		if rule := successor(before.Limit, before.Variant); rule != nil && !before.SamePeriods(rule) {
 			edited[rule.Limit] = true
+		}
+	}
+	for i := range next.Snapshot.Meters {
+		if m := &next.Snapshot.Meters[i]; m.Global {
+			delete(edited, m.Limit)
 		}
 	}
 	if len(edited) == 0 {
@@ -68,7 +76,7 @@ func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
 		}
 	}
 	for s := range e.records.AllOf(now, func(id uint64) bool { return edited[id] }) {
-		rule := next.RuleOf(s.Rule.Limit, s.Rule.Variant)
+		rule := successor(s.Rule.Limit, old.VariantOf(s.Rule))
 		// A record does not tell which override its client has now, so it may be one with the old periods.
 		mayStay := slices.ContainsFunc(inForce[s.Rule.Limit], func(r *record.Rule) bool { return r.Like(s.Rule).SamePeriods(s.Rule) })
 		if s.Kept && rule != nil && !rule.PerClient && !mayStay {
@@ -139,10 +147,11 @@ func (f *rowFollower) rule(last *record.Rule) *record.Rule {
 	if rule := f.wholeRule(); rule != nil {
 		return rule
 	}
-	if f.days[last.Variant] == nil {
+	variant := f.rules.VariantOf(last)
+	if f.days[variant] == nil {
 		return last
 	}
-	return last.With(last.Params.Requests(), f.day(last.Variant))
+	return last.With(last.Params.Requests(), f.day(variant))
 }
 
 // wholeRule returns the rule of all requests with the current row, or nil if they have none or may differ.

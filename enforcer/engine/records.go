@@ -5,7 +5,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/internal/names"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -35,7 +34,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 		return q
 	}
 	if cost < t.Estimate() {
-		e.backends.refundApproved(now, estimate.ID{Key: t.Key, Limit: rule.Limit, Variant: rule.Variant}, t.Estimate()-cost)
+		e.backends.refundApproved(now, e.meters.counterOf(t.Key, rule), t.Estimate()-cost)
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)

@@ -34,9 +34,10 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	if l == nil || l.OnlyCounts() || h.charge.onBill {
 		return false
 	}
+	variant := h.charge.counterIn(rules).Variant
 	m := match.Charge{Key: key, Meter: l.Meter}
 	for i := l.Meter; i < len(rules.Snapshot.Meters) && rules.Snapshot.Meters[i].Limit == l.ID; i++ {
-		if rules.Snapshot.Meters[i].Variant == h.charge.Counter.Variant {
+		if rules.Snapshot.Meters[i].Variant == variant {
 			m.Meter = i
 		}
 	}
@@ -65,7 +66,8 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.charge.onBill {
 		return e.billRuleOf(h.charge)
 	}
-	return e.RecordRule(h.LimitID, h.charge.Counter.Variant)
+	rules := e.meters.rules()
+	return rules.RuleOf(h.LimitID, h.charge.counterIn(rules).Variant)
 }
 
 // Defer charges an estimate for a response that a model goes on computing in the background. It is recorded under the response's

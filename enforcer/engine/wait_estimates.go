@@ -71,7 +71,7 @@ func (e *Engine) replaceEstimate(now limit.Instant, h *ResponseHold, cost limit.
 	e.holds.open(now)
 	defer e.holds.close()
 	cost = e.meters.rules().BoundCost(cost)
-	difference := hold.Part{Counter: h.charge.Counter, Tokens: cost - h.Estimate}
+	difference := hold.Part{Counter: h.charge.counterIn(e.meters.rules()), Tokens: cost - h.Estimate}
 	e.backends.correctLocked(now, hold.Correction{Part: difference, Cost: cost, Since: since, IsEstimate: isEstimate})
 	h.Estimate = cost
 }

@@ -16,8 +16,11 @@ import (
 func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
 	q.planStops(s)
-	if !followsPlan(s) || (holdWaiter(w) != nil && hasOtherOverride(s)) {
+	if !followsPlan(s) {
 		return q.beginAgain(now, s, w)
+	}
+	if holdWaiter(w) != nil && hasOtherOverride(s) {
+		return q.rejoin(now, s, w)
 	}
 	keepCosts(s)
 	loads := q.backends.holds.Loads()
@@ -29,7 +32,13 @@ func (q *queues) checkPlan(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	if followsPlan(s) {
 		return outcomeAdmitted
 	}
-	turn.Moves = true // its deadline bounds how often, so this does not count toward maxBeginnings
+	turn.Moves = true
+	return q.rejoin(now, s, w)
+}
+
+// rejoin makes a request join its queues again, where it keeps its age. Only an edit or new loads cause that, so it does not count
+// toward maxBeginnings.
+func (q *queues) rejoin(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	q.giveUpAll(now, s)
 	w.Wake()
 	return outcomePending

@@ -36,6 +36,7 @@ type Rules struct {
 	Uncounted limitstats.Uncounted
 	Seed      match.Seed
 	Since     limit.Instant
+	Numbering *Numbering // see Succeed
 
 	Recording    bool           // long limits have records; false beside an earlier release
 	RecordRules  []*record.Rule // by position in Snapshot.Meters; nil for a meter without records
@@ -158,7 +159,7 @@ func (rules *Rules) ChooseBackends(recording bool) {
 	for i := range meters {
 		m := &meters[i]
 		if records[m.Limit].Kept && recording {
-			rules.RecordRules[i] = newRule(m)
+			rules.RecordRules[i] = RuleOfMeter(m)
 			rules.hasRecords = true
 		}
 		if m.From != nil && m.Variant == 0 {
@@ -170,7 +171,8 @@ func (rules *Rules) ChooseBackends(recording bool) {
 	}
 }
 
-func newRule(m *policy.Meter) *record.Rule {
+// RuleOfMeter returns the rule under which a meter writes records.
+func RuleOfMeter(m *policy.Meter) *record.Rule {
 	if m.From != nil {
 		return m.From.Rule
 	}
@@ -284,7 +286,7 @@ func (rules *Rules) GlobalRules() *record.OwnRules {
 	var global []*record.Rule
 	for i := range rules.Snapshot.Meters {
 		if m := &rules.Snapshot.Meters[i]; m.Global {
-			global = append(global, newRule(m))
+			global = append(global, RuleOfMeter(m))
 		}
 	}
 	return record.NewOwnRules(global)

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -102,4 +103,43 @@ func TestAWaitingRequestFollowsItsOverride(t *testing.T) {
 			t.Errorf("node %d: both requests have a slot: %t, want exactly one", node, first.granted)
 		}
 	}
+}
+
+var blocked = policy.Override{Key: []string{"abuser"}, Deny: true}
+
+func TestRequestsKeepWaitingWhileTheirOverrideMoves(t *testing.T) {
+	for node := range 3 {
+		overrides := []policy.Override{weighted("a", 2)}
+		c := waitingCrowd(t, capacity(1, overrides...))
+		var sent []*visit
+		for range 4 {
+			sent = append(sent, c.send("a", node, limit.Second, nil))
+			c.Run(10 * ms)
+		}
+		for range 8 {
+			overrides = slices.Insert(slices.Clone(overrides), 0, blocked)
+			c.setLimits(t, capacity(1, overrides...))
+			c.Run(50 * ms)
+		}
+		c.Run(6 * limit.Second)
+		if denied := len(c.denied("a")); denied > 0 || !slices.Equal(c.ended, sent) {
+			t.Errorf("node %d: %d requests are denied, and the others wait for %v", node, denied, c.waits())
+		}
+	}
+}
+
+func TestSlotsInUseStayReservedOnesWhenTheirOverrideMoves(t *testing.T) {
+	c := waitingCrowd(t, capacity(4, reserved("a", 2)))
+	c.send("a", 0, limit.Second, nil)
+	c.send("a", 1, limit.Minute, nil)
+	c.Run(10 * ms)
+	c.setLimits(t, capacity(4, blocked, reserved("a", 2)))
+	c.Run(10 * ms)
+	for range 4 {
+		c.send("other", anyNode, 700*ms, nil)
+	}
+	c.Run(100 * ms)
+	c.expectInUse("after the edit", 4)
+	c.Run(limit.Second)
+	c.expectInUse("after a reserved slot has returned", 3)
 }

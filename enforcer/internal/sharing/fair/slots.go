@@ -96,6 +96,15 @@ func (s *Slots) Add(key limit.Key, variant uint16, n int) {
 	})
 }
 
+// Renumber changes the variants of the clients after an edit has moved overrides.
+func (s *Slots) Renumber(newVariant func(uint16) uint16) {
+	for key, c := range s.clients {
+		if to := newVariant(c.variant); to != c.variant {
+			s.update(key, func(c *slotClient) { c.variant = to })
+		}
+	}
+}
+
 // Admits reports whether a client may take another slot, and remembers its demand.
 func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 	s.setRule(r)

@@ -99,6 +99,13 @@ func (o *Order) tierOf(c *contender) *tier { return &o.tiers[c.class.Priority-fa
 // Class returns the class of a variant.
 func (o *Order) Class(variant uint16) fair.Class { return o.rule.Class(variant) }
 
+// Renumber changes the variants of the clients after an edit has moved overrides. Call SetRule afterwards.
+func (o *Order) Renumber(newVariant func(uint16) uint16) {
+	for _, c := range o.clients {
+		c.Variant = newVariant(c.Variant)
+	}
+}
+
 // SetRule replaces the weights, minimums and priorities.
 func (o *Order) SetRule(now limit.Instant, rule *fair.Rule) {
 	o.rule = rule

@@ -36,8 +36,20 @@ func (n *Node) SetBans(bans Bans) { n.bans.Store(&bans) }
 
 // Pardon is a time in which a used-up counter earns no ban, because its usage may be from when more was allowed.
 type Pardon struct {
-	Until   limit.Instant
-	Variant uint16 // of the override whose former clients it covers; 0 for all clients
+	Until limit.Instant
+	Ended *Rule // of the override whose former clients it covers; nil for all clients
+}
+
+// covers reports whether an entry may have been written under the ended override, whose position or rate may have been edited
+// since. An entry with the rate that its client still has is from another override. The current rule is nil if it is unknown.
+func (p Pardon) covers(written, current *Rule) bool {
+	if written.Variant == 0 || written.OnlyBills() {
+		return false
+	}
+	if current != nil && current.Variant != 0 && current.Params == written.Params {
+		return false
+	}
+	return p.Ended.HasRateOf(written) || p.Ended.Variant == written.Variant
 }
 
 // Pardons has those of each limit, by its ID. It is immutable.
@@ -47,25 +59,25 @@ type Pardons map[uint64][]Pardon
 func (n *Node) SetPardons(p Pardons) { n.pardons.Store(&p) }
 
 // isPardoned reports whether a Pardon may cover a client. Only the keepers of its record can rule that out.
-func (n *Node) isPardoned(now limit.Instant, sh *shard, counter limit.Key, ban *Rule) bool {
+func (n *Node) isPardoned(now limit.Instant, sh *shard, counter limit.Key, current, ban *Rule) bool {
 	return slices.ContainsFunc((*n.pardons.Load())[BanID(ban.Limit)], func(p Pardon) bool {
 		switch {
 		case now >= p.Until:
 			return false
-		case p.Variant == 0, !n.Keeps(counter):
+		case p.Ended == nil, !n.Keeps(counter):
 			return true
 		}
 		r := sh.find(counter)
-		return r != nil && slices.ContainsFunc(r.entries, func(c entry) bool { return c.rule.Variant == p.Variant })
+		return r != nil && slices.ContainsFunc(r.entries, func(c entry) bool { return p.covers(c.rule, current) })
 	})
 }
 
 // MayBan reports whether a ban begins if the client of a counter has used it up.
-func (n *Node) MayBan(now limit.Instant, counter limit.Key, ban *Rule) bool {
+func (n *Node) MayBan(now limit.Instant, counter limit.Key, rule, ban *Rule) bool {
 	sh := n.shardOf(counter)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return !n.isPardoned(now, sh, counter, ban)
+	return !n.isPardoned(now, sh, counter, rule, ban)
 }
 
 // Banned returns how much longer the client of a counter is banned, or 0. Shortening the limit's ban length also shortens a
@@ -126,7 +138,7 @@ func (n *Node) CountBans(now limit.Instant, bans Bans) map[uint64]int {
 func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule, cost limit.Amount) (left limit.Span) {
 	n.with(counter, func(sh *shard, r *record) {
 		if n.usedUp(now, r, rule, cost) {
-			left = n.beginBan(now, sh, counter, ban, now)
+			left = n.beginBan(now, sh, counter, rule, ban, now)
 		}
 	})
 	return left
@@ -135,14 +147,14 @@ func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule
 // BanDenied bans a client that the owner of its Exact counter has denied. BanIfUsedUp is not enough there: the record lacks
 // the leased tokens, so a short limit may never look used up. BanDenied does nothing while the record has open holds, because
 // their tokens may return. It returns how much longer the client is banned, or 0.
-func (n *Node) BanDenied(now limit.Instant, counter limit.Key, ban *Rule) limit.Span {
+func (n *Node) BanDenied(now limit.Instant, counter limit.Key, rule, ban *Rule) limit.Span {
 	sh := n.shardOf(counter)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if r := sh.look(counter); r != nil && n.read(now, r).validUntil != limit.Never {
 		return 0
 	}
-	return n.beginBan(now, sh, counter, ban, now)
+	return n.beginBan(now, sh, counter, rule, ban, now)
 }
 
 // LiftBan ends the ban of a counter's client, at all nodes.
@@ -176,9 +188,9 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 	isWholeRecord := in[0].kind != receipt && len(in) >= len(r.entries)
 	switch {
 	case rule.Params.Algorithm() != decide.Bucket:
-		n.beginBan(now, sh, r.key, ban, min(now, r.entries.lastUse()))
+		n.beginBan(now, sh, r.key, nil, ban, min(now, r.entries.lastUse()))
 	case !isWholeRecord:
-		n.beginBan(now, sh, r.key, ban, now)
+		n.beginBan(now, sh, r.key, nil, ban, now)
 	}
 }
 
@@ -194,15 +206,15 @@ func (rs entries) lastUse() (last limit.Instant) {
 }
 
 // beginBan starts a ban that runs from since, and sends it to all nodes. It does nothing if the client is already banned or
-// pardoned, a ban was just lifted, or the new one would be over by now.
+// pardoned, a ban was just lifted, or the new one would be over by now. current is the rule of the client's request, or nil.
 // It returns how much longer the client is banned, or 0.
-func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
+func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, current, ban *Rule, since limit.Instant) limit.Span {
 	r := sh.find(banKey(counter))
 	lifted := r != nil && now.Sub(r.entries.resetAt()) < liftedTime
 	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
 		return left
 	}
-	if n.isPardoned(now, sh, counter, ban) {
+	if n.isPardoned(now, sh, counter, current, ban) {
 		return 0
 	}
 	r = n.open(now, sh, banKey(counter), ban)

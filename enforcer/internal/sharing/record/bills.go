@@ -24,7 +24,7 @@ const (
 // ForBills returns the rule for usage that is billed in the periods of r, but does not count against the limit.
 func (r *Rule) ForBills() *Rule {
 	if r.bills.Load() == nil {
-		r.bills.Store(r.withVariant(r.Variant | BillVariant))
+		r.bills.Store(r.WithVariant(r.Variant | BillVariant))
 	}
 	return r.bills.Load()
 }
@@ -32,7 +32,8 @@ func (r *Rule) ForBills() *Rule {
 // OnlyBills reports whether the entries of a rule affect no level.
 func (r *Rule) OnlyBills() bool { return r.Variant&BillVariant != 0 }
 
-func (r *Rule) withVariant(variant uint16) *Rule {
+// WithVariant returns the same rule under another variant.
+func (r *Rule) WithVariant(variant uint16) *Rule {
 	if variant == r.Variant {
 		return r
 	}
@@ -64,7 +65,7 @@ func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens 
 		rule = rule.ForBills()
 	} else {
 		tokens = -max(tokens, -rule.maxCount())
-		rule = rule.withVariant(rule.Variant | BillVariant | refundVariant)
+		rule = rule.WithVariant(rule.Variant | BillVariant | refundVariant)
 	}
 	c := n.ownCell(now, sh, r, rule)
 	c.add(now, tokens)

@@ -26,6 +26,9 @@ func (r *Rule) Like(o *Rule) *Rule {
 	return r.With(o.Params.Requests(), o.Params.StartDay())
 }
 
+// HasRateOf reports whether r has the rate of an entry's rule, or can give it to a client.
+func (r *Rule) HasRateOf(written *Rule) bool { return r.Like(written).Params == written.Params }
+
 // LatestRule returns the rule of a counter's last request, or nil if this node knows of none. Unlike RuleInUse, it does so even
 // if the usage no longer counts.
 func (n *Node) LatestRule(now limit.Instant, key limit.Key) (rule *Rule) {
