@@ -77,7 +77,7 @@ func (r *runner) audit() {
 	var drains []*drain
 	for _, c := range r.clients {
 		for _, i := range c.limits {
-			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots || l.hasSlots() && l.Wait && c.honest {
+			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots || l.hasSlots() && l.Wait && (c.honest || l.Overrun && !c.visits) {
 				drains = append(drains, &drain{client: c, limit: i, cost: max(1, 4*(l.size()/quota-1))})
 			}
 		}

@@ -84,6 +84,9 @@ const (
 func behaviours(l Limit) map[string]behaviour {
 	const ms = time.Millisecond
 	newcomer := warmUp + 1500*ms // during the first fault
+	if l.Overrun {
+		return overrunClients(l)
+	}
 	if l.isSharedQueue() {
 		return waitingClients(l)
 	}
@@ -189,7 +192,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	for _, c := range all {
 		c.routing = pick(r, random, random, roundRobin, sticky)
 		c.node = -1
-		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && (!l.isSharedQueue() || !c.honest) { // it has to wait for its share
+		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && !l.Overrun && (!l.isSharedQueue() || !c.honest) { // it has to wait for its share
 			c.deadline = envoyDeadline
 		}
 	}

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 )
 
 // Driver checks the scripts that the flags of a test select. The tests of both clusters use it.
 type Driver struct {
 	seeds, first, shrink int
-	script               string
+	script, kind         string
 }
 
 // Defaults are the values of a Driver's flags.
@@ -22,11 +23,12 @@ type Defaults struct {
 	Shrink int // maximum number of runs to shrink a failing script
 }
 
-// NewDriver defines the flags -seeds, -first, -script and -shrink.
+// NewDriver defines the flags -seeds, -first, -kind, -script and -shrink.
 func NewDriver(flags *flag.FlagSet, defaults Defaults) *Driver {
 	d := &Driver{}
 	flags.IntVar(&d.seeds, "seeds", defaults.Seeds, "number of seeds to check")
 	flags.IntVar(&d.first, "first", defaults.First, "first seed")
+	flags.StringVar(&d.kind, "kind", "", "check only seeds with such a limit: a kind, queue or overrun; fairRate,queue asks for both in one limit")
 	flags.StringVar(&d.script, "script", "", "check this script instead of seeds: the JSON that a failure printed")
 	flags.IntVar(&d.shrink, "shrink", defaults.Shrink, "maximum number of runs to shrink a failing script")
 	return d
@@ -74,10 +76,22 @@ func (d *Driver) scripts(t *testing.T, generate func(seed uint64) Script) (all [
 	if d.seeds < 1 {
 		t.Fatalf("-seeds %d: use 1 or more", d.seeds)
 	}
-	for i := range d.seeds {
-		all = append(all, generate(uint64(d.first+i)))
+	const maxSkipped = 10_000 // the rarest kind is in about one of 50 seeds
+	for seed := d.first; len(all) < d.seeds; seed++ {
+		if s := generate(uint64(seed)); d.kind == "" || slices.ContainsFunc(s.Limits, d.selects) {
+			all = append(all, s)
+		}
+		if len(all) == 0 && seed-d.first > maxSkipped {
+			t.Fatalf("-kind %s: no seed has such a limit: use queue, overrun, or a kind from a script, such as fairRate", d.kind)
+		}
 	}
 	return all
+}
+
+// selects reports whether a limit fits all words of the flag -kind.
+func (d *Driver) selects(l Limit) bool {
+	fits := map[string]bool{string(l.Kind): true, "queue": l.Wait, "overrun": l.Overrun}
+	return !slices.ContainsFunc(strings.Split(d.kind, ","), func(word string) bool { return !fits[word] })
 }
 
 // report fails the test with the smallest script that still shows the first violation of a run.

@@ -39,6 +39,7 @@ type Limit struct {
 	// These are for a capacity with a queue.
 	Reserved bool `json:"reserved,omitempty"` // one of its slots is reserved for the client "honest"
 	Usage    bool `json:"usage,omitempty"`    // the cost of its tokens comes from the response
+	Overrun  bool `json:"overrun,omitempty"`  // its only clients are a steady one, and more visitors than it can serve
 
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 

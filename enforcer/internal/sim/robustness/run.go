@@ -132,7 +132,7 @@ func Run(s Script, c Cluster) *History {
 		r.wait(recovery)
 	}
 	r.awaitMilestones()
-	if slices.ContainsFunc(s.Limits, Limit.isRate) {
+	if slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.isRate() || l.Overrun }) {
 		r.wait(calmTime)
 	}
 	r.Load.To = c.Now()

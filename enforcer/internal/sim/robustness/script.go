@@ -151,6 +151,7 @@ func Generate(seed uint64) Script {
 	addSmallLimits(&s)
 	varySharedQueues(&s)
 	addAbandoning(&s)
+	addOverrun(&s)
 	return s
 }
 

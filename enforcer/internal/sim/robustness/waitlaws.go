@@ -18,8 +18,8 @@ const (
 	upTo = 3 * time.Second
 
 	// These are their wait.requests. That of a capacity has room for the lines of all clients but the greedy ones, and that
-	// of a Paired limit for all.
-	ownQueueLength, sharedQueueLength, pairedQueueLength = 20, 40, 400
+	// of a Paired or Overrun limit for all.
+	ownQueueLength, sharedQueueLength, longQueueLength = 20, 40, 400
 
 	// patient is the client of a Paired limit that only a failure may deny. Its weight lets it wait twice within upTo, as it has
 	// to after a change of the pool.
@@ -66,10 +66,10 @@ func (l Limit) isSharedQueue() bool { return l.isFair() && l.Wait }
 
 func (l Limit) queueLength() int64 {
 	switch {
+	case l.Paired, l.Overrun:
+		return longQueueLength
 	case l.isFair():
 		return sharedQueueLength
-	case l.Paired:
-		return pairedQueueLength
 	}
 	return ownQueueLength
 }

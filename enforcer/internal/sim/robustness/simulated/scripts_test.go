@@ -133,3 +133,12 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 		}
 	}
 }
+
+func TestVisitorsOverrunACapacity(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	for _, kind := range []robustness.Kind{robustness.FairRate, robustness.FairSlots} {
+		limits := []robustness.Limit{{Kind: kind, Wait: true, Overrun: true}}
+		check(t, robustness.Script{Seed: 1, Enforcers: 3, Limits: limits, Faults: []robustness.Fault{{Kind: robustness.Rollout}}})
+	}
+}
