@@ -30,6 +30,7 @@ const (
 	Rename      MilestoneKind = "rename"      // all limits get another name, with formerly
 	PauseLimits MilestoneKind = "pauseLimits" // an operator turns limiting off
 	Raise       MilestoneKind = "raise"       // an override with until multiplies the limits of all clients by raiseFactor
+	Insert      MilestoneKind = "insert"      // each limit gets a first override for an idle client, which moves the others
 )
 
 const (
@@ -72,6 +73,9 @@ func GenerateYear(seed uint64) Script {
 			}
 		}
 	}
+	if r.IntN(2) == 0 {
+		s.Milestones = append(s.Milestones, generateMilestone(r, Insert, pick(r, moments...)))
+	}
 	for i := range s.Limits {
 		s.Limits[i].Huge = s.Limits[i].Huge && !s.has(Raise) // it could exceed the highest quota
 	}
@@ -110,6 +114,8 @@ func generateMilestone(r *rand.Rand, kind MilestoneKind, moment int) Milestone {
 		m.Millis = pick(r, 1500, 4000)
 	case Rename:
 		m.Millis = pick(r, 0, 0, 3000)
+	case Insert:
+		m.Millis = pick(r, 0, 1500, 4000)
 	case PauseLimits, Raise:
 		m.Millis = pick(r, 3000, 6000)
 	}
@@ -218,6 +224,10 @@ func (s *Script) setMilestones(l Limit, out *policy.Limit, t time.Duration) {
 	if raise := s.timeOf(Raise); l.canBeRaised() && t >= raise.From {
 		out.Overrides = slices.Insert(out.Overrides, 0, raiseOf(out, s.Epoch().Add(raise.To)))
 	}
+	if s.isIn(Insert, t) {
+		blocks := !s.has(PauseLimits) // a paused limit with a block still refuses the calls that it cannot check
+		out.Overrides = slices.Insert(out.Overrides, 0, policy.Override{Key: []string{"stranger"}, Deny: blocks, Unlimited: !blocks})
+	}
 	if l.canBeEdited() && s.isIn(Typo, t) {
 		out.Rate = policy.Rate{Requests: out.Rate.Requests, Per: s.milestone(Typo).Per}
 	}
@@ -227,7 +237,7 @@ func (s *Script) setMilestones(l Limit, out *policy.Limit, t time.Duration) {
 	}
 }
 
-// raiseOf returns the runbook's override for all clients that select no rate. It goes first, so it moves the others.
+// raiseOf returns an override for all clients that select no rate. It goes first, so it moves the others.
 func raiseOf(l *policy.Limit, until time.Time) policy.Override {
 	o := policy.Override{When: []string{"descriptor['plan'] == ''", "descriptor['number'] == ''"}, Until: until.UTC().Format(time.RFC3339Nano)}
 	if l.InFlight != nil {

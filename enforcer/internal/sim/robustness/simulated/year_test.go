@@ -28,6 +28,7 @@ func TestEachMilestoneDuringACrash(t *testing.T) {
 		{Kind: robustness.Always, Algorithm: policy.FixedWindow},
 		{Kind: robustness.Quota, Sharing: "Exact", Algorithm: policy.TokenBucket, Large: true},
 		{Kind: robustness.Banning},
+		{Kind: robustness.Budget, Sharing: "Exact", Plans: robustness.When},
 	}
 	crash := robustness.Fault{Kind: robustness.Kill, Count: 1, At: 4000, Millis: 2000}
 	for _, m := range []robustness.Milestone{
@@ -37,6 +38,7 @@ func TestEachMilestoneDuringACrash(t *testing.T) {
 		{Kind: robustness.Rename, At: 3900},
 		{Kind: robustness.PauseLimits, At: 3000, Millis: 9000},
 		{Kind: robustness.Raise, At: 3000, Millis: 1500},
+		{Kind: robustness.Insert, At: 3900, Millis: 4000},
 	} {
 		t.Run(string(m.Kind), func(t *testing.T) {
 			t.Parallel()
