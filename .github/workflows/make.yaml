@@ -5,7 +5,7 @@ on:
   workflow_call:
     inputs:
       target: {type: string, required: true}
-      step: {type: string, default: ""}  # of the target ci
+      step: {type: string, default: ""}  # of the target ci, or a part of the soak
       timeout-minutes: {type: number, default: 90}
 permissions:
   contents: read
@@ -41,6 +41,7 @@ jobs:
       env:
         TARGET: ${{ inputs.target }}
         STEP: ${{ inputs.step }}
+        PART: ${{ inputs.step }}
         TAG: ${{ inputs.target == 'release' && github.ref_name || '' }}
     - uses: actions/upload-artifact@v7
       if: inputs.target == 'release'

@@ -7,8 +7,23 @@ on:
 permissions:
   contents: read
 jobs:
+  parts:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+    - uses: actions/checkout@v7
+      with: {persist-credentials: false}
+    - id: list
+      run: echo "names=$(NIGHTLY=1 .ci/soak --list | jq -Rnc '[inputs | split(" ")[0]] | unique')" >>"$GITHUB_OUTPUT"
   nightly:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     uses: ./.github/workflows/make.yaml
     with:
       target: nightly
-      timeout-minutes: 300
+      step: ${{ matrix.part }}
+      timeout-minutes: 360  # the floods take five hours
