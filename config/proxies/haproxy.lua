@@ -97,57 +97,73 @@ end
 -- HAProxy collects all garbage whenever it interrupts a script with an open socket. Thousands of collections in a row would
 -- stall it, so calls take turns, and the other scripts wait without a socket.
 local turns = 40
-local round_length = 100  -- milliseconds; a longer call loses its turn, because it waits in Sluice or has been interrupted
-local round = 0
+local round_length = 100  -- milliseconds; then a call loses its turn if it waits at an enforcer, or has been interrupted
+local max_line = 4000     -- beyond it, each connection gets one place, because maxconn does not bound the streams of HTTP/2
 local free = turns
 local line = setmetatable({}, {__mode = "v"})  -- tickets by number; those of interrupted scripts vanish
+local newest = setmetatable({}, {__mode = "v"})  -- the last ticket of each connection
 local first = 1
 local last = 0
+local pace = turns  -- how far the line has moved in the last round
+local calls = 0  -- in progress
+local calling = {__gc = function() calls = calls - 1 end}  -- for their turns, in case the script is interrupted
 
 local function grant_turns()
   while free > 0 and first <= last do
-    local ticket = line[first]
+    if line[first] then free = free - 1 end
     first = first + 1
-    if ticket then
-      ticket.round = round
-      free = free - 1
-    end
   end
 end
 
-local function take_turn()
-  core.msleep(1)  -- ends the script if its client has left already
+-- take_turn waits for a turn and returns it. It returns nil if the line is full.
+local function take_turn(txn)
+  local connection = txn.sf:src() .. " " .. txn.sf:src_port()
+  local earlier = newest[connection]
+  if earlier and earlier.number >= first and last - first >= max_line then return nil end
   last = last + 1
-  local ticket = {number = last, round = round}
+  local ticket = {number = last}
   line[last] = ticket
+  newest[connection] = ticket
   grant_turns()
   while ticket.number >= first do
-    core.msleep(1 + (ticket.number - first) // 10)
+    local expected = (ticket.number - first) * round_length // pace
+    core.msleep(math.min(1 + expected // 2, 1000))
   end
-  return ticket
+  calls = calls + 1
+  return setmetatable({}, calling)  -- not the ticket: Lua would search all younger objects for it
 end
 
--- end_turn passes a turn on. So does a call that has waited, or the rounds would bound the throughput of a queue.
-local function end_turn(ticket)
-  if ticket.round == round - 1 then return end  -- a quick call, whose turn the new round has replaced
+local function end_turn(turn)
+  setmetatable(turn, nil)
+  calls = calls - 1
   free = free + 1
   grant_turns()
 end
 
+-- in_transit returns how many calls wait for HAProxy itself, and not for an enforcer. They keep their turns.
+local function in_transit()
+  local enforcers = core.backends.sluice
+  if calls == 0 or not enforcers then return 0 end
+  return math.max(0, calls - enforcers:get_stats().scur)
+end
+
 core.register_task(function()
   while true do
-    core.msleep(round_length)
-    if first <= last then collectgarbage() end
-    round = round + 1
-    free = turns
+    local start = first
+    free = turns - in_transit()
     grant_turns()
+    core.msleep(round_length)
+    pace = math.max(first - start, turns)
+    local is_stuck = first <= last and pace < 2 * turns
+    if is_stuck then collectgarbage() end  -- or interrupted scripts would go on getting the turns
   end
 end)
 
 core.register_action("sluice", {"http-req"}, function(txn, domain)
-  local ticket = txn:get_var("txn.sluice_waits") and take_turn()
+  local turn = take_turn(txn)
+  if not turn then return txn:done(txn:reply{status = 503}) end
   local answer = decide(domain, describe(txn))
-  if ticket then end_turn(ticket) end
+  end_turn(turn)
   -- `listen sluice` answers even if all enforcers are down. So the request itself may be at fault, and must not fail open.
   if not answer then return txn:done(txn:reply{status = 503}) end
 

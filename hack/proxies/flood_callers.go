@@ -39,7 +39,7 @@ func (c *caller) supports(v variation) bool {
 	if v.starved { // HAProxy would not start, and Envoy would exit
 		return slices.Contains([]string{"nginx", "Caddy", "Traefik"}, c.name)
 	}
-	if v.rollout || v.relentless {
+	if v.rollout || v.relentless || v.streams {
 		return c.generator != nil
 	}
 	return !v.copied || c.generator != nil || c.isOutdated()

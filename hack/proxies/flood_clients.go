@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,9 @@ const (
 	spentClient = "spent" // has used up its quota
 	fastClient  = "fast"  // exceeds its rate
 )
+
+// streamsPerConnection makes the row HTTP/2 as large as the row 3000.
+const streamsPerConnection = 15
 
 // floodPatience is how long a client waits for an answer. It outlasts the callers' timeouts, so a late admission counts too.
 const floodPatience = time.Minute
@@ -140,6 +144,10 @@ func (r *row) offerLoad() (_ int, _ experience, err error) {
 		if r.hangUp || r.waiting && n%4 == 0 {
 			send = r.sendAndHangUp
 		}
+		if r.streams {
+			running.Go(func() { sent.Add(r.sendStreams(ctx, client)) })
+			continue
+		}
 		running.Go(func() {
 			for ctx.Err() == nil {
 				sent.Add(send(ctx, requestOf(client, r.pathOf(client))))
@@ -197,6 +205,37 @@ func (r *row) sendAndHangUp(ctx context.Context, request string) (sent int64) {
 	}
 	r.visit(spentClient, path)
 	return sent + 1
+}
+
+// sendStreams keeps several requests open on one connection, and abandons them all when ctx ends.
+func (r *row) sendStreams(ctx context.Context, client string) int64 {
+	address := r.at.V4
+	if r.caller.ownH2 {
+		address = r.at.H2
+	}
+	transport := &http.Transport{Protocols: new(http.Protocols), MaxConnsPerHost: 1}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	defer transport.CloseIdleConnections()
+	target := &url.URL{Scheme: "http", Host: address, Path: r.pathOf(client)}
+	request := &http.Request{URL: target, Header: http.Header{"X-Api-Key": {client}}}
+	var sent atomic.Int64
+	var running sync.WaitGroup
+	for range streamsPerConnection {
+		running.Go(func() {
+			for ctx.Err() == nil {
+				resp, err := transport.RoundTrip(request.WithContext(ctx))
+				if err == nil {
+					_, _ = io.Copy(io.Discard, resp.Body) // only the application counts
+					_ = resp.Body.Close()
+				}
+				if err == nil || ctx.Err() != nil {
+					sent.Add(1)
+				}
+			}
+		})
+	}
+	running.Wait()
+	return sent.Load()
 }
 
 // experience is what an honest client has got.

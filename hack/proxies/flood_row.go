@@ -89,7 +89,11 @@ func (r *row) setUp() (err error) {
 	for _, e := range r.pool {
 		r.at.Enforcers = append(r.at.Enforcers, &program.Enforcer{HTTP: serviceHTTP, RLS: serviceRLS, Gossip: e.Gossip})
 	}
-	return r.pod.LimitPorts(cmp.Or(r.opts.ports, min(10*r.connections, defaultPorts)))
+	parallel := r.connections
+	if r.streams {
+		parallel *= streamsPerConnection
+	}
+	return r.pod.LimitPorts(cmp.Or(r.opts.ports, min(10*parallel, defaultPorts)))
 }
 
 // launch starts a program in the caller's pod.
