@@ -30,7 +30,9 @@ type testPool struct {
 	others   []policy.Limit // further limits of the policy
 	nodes    []*testNode
 	starts   uint64
-	revision uint8 // that the nodes see of each other
+	maxKeys  int
+	step     limit.Span // between two ticks
+	revision uint8      // that the nodes see of each other
 	frames   []func()
 	choice   Choice
 	db       *testDatabase // nil: its disks are not in PostgreSQL
@@ -48,7 +50,7 @@ func newPool(t *testing.T, l policy.Limit) *testPool {
 	if isNightly := suite.Length(false, true); !isNightly || suite.Selected() == suite.Quick {
 		suite.WithoutRace(t, "a simulated pool is slow, so only the nightly run of the suite integration has it")
 	}
-	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.NewestRevision()}
+	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.NewestRevision(), maxKeys: 1000, step: 10 * limit.Millisecond}
 }
 
 func (n *testNode) Send(to string, frame []byte) {
@@ -67,7 +69,7 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.now = p.now.Add(limit.Millisecond)
 	store := openDisk(d, 100)
 	store.Choose(p.choice)
-	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: 1000, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
+	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: p.maxKeys, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
 	n := &testNode{Store: store, Engine: e, pool: p, name: name, side: side}
 	store.ExpectPeers()
 	p.t.Cleanup(func() { _ = store.Close() })
@@ -119,7 +121,7 @@ func (p *testPool) updateViews() {
 }
 
 func (p *testPool) run(d limit.Span) {
-	for end := p.now.Add(d); p.now < end; p.now = p.now.Add(10 * limit.Millisecond) {
+	for end := p.now.Add(d); p.now < end; p.now = p.now.Add(p.step) {
 		for _, n := range p.nodes {
 			n.Engine.Tick(p.now, n)
 			if n.Engine.Joined() {
