@@ -16,9 +16,29 @@ const (
 // crashes has the enforcers that stopped answering without handing over their counts, as of that moment. The oldest is first.
 type crashes []node
 
-func (c *crashes) add(n *node) {
-	*c = append(*c, *n)
-	*c = (*c)[max(0, len(*c)-maxCrashes):]
+// noteCrash remembers a node that has stopped answering. Its zone is left out if its counts have their copies in any zone.
+func (r *roster) noteCrash(n *node) {
+	crashed := *n
+	if !r.hasCopiesOutside(n.zone) {
+		crashed.zone = ""
+	}
+	r.crashes = append(r.crashes, crashed)
+	r.crashes = r.crashes[max(0, len(r.crashes)-maxCrashes):]
+}
+
+// hasCopiesOutside reports whether other zones have a fifth of the enforcers, as ring.Table requires for that.
+func (r *roster) hasCopiesOutside(zone string) bool {
+	var all, others int
+	for _, n := range append(r.byName(), &r.self) {
+		if n.guest {
+			continue
+		}
+		all++
+		if n.zone != zone {
+			others++
+		}
+	}
+	return 5*others >= all
 }
 
 // double returns the result of DoubleCrash.

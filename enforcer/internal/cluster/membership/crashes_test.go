@@ -8,17 +8,20 @@ import (
 
 func TestADoubleCrash(t *testing.T) {
 	for name, c := range map[string]struct {
-		second meta // the first is in zone a
+		second meta   // the first is in zone a
+		own    string // the zone of the witness
 		later  time.Duration
 		want   bool
 	}{
 		"in two zones":        {second: meta{zone: "b"}, want: true},
 		"in one zone":         {second: meta{zone: "a"}},
+		"in the only zone":    {second: meta{zone: "a"}, own: "a", want: true},
 		"one after the other": {second: meta{zone: "b"}, later: time.Minute},
 		"one has handed over": {second: meta{zone: "b", leaving: true}},
 		"one is a guest":      {second: meta{zone: "b", guest: true}},
 	} {
 		var r roster
+		r.self.zone = c.own
 		now := time.Unix(1000, 0)
 		first := netip.MustParseAddrPort("10.0.0.1:1")
 		second := netip.MustParseAddrPort("10.0.0.2:1")

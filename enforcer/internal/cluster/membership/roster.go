@@ -81,7 +81,7 @@ func (r *roster) update(name string, address netip.AddrPort, alive bool, m meta,
 		n.alive = alive
 		n.since = now
 		if !alive && !m.leaving && !m.guest {
-			r.crashes.add(n)
+			r.noteCrash(n)
 		}
 	}
 	n.meta = m
