@@ -49,10 +49,15 @@ func decode(document []byte, into any) error {
 
 func decodes[T any](document []byte) error { return decode(document, new(T)) }
 
-// traefikDynamic checks the file as a user of Traefik 3.6 has it, whose types this module pins: without the statuses and
-// the timeout of retry. make proxies runs the whole file.
+// traefikDynamic checks the file with the types of Traefik 3.6, which this module pins, and so without the fields of 3.7.
+// make proxies runs the whole file.
 func traefikDynamic(document []byte) error {
-	return decodes[dynamic.Configuration](bytes.Replace(document, []byte(`,"status":["502-504"],"timeout":"8s"`), nil, 1))
+	for _, newer := range []string{
+		`,"status":["502-504"],"timeout":"8s"`, `"errors":{"status":["500-599"]},`, `,"middlewares":["again"]`, `,"middlewares":["open"]`,
+	} {
+		document = bytes.Replace(document, []byte(newer), nil, 1)
+	}
+	return decodes[dynamic.Configuration](document)
 }
 
 // gatewayValues has the values of Istio's chart "gateway" that the file sets, with the types of their places in its pod.
@@ -169,7 +174,7 @@ func TestMistakesAreFound(t *testing.T) {
 		{"istio-module.yaml", "kind: EnvoyFilter", "kind: Filter"},
 		{"istio-module-values.yaml", "readOnly:", "readonly:"},
 		{"traefik.yaml", "trustedIPs:", "trusted:"},
-		{"traefik-dynamic.yaml", "statusRewrites:", "statusRewrite:"},
+		{"traefik-dynamic.yaml", "unhealthyInterval:", "unhealthy:"},
 	} {
 		if checkFile(c.file, strings.ReplaceAll(read(t, c.file), c.right, c.wrong)) == nil {
 			t.Errorf("%s passes with %q for %q", c.file, c.wrong, c.right)
