@@ -19,6 +19,7 @@ import (
 var additions = map[string]string{
 	"enforcer/policy.Domain.RespelledHeaders": "the engine and explain ask an index that is built with the domain",
 	"enforcer/match.RespellingOf":             "the engine and explain share it, like ConflictOf",
+	"enforcer/files.Manifests.Origins":        "the plugin reads manifests only through this package",
 	"enforcer/hold.Node.Renumber":             "the engine calls it after an edit, as it does for gossip and lease",
 }
 
