@@ -93,7 +93,11 @@ func (r *row) setUp() (err error) {
 	if r.streams {
 		parallel *= streamsPerConnection
 	}
-	return r.pod.LimitPorts(cmp.Or(r.opts.ports, min(10*parallel, defaultPorts)))
+	ports := min(10*parallel, defaultPorts)
+	if r.caller.name == "Traefik" { // each call to itself keeps a port for a second, so a small range would only bound its speed
+		ports = defaultPorts
+	}
+	return r.pod.LimitPorts(cmp.Or(r.opts.ports, ports))
 }
 
 // launch starts a program in the caller's pod.
