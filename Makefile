@@ -253,7 +253,7 @@ proxies: bin/local/proxies ## Check docs/proxies.md with real nginx, HAProxy, Ca
 	@exec bin/local/proxies --previous $(firstword $(RELEASES)) $(PROXIES)
 
 .PHONY: flood
-flood: bin/local/proxies ## Flood each proxy, hook and package, and count at the application; needs root on Linux, and nftables (15 minutes); FLOOD=--help lists the flags
+flood: bin/local/proxies ## Flood each proxy, hook and package, and count at the application; needs root on Linux, and nftables (20 minutes); FLOOD=--help lists the flags
 	hack/packages.sh flood
 	go build -o bin/local/flooded ./hack/proxies/server
 	@exec bin/local/proxies flood --previous $(firstword $(RELEASES)) $(call length,,--length 90s --ports 28232) $(FLOOD)

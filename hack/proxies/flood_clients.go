@@ -160,14 +160,15 @@ func (r *row) offerLoad() (_ int, _ experience, err error) {
 }
 
 // sendPatiently sends one request after another until its connection or ctx ends, and returns their number.
+// It sends at least one, even if a busy caller accepts the connection late.
 func (r *row) sendPatiently(ctx context.Context, request string) (sent int64) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", r.at.V4)
+	conn, err := (&net.Dialer{Timeout: floodPatience}).DialContext(r.Context, "tcp", r.at.V4)
 	if err != nil {
 		return 0
 	}
 	defer func() { _ = conn.Close() }() // it has been used
 	answers := bufio.NewReader(conn)
-	for ctx.Err() == nil {
+	for sent == 0 || ctx.Err() == nil {
 		_ = conn.SetDeadline(time.Now().Add(floodPatience))
 		_, _ = io.WriteString(conn, request) // the read fails too
 		sent++
