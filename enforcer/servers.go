@@ -165,8 +165,12 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 // for c it uses plain text. Errors of clients, such as an aborted handshake, are logged at
 // level debug.
 func (e *Enforcer) newHTTPServer(c *tls.Config, h http.Handler) *http.Server {
+	headerTimeout := 5 * time.Second
+	if c != nil { // it also ends the handshake, and a proxy that is busy with thousands of those would then fail open
+		headerTimeout = 30 * time.Second
+	}
 	return &http.Server{
-		Handler: h, TLSConfig: c, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
+		Handler: h, TLSConfig: c, ReadHeaderTimeout: headerTimeout, ReadTimeout: headerTimeout + 5*time.Second,
 		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: slog.NewLogLogger(e.opts.Log.Handler(), slog.LevelDebug),
 	}

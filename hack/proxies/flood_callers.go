@@ -138,6 +138,7 @@ func (r *row) withTLS(p proxy) proxy {
 		}
 		switch file {
 		case "ingress-nginx.yaml":
+			text = strings.ReplaceAll(text, "_timeout 5s", "_timeout 30s")
 		case "Caddyfile":
 			const transport = "\t\t\tdial_timeout"
 			text = strings.Replace(text, transport, "\t\t\ttls_trust_pool file /etc/sluice/client/ca.crt\n"+transport, 1)
