@@ -26,8 +26,8 @@ const (
 type form struct {
 	address   string
 	ledger    string   // a file with a line for each wrong password
-	path      string   // what a reader writes in place of /login
-	cookie    string   // and in place of csrftoken
+	path      string   // replaces /login in the recipe
+	cookie    string   // replaces csrftoken in the recipe
 	spellings []string // each has a method and a target at which the application checks a password
 }
 

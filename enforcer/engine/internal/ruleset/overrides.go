@@ -51,8 +51,8 @@ func (rules *Rules) Follow(from *Numbering, id uint64, variant uint16) uint16 {
 	return variant
 }
 
-// VariantOf returns the present variant of the override under which an entry was written. That is the nearest one with the
-// entry's rate. If there is none, the rate may have been edited, so the position decides.
+// VariantOf returns the present variant of the override under which an entry was written. That is the nearest override with the
+// entry's rate. If no override has that rate any more, the entry keeps its variant.
 func (rules *Rules) VariantOf(written *record.Rule) uint16 {
 	if written.Variant == 0 || written.Variant > policy.MaxOverrides {
 		return written.Variant
