@@ -291,6 +291,9 @@ func (n *Node) grantSlot(now limit.Instant, q *queue, a *Ask, from int32, earlie
 		n.dequeue(earlier)
 	}
 	result := n.grant(now, a, from)
+	if client := a.Parts[0].Counter; q.order != nil && earlier == nil {
+		q.order.Remember(now, client.Key, client.Variant)
+	}
 	if result != Full && earlier != nil && earlier.hasWaited(now) {
 		n.holds[a.Hold].waited = earlier
 	}

@@ -21,6 +21,11 @@ func TestASteadyClientKeepsAShareBesideACrowd(t *testing.T) {
 			tr.pool(capacity(20)).play(10, 70, steady, &group{name: "visitor", keys: newKeys, rate: 28})
 			return steady.slots
 		}},
+		{"answers of slow clients that came before the crowd", 95, func(tr trial) float64 {
+			slow := &group{name: "slow", rate: .25, batch: 1, upTo: 3}
+			tr.pool(capacity(20)).play(10, 40, slow, &group{name: "visitor", keys: newKeys, rate: 80, upTo: 3, begin: 9})
+			return slow.served()
+		}},
 		{"part of the crowd beside a greedy client", 65, func(tr trial) float64 {
 			visitors := &group{name: "visitor", keys: newKeys, length: .1, rate: 14}
 			tr.pool(callRate(10, 10)).play(10, 70, visitors, &group{name: "greedy", length: .1, workers: 10})

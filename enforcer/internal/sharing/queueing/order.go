@@ -20,6 +20,10 @@ const (
 	// maxUnserved is the number of clients above which an Order forgets a newcomer as soon as it leaves without a grant. A
 	// flood of invented keys would otherwise take memory for each request.
 	maxUnserved = 2 * MaxRequests
+
+	// maxRemembered is the number of clients above which an Order ignores those that have not waited. Larger: a calm limit takes
+	// more memory. Smaller: more regular clients count as newcomers when a crowd arrives.
+	maxRemembered = 1000
 )
 
 // Order decides which client gets the next slot or the next tokens of a capacity, by the rules in the package comment. It
@@ -264,6 +268,16 @@ func (o *Order) welcome(now limit.Instant, c *contender, size float64) {
 	o.withdraw(now, c)
 	c.known = true
 	o.enter(now, c)
+}
+
+// Remember notes that a client was served without waiting. If a crowd arrives soon, that client is not one of its newcomers.
+func (o *Order) Remember(now limit.Instant, key limit.Key, variant uint16) {
+	switch c := o.clients[key]; {
+	case c != nil:
+		c.seenAt = now
+	case len(o.clients) < maxRemembered:
+		o.clients[key] = &contender{key: key, class: o.rule.Class(variant), Demand: Demand{Variant: variant}, known: true, seenAt: now}
+	}
 }
 
 // IsNewcomer reports whether a client has had no turn recently.
