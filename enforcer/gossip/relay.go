@@ -61,9 +61,17 @@ func (n *Node) relay(now limit.Instant, p *peer) *peer {
 	if p.State == Unreachable || !p.link.isBroken(now) {
 		return nil
 	}
+	if q := n.findRelay(now, p, false); q != nil {
+		return q
+	}
+	return n.findRelay(now, p, true) // guests come last, because they may stop at any time
+}
+
+// findRelay returns the current or the next relay to a peer, either among the guests or among the enforcers.
+func (n *Node) findRelay(now limit.Instant, p *peer, guest bool) *peer {
 	for range n.peers {
 		q := n.peers[(int(p.number)+p.link.relayIndex)%len(n.peers)]
-		if q != nil && q != p && q.canRelay(now, p) {
+		if q != nil && q != p && q.Guest == guest && q.canRelay(now, p) {
 			return q
 		}
 		p.link.relayIndex++
