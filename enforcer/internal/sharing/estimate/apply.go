@@ -173,7 +173,8 @@ func (l *Ledger) applyUsage(rec *record, rep *Report, continues bool) {
 	if continues && rep.Register { // it reported to another owner since
 		age = max(age, l.now.Sub(rec.At)+rec.delay)
 		wasAbsent := age > acceptHandOverTime || rep.Used-rep.Unreported > rec.Used
-		if wasAbsent && !rec.active() && rep.Window.isRecent(l.params, l.now) {
+		hasUsableTime := rep.Window.At != 0 && rec.clockAgrees // it may be old, because owners are busy after a split
+		if wasAbsent && !rec.active() && hasUsableTime {
 			l.chargeAbsence(rec, next, rep, age)
 			return
 		}
