@@ -13,10 +13,17 @@ func (n *Node) Unreachable(now limit.Instant, id ID) bool {
 	}
 	owner, _ := n.keepers(id)
 	p := n.peers[owner]
-	return p != nil && p.stoppedAnswering(now)
+	return p != nil && n.stoppedAnswering(now, p)
 }
 
-func (p *peer) stoppedAnswering(now limit.Instant) bool { return p.backoff.Silence(now) > silentAfter }
+// stoppedAnswering reports whether an owner has been silent for too long. A new owner gets more time, because it does not answer
+// before it has received its holds.
+func (n *Node) stoppedAnswering(now limit.Instant, p *peer) bool {
+	silence := p.backoff.Silence(now)
+	sinceMove := now.Sub(n.ownersMovedAt)
+	mayBeTakingOver := silence <= sinceMove && sinceMove < silentTakeover
+	return silence > silentAfter && !mayBeTakingOver
+}
 
 // withoutOwner reports whether there is no owner to ask about a hold: the view has none, or this node is in a minority
 // partition.

@@ -99,8 +99,9 @@ type Node struct {
 	byAddr   map[string]*peer
 	sorted   []*peer // by number, so that simulations are repeatable
 
-	apartAt   limit.Instant // when this node was last without peers, or without some of them
-	hadGuests bool          // in any view
+	apartAt       limit.Instant // when this node was last without peers, or without some of them
+	ownersMovedAt limit.Instant // last change of the digest
+	hadGuests     bool          // in any view
 
 	hasOlderPeer atomic.Bool // a reachable peer is too old to let a Keep or Reserve wait
 
@@ -214,6 +215,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.poolSize = limit.Amount(max(1, v.Expected))
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
+	}
+	if n.digest != oldDigest {
+		n.ownersMovedAt = now
 	}
 	if n.digest != oldDigest || n.minority != wasMinority || len(n.peers) != len(oldPeers) {
 		n.recountOwned()
@@ -368,6 +372,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, _ Outbox) er
 		return ErrStranger
 	}
 	n.watchFreezes(now)
+	p.heardAt = now
 	for i := range f.entries {
 		n.receive(now, p, &f.entries[i])
 	}

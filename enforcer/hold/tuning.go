@@ -32,6 +32,9 @@ const (
 	// package lease.
 	silentAfter = limit.Second / 2
 
+	// silentTakeover replaces silentAfter when the owners have just changed. It is as long as a call waits for a hand-over.
+	silentTakeover = limit.Second
+
 	// settleAskTime is how long a node goes on with a settlement, also when its caller has left. Larger: more
 	// memory. Smaller: after a shorter outage, slots stay in use until their timeout.
 	settleAskTime = limit.Minute
@@ -78,7 +81,7 @@ const (
 	pollTime = 250 * limit.Millisecond
 
 	// callTime is how long the owner sets a slot or tokens aside for an Ask that it has called. Larger: a node that crashes keeps slots idle
-	// for longer. Smaller: the Asks of a slow node lose their places.
+	// for longer. Smaller: the Asks of a slow node lose their places. It must be at least pollTime.
 	callTime = 250 * limit.Millisecond
 
 	// keepTime is how long the owner keeps a slot or tokens for a request that waits at another limit. It must be above the

@@ -30,6 +30,7 @@ type waits struct {
 	queueEpoch uint32    // grows when this node forgets the peer's Asks
 	calls      []*queued // Asks whose Turn the peer has not answered, the oldest first
 	notices    seenNotices
+	heardAt    limit.Instant // of the peer's last frame
 
 	// As the asker.
 	parked   map[uint64]*pendingAsk // Asks in the peer's queues, by number
@@ -64,14 +65,25 @@ func (n *Node) call(now limit.Instant, e *queued, why status) {
 func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
 	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
-		n.dequeueAsksOf(p.Number)
-		n.beginEpoch(p)
+		n.dropSilentAskers(p)
 		return
 	}
 	for _, e := range p.calls {
 		if now.Sub(e.sentAt) >= max(p.backoff.Timeout(now, resendAfter), now.Sub(e.calledAt)/4) {
 			e.sentAt = now
 			n.send(p, appendTurn(n.message[:0], e.ask.Number, e.round))
+		}
+	}
+}
+
+// dropSilentAskers forgets the waiting Asks of a peer that has missed a Turn, and of all peers that have sent nothing since that
+// Turn. A running asker would have polled. Otherwise each of several nodes that crash together would keep a slot idle in turn.
+func (n *Node) dropSilentAskers(missed *peer) {
+	calledAt := missed.calls[0].calledAt
+	for _, p := range n.sorted {
+		if p == missed || p.queueEpoch > 0 && p.heardAt <= calledAt {
+			n.dequeueAsksOf(p.Number)
+			n.beginEpoch(p)
 		}
 	}
 }
@@ -200,7 +212,7 @@ func (n *Node) poll(now limit.Instant, p *peer) {
 	}
 	switch {
 	case len(p.parked) == 0:
-	case p.stoppedAnswering(now):
+	case n.stoppedAnswering(now, p):
 		n.unpark(p.parked)
 	case now.Sub(p.polledAt) >= pause:
 		p.polledAt = now
