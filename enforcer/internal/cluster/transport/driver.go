@@ -26,6 +26,9 @@ const (
 
 	// minSpan is the shortest time between two Ticks, unless a frame or RequestTick causes one.
 	minSpan = gossip.Urgent / 4
+
+	// denseDatagrams is the number of datagrams in a millisecond from which batching saves more wake-ups than its timer causes.
+	denseDatagrams = 4
 )
 
 // driver is the goroutine that calls the node and reads the UDP socket. It is always in one of
@@ -37,8 +40,8 @@ const (
 //	batching   sleeps, while datagrams collect in the socket  working, after 1 ms
 //	listening  waits for a datagram                           working, after the first one
 //
-// After working, the driver is batching if it has read a datagram in the last millisecond and no
-// request waits for frames. Otherwise it is listening.
+// After working, the driver is batching if datagrams have arrived densely in the last millisecond and no
+// request waits for frames. Otherwise it is listening: after a lone datagram, the sleep would only add a wake-up.
 //
 // The driver also returns to working when a Tick or a probe is due, and after interrupt. The 1 ms is
 // gossip.Urgent.
@@ -61,10 +64,12 @@ type driver struct {
 	nextTick   time.Time
 	nextProbe  time.Time // no probe is due before it
 	batchUntil time.Time // end of the batching state
-	datagrams  int       // read since the last wait
+	countFrom  time.Time // about a millisecond ago
+	datagrams  int       // read since then
 	received   bool      // the node received a frame since the last wait
 	gotWork    bool      // one of these frames may need a Tick
 	timer      *time.Timer
+	alarm      *alarm // nil without the sockets of Linux
 }
 
 func newDriver(t *Transport, linkCtx context.Context) *driver {
@@ -79,6 +84,10 @@ func newDriver(t *Transport, linkCtx context.Context) *driver {
 func (d *driver) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, panics.Func(d.interrupt))()
 	defer d.timer.Stop()
+	if _, isReal := d.socket.(*socket); isReal { // the network of a test may run in virtual time
+		d.alarm = newAlarm(d.interrupt)
+		defer d.alarm.close()
+	}
 	for ctx.Err() == nil {
 		runtime.Gosched()
 		d.runTasks()
@@ -180,10 +189,7 @@ func (d *driver) tickOrFlush(now time.Time) {
 // wait is the batching or the listening state. It may return early.
 func (d *driver) wait() error {
 	now := time.Now()
-	if d.datagrams > 0 {
-		d.batchUntil = now.Add(gossip.Urgent.Duration())
-	}
-	d.datagrams = 0
+	d.planBatch(now)
 	d.received = false
 	d.gotWork = false
 	until := earlier(d.nextTick, d.nextProbe)
@@ -198,6 +204,10 @@ func (d *driver) wait() error {
 		}
 		return nil
 	}
+	// A busy process notices the timers of the runtime sooner than the alarm, so they end the short waits.
+	if until.Sub(now) > gossip.Urgent.Duration() && d.alarm.set(now, until) {
+		until = time.Time{}
+	}
 	if err := d.socket.SetReadDeadline(until); err != nil {
 		return err
 	}
@@ -210,6 +220,18 @@ func (d *driver) wait() error {
 		return err
 	}
 	return nil
+}
+
+// planBatch begins or extends the batching state if many datagrams have just arrived.
+func (d *driver) planBatch(now time.Time) {
+	isDense := d.datagrams >= denseDatagrams
+	if isDense {
+		d.batchUntil = now.Add(gossip.Urgent.Duration())
+	}
+	if isDense || now.Sub(d.countFrom) >= gossip.Urgent.Duration() {
+		d.countFrom = now
+		d.datagrams = 0
+	}
 }
 
 // awaited reports whether a request waits for frames.
