@@ -93,6 +93,9 @@ func (p *pool) boot(i int) {
 			p.t.Errorf("node %d: %v", i, err)
 		}
 		e.Flush(p.Now(), out)
+		if due.Sub(p.Now()) > gossip.Interval { // as the driver of package transport does
+			tickAfter(0)
+		}
 	})
 	e.SetView(p.Now(), p.view(i))
 	e.SetPolicy(p.Now(), p.snapshot)

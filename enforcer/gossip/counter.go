@@ -24,7 +24,7 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		c.NextCheck = now
 		return true
 	}
-	defer c.ScheduleCheck(now)
+	defer n.scheduleCheck(now, c)
 	if n.leaving && l.EndForecast(now) {
 		n.postpone()
 	}
@@ -58,6 +58,14 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		n.report(now, c, l.Owner.Node, &rep, wait, out)
 	}
 	return !l.Idle(now)
+}
+
+// scheduleCheck sets the next check of a counter, and keeps the node alert if that is soon.
+func (n *Node) scheduleCheck(now limit.Instant, c *estimate.Counter) {
+	c.ScheduleCheck(now)
+	if c.NextCheck.Sub(now) <= 2*calmInterval {
+		n.pace.alert(now)
+	}
 }
 
 // isDueToSelf reports whether this node's own ledger needs a report. That costs no message, so a

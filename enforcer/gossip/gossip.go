@@ -147,6 +147,7 @@ type Node struct {
 	fullSweeps int  // Intervals left in which every counter is checked, after a new epoch
 	backlog    int  // Intervals left until the sweeps have retried all postponed and lost entries
 	routineAt  limit.Instant
+	pace       pace
 	join       join
 	volumes    volumes
 
@@ -189,47 +190,43 @@ func New(o Options) (*Node, error) {
 func (n *Node) Seed() Seed { return n.seed }
 
 // Tick does the work that is due: it reports counters, updates other nodes, and joins or leaves
-// the pool. It returns the longest time until the driver should call it again.
+// the pool. It returns the longest time until the driver should call it again. If that is longer than
+// Interval, the driver should also call it after a frame.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.freezes.note(now)
-	next = n.nextTick()
-	n.unchanged = true
+	requested := 0
 	n.counters.Changed(now, maxChecks, func(c *estimate.Counter) bool {
-		next = Urgent
-		n.unchanged = false
+		requested++
 		return n.checkCounter(now, c, true, out)
 	})
+	n.unchanged = requested == 0
 	n.checkDirty(now, out)
 	if now >= n.routineAt {
 		n.routineAt = now.Add(Interval)
 		n.routine(now, out)
 	}
 	n.flush(now, out)
-	return next
+	return n.nextTick(now, requested)
 }
 
-// nextTick returns the time until the next Tick if no request comes.
-func (n *Node) nextTick() limit.Span {
-	if n.leaving || !n.join.joined || n.probes > 0 || len(n.ledgers.list) > 0 || n.counters.Shared() > 0 {
-		return Interval
-	}
-	for _, p := range n.peers {
-		if p != nil && p.isOwedFrames() {
-			return Interval
-		}
-	}
-	return Idle
-}
-
-// routine is the part of Tick that runs once in each Interval.
+// routine is the part of Tick that runs at most once in each Interval.
 func (n *Node) routine(now limit.Instant, out Outbox) {
 	n.checkVolumes(now, nil)
 	n.greet(now, out)
 	n.watchFrames(now, out)
 	n.probe(now, out)
 	n.tickJoin(now, out)
-	n.sweepLedgers(now, out)
-	some := n.counters.Shared()/sweepTicks + 1
+	if n.isSweepDue(now) {
+		n.sweepAll(now, out)
+	}
+}
+
+// sweepAll continues the sweeps of ledgers and counters, for all the intervals since its last call.
+func (n *Node) sweepAll(now limit.Instant, out Outbox) {
+	intervals := int(min(now.Sub(n.pace.sweptAt), calmInterval) / Interval)
+	n.pace.sweptAt = now
+	n.sweepLedgers(now, intervals, out)
+	some := sweepSize(n.counters.Shared(), intervals, sweepTicks)
 	if n.single { // without peers no counter stays shared
 		some = max(some, maxChecks)
 	}
@@ -237,6 +234,15 @@ func (n *Node) routine(now limit.Instant, out Outbox) {
 		return n.checkCounter(now, c, false, out)
 	})
 	n.fullSweeps, n.backlog = max(0, n.fullSweeps-1), max(0, n.backlog-1)
+}
+
+// sweepSize returns how many of all entries a sweep visits in some intervals, if a round takes the given number of them.
+// A large table gets only one interval's part: its Tick is late because the node is busy, and must not take even longer.
+func sweepSize(all, intervals, round int) int {
+	if all > maxCalm {
+		intervals = 1
+	}
+	return intervals*all/round + 1
 }
 
 // Receive applies one frame from a peer. It returns ErrStranger, ErrMalformed or ErrNameTaken,

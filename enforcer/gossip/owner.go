@@ -77,8 +77,8 @@ func (n *Node) checkDirty(now limit.Instant, out Outbox) {
 }
 
 // sweepLedgers checks some ledgers, so that it visits all of them in ledgerSweepTicks.
-func (n *Node) sweepLedgers(now limit.Instant, out Outbox) {
-	n.sweep(now, len(n.ledgers.list)/ledgerSweepTicks+1, out)
+func (n *Node) sweepLedgers(now limit.Instant, intervals int, out Outbox) {
+	n.sweep(now, sweepSize(len(n.ledgers.list), intervals, ledgerSweepTicks), out)
 }
 
 // moveLedgers hands ledgers over soon after the ring has changed, without waiting for the sweep.
@@ -131,6 +131,7 @@ func (n *Node) checkOrHandOver(now limit.Instant, l *ledger, out Outbox) (keep b
 // handOver sends a ledger to its new owner, and reports whether to keep it. Other nodes, or the
 // new owner itself, may not know the new ring yet. So this node passes on what it still receives.
 func (n *Node) handOver(now limit.Instant, l *ledger, owner int32, out Outbox) (keep bool) {
+	n.pace.alert(now)
 	m := &l.moving
 	to := n.byNumber(owner)
 	if m.began == 0 || m.to != owner {
@@ -165,6 +166,9 @@ func (n *Node) checkLedger(now limit.Instant, l *ledger, fell bool, out Outbox) 
 		n.ledgers.nextChecks[l.index] = now
 	} else if owner == self && !n.maybeMinority {
 		n.ledgers.nextChecks[l.index] = now.Add(l.CheckAfter(now))
+	}
+	if n.ledgers.nextChecks[l.index] <= now {
+		n.pace.alert(now)
 	}
 	l.levelFraction = l.LevelFraction(p, r, now)
 	n.stats.over(l.ID, l.TakeOverAdmitted())

@@ -51,9 +51,6 @@ type peer struct {
 
 func (p *peer) isLeaving() bool { return p.State == Leaving || p.leaving }
 
-// isOwedFrames reports whether this node still has to send the peer an acknowledgement, counts or pages.
-func (p *peer) isOwedFrames() bool { return p.ackAt != 0 || p.out.entries > 0 || p.serving.hasPages() }
-
 // greetAll tells all peers at once that this node has joined, or is leaving.
 func (n *Node) greetAll(now limit.Instant) {
 	for _, p := range n.peers {
@@ -166,6 +163,9 @@ func (n *Node) addEntry(now limit.Instant, p *peer, out Outbox, e sentEntry, wai
 		p.sendAt = limit.Never
 		p.out.acknowledge(p.received)
 		n.filling.add(p.number)
+	}
+	if wait == 0 { // its loss must be noticed on time
+		n.pace.alert(now)
 	}
 	p.sendAt = min(p.sendAt, now.Add(wait))
 	p.pending = append(p.pending, e)

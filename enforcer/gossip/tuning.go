@@ -8,14 +8,30 @@ import (
 // How often a driver calls Tick. A shorter interval costs CPU, and a longer one delays
 // reports.
 const (
-	// Interval applies while counters are shared.
+	// Interval applies while shared counters are near their limits, or the pool changes.
 	Interval = 5 * limit.Millisecond
 
-	// Urgent applies while requests are decided on shared counters.
+	// Urgent applies while requests are decided on such counters, or on many others.
 	Urgent = limit.Millisecond
 
 	// Idle applies while nothing is shared.
 	Idle = 200 * limit.Millisecond
+
+	// calmInterval applies while all shared counters are far from their limits, and no frame is due. It is one round of the sweep.
+	calmInterval = sweepTicks * Interval
+)
+
+// When a node is calm, see pace.go.
+const (
+	// alertTime is how long a node stays alert. It must be above lostAfter, and above a round of the ledgers' sweep.
+	alertTime = 200 * limit.Millisecond
+
+	// denseGap is the time between two requests below which they share their Ticks. Larger: more Ticks find nothing to do.
+	// Smaller: more requests have a Tick of their own.
+	denseGap = Urgent / 4
+
+	// maxCalm is the most counters or ledgers that a calm node has. Larger: its sweeps delay requests more.
+	maxCalm = 5000
 )
 
 // Delay is the time until a report has reached the other nodes through the owner: two hops,

@@ -90,7 +90,7 @@ func (e *engines) Boot(id Identity) (Limiter, error) {
 		return nil, err
 	}
 	node.SetPolicy(id.Born, e.snapshot)
-	return &engineNode{engines: e, engine: node, name: id.Name, out: id.Out}, nil
+	return &engineNode{engines: e, engine: node, name: id.Name, out: id.Out, wake: id.Wake}, nil
 }
 
 // engineNode is a Limiter with an Engine.
@@ -100,6 +100,8 @@ type engineNode struct {
 	name   string
 	out    sim.Outbox
 	answer request.Answer
+	wake   func()
+	tickAt limit.Instant // of the next Tick
 }
 
 func (n *engineNode) Decide(now limit.Instant, key int) bool {
@@ -112,11 +114,18 @@ func (n *engineNode) Remaining(now limit.Instant, key int) limit.Amount {
 	return n.answer.Verdict.Remaining
 }
 
-func (n *engineNode) Tick(now limit.Instant) limit.Span { return n.engine.Tick(now, n.out) }
+func (n *engineNode) Tick(now limit.Instant) limit.Span {
+	next := n.engine.Tick(now, n.out)
+	n.tickAt = now.Add(next)
+	return next
+}
 
 func (n *engineNode) Receive(now limit.Instant, from string, frame []byte) error {
 	err := n.engine.Receive(now, from, frame, n.out)
 	n.engine.Flush(now, n.out)
+	if n.tickAt.Sub(now) > gossip.Interval { // as the driver of package transport does
+		n.wake()
+	}
 	if errors.Is(err, gossip.ErrStranger) {
 		return nil // the sender has noticed this new node before this node has noticed the sender
 	}
