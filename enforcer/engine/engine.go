@@ -30,6 +30,11 @@ const (
 	expireBudget = 50_000
 	expireEvery  = 20 * limit.Millisecond
 
+	// After a pass that has removed fewer than fewExpired counters, the next one waits for calmExpireEvery. Each pass
+	// reads all shards, which would take a twentieth of the CPU time of a quiet node.
+	fewExpired      = 32
+	calmExpireEvery = gossip.Idle
+
 	// This node owns at most a quarter of MaxKeys counters, or minLedgers if that is more.
 	ledgerPart, minLedgers = 4, 1024
 

@@ -61,7 +61,9 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	}
 	if now >= e.expireAt {
 		e.expireAt = now.Add(expireEvery)
-		e.store.Expire(now, expireBudget)
+		if e.store.Expire(now, expireBudget) < fewExpired {
+			e.expireAt = now.Add(calmExpireEvery)
+		}
 		e.establishLocked(now)
 		e.names.SetTime(now)
 	}

@@ -200,6 +200,8 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	next = n.nextRound.Sub(now)
 	if next < roundTolerance {
 		next = n.round(now, n.view.Load(), out)
+	} else if !n.busy(n.view.Load()) {
+		next += Idle - Interval // as the last round would have said
 	}
 	n.Flush(now, out)
 	if next <= Interval {

@@ -153,8 +153,11 @@ func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	n.sweep(now, n.view.Load())
 	n.Flush(now, out)
 	next = idleInterval
-	if !n.synced || len(n.queries.list) > 0 || slices.ContainsFunc(n.peers, (*peer).busy) {
+	if !n.synced || len(n.queries.list) > 0 {
 		next = busyInterval
+	}
+	for _, p := range n.peers {
+		next = min(next, p.untilDue(now))
 	}
 	n.tickAt.Store(int64(now.Add(next)))
 	next = max(0, min(next, limit.Instant(n.dueAt.Load()).Sub(now)))

@@ -71,6 +71,17 @@ func (s *scan) restart() {
 
 func (p *peer) busy() bool { return len(p.queue)+len(p.unacked) > 0 || p.scan.running }
 
+// untilDue returns the time until a Tick may have something to send to the peer, from busyInterval to idleInterval.
+func (p *peer) untilDue(now limit.Instant) limit.Span {
+	switch {
+	case len(p.queue) > 0 || p.scan.running:
+		return busyInterval
+	case len(p.unacked) > 0:
+		return max(busyInterval, p.unacked[0].sentAt.Add(ackTimeout).Sub(now))
+	}
+	return idleInterval
+}
+
 // awaitsHandOver reports whether this node is still handing records over to the peer, or waits for it to acknowledge them.
 func (p *peer) awaitsHandOver() bool {
 	isScan := func(d delivery) bool { return !d.tracked }
