@@ -137,9 +137,10 @@ func (c configCommand) fromFiles(ctx context.Context, o *Options) (*limitSource,
 }
 
 // contextNamespace returns the namespace that kubectl apply gives to an object without one, and a phrase that says why.
+// With -n, there is nothing to explain, and the phrase is empty.
 func (o *Options) contextNamespace() (namespace, whence string, err error) {
 	if o.Namespace != "" {
-		return o.Namespace, "as -n says", nil
+		return o.Namespace, "", nil
 	}
 	namespace, _, err = o.kubeconfig().Namespace()
 	if clientcmd.IsEmptyConfig(err) {

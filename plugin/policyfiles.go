@@ -27,7 +27,8 @@ type policyFiles struct {
 	unusedDefaults bool           // a skipped pool has defaults
 }
 
-// policyOrigin is what a manifest says beyond its policy.
+// policyOrigin is what a manifest says beyond its policy. It mirrors the values of files.Manifests.Origins, whose type is
+// internal to the enforcer.
 type policyOrigin struct {
 	pool          string
 	guessedDomain bool // the manifest has neither a namespace nor a domain
