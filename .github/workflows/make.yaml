@@ -16,7 +16,9 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
-      volumes: [/tmp]  # nodes mount overlays there, which the container's own overlay cannot hold
+      volumes:
+      - /tmp  # nodes mount overlays there, which the container's own overlay cannot hold
+      - /lib/modules:/lib/modules:ro  # the test cluster needs br_netfilter, which runners don't load
     env:
       GOCACHE: /go/cache
       # The clone belongs to the runner's user, and git would refuse it.
@@ -32,7 +34,8 @@ jobs:
         path: |
           /go/cache
           /go/pkg/mod
-        key: ${{ inputs.target }}-${{ inputs.step }}-${{ hashFiles('**/go.sum') }}
+        # The runner's user computes the key again after the job, and cannot search the folders that root leaves in bin.
+        key: ${{ inputs.target }}-${{ inputs.step }}-${{ hashFiles('go.sum', 'hack/**/go.sum', 'test/**/go.sum') }}
         restore-keys: ${{ inputs.target }}-${{ inputs.step }}-
     - uses: mamba-org/setup-micromamba@v2  # for Traefik, gh and the API server
       if: inputs.target != 'release'

@@ -5,7 +5,7 @@
 #
 #   hack/cluster/cluster.sh run NODES COMMAND...   start the cluster, run the command, stop the cluster
 #   hack/cluster/cluster.sh preflight              list what this machine lacks; exit with 3 if it can never run the cluster
-#   hack/cluster/cluster.sh install                install missing Debian packages, and prepare the cgroups
+#   hack/cluster/cluster.sh install                install missing Debian packages, prepare the cgroups, and load br_netfilter
 #   hack/cluster/cluster.sh up [NODES]             start the cluster, with 3 nodes by default
 #   hack/cluster/cluster.sh load ARCHIVE...        import images on every node
 #   hack/cluster/cluster.sh down                   stop the cluster; keep the logs

@@ -25,6 +25,7 @@ preflight() {
     must "bridge and veth devices in this kernel" unshare --net sh -c 'ip link add name try0 type bridge && ip link add name try1 type veth'
     must "IPv6 in this kernel" unshare --net ip6tables -L
     must "address translation in this kernel (iptables -t nat)" unshare --net iptables -t nat -L
+    needs "the kernel module br_netfilter: run modprobe br_netfilter, on the host if this machine is a container" has_bridge_filter
     needs "the network $everything, which is in use: stop an earlier cluster with hack/cluster/cluster.sh down" network_free
   fi
   needs "a folder outside of /var and /opt, which nodes replace with their own: $state is inside, set CLUSTER_DIR" eval '[[ $state != /var/* && $state != /opt/* ]]'
@@ -46,14 +47,25 @@ missing_tools() {
   cni_plugins >/dev/null || echo "the CNI plugins bridge, host-local, loopback and portmap in /usr/lib/cni or /opt/cni/bin"
 }
 
-# install installs missing Debian packages, and prepares the cgroups.
+# install installs missing Debian packages, prepares the cgroups, and loads br_netfilter.
 install() {
   make_room
-  [[ -z $(missing_tools) ]] && return
-  apt-get update -q
-  DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
-    containerd runc containernetworking-plugins iptables iproute2 util-linux openssl procps
+  if [[ $(missing_tools) ]]; then
+    install_packages containerd runc containernetworking-plugins iptables iproute2 util-linux openssl procps
+  fi
+  if ! has_bridge_filter; then
+    command -v modprobe >/dev/null || install_packages kmod
+    modprobe br_netfilter
+  fi
 }
+
+install_packages() {
+  apt-get update -q
+  DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "$@"
+}
+
+# Without br_netfilter, the rules of kube-proxy miss the traffic between the pods of one node.
+has_bridge_filter() { [[ -e /proc/sys/net/bridge/bridge-nf-call-iptables ]]; }
 
 # cni_plugins prints the folder with the required CNI plugins.
 cni_plugins() {
