@@ -1,4 +1,4 @@
-// Package client is for Go programs that limit their callers, or are limited themselves.
+// Package client provides distributed rate limiting with Sluice, for Go programs that limit their callers or are limited themselves.
 //
 // A [Client] asks the enforcers of a pool. Allow decides one request, Wait waits until it is
 // admitted, and Reserve keeps an estimated cost until the real one is known:
