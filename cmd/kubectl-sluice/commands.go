@@ -33,13 +33,27 @@ type command struct {
 
 var versionCommand = command{name: "version", summary: "print the version"}
 
-// commands returns the commands of package plugin, in the order of the help.
-func commands() []command {
-	return []command{
-		explainCommand, tryCommand, whyCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, testCommand, diffCommand, importCommand,
-		compareCommand, configCommand, blockersCommand,
+// group is the commands for one task, which the help lists together.
+type group struct {
+	title    string
+	commands []command
+}
+
+func groups() []group {
+	return []group{
+		{"Write and check policies", []command{explainCommand, testCommand, diffCommand, suggestCommand, replayCommand}},
+		{"Monitor and troubleshoot", []command{topCommand, whyCommand, tryCommand, requestsCommand, sharesCommand, membersCommand, consoleCommand}},
+		{"Manage usage and customer data", []command{keysCommand, tableCommand, storedCommand, backupCommand, restoreCommand}},
+		{"Set up and migrate", []command{configCommand, importCommand, compareCommand, blockersCommand}},
 	}
+}
+
+// commands returns the commands of package plugin, in the order of the help.
+func commands() (all []command) {
+	for _, g := range groups() {
+		all = append(all, g.commands...)
+	}
+	return all
 }
 
 // parse reads the command line into o, and returns the command to run. It answers requests for help, the version and
@@ -52,6 +66,7 @@ func parse(ctx context.Context, args []string, o *plugin.Options) (chosen plugin
 			*o = options
 		}))
 	}
+	args = moveCommandFirst(args)
 	switch {
 	case len(args) == 0 || args[0] == "-h" || args[0] == "--help":
 		args = []string{"help"}
@@ -59,6 +74,7 @@ func parse(ctx context.Context, args []string, o *plugin.Options) (chosen plugin
 		args = []string{"version"}
 	case asksForCompletions(args):
 		unquoteUsages(root)
+		args = append([]string{args[0]}, wordsToComplete(args[1:])...)
 	default:
 		if err := checkCommand(root, args[0]); err != nil {
 			return nil, err
@@ -117,13 +133,18 @@ func checkCommand(root *cobra.Command, first string) error {
 	if subcommand(root, first) != nil {
 		return nil
 	}
+	if leadingFlagLength(first) > 0 {
+		return errors.New("the command or the value of a flag is missing: write a line such as kubectl sluice -n shop top")
+	}
 	if strings.HasPrefix(first, "-") {
-		return errors.New("the command must come first: write kubectl sluice COMMAND [flags]")
+		return fmt.Errorf("the command must come first: write kubectl sluice COMMAND [flags]; only %s may precede it", strings.Join(leadingFlags, ", "))
 	}
 	advice := "kubectl sluice --help lists the commands"
 	switch similar := root.SuggestionsFor(first); {
 	case first == "reset", first == "unban":
 		advice += "\nDid you mean keys reset?"
+	case first == "validate", first == "lint":
+		advice += "\nTo validate policies, run kubectl sluice explain -f FILE --strict."
 	case first == "block", first == "ban", first == "pause":
 		advice += "\nThat task needs only kubectl: see docs/runbook.md."
 	case first != "" && len(similar) > 0:

@@ -10,7 +10,7 @@ import (
 // Scripts rely on the exit codes and streams of release 0.5, and cobra's defaults differ for many of these lines.
 func TestCommandLinesKeepTheirExitCodesAndStreams(t *testing.T) {
 	enterFolder(t, map[string]string{"p.yaml": policyNamed("help") + policyNamed("test")})
-	const overview = "\nCommands:\n  explain    show"
+	const overview = "\nWrite and check policies:\n  explain    show"
 	const helpOfTop = "kubectl sluice top [POLICY]"
 	for _, c := range []struct {
 		line string
@@ -40,7 +40,18 @@ func TestCommandLinesKeepTheirExitCodesAndStreams(t *testing.T) {
 		{"-v", 2, "must come first"},
 		{"-", 2, "must come first"},
 		{"-- top", 2, "must come first"},
-		{"-n shop top", 2, "must come first"},
+		{"-n shop --strict explain", 2, "only -n, --namespace, --context, --kubeconfig may precede it"},
+		{"-n", 2, "is missing"},
+		{"-n top", 2, "is missing"},
+		{"-n shop --context", 2, "is missing"},
+		{"-n shop exlpain", 2, "Did you mean explain?"},
+		{"-n shop --help", 0, overview},
+		{"-n shop help top", 0, helpOfTop},
+		{"--context prod version", 0, "kubectl-sluice "},
+		{"--context prod test", 2, "unknown flag: --context"},
+		{"-n shop explain -f -", 0, "shop.piped"},
+		{"validate p.yaml", 2, "explain -f FILE --strict"},
+		{"-n shop lint", 2, "explain -f FILE --strict"},
 		{"--strict explain test", 2, "must come first"},
 		{"completion bash", 2, "unknown command"},
 		{"reset web", 2, "Did you mean keys reset?"},
@@ -70,6 +81,28 @@ func TestCommandLinesKeepTheirExitCodesAndStreams(t *testing.T) {
 		}
 		if code != c.code || !strings.Contains(used, c.want) || unused != "" {
 			t.Errorf("%q: exit code %d, stdout %q, stderr %q; want %d and %q", c.line, code, &stdout, &stderr, c.code, c.want)
+		}
+	}
+}
+
+func TestTheHelpGroupsCommandsByTask(t *testing.T) {
+	var help strings.Builder
+	run(t.Context(), nil, plugin.Options{Out: &help}, &help)
+	for title, want := range map[string]string{
+		"Write and check policies":       "explain test diff suggest replay",
+		"Monitor and troubleshoot":       "top why try requests shares members console",
+		"Manage usage and customer data": "keys table stored backup restore",
+		"Set up and migrate":             "config import compare blockers",
+		"Other commands":                 "version",
+	} {
+		_, section, _ := strings.Cut(help.String(), "\n\n"+title+":\n")
+		section, _, _ = strings.Cut(section, "\n\n")
+		var names []string
+		for line := range strings.Lines(section) {
+			names = append(names, strings.Fields(line)[0])
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("%q lists %q, want %q", title, got, want)
 		}
 	}
 }

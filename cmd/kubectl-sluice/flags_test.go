@@ -132,8 +132,8 @@ func TestExitCodes(t *testing.T) {
 		want            int
 		wantOut, wantOn string
 	}{
-		{"", 0, "Commands:\n", ""},
-		{"--help", 0, "Commands:\n", ""},
+		{"", 0, "Usage:\n", ""},
+		{"--help", 0, "Usage:\n", ""},
 		{"version", 0, "kubectl-sluice ", ""},
 		{"nonsense", 2, "", `kubectl sluice: unknown command "nonsense"`},
 		{"explain -f " + bad, 1, "", "bad.yaml"},

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const usage = `Shows what the enforcers of Sluice do, and why. It calls them through the API server,
-with your own permissions.
+const usage = `Check, troubleshoot and manage the rate limits of Sluice. Commands that need a cluster
+go through its API server, with your own permissions.
 
 Usage:
-  kubectl sluice COMMAND [flags]
-
-Commands:
+  kubectl sluice [-n NAMESPACE] [--context NAME] COMMAND [flags]
 %s
+Is this policy valid?
+  kubectl sluice explain -f policy.yaml --strict
+
 Which limits apply to a POST of the client alice, and would it be admitted?
   kubectl sluice explain storefront -n shop -X POST --path /api/orders -H 'X-Api-Key: alice'
   kubectl sluice try storefront -n shop -X POST --path /api/orders -H 'X-Api-Key: alice'
@@ -29,8 +30,11 @@ func writeHelp(cmd *cobra.Command, _ []string) {
 		return
 	}
 	var list strings.Builder
-	for _, c := range append(commands(), versionCommand) {
-		fmt.Fprintf(&list, "  %-10s %s\n", c.name, c.summary)
+	for _, g := range append(groups(), group{"Other commands", []command{versionCommand}}) {
+		fmt.Fprintf(&list, "\n%s:\n", g.title)
+		for _, c := range g.commands {
+			fmt.Fprintf(&list, "  %-10s %s\n", c.name, c.summary)
+		}
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), usage, &list)
 }

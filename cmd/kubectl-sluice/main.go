@@ -1,5 +1,4 @@
-// Command kubectl-sluice is the kubectl plugin of Sluice. It shows what the enforcers do, and
-// why.
+// Command kubectl-sluice is the kubectl plugin of Sluice. It checks, troubleshoots and manages rate limits.
 package main
 
 import (

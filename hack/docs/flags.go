@@ -18,6 +18,9 @@ The enforcer also reads each flag from an environment variable. A flag on the co
 variables for options that an EnforcerPool has no field for: set them in its [spec.env](../pools.md#pods).
 `
 
+const pluginIntro = "The commands share these flags. As in kubectl, `-n`, `--context` and `--kubeconfig` may also come before the command.\n" +
+	"A command that needs no cluster has no flags to select one.\n\n"
+
 // flag is one flag in the --help of a program.
 type flag struct{ name, short, value, help, standard string }
 
@@ -52,7 +55,7 @@ func helpOf(ctx context.Context, program string, command ...string) (string, err
 	return string(out), nil
 }
 
-// command is a line of "Commands:" in the --help of the plugin.
+// command is the line of a command in the --help of the plugin.
 var command = regexp.MustCompile(`(?m)^  (\w+) {2,}(.*)$`)
 
 // pluginFlags lists the flags that all commands of the plugin have, then those of each.
@@ -61,8 +64,6 @@ func pluginFlags(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	_, help, _ = strings.Cut(help, "\nCommands:\n")
-	help, _, _ = strings.Cut(help, "\n\n")
 	var common []flag
 	var b strings.Builder
 	for _, c := range command.FindAllStringSubmatch(help, -1) {
@@ -84,7 +85,7 @@ func pluginFlags(ctx context.Context) (string, error) {
 			b.WriteString("\n" + flagTable(flags, false))
 		}
 	}
-	return "All commands have these flags:\n\n" + flagTable(common, false) + b.String(), nil
+	return pluginIntro + flagTable(common, false) + b.String(), nil
 }
 
 var (
