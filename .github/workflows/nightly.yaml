@@ -9,6 +9,7 @@ permissions:
 jobs:
   parts:
     runs-on: ubuntu-latest
+    timeout-minutes: 5
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
@@ -26,4 +27,4 @@ jobs:
     with:
       target: nightly
       step: ${{ matrix.part }}
-      timeout-minutes: 360  # the floods take five hours
+      timeout-minutes: 360  # a third of the floods takes two hours, fuzzing 80 minutes, and the seeds 150 minutes of CPU

@@ -32,6 +32,7 @@ Flags:
 type floodOptions struct {
 	options
 	rows    []string
+	shard   string
 	length  time.Duration
 	ports   int
 	release string
@@ -88,6 +89,18 @@ func parseVariation(text string) (variation, error) {
 	return v, nil
 }
 
+// selectShard deals the variations out in turn, because the first ones have the most callers.
+func selectShard(names []string, shard string) (selected []string, err error) {
+	var index, count int
+	if _, err := fmt.Sscanf(shard, "%d/%d\n", &index, &count); err != nil || index < 1 || index > count || count > len(names) {
+		return nil, fmt.Errorf("--shard %s: write a share such as 2/3, with at most %d shards", shard, len(names))
+	}
+	for i := index - 1; i < len(names); i += count {
+		selected = append(selected, names[i])
+	}
+	return selected, nil
+}
+
 func parseFloodFlags(args []string) (opts floodOptions) {
 	known := []string{halfClosedName}
 	for _, c := range floodedCallers() {
@@ -95,6 +108,7 @@ func parseFloodFlags(args []string) (opts floodOptions) {
 	}
 	flags := pflag.NewFlagSet("flood", pflag.ContinueOnError)
 	flags.StringSliceVar(&opts.rows, "rows", usualRows, "variations to run; + combines them")
+	flags.StringVar(&opts.shard, "shard", "1/1", "share of the variations to run, such as 2/3 on the second of three machines")
 	flags.DurationVar(&opts.length, "length", 4*time.Second, "duration of each flood")
 	flags.IntVar(&opts.ports, "ports", 0, "number of ports of a caller; 0 for ten times the client's connections, up to Linux's default")
 	flags.StringVar(&opts.release, "release", "", "revision whose enforcer and files to use, to see the check fail")
@@ -115,8 +129,12 @@ type flood struct {
 }
 
 func runFlood(ctx context.Context, opts floodOptions) error {
+	names, err := selectShard(opts.rows, opts.shard)
+	if err != nil {
+		return err
+	}
 	var rows []variation
-	for _, text := range opts.rows {
+	for _, text := range names {
 		v, err := parseVariation(text)
 		if err != nil {
 			return err
