@@ -10,10 +10,18 @@ import (
 	"github.com/sluice-dev/sluice/internal/heap"
 )
 
-// usualGarbage is how many bytes of garbage may accumulate before a collection, unless that is more than twice the live memory.
-// Answering calls produces that much in about a second. With Go's default, an enforcer with a few thousand clients would collect
-// five times a second, and use a tenth of its CPU time for that.
-const usualGarbage = 32 << 20
+const (
+	// busyGarbage is how many bytes of garbage a busy enforcer may accumulate before a collection, unless that is more than twice the
+	// live memory. At saturation, calls produce that much in about a second. With Go's default, an enforcer with a few thousand
+	// clients would collect five times a second, and use a tenth of its CPU time for that.
+	busyGarbage = 32 << 20
+
+	// quietGarbage applies instead at a light load, where collections are rare anyway.
+	quietGarbage = 8 << 20
+
+	// garbageSeconds is the time between two collections at the loads in between. Larger: more memory. Smaller: more CPU time.
+	garbageSeconds = 5
+)
 
 // tuneCollector runs the garbage collector when the garbage is as large as the memory that it has to read. Go's default
 // is all live memory, but most memory of a large enforcer has no pointers. It returns when ctx ends.
@@ -31,8 +39,12 @@ func gcPercent(use heap.Use) int64 {
 		minHeap    = 4 << 20 // Go treats smaller heaps as this large
 		minPercent = 25
 	)
-	garbage := max(min(2*max(use.Live, minHeap), usualGarbage), min(use.Scanned, use.Live))
-	return max(minPercent, 100*garbage/max(use.Live, minHeap))
+	live := max(use.Live, minHeap)
+	forLoad := max(quietGarbage, garbageSeconds*use.Allocated)
+	forLoad = min(forLoad, busyGarbage, 2*live)
+	forScanning := min(use.Scanned, use.Live)
+	garbage := max(forLoad, forScanning)
+	return max(minPercent, 100*garbage/live)
 }
 
 // memoryVariable has the memory limit of the enforcer's container, in bytes. The manager sets it.

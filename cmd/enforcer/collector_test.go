@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/heap"
 )
 
-func TestGCPercent(t *testing.T) {
+func TestGCPercentAtSaturation(t *testing.T) {
 	for use, want := range map[heap.Use]int64{
 		{}:                                   200,
 		{Live: 8 << 20}:                      200,
@@ -17,6 +17,21 @@ func TestGCPercent(t *testing.T) {
 		{Live: 200 << 20, Scanned: 80 << 20}: 40,
 		{Live: 1 << 40}:                      25,
 		{Live: 1 << 40, Scanned: 1 << 40}:    100,
+	} {
+		use.Allocated = busyGarbage
+		if got := gcPercent(use); got != want {
+			t.Errorf("%+v: %d %%, want %d", use, got, want)
+		}
+	}
+}
+
+func TestGarbageFollowsTheLoad(t *testing.T) {
+	for use, want := range map[heap.Use]int64{
+		{Live: 10 << 20}:                     80,
+		{Live: 10 << 20, Allocated: 1 << 20}: 80,
+		{Live: 10 << 20, Allocated: 3 << 20}: 150,
+		{Live: 10 << 20, Allocated: 8 << 20}: 200,
+		{Live: 200 << 20, Scanned: 80 << 20}: 40, // as at saturation
 	} {
 		if got := gcPercent(use); got != want {
 			t.Errorf("%+v: %d %%, want %d", use, got, want)

@@ -12,10 +12,11 @@ import (
 // lookEvery is how often the setting follows what is in use.
 const lookEvery = time.Second
 
-// Use is the size of the heap after the last collection, in bytes.
+// Use describes the heap, in bytes.
 type Use struct {
-	Live    int64
-	Scanned int64 // about the part that has pointers, which each collection reads
+	Live      int64 // after the last collection
+	Scanned   int64 // about the part that has pointers, which each collection reads
+	Allocated int64 // in the last second
 }
 
 // Follow calls set with what want makes of the heap that is in use: at
@@ -28,9 +29,12 @@ func Follow(ctx context.Context, parts int64, want func(Use) int64, set func(int
 	defer scanned.stopped.Store(true)
 	ticks := time.NewTicker(lookEvery)
 	defer ticks.Stop()
+	allocated := read("/gc/heap/allocs:bytes")
 	for last := int64(0); ; {
+		before := allocated
+		allocated = read("/gc/heap/allocs:bytes")
 		live := read("/gc/heap/live:bytes")
-		next := want(Use{Live: live, Scanned: min(live, scanned.bytes.Load())})
+		next := want(Use{Live: live, Scanned: min(live, scanned.bytes.Load()), Allocated: allocated - before})
 		if next < last*(parts-1)/parts || next > last*(parts+1)/parts {
 			set(next)
 			last = next

@@ -48,3 +48,23 @@ func TestMemoryWithoutPointersIsNotScanned(t *testing.T) {
 	runtime.KeepAlive(plain)
 	runtime.KeepAlive(pointers)
 }
+
+func TestAnAllocationCountsOnlyInTheNextLook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 32 << 20
+		ctx, cancel := context.WithTimeout(t.Context(), 5*lookEvery/2)
+		defer cancel()
+		var block []byte
+		var blocks []int64
+		Follow(ctx, 10, func(use Use) int64 {
+			if block == nil {
+				block = make([]byte, size)
+			}
+			blocks = append(blocks, use.Allocated/size)
+			return 0
+		}, func(int64) {})
+		if want := []int64{0, 1, 0}; !slices.Equal(blocks, want) {
+			t.Errorf("the looks found %v new blocks, want %v", blocks, want)
+		}
+	})
+}
