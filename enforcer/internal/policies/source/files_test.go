@@ -23,11 +23,7 @@ func newFiles(t testing.TB, path string, log *slog.Logger) *source.Files {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	f, err := source.NewFiles(path, "default", log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return f
+	return source.NewFiles(path, "default", log)
 }
 
 // write creates files in a folder. A name that begins with "-" is deleted.

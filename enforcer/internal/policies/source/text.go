@@ -13,11 +13,12 @@ func Parse(ctx context.Context, name string, text []byte, pool string) (*policy.
 	if err != nil {
 		return nil, err
 	}
-	f := Files{pool: pool, parser: parser{schema: s}}
-	policies, err := f.parser.parse(ctx, name, text)
+	p := parser{schema: s}
+	policies, err := p.parse(ctx, name, text)
 	if err := errors.Join(err, errors.Join(duplicates(policies)...)); err != nil {
 		return nil, err
 	}
+	f := Files{pool: pool}
 	document, err := f.assemble(policies)
 	if err := errors.Join(err, f.overBudget); err != nil {
 		return nil, err
