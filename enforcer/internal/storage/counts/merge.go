@@ -12,7 +12,7 @@ import (
 )
 
 // This file moves rows between the Store and its engine. It has no clock and no goroutine: a driver calls Start until it
-// returns true, Step every few milliseconds from the beginning, and Stop at the end.
+// returns true, Step from the beginning and as often as NextStep says, and Stop at the end.
 
 const (
 	// writeInterval is the longest time between two writes. It leaves the disk 100 ms to have a change within half a
@@ -93,6 +93,24 @@ func (s *Store) Step(now limit.Instant) (write bool) {
 		p.writtenAt = now
 	}
 	return write
+}
+
+// NextStep returns how long a driver may sleep after a Step. That is poll while the Store waits for its pool.
+func (s *Store) NextStep(now limit.Instant, poll limit.Span) limit.Span {
+	s.stepMu.Lock()
+	defer s.stepMu.Unlock()
+	p := &s.progress
+	settled := now.Sub(s.engine.PoolSince()) >= settleTime // until then, a new peer may bring another seed
+	if !p.started || p.inMinority || !settled {
+		return poll
+	}
+	drainAt := p.drainedAt.Add(drainInterval)
+	// A write may wait one poll for a drain. So the two soon share a wake-up, and the write includes the newest changes.
+	writeAt := p.writtenAt.Add(writeInterval + poll)
+	if sleep := min(drainAt, writeAt).Sub(now); sleep > 0 {
+		return sleep
+	}
+	return poll // Step waits for other files or for a merge
 }
 
 // Stop writes the last changes, and closes the Store.

@@ -43,7 +43,8 @@ type testNode struct {
 	Engine *engine.Engine
 	pool   *testPool
 	name   string
-	side   int // nodes reach only those of the same side
+	side   int           // nodes reach only those of the same side
+	stepAt limit.Instant // see NextStep
 }
 
 func newPool(t *testing.T, l policy.Limit) *testPool {
@@ -127,9 +128,13 @@ func (p *testPool) run(d limit.Span) {
 			if n.Engine.Joined() {
 				n.Start(p.now)
 			}
+			if p.now < n.stepAt {
+				continue
+			}
 			if n.Step(p.now) {
 				n.Write(p.now)
 			}
+			n.stepAt = p.now.Add(n.NextStep(p.now, p.step))
 		}
 		for ; len(p.frames) > 0; p.frames = p.frames[1:] {
 			p.frames[0]()

@@ -10,8 +10,8 @@ import (
 )
 
 // Run calls Step in real time until ctx ends. It writes in the background, so that the engine is
-// still drained while the disk is slow.
-func (s *Store) Run(ctx context.Context, interval time.Duration, now func() limit.Instant) {
+// still drained while the disk is slow. For poll, see NextStep.
+func (s *Store) Run(ctx context.Context, poll time.Duration, now func() limit.Instant) {
 	due := make(chan struct{}, 1)
 	var writer sync.WaitGroup
 	defer writer.Wait()
@@ -21,13 +21,13 @@ func (s *Store) Run(ctx context.Context, interval time.Duration, now func() limi
 			s.Write(now())
 		}
 	}))
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
+	timer := time.NewTimer(poll)
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-timer.C:
 		}
 		if s.Step(now()) {
 			select {
@@ -35,5 +35,7 @@ func (s *Store) Run(ctx context.Context, interval time.Duration, now func() limi
 			default: // a write is already queued
 			}
 		}
+		sleep := s.NextStep(now(), limit.Span(poll))
+		timer.Reset(sleep.Duration())
 	}
 }

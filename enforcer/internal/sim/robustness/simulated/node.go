@@ -62,10 +62,16 @@ func (n *node) start(role robustness.Role) {
 		n.store = store
 		store.Attach(p.now(), p.engine)
 		store.ExpectPeers()
+		var sleep limit.Span
 		n.machine.Every(poll, poll, func() bool {
+			sleep -= poll
+			if sleep > 0 {
+				return true
+			}
 			if n.store.Step(p.now()) {
 				store.Write(p.now())
 			}
+			sleep = store.NextStep(p.now(), poll)
 			return true
 		})
 	}
