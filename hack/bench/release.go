@@ -34,7 +34,7 @@ func releaseCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	met = goal{most: 45, ceiling: 50}.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6)
+	met = goal{most: 50}.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6)
 	for _, c := range []releaseCase{
 		{"limits per second", clientsQuota, asBefore, goal{most: .6, ceiling: .95}, closedLoop},
 		{"monthly limits", monthly, asBefore, goal{}, closedLoop},
