@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
+	"time"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
@@ -16,7 +18,12 @@ import (
 const allowAllCommand = "serve-allow-all"
 
 // The protocols of such a server.
-const overGRPC, overHTTP1 = "grpc", "http"
+const (
+	overGRPC        = "grpc"
+	overHTTP1       = "http"
+	asMatchedAuth   = "auth"           // HTTP with the headers of forward auth
+	asUnmatchedAuth = "auth-unmatched" // the same for a request that matches no limit
+)
 
 // allowAll answers every call with OK, without any decision.
 type allowAll struct {
@@ -37,8 +44,8 @@ func serveAllowAll(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if args[1] == overHTTP1 {
-		server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})} //nolint:gosec // a default server, without timeouts
+	if args[1] != overGRPC {
+		server := emptyHTTPServer(args[1])
 		defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			return err
@@ -49,6 +56,27 @@ func serveAllowAll(ctx context.Context, args []string) error {
 	rlsv3.RegisterRateLimitServiceServer(server, allowAll{})
 	defer context.AfterFunc(ctx, server.Stop)()
 	return server.Serve(l)
+}
+
+// emptyHTTPServer returns a server that decides nothing. For forward auth, it has an enforcer's timeouts, and sends its headers as constants.
+func emptyHTTPServer(protocol string) *http.Server {
+	if protocol == overHTTP1 {
+		return &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	}
+	headers := http.Header{"Cache-Control": {"no-store"}, "X-Sluice-Node": {"pool-1-enforcer-1"}}
+	if protocol == asMatchedAuth {
+		headers.Set("RateLimit", `"per-client";r=999;t=1`)
+		headers.Set("RateLimit-Policy", `"per-client";q=1000;w=1`)
+		headers.Set("X-RateLimit-Limit", "1000")
+		headers.Set("X-RateLimit-Remaining", "999")
+		headers.Set("X-RateLimit-Reset", "1")
+	}
+	return &http.Server{
+		Handler:           http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { maps.Copy(w.Header(), headers) }),
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       10 * time.Second,
+		IdleTimeout:       2 * time.Minute,
+	}
 }
 
 // startAllowAll starts n servers that allow every call, and waits until they listen. env is

@@ -152,7 +152,7 @@ func (s *stage) measureCrowd(r *crowdReport, builds []build) error {
 			pools = append(pools, crowdPool{pool, b, sharing})
 		}
 	}
-	allowAll, end, err := s.startServer("allows every call", 0, quota{}, false)
+	allowAll, end, err := s.startServer("allows every call", 0, quota{}, overGRPC)
 	if err != nil {
 		return err
 	}

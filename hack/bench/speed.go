@@ -25,16 +25,17 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		name      string
 		enforcers int // 0: a server that allows every call
 		quota     quota
-		overHTTP  bool
+		protocol  string
 	}{
-		{"three enforcers, Gossip", 3, farQuota, false},
-		{"three enforcers, Exact", 3, farQuota.shared(farQuota.domain, exactSharing), false},
-		{"a gRPC server that allows every call", 0, quota{}, false},
-		{"one enforcer, forward auth", 1, forwarded, true},
-		{"one enforcer, forward auth without a matching limit", 1, unmatched, true},
-		{"an HTTP server with an empty handler", 0, quota{}, true},
+		{"three enforcers, Gossip", 3, farQuota, overGRPC},
+		{"three enforcers, Exact", 3, farQuota.shared(farQuota.domain, exactSharing), overGRPC},
+		{"a gRPC server that allows every call", 0, quota{}, overGRPC},
+		{"one enforcer, forward auth", 1, forwarded, asMatchedAuth},
+		{"one enforcer, forward auth without a matching limit", 1, unmatched, asUnmatchedAuth},
+		{"an empty handler with the headers of a limit", 0, quota{}, asMatchedAuth},
+		{"an empty handler without the headers of a limit", 0, quota{}, asUnmatchedAuth},
 	} {
-		one, end, err := s.startServer(c.name, c.enforcers, c.quota, c.overHTTP)
+		one, end, err := s.startServer(c.name, c.enforcers, c.quota, c.protocol)
 		if err != nil {
 			return false, err
 		}
@@ -55,8 +56,8 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}{
 		{servers[0], servers[2], goal{most: .85, ceiling: .95}},
 		{servers[1], servers[0], goal{most: 1.5, ceiling: 1.7}},
-		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.6}},
-		{servers[4], servers[5], goal{most: 1.1, ceiling: 1.35}},
+		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.4}},
+		{servers[4], servers[6], goal{most: 1.1, ceiling: 1.35}},
 	} {
 		met = c.goal.judge(t, c.of.name+", relative to "+c.to.name, c.of.medianRatio(c.to)) && met
 	}
@@ -74,11 +75,10 @@ func (s *stage) takeShortTurns(servers []*server) error {
 }
 
 // startServer starts a pool, or for 0 enforcers one server that allows every call.
-func (s *stage) startServer(name string, enforcers int, q quota, overHTTP bool) (one *server, end func(), err error) {
-	protocol := overGRPC
+func (s *stage) startServer(name string, enforcers int, q quota, protocol string) (one *server, end func(), err error) {
+	overHTTP := protocol != overGRPC
 	connect := dial
 	if overHTTP {
-		protocol = overHTTP1
 		connect = dialForwardAuth
 	}
 	if enforcers == 0 {
