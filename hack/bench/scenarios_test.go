@@ -11,19 +11,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
-func TestParseStat(t *testing.T) {
-	line := "4711 (a ) b (c) S 1 4711 4711 0 -1 4194560 1 0 0 0 150 25 0 0 20 0 9 0 1 2 3"
-	got, err := parseStat(line)
-	if want := 1750 * time.Millisecond; err != nil || got != want {
-		t.Errorf("parseStat(%q) = %v, %v, want %v", line, got, err, want)
-	}
-	for _, bad := range []string{"", "1 (a) S 1", "1 (a) S 1 1 1 0 -1 1 1 0 0 0 x 25"} {
-		if got, err := parseStat(bad); err == nil {
-			t.Errorf("parseStat(%q) = %v, want an error", bad, got)
-		}
-	}
-}
-
 // steady returns an even load of one client. The function admitted selects the admitted calls.
 func steady(perSecond, seconds int, admitted func(call int) bool) *load.Offered {
 	o := &load.Offered{}

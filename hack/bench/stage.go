@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -77,37 +76,6 @@ func stop(all []*process) {
 		programs[i] = p.Program
 	}
 	program.Stop(programs...)
-}
-
-// ticksPerSecond is the unit of /proc/PID/stat: USER_HZ, 100 on every Linux.
-const ticksPerSecond = 100
-
-// cpu returns the processor time of a program so far, user and system.
-func (p *process) cpu() (time.Duration, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.pid))
-	if err != nil {
-		return 0, fmt.Errorf("the processor time of %s: %w", p.name, err)
-	}
-	return parseStat(string(text))
-}
-
-// parseStat returns the user and system time in a line of /proc/PID/stat. The name of the
-// program, in parentheses, may contain any character.
-func parseStat(line string) (time.Duration, error) {
-	const user, system = 11, 12 // fields after the name
-	fields := strings.Fields(line[strings.LastIndexByte(line, ')')+1:])
-	if len(fields) <= system {
-		return 0, fmt.Errorf("%q is no line of /proc/PID/stat", line)
-	}
-	var ticks int64
-	for _, field := range []string{fields[user], fields[system]} {
-		n, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("%q is no line of /proc/PID/stat: %w", line, err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * time.Second / ticksPerSecond, nil
 }
 
 // cpuOf sums the processor time of several programs.

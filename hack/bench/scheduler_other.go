@@ -1,0 +1,12 @@
+//go:build !linux
+
+package main
+
+import (
+	"errors"
+	"time"
+)
+
+var errNeedsLinux = errors.New("measuring the CPU time of enforcers needs Linux: run this in a Linux container or virtual machine")
+
+func (*process) cpu() (time.Duration, error) { return 0, errNeedsLinux }
