@@ -21,11 +21,11 @@ var coldRates = []float64{500, 5000}
 func coldGoal(enforcers int, rate float64) goal {
 	switch {
 	case rate == coldRates[0]:
-		return goal{most: 1}
+		return coldLightGoal
 	case enforcers < bigPool:
-		return goal{most: 1, ceiling: 10}
+		return coldBusyGoal
 	}
-	return goal{most: 1, ceiling: 60}
+	return coldBusyBigPoolGoal
 }
 
 // coldQuota is never used up, because each client sends one call.

@@ -12,9 +12,6 @@ const (
 	bigPool = 10
 )
 
-// idleGoal is for the percentage of a core that an enforcer of an idle pool of ten uses.
-var idleGoal = goal{most: 1, ceiling: 1.4}
-
 // cost measures the CPU, traffic and latency of pools. It returns whether all goals were met.
 func cost(s *stage) (met bool, err error) {
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)

@@ -119,7 +119,7 @@ func decisionCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		return false, err
 	}
 	printCPU(t, servers)
-	return printRatios(t, servers, goal{most: 1.3}), nil
+	return printRatios(t, servers, decisionGoal), nil
 }
 
 // takeTurns runs the closed loop on each server in turn, so that other load on this machine

@@ -27,7 +27,7 @@ var busy = []struct {
 	goal  goal // KB a second
 	quota quota
 }{
-	{"a third of", goal{most: 50, ceiling: 66}, quota{domain: "third", requests: 15, per: "10s", seconds: 10, burst: 15, over: &busyOver}},
+	{"a third of", trafficGoal, quota{domain: "third", requests: 15, per: "10s", seconds: 10, burst: 15, over: &busyOver}},
 	{"0.8 of", goal{}, quota{domain: "near", requests: 25, per: "40s", seconds: 40, burst: 10, over: &busyOver}},
 }
 

@@ -22,9 +22,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
-// hookGoal is for the CPU of Envoy and enforcer with the hook, relative to the rate limit filter.
-var hookGoal = goal{most: 1.3, ceiling: 1.45}
-
 // The speed of a shared machine changes within seconds, so the sides take many short turns.
 const turnsPerRound, requestsPerCaller = 10, 16
 

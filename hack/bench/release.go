@@ -10,9 +10,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// asBefore is the goal for the CPU of a decision, relative to the last release.
-var asBefore = goal{most: 1.03, ceiling: 1.12}
-
 // releaseCase is one comparison with an earlier release.
 type releaseCase struct {
 	name        string
@@ -34,7 +31,7 @@ func releaseCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	met = goal{most: 50}.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6)
+	met = fileGoal.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6)
 	for _, c := range []releaseCase{
 		{"limits per second", clientsQuota, asBefore, goal{most: .6, ceiling: .95}, closedLoop},
 		{"monthly limits", monthly, asBefore, goal{}, closedLoop},

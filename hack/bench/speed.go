@@ -54,10 +54,10 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		of, to *server
 		goal   goal
 	}{
-		{servers[0], servers[2], goal{most: .85, ceiling: .95}},
-		{servers[1], servers[0], goal{most: 1.5, ceiling: 1.7}},
-		{servers[3], servers[5], goal{most: 1.1, ceiling: 1.4}},
-		{servers[4], servers[6], goal{most: 1.1, ceiling: 1.35}},
+		{servers[0], servers[2], grpcGoal},
+		{servers[1], servers[0], exactToGossipGoal},
+		{servers[3], servers[5], matchedAuthGoal},
+		{servers[4], servers[6], unmatchedAuthGoal},
 	} {
 		met = c.goal.judge(t, c.of.name+", relative to "+c.to.name, c.of.medianRatio(c.to)) && met
 	}

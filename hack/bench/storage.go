@@ -7,9 +7,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// storageGoal is for the CPU of a decision, relative to a pool that does not store its counts.
-var storageGoal = goal{most: 1.25}
-
 // longQuota is clientsQuota for a period of some days.
 func longQuota(per string, days float64) quota {
 	q := clientsQuota

@@ -1,0 +1,27 @@
+package main
+
+// This file has all ceilings of the command cost, with their goals.
+
+// Ratios of CPU time between servers that take turns.
+var (
+	grpcGoal          = goal{most: .85, ceiling: .95} // to a server that allows every call
+	decisionGoal      = goal{most: 1.3}               // the same, while some clients exceed their limit
+	exactToGossipGoal = goal{most: 1.5, ceiling: 1.7}
+	matchedAuthGoal   = goal{most: 1.1, ceiling: 1.4}   // to an empty handler with the same headers
+	unmatchedAuthGoal = goal{most: 1.1, ceiling: 1.35}  // the same, if no limit matches
+	storageGoal       = goal{most: 1.25}                // to a pool without storage
+	hookGoal          = goal{most: 1.3, ceiling: 1.45}  // to the rate limit filter, for Envoy and enforcer together
+	asBefore          = goal{most: 1.03, ceiling: 1.12} // to the earlier release
+)
+
+// Absolute figures.
+var (
+	idleGoal    = goal{most: 1, ceiling: 1.4} // percent of a core, for an enforcer of an idle pool of ten
+	trafficGoal = goal{most: 50, ceiling: 66} // KB a second from each enforcer
+	fileGoal    = goal{most: 50}              // MB of the enforcer's file
+
+	// In milliseconds, see coldGoal.
+	coldLightGoal       = goal{most: 1}
+	coldBusyGoal        = goal{most: 1, ceiling: 10}
+	coldBusyBigPoolGoal = goal{most: 1, ceiling: 60}
+)
