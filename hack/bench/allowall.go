@@ -86,12 +86,17 @@ func (s *stage) startAllowAll(n int, env []string, protocol string) (servers []*
 	if err != nil {
 		return nil, nil, err
 	}
+	return s.startAllowAllOf(self, n, env, protocol)
+}
+
+// startAllowAllOf is startAllowAll for a copy of this program.
+func (s *stage) startAllowAllOf(binary string, n int, env []string, protocol string) (servers []*process, addresses []string, err error) {
 	for i := range n {
 		address, err := s.address()
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := s.start(fmt.Sprintf("allow-all-%s-%d-of-%d-%d", protocol, i+1, n, len(env)), env, self, allowAllCommand, address, protocol)
+		p, err := s.start(fmt.Sprintf("allow-all-%s-%d-of-%d-%d", protocol, i+1, n, len(env)), env, binary, allowAllCommand, address, protocol)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -2,6 +2,18 @@ package main
 
 // This file has all ceilings of the command cost, with their goals.
 
+// Ratios to release 0.7 in the part together. Review them when the default of --release changes.
+var (
+	readmeAt100Goal = goal{most: .6, ceiling: 1.05}
+	readmeAt700Goal = goal{most: .85, ceiling: 1.05}
+	latencyGoal     = goal{most: 1, ceiling: 1.1}
+	exactAt100Goal  = goal{most: .8, ceiling: 1.05}
+	idleRatioGoal   = goal{most: .7, ceiling: 1.1}
+	idleVolumesGoal = goal{most: .6, ceiling: 1.05}
+	peakMemoryGoal  = goal{most: .75, ceiling: 1}
+	saturationGoal  = goal{most: 1.03, ceiling: 1.06}
+)
+
 // Ratios of CPU time between servers that take turns.
 var (
 	grpcGoal          = goal{most: .85, ceiling: .95} // to a server that allows every call

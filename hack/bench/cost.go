@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -14,13 +15,17 @@ const (
 
 // cost measures the CPU, traffic and latency of pools. It returns whether all goals were met.
 func cost(s *stage) (met bool, err error) {
+	self := process{name: "this program", pid: os.Getpid()}
+	if _, err := self.cpu(); err != nil { // refuses other systems than Linux before anything is built
+		return false, err
+	}
 	t := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	defer func() { _ = t.Flush() }()
 	fmt.Fprintln(t, "what\tmeasured\tgoal\tload\t")
 	parts := []struct {
 		name string
 		run  func(*stage, *tabwriter.Writer) (bool, error)
-	}{{"speed", speedCost}, {"decision", decisionCost}, {"idle", idleCost}, {"gossip", gossipCost}, {"cold", coldCost}, {"hot", hotCost}, {"exact", exactCost}, {"overload", overloadCost}, {"storage", storageCost}, {"release", releaseCost}, {"small", smallCost}, {"hook", hookCost}, {"sizing", sizingCost}}
+	}{{"together", togetherCost}, {"speed", speedCost}, {"decision", decisionCost}, {"idle", idleCost}, {"gossip", gossipCost}, {"cold", coldCost}, {"hot", hotCost}, {"exact", exactCost}, {"overload", overloadCost}, {"storage", storageCost}, {"file", fileCost}, {"small", smallCost}, {"hook", hookCost}, {"sizing", sizingCost}}
 	met = true
 	for _, part := range parts {
 		if !slices.Contains(s.opts.parts, part.name) {
@@ -46,6 +51,15 @@ func line(t *tabwriter.Writer, what, measured, goal string, ok bool) {
 		verdict = "MISSED"
 	}
 	fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", what, measured, goal, loadAverage(), verdict)
+}
+
+// fileCost measures the size of the enforcer's program.
+func fileCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
+	file, err := os.Stat(s.enforcer())
+	if err != nil {
+		return false, err
+	}
+	return fileGoal.judge(t, "the enforcer's file, in MB", float64(file.Size())/1e6), nil
 }
 
 // idleCost measures the CPU and the traffic of ten enforcers without requests.

@@ -33,6 +33,7 @@ Examples:
   go run ./hack/bench accuracy --list
   go run ./hack/bench accuracy --sharing Exact --sizes 3 --only killed
   go run ./hack/bench cost --check
+  go run ./hack/bench cost --rows readme-100 --length 18s --enforcer ./patched
 
 The table goes to stdout, progress to stderr, and the logs of the enforcers to
 BIN/local/bench-PID. Ctrl-C stops everything that was started. hack/bench/README.md
@@ -44,6 +45,7 @@ Flags:
 // options are the flags of all commands.
 type options struct {
 	bin      string
+	enforcer string
 	basePort int
 	check    bool
 
@@ -56,6 +58,8 @@ type options struct {
 
 	rounds         int
 	parts          []string
+	rows           []string
+	length         time.Duration
 	release        string
 	gubernator     []string
 	gubernatorPIDs []int
@@ -68,7 +72,7 @@ type options struct {
 }
 
 // parts are the parts of the command cost.
-var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "small", "hook", "sizing"}
+var parts = []string{"together", "speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "file", "small", "hook", "sizing"}
 
 var sharings = []string{"Gossip", exactSharing}
 
@@ -123,6 +127,7 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.Usage = func() { fmt.Fprint(out, usage+set.FlagUsagesWrapped(100)) }
 	var only string
 	set.StringVar(&opts.bin, "bin", "bin", "`folder` of the enforcer binary (make build)")
+	set.StringVar(&opts.enforcer, "enforcer", "", "`path` of the enforcer to measure (default BIN/enforcer)")
 	set.IntVar(&opts.basePort, "base-port", 21000, "first `port` to try; use one below the ephemeral ports of the system")
 	set.BoolVar(&opts.check, "check", false, "exit with 1 when a goal is missed")
 	set.IntSliceVar(&opts.sizes, "sizes", []int{3, 10}, "accuracy: `numbers` of enforcers in a pool")
@@ -134,7 +139,9 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
 	set.IntVar(&opts.rounds, "rounds", 4, "cost, clients, database: number of rounds, each with a run of every server")
 	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
-	set.StringVar(&opts.release, "release", "27a39f61", "cost, parts release and small: `commit` to compare with")
+	set.StringSliceVar(&opts.rows, "rows", namesOf(usualWorkloads), "cost, part together: `rows` to measure, or million; without --parts, this skips the other parts")
+	set.DurationVar(&opts.length, "length", 24*time.Second, "cost, part together: length of each measurement; the warm-up adds half of it")
+	set.StringVar(&opts.release, "release", "f382857c", "cost, parts together and small: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
 	set.StringSliceVar(&opts.crowds, "cases", crowdNames(), "clients: `cases` to measure")
@@ -145,6 +152,9 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.IntSliceVar(&opts.clients, "clients", []int{100_000, 1_000_000}, "database: `numbers` of clients for the rows, sizes and time to start; 0 for none")
 	if err := set.Parse(args); err != nil {
 		return nil, opts, err
+	}
+	if set.Changed("rows") && !set.Changed("parts") {
+		opts.parts = []string{"together"}
 	}
 	if opts.only, err = regexp.Compile(only); err != nil {
 		return nil, opts, fmt.Errorf("--only %q is no regular expression: %w", only, err)
@@ -168,6 +178,7 @@ func (o *options) validate() error {
 	}
 	err := errors.Join(
 		allAmong("--parts", o.parts, parts),
+		allAmong("--rows", o.rows, namesOf(workloads)),
 		allAmong("--cases", o.crowds, crowdNames()),
 		allAmong("--sharing", []string{o.sharing}, sharings),
 		allAmong("--sharings", o.sharings, sharings),
@@ -179,6 +190,8 @@ func (o *options) validate() error {
 		return fmt.Errorf("--measure %v: use at least %v, the length of the worst window", o.measure, window)
 	case slices.ContainsFunc(o.clients, func(n int) bool { return n < 0 }):
 		return fmt.Errorf("--clients %v: use 0 or more", o.clients)
+	case o.length < 2*time.Second:
+		return fmt.Errorf("--length %v: use 2s or more", o.length)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up %v: use 0s or more", o.warmUp)
 	case o.rate < 50:

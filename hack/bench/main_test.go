@@ -23,7 +23,9 @@ func TestCommandLine(t *testing.T) {
 		{"accuracy --sizes 10 --only killed", 2, "", `--only "killed" matches no scenario for --sizes [10]`},
 		{"accuracy --measure 5s", 2, "", "--measure 5s: use at least 10s"},
 		{"accuracy --sharing exact", 2, "", "--sharing exact: use Gossip or Exact"},
-		{"cost --parts decisions", 2, "", "--parts decisions: use speed, decision, idle"},
+		{"cost --parts decisions", 2, "", "--parts decisions: use together, speed, decision, idle"},
+		{"cost --rows readme", 2, "", "--rows readme: use readme-100, readme-700"},
+		{"cost --length 1s", 2, "", "--length 1s: use 2s or more"},
 		{"clients --cases 2m", 2, "", "--cases 2m: use 10k, 100k, 1m, postgres or few-busy"},
 		{"cost --rounds 0", 2, "", "use 1 or more"},
 	} {

@@ -116,7 +116,9 @@ func (s *stage) startPool(n int, quotas []quota, configure ...func(*program.Enfo
 }
 
 // enforcer returns the path of the binary to measure.
-func (s *stage) enforcer() string { return filepath.Join(s.opts.bin, "enforcer") }
+func (s *stage) enforcer() string {
+	return cmp.Or(s.opts.enforcer, filepath.Join(s.opts.bin, "enforcer"))
+}
 
 // startPoolOf is startPool for any binary.
 func (s *stage) startPoolOf(binary string, n int, quotas []quota, configure ...func(*program.Enforcer)) ([]*pod, error) {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"text/tabwriter"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
-	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const (
@@ -24,7 +22,7 @@ const (
 
 // smallCost compares the CPU of a call with that of an earlier release, for a small limit and for a large limit beside it.
 func smallCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
-	earlier, err := program.BuildEnforcerAt(s.Context, ".", s.opts.release, filepath.Join(s.opts.bin, "local"))
+	earlier, err := s.buildRelease()
 	if err != nil {
 		return false, err
 	}
@@ -32,8 +30,8 @@ func smallCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	large.beside = `{name: small, key: ["descriptor['login']"], rate: {requests: 5, per: 1m}}`
 	met = true
 	for _, c := range []releaseCase{
-		{"a small limit", quota{domain: clientsQuota.domain, requests: 60, per: "1m"}, asBefore, goal{}, s.offerInTurns},
-		{"a large limit beside a small one", large, asBefore, goal{}, s.loopBesideSmallLimit},
+		{"a small limit", quota{domain: clientsQuota.domain, requests: 60, per: "1m"}, s.offerInTurns},
+		{"a large limit beside a small one", large, s.loopBesideSmallLimit},
 	} {
 		ok, err := s.compareReleases(t, c, earlier)
 		if err != nil {

@@ -17,7 +17,7 @@ var farQuota = quota{domain: clientsQuota.domain, requests: 1000, per: "1s", sec
 // speedCost compares the CPU of a call with that of servers that do nothing, over gRPC and as forward auth.
 func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	forwarded := farQuota
-	forwarded.key = "request.headers['x-api-key']"
+	forwarded.key = apiKey
 	unmatched := forwarded
 	unmatched.when = "request.path == '/login'"
 	var servers []*server
@@ -109,8 +109,10 @@ type forwardAuth struct {
 	transport *http.Transport
 }
 
-func dialForwardAuth(address string) (conn, error) {
-	return &forwardAuth{address: address, transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}, nil
+func dialForwardAuth(address string) (conn, error) { return newForwardAuth(address), nil }
+
+func newForwardAuth(address string) *forwardAuth {
+	return &forwardAuth{address: address, transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}
 }
 
 // Invoke implements grpc.ClientConnInterface for ShouldRateLimit.

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// stage is one run of a command. Only one goroutine uses it.
+// stage is one run of a command. Only one goroutine starts its programs.
 type stage struct {
 	*program.Stage
 	opts  options
