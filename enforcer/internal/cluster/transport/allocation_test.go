@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"runtime"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
@@ -8,6 +9,9 @@ import (
 )
 
 func TestFramesCauseNoAllocation(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux reads in batches")
+	}
 	suite.WithoutRace(t, "it allocates memory itself")
 	for _, bs := range [][]byte{nil, {1, 2}} {
 		n := &quiet{}

@@ -3,6 +3,7 @@ package overload
 import (
 	"fmt"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -116,6 +117,9 @@ func connect(t *testing.T, g *Throttle) (client net.Conn, server *conn) {
 // A proxy that sends faster than its calls are read gets refusals for those that have
 // waited in the socket, and answers for those that follow.
 func TestCallsThatWaitInTheSocketAreRefused(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("unread knows the size of the backlog only on Linux")
+	}
 	s := newStage()
 	client, server := connect(t, s.Throttle)
 	if _, err := client.Write(make([]byte, 1000)); err != nil {
