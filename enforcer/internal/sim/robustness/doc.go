@@ -8,7 +8,7 @@
 //
 // There are two clusters. Package simulated runs engines and a model of membership in virtual time, and package
 // processes runs real enforcers in network namespaces. Only that one can have a Database.
-// CONTRIBUTING.md has the commands.
+// docs/testing.md has the commands.
 //
 // # Laws
 //
