@@ -252,10 +252,13 @@ func (o *Order) GrantSlot(now limit.Instant, key limit.Key) {
 	}
 }
 
-// EndSlot notes the length of a request that has returned its slot.
+// EndSlot notes the length of a request that has returned its slot. It counts for at most as long as clients have waited in this
+// Order. Otherwise a request that an outage has prolonged would delay all the clients that are new after that outage.
 func (o *Order) EndSlot(now limit.Instant, key limit.Key, length limit.Span) {
 	if c := o.clients[key]; c != nil {
-		o.welcome(now, c, length.Duration().Seconds())
+		t := o.tierOf(c)
+		t.advance(now)
+		o.welcome(now, c, min(length.Duration().Seconds(), t.clock))
 	}
 }
 
