@@ -79,6 +79,8 @@ func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 	return slices.ContainsFunc(a.Events, func(e Event) bool {
 		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
 		lost := e.stopsAll() && (a.losesRecords(&e) && e.effect().To >= since || unstored) && e.From < c.To
-		return a.excuses(banLostWithAll, lost) || a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval))
+		missed := e.Kind == Pause && e.affects(c.Node) && since > e.From && e.widen(0, unsent).overlaps(c.Interval)
+		return a.excuses(banLostWithAll, lost) || a.excuses(banDuringPause, missed) ||
+			a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval))
 	})
 }

@@ -40,6 +40,7 @@ var (
 	holdUnstored      = newExcuse("lost: the storage lacked a hold of the last second")
 	banUnchecked      = newExcuse("lost: a denial without the owner began no ban")
 	banLostWithAll    = newExcuse("lost: all copies of a ban were lost")
+	banDuringPause    = newExcuse("lost: a ban began while the call's node was paused")
 	banNotCopied      = newExcuse("lost: enforcers that had crashed together lacked a ban")
 )
 
