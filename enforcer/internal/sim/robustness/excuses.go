@@ -38,6 +38,7 @@ var (
 	leasedInPause     = newExcuse("lost: a paused limit would have denied, because its last tokens were leased")
 	holdLostWithBoth  = newExcuse("lost: a hold lost its owner and its backup")
 	holdUnstored      = newExcuse("lost: the storage lacked a hold of the last second")
+	holdOfGuestAlone  = newExcuse("lost: a guest made a hold while its only enforcer restarted")
 	banUnchecked      = newExcuse("lost: a denial without the owner began no ban")
 	banLostWithAll    = newExcuse("lost: all copies of a ban were lost")
 	banDuringPause    = newExcuse("lost: a ban began while the call's node was paused")

@@ -34,10 +34,16 @@ func (a *account) slotUses() (uses []slotUse) {
 func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 	return h.anyEvent(Interval{reserve.From, by}, func(e *Event) bool {
 		if e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase() {
-			return h.excuses(holdUnstored, e.lastSecond().overlaps(reserve.Interval))
+			return h.excuses(holdUnstored, e.lastSecond().overlaps(reserve.Interval)) || h.excuses(holdOfGuestAlone, h.leavesGuestsAlone(e, reserve))
 		}
 		return h.excuses(holdLostWithBoth, e.losesBoth())
 	})
+}
+
+// leavesGuestsAlone reports whether a reservation came while the only enforcer of a pool with guests was restarting, or before they
+// had found it again. No other enforcer can tell it that there are guests.
+func (h *History) leavesGuestsAlone(e *Event, reserve *Call) bool {
+	return e.Before == 1 && h.Script.Guests > 0 && e.widen(0, takeover).overlaps(reserve.Interval)
 }
 
 // checkSlotsInUse counts the slots in use whenever another one was granted.
