@@ -4,9 +4,15 @@ SHELL := /usr/bin/env bash -o pipefail
 
 # With the same flags for programs, tests, images and tools, each dependency compiles once.
 # Without the tag, the templates of gRPC's tracing page would make the linker keep all unused methods.
-BUILD_FLAGS := -trimpath -tags=grpcnotrace
-export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS)
+TAGS := -tags=grpcnotrace
+# These flags leave out what only a debugger needs, unless you set DEBUGGER=1. That also saves the compiler time.
+NO_DEBUG_INFO := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(TAGS) $(NO_DEBUG_INFO),$(shell go env GOFLAGS)) $(TAGS) $(if $(DEBUGGER),,$(NO_DEBUG_INFO))
 export CGO_ENABLED := 0
+
+# Compiler, linker and simulations allocate much, and are faster if they collect less often.
+# The enforcers of make standalone must not inherit this, because it turns off their own tuning.
+BUILD_GOGC := 400
 
 # Uncommitted changes get a version of their own, because nodes never pull a tag again. So do sources without Git, as from a ZIP.
 ifneq ($(wildcard .git),)
@@ -17,7 +23,7 @@ else
 VERSION ?= source-$(shell find go.mod api client cmd config/crd controllers enforcer internal plugin -type f -exec cksum {} + | LC_ALL=C sort | cksum | cut -d' ' -f1)
 REVISION ?= unknown
 endif
-LDFLAGS := -s -w $(foreach it,release=$(VERSION) commit=$(REVISION),-X github.com/sluice-dev/sluice/internal/version.$(it))
+LDFLAGS := $(if $(DEBUGGER),,-s -w) $(foreach it,release=$(VERSION) commit=$(REVISION),-X github.com/sluice-dev/sluice/internal/version.$(it))
 LINT := bin/golangci-lint
 ASSETS = $(shell hack/kube/build.sh)
 RELEASE = bin/local/release --version '$(VERSION)' --revision '$(REVISION)' --registry '$(REGISTRY)' --repository '$(REPOSITORY)' $(IMAGES)
@@ -42,7 +48,7 @@ help: ## List the targets
 
 .PHONY: standalone
 standalone: ## Start three enforcers with the policies of config/samples, without Kubernetes; Ctrl-C stops them
-	@hack/progress.sh 'Compiling the enforcer' go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/enforcer
+	@GOGC=$(BUILD_GOGC) hack/progress.sh 'Compiling the enforcer' go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/enforcer
 	@hack/progress.sh 'Compiling its launcher' go build -ldflags '-s -w' -o bin/local/launcher ./hack/local/standalone
 	@exec bin/local/launcher $(PORTS)
 
@@ -115,8 +121,7 @@ GH_RELEASE = gh release $(addprefix --repo=,$(REPOSITORY))
 # Properties get the same values in each run. With 0, each run draws new ones.
 export RAPID_SEED ?= $(call length,1,0)
 
-# Compiler, linker and simulations allocate much, and are faster if they collect less often.
-generated lint test integration race checker long race-all robustness-sim: export GOGC ?= 400
+build generated lint test integration race checker long race-all robustness-sim: export GOGC ?= $(BUILD_GOGC)
 
 # $(SUITE) NAME runs a suite of internal/testkit/suite.
 SUITE = bin/local/suite -packages '$(IN)'
