@@ -48,3 +48,29 @@ func TestWhichLimitsAskTheirOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestExactIsAdvisedForAWaitWithFewTurns(t *testing.T) {
+	for _, c := range []struct {
+		per, upTo, sharing string
+		want               bool
+	}{
+		{"1s", "10s", "", true},
+		{"1s", "10s", "Exact", false},
+		{"1s", "10s", "Gossip", false},
+		{"1s", "30s", "", false},
+		{"1m", "10s", "", false},
+	} {
+		l := policy.Limit{
+			Name: "l", Algorithm: policy.TokenBucket, Sharing: c.sharing,
+			Rate: policy.Rate{Requests: 1, Per: c.per}, Wait: &policy.Wait{UpTo: c.upTo},
+		}
+		s, err := policy.Compile(document(l))
+		if err != nil {
+			t.Fatal(err)
+		}
+		advice := s.Meters[0].Advice()
+		if strings.Contains(advice, "sharing: Exact") != c.want {
+			t.Errorf("%+v: the advice is %q", c, advice)
+		}
+	}
+}

@@ -134,6 +134,8 @@ type Meter struct {
 	// Waits means that the limit is in Snapshot.Queues.
 	Waits bool
 
+	upTo limit.Span // of the field wait, in any mode; 0 without it
+
 	// Shadow is nil unless the limit has wait and mode Shadow.
 	Shadow *ShadowQueue
 
