@@ -93,7 +93,7 @@ func (v *view) mayComeNear() bool {
 func (v *view) predicts() bool {
 	r := v.rule
 	requested := &v.requested
-	absorbsErrors := !v.soon || r.burst > r.tokens(ampleBurst)
+	absorbsErrors := !v.soon || r.burst > requested.tokensOfRequests(ampleBurst)
 	hasRoom := r.refill && !v.near && absorbsErrors
 	if !v.isSlow() || hasRoom || v.now < v.contendedUntil {
 		return true

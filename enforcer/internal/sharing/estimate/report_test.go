@@ -87,6 +87,16 @@ func TestALargeCostIsReportedWithoutDelay(t *testing.T) {
 	}
 }
 
+// One request of 20 tokens looks like 600 tokens a second. Such a forecast would empty this bucket before the next request.
+func TestOneCostlyRequestStartsNoForecast(t *testing.T) {
+	n := newNode(bucket(1000, limit.Minute, 1000), 3)
+	n.receive(start, estimate.Update{Level: 1000, Others: 2})
+	n.request(start, 20)
+	if rep := n.counter().Report(start); rep.Demand > 0 || rep.Rate > 0 {
+		t.Errorf("the report has a demand of %v and a rate of %v, want none", rep.Demand, rep.Rate)
+	}
+}
+
 // Near the limit, a report waits for others only if hardly any request is expected meanwhile. For a
 // low-rate limit, even one request is too many.
 func TestUrgentReportsWaitWhileRequestsAreRare(t *testing.T) {

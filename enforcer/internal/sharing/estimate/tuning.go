@@ -199,7 +199,7 @@ const (
 
 // When nodes predict usage of a slow limit, see view.predicts.
 const (
-	// A limit is slow if it refills at most slowLimitRequests in a second. A bucket above ampleBurst has
+	// A limit is slow if it refills at most slowLimitRequests in a second. A bucket of more than ampleBurst requests has
 	// room for errors until it is near its limit. Larger: more messages. Smaller: errors of forecasts deny
 	// clients that are just below a limit.
 	slowLimitRequests = 100
