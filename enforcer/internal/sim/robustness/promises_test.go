@@ -72,7 +72,7 @@ var firstTable = []struct {
 	{"ban", Limit{Kind: Banning}, Lost, afterABan, [4]cell{
 		{"Applies everywhere within 0.5 s.", 0},
 		{"Stays.", 0},
-		{"Stays.", 0},
+		{"Stays. A paused enforcer learns of a new ban within 0.5 s after it resumes.", 0},
 		{"Stays. A new ban reaches the other side afterwards.", 0},
 	}},
 }
