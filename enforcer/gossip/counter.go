@@ -146,8 +146,17 @@ func (n *Node) applyUpdate(now limit.Instant, p *peer, seq uint32, e *entry) {
 			e.update.KnowsNode = false
 		}
 		l.Seq = seq
-		c.Receive(now, &e.update)
+		n.receiveUpdate(now, c, &e.update)
 	})
+}
+
+// receiveUpdate gives a counter the owner's level, less the tokens that this node has not reported. Those may have refilled
+// long ago, which only a report reveals. So the next check must not wait for a calm sweep.
+func (n *Node) receiveUpdate(now limit.Instant, c *estimate.Counter, u *estimate.Update) {
+	c.Receive(now, u)
+	if c.Estimate.HasUnreported(now) {
+		n.pace.alert(now)
+	}
 }
 
 // keepCopy keeps the counter shared if an ignored update is a copy for the backup. The sender may know a newer ring,

@@ -258,7 +258,7 @@ func (rs *recipients) updateSelf(u *estimate.Update) {
 		c.Settle(rs.now)
 		mine := *u
 		mine.KnowsNode = u.KnowsNode && u.Generation == c.Estimate.Generation // else the estimate is newer than its last report
-		c.Receive(rs.now, &mine)
+		rs.receiveUpdate(rs.now, c, &mine)
 	})
 }
 
