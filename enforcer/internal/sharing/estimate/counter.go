@@ -93,7 +93,11 @@ func (v *view) mayComeNear() bool {
 func (v *view) predicts() bool {
 	r := v.rule
 	requested := &v.requested
-	absorbsErrors := !v.soon || r.burst > requested.tokensOfRequests(ampleBurst)
+	ample := r.tokens(ampleBurst)
+	if v.othersDemand > 0 { // the owner would charge this node's demand as usage, and one costly request inflates that demand
+		ample = requested.tokensOfRequests(ampleBurst)
+	}
+	absorbsErrors := !v.soon || r.burst > ample
 	hasRoom := r.refill && !v.near && absorbsErrors
 	if !v.isSlow() || hasRoom || v.now < v.contendedUntil {
 		return true

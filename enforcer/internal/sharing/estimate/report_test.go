@@ -87,10 +87,11 @@ func TestALargeCostIsReportedWithoutDelay(t *testing.T) {
 	}
 }
 
-// One request of 20 tokens looks like 600 tokens a second. Such a forecast would empty this bucket before the next request.
+// One request of 20 tokens looks like 600 tokens a second. Beside the demand of another node, the owner would charge that
+// as usage, and empty this bucket before the next request.
 func TestOneCostlyRequestStartsNoForecast(t *testing.T) {
 	n := newNode(bucket(1000, limit.Minute, 1000), 3)
-	n.receive(start, estimate.Update{Level: 1000, Others: 2})
+	n.receive(start, estimate.Update{Level: 1000, Demand: 600, Others: 2})
 	n.request(start, 20)
 	if rep := n.counter().Report(start); rep.Demand > 0 || rep.Rate > 0 {
 		t.Errorf("the report has a demand of %v and a rate of %v, want none", rep.Demand, rep.Rate)
