@@ -17,7 +17,10 @@ import (
 // invalid file, document and field, and every policy above a budget. If no policy is found, it lists
 // what was skipped.
 func Load(ctx context.Context, path string) (*policy.Snapshot, error) {
-	read := source.NewFiles(path, v1alpha1.DefaultPool, slog.New(slog.DiscardHandler))
+	read, err := source.NewFiles(path, v1alpha1.DefaultPool, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
 	document, err := read.Load(ctx)
 	if err != nil {
 		return nil, err

@@ -66,7 +66,10 @@ func (l *Loader) FromSource(s Source) {
 // FromFiles loads the files of standalone mode, and makes Run follow them. An invalid file is an error,
 // because there are no earlier policies to keep.
 func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
-	files := source.NewFiles(path, pool, l.Log)
+	files, err := source.NewFiles(path, pool, l.Log)
+	if err != nil {
+		return err
+	}
 	files.Protection = l.Protection
 	files.Standalone = true
 	document, err := files.Load(ctx)

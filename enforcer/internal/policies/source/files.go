@@ -9,11 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source/schema"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/textfile"
@@ -47,10 +50,11 @@ type Files struct {
 	// Set it before the first Load.
 	Standalone bool
 
-	path string
-	pool string
-	log  *slog.Logger
-	poll time.Duration
+	path   string
+	pool   string
+	parser parser
+	log    *slog.Logger
+	poll   time.Duration
 
 	watcher *follow.Watcher // nil before the first Load
 
@@ -67,9 +71,16 @@ type Files struct {
 	warnings   []string
 }
 
+// policySchema compiles the schema of RateLimitPolicy once, because that takes longer than reading most files.
+var policySchema = sync.OnceValues(func() (*schema.Schema, error) { return schema.New(crd.RateLimitPolicies) })
+
 // NewFiles returns a source of the policies at path.
-func NewFiles(path, pool string, log *slog.Logger) *Files {
-	return &Files{path: filepath.Clean(path), pool: pool, log: log, poll: pollInterval}
+func NewFiles(path, pool string, log *slog.Logger) (*Files, error) {
+	s, err := policySchema()
+	if err != nil {
+		return nil, err
+	}
+	return &Files{path: filepath.Clean(path), pool: pool, parser: parser{schema: s}, log: log, poll: pollInterval}, nil
 }
 
 // Load reads the files. Its error names every file, document and field that is invalid.
@@ -103,12 +114,8 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := f.schema()
-	if err != nil {
-		return nil, err
-	}
-	p := parser{schema: s}
-	defer func() { f.leftOut = append(f.leftOut, p.leftOut...) }()
+	f.parser = parser{schema: f.parser.schema}
+	defer func() { f.leftOut = append(f.leftOut, f.parser.leftOut...) }()
 	var policies []located
 	var errs []error
 	inUse := map[string]bool{}
@@ -121,7 +128,7 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 		}
 		if err == nil {
 			var found []located
-			found, err = p.parse(ctx, file.path, content)
+			found, err = f.parser.parse(ctx, file.path, content)
 			policies = append(policies, found...)
 			inUse[file.path] = len(found) > 0
 		}

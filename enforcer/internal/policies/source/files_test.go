@@ -23,7 +23,11 @@ func newFiles(t testing.TB, path string, log *slog.Logger) *source.Files {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return source.NewFiles(path, "default", log)
+	f, err := source.NewFiles(path, "default", log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
 }
 
 // write creates files in a folder. A name that begins with "-" is deleted.

@@ -10,7 +10,10 @@ import (
 
 func TestAFilePausesLimitsEvenBesideAnInvalidOne(t *testing.T) {
 	dir := t.TempDir()
-	f := NewFiles(dir, "default", slog.New(slog.DiscardHandler))
+	f, err := NewFiles(dir, "default", slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
 	f.Standalone = true
 	const valid = "apiVersion: sluice.dev/v1alpha1\nkind: RateLimitPolicy\nmetadata: {name: web}\nspec: {limits: [{name: l, rate: {requests: 1, per: 1s}}]}\n"
 	for _, step := range []struct{ file, text, want string }{

@@ -13,12 +13,11 @@ func Parse(ctx context.Context, name string, text []byte, pool string) (*policy.
 	if err != nil {
 		return nil, err
 	}
-	p := parser{schema: s}
-	policies, err := p.parse(ctx, name, text)
+	f := Files{pool: pool, parser: parser{schema: s}}
+	policies, err := f.parser.parse(ctx, name, text)
 	if err := errors.Join(err, errors.Join(duplicates(policies)...)); err != nil {
 		return nil, err
 	}
-	f := Files{pool: pool}
 	document, err := f.assemble(policies)
 	if err := errors.Join(err, f.overBudget); err != nil {
 		return nil, err
