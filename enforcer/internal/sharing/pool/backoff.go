@@ -6,6 +6,10 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // later. Smaller: more frames for a peer that has crashed.
 const maxTimeout = 700 * limit.Millisecond
 
+// forgetAfter is how long a pause in messages must be to make the round trip stale. Larger: long after a peer was slow, one
+// lost frame makes a caller time out. Smaller: more duplicates for a distant peer that rarely gets a message.
+const forgetAfter = 3 * limit.Second
+
 // Backoff determines when a message to one peer counts as lost. The timeout grows with the round trip, and
 // with the time for which the peer has answered nothing. Together with a window, this keeps retransmissions
 // from overloading a slow peer further. The zero value is ready.
@@ -19,6 +23,9 @@ type Backoff struct {
 func (b *Backoff) Sent(now limit.Instant) {
 	if b.waitingSince == 0 || now.Sub(b.sentAt) > 2*maxTimeout { // the earlier ones were given up
 		b.waitingSince = now
+	}
+	if now.Sub(b.sentAt) > forgetAfter {
+		b.roundTrip = 0
 	}
 	b.sentAt = now
 }

@@ -23,6 +23,10 @@ func TestBackoff(t *testing.T) {
 			b.Sent(at(millis))
 		}
 	}
+	slowAnswer := func(b *pool.Backoff) {
+		b.Sent(at(0))
+		b.Answered(at(400), at(0))
+	}
 	for _, c := range []struct {
 		name             string
 		events           func(*pool.Backoff)
@@ -38,6 +42,8 @@ func TestBackoff(t *testing.T) {
 		{"messages that were given up do not count", func(b *pool.Backoff) { b.Sent(at(0)); b.Sent(at(5000)) }, 5020, 20, 10},
 		{"one slow answer counts for an eighth", func(b *pool.Backoff) { b.Answered(at(400), at(0)) }, 400, 0, 100},
 		{"a very late answer counts as the maximum", func(b *pool.Backoff) { b.Answered(at(60_000), at(0)) }, 60_000, 0, 175},
+		{"a short pause keeps the round trip", func(b *pool.Backoff) { slowAnswer(b); b.Sent(at(3000)) }, 3000, 0, 100},
+		{"a long pause forgets it", func(b *pool.Backoff) { slowAnswer(b); b.Sent(at(6000)) }, 6000, 0, 10},
 	} {
 		var b pool.Backoff
 		c.events(&b)
