@@ -49,6 +49,10 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	m := &s.matched[i]
 	r := &s.results[i]
 	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
+	keepsRefill := m.Cost < m.Quota.Burst // a bucket that is full would lose its refill while the request yields
+	if keepsRefill && s.asksOwner(m) && q.backends.approvals.HasPeers() {
+		b.Yield = approval.Lag(&s.meterOf(m).Params) // the nodes' copies differ by up to that time
+	}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)
 	switch {
 	case waits:

@@ -105,17 +105,17 @@ func (m *Meter) Advice() string {
 		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
 			"of its calls: write burst: 2 to allow for such jitter"
 	}
-	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && m.hasFewTurns() {
+	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && m.mayLoseTurns() {
 		return "with wait, each enforcer has its own queue, so a request can lose its turn to later ones until its wait ends: " +
 			"write sharing: Exact to serve them in order"
 	}
 	return m.banAdvice()
 }
 
-// hasFewTurns reports whether several tokens refill during one wait, but too few for a client whose requests compete from
-// several enforcers.
-func (m *Meter) hasFewTurns() bool {
+// mayLoseTurns reports whether several tokens refill during one wait, but a client whose requests compete from several enforcers
+// may still miss them all. That takes few tokens, or a burst of 1, at which no request yields to older ones.
+func (m *Meter) mayLoseTurns() bool {
 	const enough = 6 * 3 // each of a browser's six requests may lose its turn to two other enforcers
 	turns := float64(m.Params.Requests()) * float64(m.upTo) / float64(m.Params.Per())
-	return turns >= 2 && turns < enough
+	return turns >= 2 && (turns < enough || m.Params.Burst() == 1)
 }

@@ -154,3 +154,35 @@ func TestASmallBurstIsNoLargerBesideNodesThatDoNotAsk(t *testing.T) {
 		}
 	}
 }
+
+// The lines of all nodes compete for each token of a small bucket, and one node is always a little faster.
+func TestNoLineStarvesAtASmallBucket(t *testing.T) {
+	const length = 30 * limit.Second
+	for name, c := range map[string]struct {
+		rate, burst int64
+		workers     []int // at each node
+	}{
+		"three workers at each node": {10, 10, []int{3, 3, 3}},
+		"one worker at each node":    {10, 10, []int{1, 1, 1}},
+		"a slow rate":                {2, 2, []int{1, 1, 1}},
+		"uneven balancing":           {20, 20, []int{30, 1, 1}},
+		"no competitor":              {10, 2, []int{3, 0, 0}},
+	} {
+		l := bucket("")
+		l.Rate.Requests = c.rate
+		l.Burst = c.burst
+		pool := waitingCrowd(t, l)
+		clients := []string{"a", "b", "c", "d"} // they have different owners
+		for _, client := range clients {
+			for node, workers := range c.workers {
+				pool.loops(client, node, workers, 10*ms)
+			}
+		}
+		pool.Run(length)
+		admitted := len(pool.waits())
+		refill := len(clients) * int(c.rate) * int(length/limit.Second)
+		if denied := len(pool.ended) - admitted; denied > 0 || admitted < refill {
+			t.Errorf("%s: %d requests are denied, and %d admitted for a refill of %d", name, denied, admitted, refill)
+		}
+	}
+}

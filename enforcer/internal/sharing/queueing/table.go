@@ -174,6 +174,10 @@ type Bucket struct {
 	Admits  bool
 	Retry   limit.Span // until it admits, if it does not
 	Refill  limit.Span // the time in which the cost of the request refills; at most about an hour
+
+	// Yield is how long a new request leaves a token to the lines of other nodes. It shrinks to 0 at the request's deadline,
+	// so older requests ask first. Otherwise the fastest node would get every token.
+	Yield limit.Span
 }
 
 // AwaitTokens puts a request into the line of a bucket, if the bucket denies or other requests are waiting for it. Then w is
@@ -211,7 +215,8 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 	}
 	turn.waiter = w
 	if leads {
-		turn.wakeAt = now.Add(sleep)
+		due := now.Add(sleep)
+		turn.wakeAt = due.Add(turn.yield(q.Rule, due, b.Yield))
 		t.alarms.Put(turn)
 	}
 	return true, false

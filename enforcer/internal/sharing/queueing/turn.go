@@ -109,3 +109,11 @@ func (t *Turn) Left(now limit.Instant) limit.Span {
 func (t *Turn) Unused(now limit.Instant) limit.Span { return max(0, t.lastDeadline.Sub(now)) }
 
 func (t *Turn) deadline(r Rule) limit.Instant { return t.Began.Add(min(t.MaxWait, r.UpTo)) }
+
+// yield returns what is left of a Bucket.Yield when a token is due. That must be no later than the deadline.
+func (t *Turn) yield(r Rule, due limit.Instant, longest limit.Span) limit.Span {
+	deadline := t.deadline(r)
+	left := deadline.Sub(due)
+	longest = min(longest, deadline.Sub(t.Began)/2) // the request must not sleep until its deadline
+	return limit.Span(float64(longest) * float64(left) / float64(deadline.Sub(t.Began)))
+}
