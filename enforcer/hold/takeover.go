@@ -136,6 +136,8 @@ func (n *Node) watchFreezes(now limit.Instant) {
 		n.takeover.partitions = nil
 		n.takeover.afterFreeze = pool.AfterFreeze(now)
 		n.startTakeover(now, n.owners, true)
+		// The order of a queue would count the freeze as time for which clients have used their slots.
+		n.dropQueuesIf(func(q *queue) bool { return q.order != nil && q.hasSlots() })
 	}
 	n.watchdog.Feed(now, len(n.sorted) > 0)
 }
