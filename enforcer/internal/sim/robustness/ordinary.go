@@ -167,7 +167,7 @@ func (a *account) followsBurst(call *Call) bool {
 		return false
 	}
 	return slices.ContainsFunc(call.client.calls, func(c *Call) bool {
-		isRecent := Interval{c.To, c.To + contendedTime}.contains(call.To)
+		isRecent := Interval{c.To - answerTime, c.To + contendedTime}.contains(call.To) // the burst arrives before it is answered
 		return isRecent && c.length() > queued*c.client.every && (a.wasPaused(c) || a.followsStall(c))
 	})
 }
