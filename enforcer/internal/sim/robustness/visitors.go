@@ -36,12 +36,12 @@ func overrunClients(l Limit) map[string]behaviour {
 	return map[string]behaviour{steady: regular, "visitors": crowd}
 }
 
-// checkSteadyClient checks that a healthy pool admits nearly all calls of the steady client.
+// checkSteadyClient checks that a healthy pool admits nearly all calls of the steady client. The backlog of an event may last for one more wait.
 func (a *account) checkSteadyClient() string {
 	const leastAdmitted = 0.95
 	var calls, admitted float64
 	for _, c := range a.calls {
-		if c.Client != steady || c.Op == Settle || c.audit || a.anyEvent(c.Interval, (*Event).disturbsPool) {
+		if c.Client != steady || c.Op == Settle || c.audit || a.anyEvent(c.widen(upTo, 0), (*Event).disturbsPool) {
 			continue
 		}
 		calls++
