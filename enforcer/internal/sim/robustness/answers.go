@@ -68,7 +68,7 @@ func (h *History) needsOwner(c *Call) bool {
 // longer than that, and so can a real process that has to wait for a core.
 func (h *History) withoutTimeouts(c *client, undecided []*Call) []*Call {
 	for _, e := range h.Events {
-		missed := func(call *Call) bool { return h.needsOwner(call) && e.outlasts(call) }
+		missed := func(call *Call) bool { return h.needsOwner(call) && (e.outlasts(call) || h.overloads(&e, call)) }
 		rest := slices.DeleteFunc(slices.Clone(undecided), missed)
 		calls := len(undecided) - len(rest)
 		if h.excuses(handOverLasted, calls > 0 && time.Duration(calls-1)*c.every < e.handOverTime()) {
@@ -103,6 +103,14 @@ func (e *Event) isolates(c *Call) bool {
 // outlasts reports whether a hand-over of the event may have taken longer than the deadline of a call.
 func (e *Event) outlasts(c *Call) bool {
 	return e.movesOwners() && e.effect().overlaps(c.Interval) && len(c.timeouts) > 0
+}
+
+// overloads reports whether an event may have kept a slowed pool too busy to answer a call in time. A hand-over sends the crowd's
+// records and holds, and the edit of a quota sends its records.
+func (h *History) overloads(e *Event, c *Call) bool {
+	const longestWait = time.Second // of a call without a deadline
+	hasNoTime := c.Deadline > 0 || c.length() >= longestWait
+	return h.Script.Slowdown > 1 && e.Kind != KillGuests && hasNoTime && e.effect().overlaps(c.Interval)
 }
 
 func (e *Event) movesOwners() bool { return e.Kind != KillGuests && !e.changesPolicy() }

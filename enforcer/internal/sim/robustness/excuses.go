@@ -63,7 +63,7 @@ var (
 	nodeDrained    = newExcuse("answered: a stopping node ended the wait")
 	ownerReplaced  = newExcuse("answered: the owner was being replaced")
 	nodeInMinority = newExcuse("answered: the call's node was in a minority")
-	handOverLasted = newExcuse("answered: a hand-over outlasted a short deadline")
+	handOverLasted = newExcuse("answered: a hand-over outlasted a short deadline, or overloaded a slowed pool")
 	framesLost     = newExcuse("answered: two frames were lost within a short deadline")
 	holdMoved      = newExcuse("answered: a settlement came while its limit gained or lost records")
 	lostHoldSought = newExcuse("answered: the pool was changing, and could not tell yet that a hold was lost")
