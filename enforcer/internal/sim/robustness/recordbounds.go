@@ -32,7 +32,7 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 		return Interval{e.outage.From, e.From}.widen(stored, unreplicated), a.excuses(databaseWasDown, true) // the new enforcers wait for the stored counts
 	case e.missesDatabase():
 		return e.unstored(), a.excuses(databaseWasDown, true)
-	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact()): // it takes itself for a new pool
+	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact() || a.onUnreachable() == "Admit"): // it takes itself for a new pool
 		return e.widen(stored, 0), a.excuses(emptyVolumeFirst, true)
 	case !e.crashes():
 		return Interval{}, false
