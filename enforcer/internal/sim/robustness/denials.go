@@ -58,12 +58,23 @@ func (a *account) mayDeny(c *Call) bool {
 
 // mayMissTurn reports whether a request that may wait has an excuse for getting no turn.
 func (a *account) mayMissTurn(c *Call) bool {
+	if a.excuses(slotsCutOff, a.Limit.Usage && c.awaitsSettlement()) {
+		return true
+	}
 	if c.length() < upTo { // the patient client is always at its limit, and does not wait for a bucket that cannot be checked
 		return c.Client == patient && (a.excuses(queueWasFull, a.isQueueFullAfterCrash(c)) || a.excuses(waitedForOwner, a.mayLackOwner(c)))
 	}
 	return a.excuses(waitedForOwner, a.mayLackOwner(c)) ||
 		a.excuses(slotsCutOff, a.hasSlots() && a.anyEvent(c.Interval, a.cutsOffSlots)) ||
 		a.excuses(allSlotsLeaked, a.mayHaveLeakedAll(c))
+}
+
+// awaitsSettlement reports whether a settlement of the call's client could not reach the owner meanwhile. Its estimate then
+// still counts in the order of the queue.
+func (c *Call) awaitsSettlement() bool {
+	return slices.ContainsFunc(c.client.calls, func(settle *Call) bool {
+		return settle.Op == Settle && settle.Outcome == Unavailable && settle.overlaps(c.Interval)
+	})
 }
 
 // cutsOffSlots reports whether an event is a split whose smaller side may have been given slots that it cannot return.

@@ -80,7 +80,7 @@ var (
 	aboveShare     = newExcuse("denied: a minority had admitted its share")
 	queueWasFull   = newExcuse("denied: the requests of a crashed node filled the queue")
 	waitedForOwner = newExcuse("denied: a request waited while there was no owner")
-	slotsCutOff    = newExcuse("denied: the slots were in use beyond a split")
+	slotsCutOff    = newExcuse("denied: slots were in use, or an estimate was open, beyond a split")
 	allSlotsLeaked = newExcuse("denied: crashes had leaked all slots")
 )
 
