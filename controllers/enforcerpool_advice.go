@@ -11,9 +11,23 @@ import (
 	"github.com/sluice-dev/sluice/controllers/workload"
 )
 
-// minCPULimit is the lowest limit with which a pool recovers from a stall reliably. With less, enforcers can go on declaring
-// each other lost.
-var minCPULimit = resource.MustParse("100m")
+// minCPULimit returns the lowest limit with which a pool recovers from a stall or a change reliably. With less, enforcers can go on
+// declaring each other lost.
+func minCPULimit(replicas int32) resource.Quantity {
+	const least, perReplica = 100, 10 // millicores
+	return *resource.NewMilliQuantity(max(least, perReplica*int64(replicas)), resource.DecimalSI)
+}
+
+// mostReplicas returns how many enforcers a pool can have with its present settings.
+func (f *poolFacts) mostReplicas(pool *v1alpha1.EnforcerPool) int32 {
+	switch {
+	case pool.Spec.Autoscaling != nil:
+		return pool.Spec.Autoscaling.MaxReplicas
+	case f.workload != nil:
+		return f.workload.desired
+	}
+	return 0
+}
 
 // advice returns the risks in the settings of a pool, or nil. It is no condition, so that no tool can take it for bad health.
 func (f *poolFacts) advice(pool *v1alpha1.EnforcerPool) *v1alpha1.Advice {
@@ -28,9 +42,10 @@ func (f *poolFacts) advice(pool *v1alpha1.EnforcerPool) *v1alpha1.Advice {
 	if !pool.Spec.Protection.AtLeastBaseline() {
 		advise(v1alpha1.ReasonOpen, "whoever reaches the enforcers can reset or refund any quota; set spec.protection to Baseline")
 	}
-	if limit := cpuLimitOf(f.workload); !limit.IsZero() && limit.Cmp(minCPULimit) < 0 {
+	least := minCPULimit(f.mostReplicas(pool))
+	if limit := cpuLimitOf(f.workload); !limit.IsZero() && limit.Cmp(least) < 0 {
 		advise("LowCPULimit", fmt.Sprintf("with a CPU limit of %s, enforcers can lose contact and stop counting together; "+
-			"raise spec.resources.limits.cpu to at least %s, or remove it", &limit, new(minCPULimit)))
+			"raise spec.resources.limits.cpu to at least %s, or remove it", &limit, &least))
 	}
 	if len(names) == 0 {
 		return nil
