@@ -110,7 +110,7 @@ func (t *Turn) Unused(now limit.Instant) limit.Span { return max(0, t.lastDeadli
 
 func (t *Turn) deadline(r Rule) limit.Instant { return t.Began.Add(min(t.MaxWait, r.UpTo)) }
 
-// yield returns what is left of a Bucket.Yield when a token is due. That must be no later than the deadline.
+// yield returns what is left of a Bucket.Yield when a token is due. The token must be due by the request's deadline.
 func (t *Turn) yield(r Rule, due limit.Instant, longest limit.Span) limit.Span {
 	deadline := t.deadline(r)
 	left := deadline.Sub(due)

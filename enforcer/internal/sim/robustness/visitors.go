@@ -36,7 +36,8 @@ func overrunClients(l Limit) map[string]behaviour {
 	return map[string]behaviour{steady: regular, "visitors": crowd}
 }
 
-// checkSteadyClient checks that a healthy pool admits nearly all calls of the steady client. The backlog of an event may last for one more wait.
+// checkSteadyClient checks that a healthy pool admits nearly all calls of the steady client. The backlog of an event may last
+// for one more wait.
 func (a *account) checkSteadyClient() string {
 	const leastAdmitted = 0.95
 	var calls, admitted float64
