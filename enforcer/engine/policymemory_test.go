@@ -58,6 +58,7 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		}},
 		"FairShare": {1000, func(int) []policy.Limit { return []policy.Limit{fair} }},
 		"an index":  {1000, when("descriptor['e#'].startsWith('#')")},
+		"a header":  {1000, when("request.headers['x-team-#'] != ''")},
 		"a list":    {200, when("request.path in [" + list + "]")},
 		"rates": {20, func(int) []policy.Limit {
 			return withOverrides(perClient("l", 1, "24h", 0), "c%d", policy.Override{Rate: rate})

@@ -284,7 +284,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 	m := &s.Meters[len(s.Meters)-1]
 	m.Params = params.Estimated(m.isEstimated())
 	if l.Wait != nil {
-		m.upTo = l.Wait.rule().UpTo
+		m.fewTurns = hasFewTurns(&m.Params, l.Wait.rule().UpTo)
 	}
 	return len(s.Meters) - 1, q
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // Counting says how the enforcers of a pool count a limit together.
@@ -105,17 +106,17 @@ func (m *Meter) Advice() string {
 		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
 			"of its calls: write burst: 2 to allow for such jitter"
 	}
-	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && m.mayLoseTurns() {
+	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && m.fewTurns {
 		return "with wait, each enforcer has its own queue, so a request can lose its turn to later ones until its wait ends: " +
 			"write sharing: Exact to serve them in order"
 	}
 	return m.banAdvice()
 }
 
-// mayLoseTurns reports whether several tokens refill during one wait, but a client whose requests compete from several enforcers
-// may still miss them all. That takes few tokens, or a burst of 1, at which no request yields to older ones.
-func (m *Meter) mayLoseTurns() bool {
+// hasFewTurns reports whether several tokens refill during one wait, but too few for a client whose requests compete from
+// several enforcers.
+func hasFewTurns(p *decide.Params, upTo limit.Span) bool {
 	const enough = 6 * 3 // each of a browser's six requests may lose its turn to two other enforcers
-	turns := float64(m.Params.Requests()) * float64(m.upTo) / float64(m.Params.Per())
-	return turns >= 2 && (turns < enough || m.Params.Burst() == 1)
+	turns := float64(p.Requests()) * float64(upTo) / float64(p.Per())
+	return turns >= 2 && (turns < enough || p.Burst() == 1)
 }

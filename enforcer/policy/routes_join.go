@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"maps"
 	"slices"
 	"sync"
 
@@ -20,6 +19,7 @@ func join(targets []*Domain) (d *Domain, bytes int) {
 	const domainBytes = 640
 	d = &Domain{attached: true}
 	var all, enforced []expression.Lookup
+	var readers []headerReader
 	for _, part := range targets {
 		if rest := without(part, d.Limits); rest != part {
 			part = rest
@@ -33,12 +33,11 @@ func join(targets []*Domain) (d *Domain, bytes int) {
 		d.hasSlots = d.hasSlots || part.hasSlots
 		d.refusesRefunds = d.refusesRefunds || part.refusesRefunds
 		d.readsBodies = d.readsBodies || part.readsBodies
-		d.readsHeaders = d.readsHeaders || part.readsHeaders
 		all = append(all, part.lookups...)
 		enforced = append(enforced, part.enforcedLookups...)
-		d.headerReaders = joinReaders(d.headerReaders, part.headerReaders)
+		readers = append(readers, part.headerReaders()...)
 	}
-	d.lookups, d.enforcedLookups = expression.NewLookups(all), expression.NewLookups(enforced)
+	d.setLookups(all, enforced, readers)
 	return d, bytes + domainBytes + 8*len(d.Limits) + lookupBytes*len(all)
 }
 
@@ -51,19 +50,6 @@ func without(d *Domain, limits []*CompiledLimit) *Domain {
 	rest := &Domain{attached: true, Limits: slices.DeleteFunc(slices.Clone(d.Limits), repeated), refusesRefunds: d.refusesRefunds}
 	rest.finish()
 	return rest
-}
-
-// joinReaders returns the Domain.headerReaders of two domains. It changes neither.
-func joinReaders(first, second map[string]*CompiledLimit) map[string]*CompiledLimit {
-	if second == nil {
-		return first
-	}
-	if first == nil {
-		return second
-	}
-	both := maps.Clone(second)
-	maps.Copy(both, first)
-	return both
 }
 
 // cache is a map of bounded size. It is safe for concurrent use. The zero value is ready.

@@ -100,6 +100,25 @@ func TestAJoinedDomainDescribesAllItsLimits(t *testing.T) {
 	}
 }
 
+func TestAJoinedDomainFindsOtherSpellingsOfAllItsHeaders(t *testing.T) {
+	gateway, route := attached("edge/all", "Gateway/public"), attached("shop/cart", "HTTPRoute/cart")
+	gateway.Limits[0].Key = []string{"request.headers['x-api-key']"}
+	route.Limits[0].Key = []string{"request.headers['x-user']"}
+	d := compileWith(t, nil, gateway, route).Domain("gateway:edge/public:httproute/shop/cart")
+	for _, c := range []struct {
+		sent request.Values
+		want []string
+	}{
+		{request.Values{"x-api-key": "a", "x_api_key": "b"}, []string{"x-api-key"}},
+		{request.Values{"x_user": "b"}, []string{"x-user"}},
+		{request.Values{"x-api-key": "a", "x_api_key": "a", "x-user": "b", "x_other": "c"}, nil},
+	} {
+		if diff := cmp.Diff(c.want, d.RespelledHeaders(c.sent, nil)); diff != "" {
+			t.Errorf("%v: -want +got:\n%s", c.sent, diff)
+		}
+	}
+}
+
 func TestInvalidTargets(t *testing.T) {
 	for field, target := range map[string]policy.Target{
 		"spec.targetRefs[0].kind":        {Kind: "TCPRoute", Name: "db"},

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/capability"
-	"github.com/sluice-dev/sluice/internal/headers"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -131,16 +130,16 @@ type Meter struct {
 	// and the timeout as the period.
 	InFlight bool
 
+	// ForAll means that all clients use one counter or capacity: the limit has no key, or algorithm FairShare.
+	ForAll bool
+
 	// Waits means that the limit is in Snapshot.Queues.
 	Waits bool
 
-	upTo limit.Span // of the field wait, in any mode; 0 without it
+	fewTurns bool // the limit has wait, in any mode, and hasFewTurns is true for this rate
 
 	// Shadow is nil unless the limit has wait and mode Shadow.
 	Shadow *ShadowQueue
-
-	// ForAll means that all clients use one counter or capacity: the limit has no key, or algorithm FairShare.
-	ForAll bool
 
 	// Fair is the capacity of a limit with algorithm FairShare, and otherwise nil. See CountsPrices.
 	Fair *fair.Rule
@@ -172,11 +171,10 @@ type Domain struct {
 
 	perRequest, perDescriptor index
 	hasSlots, refusesRefunds  bool
-	readsBodies, readsHeaders bool
+	readsBodies               bool
 
 	lookups, enforcedLookups expression.Lookups
-	headerReaders            map[string]*CompiledLimit // see HeaderReader; "" is for computed names
-	spellings                headers.Spellings
+	headers                  *headerIndex // nil unless a limit can read a header
 }
 
 // RefusesRefunds reports whether any limit of the domain refuses refunds.
