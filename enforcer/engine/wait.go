@@ -121,6 +121,10 @@ func (q *queues) hasPlace(s *scratch) bool {
 // that are within their rate.
 func (q *queues) checkLimits(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
+	if s.questions != nil { // the owner of a small limit decides, so this node's forecasts must not keep a request from asking
+		s.setVerdicts(ifApproved)
+		defer s.setVerdicts(s.questions.About)
+	}
 	pending := q.probeRates(now, s, w)
 	if len(turn.Stops) == 0 {
 		pending = q.backends.probeSlots(now, s, w) || pending

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -21,19 +22,26 @@ func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcom
 	return outcomeAdmitted
 }
 
-// awaitRejected queues a request at this node if the owner of a small bucket has rejected it, and reports whether it waits. Call
-// it before any tokens are charged: some limits charge a denied request, which then cannot try again.
+// awaitRejected queues a request at this node if a small bucket rejects it after its question to the owner, and reports whether
+// it waits. Call it before any tokens are charged: some limits charge a denied request, which then cannot try again.
 func (q *queues) awaitRejected(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	if s.turn == nil || s.turn.Stage != queueing.Passed || holdWaiter(w) == nil {
 		return false
 	}
 	for i, r := range s.counters {
 		verdict, owned := s.questions.About(s.matched[i].Key)
-		if verdict != approval.Rejected || q.placeOf(s, i) != atThisNode {
+		if verdict == approval.Undecided || verdict == approval.Approved || q.placeOf(s, i) != atThisNode {
 			continue
 		}
-		r.admits = false
-		r.reading = owned
+		if verdict == approval.Rejected {
+			r.admits = false
+			r.reading = owned
+		} else { // there is no answer, so this node's copy decides
+			peekWith(now, s, true, q.backends.all[ruleset.Recorded:])
+		}
+		if r.admits {
+			continue
+		}
 		if q.awaitTokens(now, s, i, w) == outcomePending {
 			return true
 		}
@@ -49,9 +57,8 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	m := &s.matched[i]
 	r := &s.results[i]
 	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
-	keepsRefill := m.Cost < m.Quota.Burst // a bucket that is full would lose its refill while the request yields
-	if keepsRefill && s.asksOwner(m) && q.backends.approvals.HasPeers() {
-		b.Yield = approval.Lag(&s.meterOf(m).Params) // the nodes' copies differ by up to that time
+	if s.asksOwner(m) && q.backends.approvals.HasPeers() {
+		b.Yield = yieldTime(s, i)
 	}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)
 	switch {
@@ -66,6 +73,19 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 		return outcomeDenied
 	}
 	return outcomeAdmitted
+}
+
+// yieldTime returns the queueing.Bucket.Yield for the small bucket of match i.
+func yieldTime(s *scratch, i int) limit.Span {
+	m := &s.matched[i]
+	if m.Cost < m.Quota.Burst {
+		return approval.Lag(&s.meterOf(m).Params) // the nodes' copies differ by up to that time
+	}
+	// The bucket is full while this request yields, so the client loses that refill. A short time is enough, because a request
+	// that has lost its turn learns from the owner when the next one is.
+	const longest = 2 * approval.MaxWait
+	const lostPercent = 5
+	return min(longest, refillTime(s, i)*lostPercent/100)
 }
 
 // refillTime returns how long the bucket of match i takes to refill the tokens that the request costs. The time is above 0, and

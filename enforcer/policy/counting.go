@@ -118,5 +118,5 @@ func (m *Meter) Advice() string {
 func hasFewTurns(p *decide.Params, upTo limit.Span) bool {
 	const enough = 6 * 3 // each of a browser's six requests may lose its turn to two other enforcers
 	turns := float64(p.Requests()) * float64(upTo) / float64(p.Per())
-	return turns >= 2 && (turns < enough || p.Burst() == 1)
+	return turns >= 2 && turns < enough
 }

@@ -59,7 +59,7 @@ func TestExactIsAdvisedIfARequestMayLoseAllItsTurns(t *testing.T) {
 		{"1s", "10s", "Exact", 2, false},
 		{"1s", "10s", "Gossip", 2, false},
 		{"1s", "30s", "", 2, false},
-		{"1s", "30s", "", 1, true},
+		{"1s", "30s", "", 1, false},
 		{"1m", "10s", "", 1, false},
 	} {
 		l := policy.Limit{

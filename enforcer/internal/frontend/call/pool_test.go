@@ -37,6 +37,16 @@ func newSeededPool(t *testing.T, seed uint64, size int, snapshot *policy.Snapsho
 	return p
 }
 
+// tickEvery makes the timers of all nodes more precise than the usual 5 ms.
+func (p *simulatedPool) tickEvery(period limit.Span) {
+	p.Every(p.Now(), period, func() bool {
+		for i, e := range p.nodes {
+			e.Tick(p.Now(), p.Outbox(fmt.Sprint(i)))
+		}
+		return true
+	})
+}
+
 // add starts a node. Call announce afterwards.
 func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 	name := fmt.Sprint(len(p.nodes))

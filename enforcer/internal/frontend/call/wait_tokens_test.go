@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -167,11 +168,18 @@ func TestNoLineStarvesAtASmallBucket(t *testing.T) {
 		"a slow rate":                {2, 2, []int{1, 1, 1}},
 		"uneven balancing":           {20, 20, []int{30, 1, 1}},
 		"no competitor":              {10, 2, []int{3, 0, 0}},
+
+		"one token, one a second":     {1, 1, []int{1, 1, 1}},
+		"one token, a fast rate":      {20, 1, []int{3, 3, 3}},
+		"one token, uneven balancing": {10, 1, []int{15, 1, 1}},
+		"one token, no competitor":    {10, 1, []int{3, 0, 0}},
+		"one token, one worker":       {1, 1, []int{1, 0, 0}},
 	} {
 		l := bucket("")
 		l.Rate.Requests = c.rate
 		l.Burst = c.burst
 		pool := waitingCrowd(t, l)
+		pool.tickEvery(ms / 2)
 		clients := []string{"a", "b", "c", "d"} // they have different owners
 		for _, client := range clients {
 			for node, workers := range c.workers {
@@ -181,8 +189,34 @@ func TestNoLineStarvesAtASmallBucket(t *testing.T) {
 		pool.Run(length)
 		admitted := len(pool.waits())
 		refill := len(clients) * int(c.rate) * int(length/limit.Second)
-		if denied := len(pool.ended) - admitted; denied > 0 || admitted < refill {
-			t.Errorf("%s: %d requests are denied, and %d admitted for a refill of %d", name, denied, admitted, refill)
+		least, most := refill, refill+len(clients)*int(c.burst)
+		if c.burst == 1 {
+			least = refill * 93 / 100 // the bucket is full during each yield, and each question
+		}
+		if denied := len(pool.ended) - admitted; denied > 0 || admitted < least || admitted > most {
+			t.Errorf("%s: %d requests are denied, and %d admitted, want %d to %d", name, denied, admitted, least, most)
+		}
+	}
+}
+
+// A request asks the owner a little before its own node has the token. Without an answer, it must go on waiting. A shadow
+// limit charges denied requests too, so it allows no second attempt.
+func TestAWaitAtASmallBucketOutlastsASilentOwner(t *testing.T) {
+	shadow := policy.Limit{Algorithm: policy.TokenBucket, Mode: policy.Shadow, Rate: policy.Rate{Requests: 1000, Per: "1s"}}
+	run := func(sharing string, node int) (admitted, denied int) {
+		l := bucket(sharing)
+		l.Burst = 1
+		c := waitingCrowd(t, l, shadow)
+		c.Link = func(string, string) sim.Link { return sim.Link{Min: 20 * ms, Max: 20 * ms} }
+		c.loops("a", node, 1, 80*ms)
+		c.Run(10 * limit.Second)
+		return len(c.waits()), len(c.denied("a"))
+	}
+	for node := range 3 {
+		admitted, denied := run("", node)
+		byGossip, _ := run("Gossip", node)
+		if denied > 0 || admitted < byGossip*8/10 {
+			t.Errorf("node %d: %d requests are denied, and %d admitted; Gossip admits %d", node, denied, admitted, byGossip)
 		}
 	}
 }
