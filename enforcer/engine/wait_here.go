@@ -57,8 +57,8 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	m := &s.matched[i]
 	r := &s.results[i]
 	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
-	if s.asksOwner(m) && q.backends.approvals.HasPeers() {
-		b.Yield = yieldTime(s, i)
+	if s.questions != nil && s.asksOwner(m) {
+		b.Yield, b.Early = takeTurns(s, i)
 	}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)
 	switch {
@@ -75,17 +75,25 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	return outcomeAdmitted
 }
 
-// yieldTime returns the queueing.Bucket.Yield for the small bucket of match i.
-func yieldTime(s *scratch, i int) limit.Span {
+// takeTurns returns queueing.Bucket.Yield and Early for the small bucket of match i.
+//
+// The nodes' copies differ by up to approval.Lag, so a request usually yields for that long. But if it costs the whole burst, the
+// bucket is full meanwhile, and the client loses that refill. Such a request asks the owner a little too early instead. The
+// rejections tell all nodes the same time, so a short yield is enough.
+func takeTurns(s *scratch, i int) (yield, early limit.Span) {
+	const longestYield = 2 * approval.MaxWait
+	const lostPercent = 5 // of the rate, at most
 	m := &s.matched[i]
+	lag := approval.Lag(&s.meterOf(m).Params)
 	if m.Cost < m.Quota.Burst {
-		return approval.Lag(&s.meterOf(m).Params) // the nodes' copies differ by up to that time
+		return lag, 0
 	}
-	// The bucket is full while this request yields, so the client loses that refill. A short time is enough, because a request
-	// that has lost its turn learns from the owner when the next one is.
-	const longest = 2 * approval.MaxWait
-	const lostPercent = 5
-	return min(longest, refillTime(s, i)*lostPercent/100)
+	verdict, _ := s.questions.About(m.Key)
+	isEstimate := verdict == approval.Undecided && s.results[i].reading.RetryAfter > lag
+	if isEstimate && lag/2 > longestYield { // at a faster rate, a late copy could wake the request just in time to jump the queue
+		return 0, lag / 2
+	}
+	return min(longestYield, refillTime(s, i)*lostPercent/100), 0
 }
 
 // refillTime returns how long the bucket of match i takes to refill the tokens that the request costs. The time is above 0, and

@@ -170,6 +170,7 @@ func TestNoLineStarvesAtASmallBucket(t *testing.T) {
 		"no competitor":              {10, 2, []int{3, 0, 0}},
 
 		"one token, one a second":     {1, 1, []int{1, 1, 1}},
+		"one token, no turn to spare": {1, 1, []int{2, 1, 1}},
 		"one token, a fast rate":      {20, 1, []int{3, 3, 3}},
 		"one token, uneven balancing": {10, 1, []int{15, 1, 1}},
 		"one token, no competitor":    {10, 1, []int{3, 0, 0}},

@@ -178,6 +178,9 @@ type Bucket struct {
 	// Yield is how long a new request leaves a token to the lines of other nodes. It shrinks to 0 at the request's deadline,
 	// so older requests ask first. Otherwise the fastest node would get every token.
 	Yield limit.Span
+
+	// Early wakes a request that much sooner. It must be less than Retry.
+	Early limit.Span
 }
 
 // AwaitTokens puts a request into the line of a bucket, if the bucket denies or other requests are waiting for it. Then w is
@@ -216,7 +219,7 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 	turn.waiter = w
 	if leads {
 		due := now.Add(sleep)
-		turn.wakeAt = due.Add(turn.yield(q.Rule, due, b.Yield))
+		turn.wakeAt = due.Add(turn.yield(q.Rule, due, b.Yield) - b.Early)
 		t.alarms.Put(turn)
 	}
 	return true, false
