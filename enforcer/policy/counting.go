@@ -106,7 +106,8 @@ func (m *Meter) Advice() string {
 		return "a bucket of one token denies a request that comes even slightly early, so a timer at this rate loses about a third " +
 			"of its calls: write burst: 2 to allow for such jitter"
 	}
-	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && m.fewTurns {
+	mayLoseTurns := m.fewTurns || m.HasQueue() && m.OwnCost // cheap requests take the tokens that a costly one waits for
+	if isBucket && m.Sharing == Gossip && m.sharingUnset && approval.IsSmall(&m.Params) && mayLoseTurns {
 		return "with wait, each enforcer has its own queue, so a request can lose its turn to later ones until its wait ends: " +
 			"write sharing: Exact to serve them in order"
 	}

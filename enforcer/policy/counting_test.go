@@ -51,19 +51,20 @@ func TestWhichLimitsAskTheirOwner(t *testing.T) {
 
 func TestExactIsAdvisedIfARequestMayLoseAllItsTurns(t *testing.T) {
 	for _, c := range []struct {
-		per, upTo, sharing string
-		burst              int64
-		want               bool
+		per, upTo, sharing, cost string
+		burst                    int64
+		want                     bool
 	}{
-		{"1s", "10s", "", 2, true},
-		{"1s", "10s", "Exact", 2, false},
-		{"1s", "10s", "Gossip", 2, false},
-		{"1s", "30s", "", 2, false},
-		{"1s", "30s", "", 1, false},
-		{"1m", "10s", "", 1, false},
+		{"1s", "10s", "", "", 2, true},
+		{"1s", "10s", "Exact", "", 2, false},
+		{"1s", "10s", "Gossip", "", 2, false},
+		{"1s", "30s", "", "", 2, false},
+		{"1s", "30s", "", "", 1, false},
+		{"1s", "30s", "", "request.method == 'GET' ? 1 : 2", 2, true},
+		{"1m", "10s", "", "", 1, false},
 	} {
 		l := policy.Limit{
-			Name: "l", Algorithm: policy.TokenBucket, Sharing: c.sharing, Burst: c.burst,
+			Name: "l", Algorithm: policy.TokenBucket, Sharing: c.sharing, Cost: c.cost, Burst: c.burst,
 			Rate: policy.Rate{Requests: 1, Per: c.per}, Wait: &policy.Wait{UpTo: c.upTo},
 		}
 		s, err := policy.Compile(document(l))
