@@ -77,23 +77,20 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 
 // takeTurns returns queueing.Bucket.Yield and Early for the small bucket of match i.
 //
-// The nodes' copies differ by up to approval.Lag, so a request usually yields for that long. But if it costs the whole burst, the
-// bucket is full meanwhile, and the client loses that refill. Such a request asks the owner a little too early instead. The
-// rejections tell all nodes the same time, so a short yield is enough.
+// The yield must be short. Meanwhile a caller that cannot wait may take the token, and a bucket of one token loses its refill.
+// But the nodes' copies differ by up to approval.Lag. So a request first asks the owner a little too early, and all nodes count
+// their yields from the time in its rejection.
 func takeTurns(s *scratch, i int) (yield, early limit.Span) {
 	const longestYield = 2 * approval.MaxWait
-	const lostPercent = 5 // of the rate, at most
+	const yieldPercent = 5 // of the refill time
 	m := &s.matched[i]
 	lag := approval.Lag(&s.meterOf(m).Params)
-	if m.Cost < m.Quota.Burst {
-		return lag, 0
-	}
 	verdict, _ := s.questions.About(m.Key)
 	isEstimate := verdict == approval.Undecided && s.results[i].reading.RetryAfter > lag
 	if isEstimate && lag/2 > longestYield { // at a faster rate, a late copy could wake the request just in time to jump the queue
-		return 0, lag / 2
+		return 0, lag
 	}
-	return min(longestYield, refillTime(s, i)*lostPercent/100), 0
+	return min(longestYield, refillTime(s, i)*yieldPercent/100), 0
 }
 
 // refillTime returns how long the bucket of match i takes to refill the tokens that the request costs. The time is above 0, and

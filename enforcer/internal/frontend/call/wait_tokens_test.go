@@ -221,3 +221,33 @@ func TestAWaitAtASmallBucketOutlastsASilentOwner(t *testing.T) {
 		}
 	}
 }
+
+// While a request yields, a caller that cannot wait may take its token.
+func TestAWaitingRequestRarelyLosesItsTokenToOneThatCannotWait(t *testing.T) {
+	const length = 30 * limit.Second
+	for _, rate := range []int64{1, 5} {
+		for node := range 3 {
+			l := bucket("")
+			l.Rate.Requests = rate
+			c := waitingCrowd(t, l)
+			c.tickEvery(ms / 2)
+			c.loops("a", node, 1, ms)
+			c.Every(c.Now().Add(limit.Second), 103*ms, func() bool {
+				v := c.newVisit("a", 0, ms, nil)
+				v.Request.MaxWait = 0
+				v.step()
+				return true
+			})
+			c.Run(length)
+			overtakes := 0
+			for _, v := range c.ended {
+				if v.granted && v.Request.MaxWait == 0 {
+					overtakes++
+				}
+			}
+			if all := len(c.waits()); overtakes > all/4 {
+				t.Errorf("%d a second, waiting at node %d: %d of %d tokens went to the other caller", rate, node, overtakes, all)
+			}
+		}
+	}
+}
