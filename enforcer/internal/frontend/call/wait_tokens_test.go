@@ -190,7 +190,8 @@ func TestNoLineStarvesAtASmallBucket(t *testing.T) {
 		pool.Run(length)
 		admitted := len(pool.waits())
 		refill := len(clients) * int(c.rate) * int(length/limit.Second)
-		least, most := refill, refill+len(clients)*int(c.burst)
+		least := refill
+		most := refill + len(clients)*int(c.burst)
 		if c.burst == 1 {
 			least = refill * 93 / 100 // the bucket is full during each yield, and each question
 		}
