@@ -131,7 +131,8 @@ func goals() []row {
 // noisy reports whether the results of a case vary too much for the mean of three seeds. Such a case
 // keeps all seeds with --short.
 func noisy(s *scenario.Scenario) bool {
-	return s.Network.Loss > 0 || s.Name == pool(50, constant(2), uniform).Name
+	hasFaultInSmallPool := s.Nodes == 3 && len(s.Faults) > 0
+	return s.Network.Loss > 0 || hasFaultInSmallPool || s.Name == pool(50, constant(2), uniform).Name
 }
 
 func underCases() []scenario.Scenario {
