@@ -44,22 +44,33 @@ func TestExactSharingDuringSplit(t *testing.T) {
 			Name: "two halves", Nodes: 10, Limit: PerSecond(1000), Load: Constant(load), Spread: Uniform(), Duration: 20 * s1,
 			Faults: []Fault{{breaks, func(p *Pool) { p.Cut([]int{0, 1, 2, 3, 4}) }}, {heals, (*Pool).Heal}},
 		}
-		for seed := range uint64(2) {
+		const seeds = 8
+		meanAtHeal := 0.0
+		for seed := range uint64(seeds) {
 			r, err := Run(s, Exact, seed+1)
 			if err != nil {
 				t.Fatal(err)
 			}
 			// Until all nodes have noticed the split, the owner's half uses the whole limit, and
 			// the other half its share.
-			if over := r.Over(s1, breaks+s1, s.Duration); over > .2 {
+			if over := r.Over(s1, breaks+s1, heals); over > .2 {
 				t.Errorf("%gx, seed %d: %.2f %% too much in a second after all nodes have noticed the split, want at most 0.2", load, seed+1, over)
 			}
+			// The nodes notice the end of the split at different times too, which can admit a few tokens more.
+			atHeal := r.Over(s1, heals-s1, s.Duration)
+			if atHeal > 1 {
+				t.Errorf("%gx, seed %d: %.2f %% too much in a second when the split ends, want at most 1", load, seed+1, atHeal)
+			}
+			meanAtHeal += atHeal / seeds
 			if under := r.Under(heals, s.Duration); under > 1 { // tokens reserved for other nodes may remain at the end
 				t.Errorf("%gx, seed %d: %.2f %% too little after the split, want at most 1", load, seed+1, under)
 			}
 			if part, _, _ := r.AdmittedRate(breaks, heals); load > 1 && (part < .98 || part > 1.02) {
 				t.Errorf("%gx, seed %d: the halves admitted %.3f of the limit, want 0.98 to 1.02", load, seed+1, part)
 			}
+		}
+		if meanAtHeal > .2 {
+			t.Errorf("%gx: on average %.2f %% too much in a second when the split ends, want at most 0.2", load, meanAtHeal)
 		}
 	}
 }
