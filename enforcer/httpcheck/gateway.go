@@ -43,6 +43,9 @@ func writeRoute(w http.ResponseWriter, s *scratch) {
 	switch header := w.Header(); {
 	case s.ans.Outcome != request.Denied:
 		header["X-Forwarded-Host"] = []string{s.headers.host}
+		// With Content-Length: 0, Go's HTTP client reuses the connection before it has delivered the answer. If the next call
+		// is canceled just then, the admitted one fails too, and Traefik answers it with 499.
+		header["Transfer-Encoding"] = []string{"chunked"}
 		writeAuth(w, s)
 	case quotafields.IsGRPC(s.headers.Get("content-type")): // the proxy would admit a request with the status 200
 		code := quotafields.GRPCCode(quotafields.ClientStatus(&s.ans, s.status(&s.ans)))

@@ -2,6 +2,7 @@ package httpcheck_test
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -75,5 +76,22 @@ func TestLimitsReadTheRouteOfAnAuthorizedCall(t *testing.T) {
 	status("/v1/auth/shop")
 	if spy.route != nil {
 		t.Errorf("the next call has the route %+v", spy.route)
+	}
+}
+
+// Traefik could lose an answer whose length is 0, see writeRoute.
+func TestTheAdmissionForARouteIsEmptyWithoutSayingSo(t *testing.T) {
+	server := httptest.NewServer(httpcheck.New(httpcheck.Options{Decider: &routeSpy{}}))
+	defer server.Close()
+	resp, err := server.Client().Get(server.URL + "/v1/route/httproute/shop/cart?gateway=edge/public")
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, err := io.ReadAll(resp.Body)
+	if err := errors.Join(err, resp.Body.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if resp.StatusCode != http.StatusOK || resp.ContentLength == 0 || len(body) > 0 || resp.Close {
+		t.Errorf("the answer is %+v, with the body %q", resp, body)
 	}
 }
