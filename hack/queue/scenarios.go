@@ -146,12 +146,12 @@ var scenarios = []scenario{{
 	// The crowd has a fixed size, so the shares are known: with the probes and the modest clients, about 56 clients of weight 1
 	// are present. Each gets a turn within a second, so a fair queue denies none of about 180 modest requests, and chance cannot
 	// cost 3 points. A modest client asks for a third of its share, so it takes ten of them to send that many.
-	// Newcomers count for at most 70 % of the weight. So gold gets about 5 points more than in the ideal queue, which has no such cap.
+	// Newcomers count for at most 70 % of the weight. So gold gets 19 %, but 15 % in the ideal queue, which has no such cap.
 	name: "visitors", about: "50 one-time visitors at a time, a greedy client of weight 10, and ten modest ones that return",
 	greedy:    []greedy{{name: "visitors", loops: 50, length: short, visitors: true}, {name: "gold", loops: 30, length: short}},
 	modest:    modest{clients: 10, perSecond: 5, probed: true},
 	overrides: []override{{Key: []string{"gold"}, Weight: 10}},
-	shares:    []share{{"gold", 20, 4}}, served: 3,
+	shares:    []share{{"gold", 18, 4}}, served: 3,
 }, {
 	name: "nginx", about: "100 requests a second behind nginx, for greedy clients with weights of 3 and 1, a Low one, and ten modest ones",
 	rate:      &rate{perSecond: 100, burst: 10, fair: true, nginx: true},
