@@ -1,9 +1,12 @@
 package layers
 
 import (
+	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -53,5 +56,27 @@ func TestProjectNamesTheKinds(t *testing.T) {
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("PROJECT (-want +got):\n%s", diff)
+	}
+}
+
+// Tests create and delete folders in bin while others list the module's packages. Go would take a folder that vanishes
+// for a broken package.
+func TestGoIgnoresTheFolderBin(t *testing.T) {
+	const source = "test/layers/project_test.go"
+	// An overlay shows Go a file that does not exist.
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{"bin/stray/stray_test.go": source}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "overlay.json")
+	if err := os.WriteFile(path, overlay, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	listed, err := exec.CommandContext(t.Context(), "go", "-C", "../..", "list", "-find", "-overlay", path, module+"...").CombinedOutput()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, listed)
+	}
+	if strings.Contains(string(listed), module+"bin/") {
+		t.Error("Go looks for packages in bin: add the line `ignore ./bin` to go.mod")
 	}
 }
