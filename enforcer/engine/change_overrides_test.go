@@ -139,3 +139,38 @@ func TestAnIdleClientShowsItsPlanWhenOverridesMove(t *testing.T) {
 		t.Errorf("the client has a quota of %d, want 60000", c.Quota.Requests)
 	}
 }
+
+func TestARevertOfAnOverridesPeriodRestoresTheUsageWhenOverridesMove(t *testing.T) {
+	// usedAfterRevert has five steps: use, a quiet time, a mistaken period, more of it, and the revert. From one of them on, the
+	// limit has a block.
+	usedAfterRevert := func(algorithm, quota string, calls bool, blockFrom int) limit.Amount {
+		l := window(algorithm, "Exact", policy.Rate{Requests: 10, Per: "24h"})
+		s := &subscriber{t: t, engine: newEngine(t, compile(t, l)), now: noon(time.January, 8)}
+		for step, per := range []string{quota, quota, "1h", "1h", quota} {
+			l.Overrides = []policy.Override{overrideFor("a", 1000, per)}
+			next := l
+			if step >= blockFrom {
+				next = withBlock(l)
+			}
+			s.engine.SetPolicy(s.now, compile(t, next))
+			if step == 0 {
+				s.call(900)
+			} else if calls && per != quota {
+				s.call(1)
+			}
+			s.now = s.now.Add(2 * limit.Hour)
+			s.engine.Tick(s.now, nil)
+		}
+		return s.balance().Used
+	}
+	for algorithm, quota := range map[string]string{policy.FixedWindow: "Month", policy.TokenBucket: "720h"} {
+		for _, calls := range []bool{false, true} {
+			want := usedAfterRevert(algorithm, quota, calls, 0)
+			for blockFrom := 1; blockFrom < 5; blockFrom++ {
+				if got := usedAfterRevert(algorithm, quota, calls, blockFrom); got != want || got < 850 {
+					t.Errorf("%s, calls %t, block from step %d: %d tokens are used, and %d without a move", algorithm, calls, blockFrom, got, want)
+				}
+			}
+		}
+	}
+}

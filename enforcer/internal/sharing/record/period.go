@@ -14,19 +14,41 @@ func shortens(quota, next *Rule) bool {
 	return quota.Params.Per() >= limit.Day && next.Params.Per() < quota.Params.Per()/2
 }
 
-// suspend keeps the level if an edit shortens its period. A client that moves to another override is no such edit.
+// suspension is the level from before a shorter period. It is immutable.
+//
+// An entry has only the position of its override. If that changes together with the period, the client may have got another plan,
+// which is no edit. Or its override was edited, and has moved since the client's last use. Only a revert tells the two apart.
+type suspension struct {
+	level
+	isEdit bool // the position has stayed
+}
+
+// suspend keeps the level if an edit may have shortened its period.
 func (l *level) suspend(to *Rule, at limit.Instant) {
-	if l.rule.Variant == to.Variant && shortens(l.rule, to) && l.suspendedUntil() <= at {
-		l.suspended = &level{rule: l.rule, state: l.state, at: at}
+	isEdit := l.rule.Variant == to.Variant
+	mayHaveMoved := l.rule.Variant != 0 && to.Variant != 0
+	if !shortens(l.rule, to) || !isEdit && !mayHaveMoved {
+		return
+	}
+	if l.suspendedUntil() <= at || isEdit && !l.suspended.isEdit {
+		l.suspended = &suspension{level{rule: l.rule, state: l.state, at: at}, isEdit}
 	}
 }
 
-// resume merges the suspended level, if the period is long again.
-func (l *level) resume() {
-	if before := *l.suspended; before.rule.Variant == l.rule.Variant && !shortens(before.rule, l.rule) {
+// resume merges the suspended level, if the change from the previous rule reverts an edit.
+func (l *level) resume(previous *Rule) {
+	before := *l.suspended
+	if shortens(before.rule, l.rule) {
+		return
+	}
+	isRevert := before.rule.Params == l.rule.Params && (before.isEdit || previous.Variant == l.rule.Variant)
+	switch {
+	case isRevert, before.isEdit && before.rule.Variant == l.rule.Variant:
 		l.suspended = nil
 		before.convert(l.rule, l.at)
-		l.raise(before)
+		l.raise(before.level)
+	case !before.isEdit: // the client has only changed its plans
+		l.suspended = nil
 	}
 }
 

@@ -35,3 +35,27 @@ func TestARevertOfAShortPeriodRestoresTheUsage(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeOfPlansIsNoRevert(t *testing.T) {
+	longPlan := bucket(1000, 30*day).WithVariant(1)
+	shortPlan := bucket(1000, day).WithVariant(2)
+	hourly := bucket(1000, hour).WithVariant(2)
+	for name, c := range map[string]struct {
+		rules      []*Rule
+		keepsUsage bool
+	}{
+		"to an hourly plan and back":           {[]*Rule{hourly, hourly, longPlan, longPlan}, false},
+		"a reverted mistake in the later plan": {[]*Rule{shortPlan, hourly, hourly, shortPlan}, true},
+	} {
+		n := lone(0)
+		now := start
+		n.take(now, longPlan, 900)
+		for _, rule := range c.rules {
+			now = now.Add(2 * hour)
+			n.take(now, rule, 1)
+		}
+		if used := n.entriesOf(key).used(now, c.rules[len(c.rules)-1]); (used > 100) != c.keepsUsage {
+			t.Errorf("%s: %d tokens are used", name, used)
+		}
+	}
+}
