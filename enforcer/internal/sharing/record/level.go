@@ -20,7 +20,6 @@ type level struct {
 // convert switches a level to another rule as of the given time, for example after a quota has changed. Used tokens stay used,
 // see decide.Rescale.
 func (l *level) convert(to *Rule, at limit.Instant) {
-	previous := l.rule
 	if l.rule != nil && l.rule != to {
 		changedAt := l.changeTime(to, at)
 		l.suspend(to, changedAt)
@@ -29,7 +28,7 @@ func (l *level) convert(to *Rule, at limit.Instant) {
 	l.at = max(l.at, at)
 	l.rule = to
 	if l.suspended != nil {
-		l.resume(previous)
+		l.resume()
 	}
 }
 

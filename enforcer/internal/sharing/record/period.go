@@ -16,8 +16,8 @@ func shortens(quota, next *Rule) bool {
 
 // suspension is the level from before a shorter period. It is immutable.
 //
-// An entry has only the position of its override. If that changes together with the period, the client may have got another plan,
-// which is no edit. Or its override was edited, and has moved since the client's last use. Only a revert tells the two apart.
+// An entry has only the position of its override. If that changes together with the period, the client may have got another plan.
+// Or its override was edited, and has moved since the client's last use. The two look alike, so both keep the level.
 type suspension struct {
 	level
 	isEdit bool // the position has stayed
@@ -35,20 +35,14 @@ func (l *level) suspend(to *Rule, at limit.Instant) {
 	}
 }
 
-// resume merges the suspended level, if the change from the previous rule reverts an edit.
-func (l *level) resume(previous *Rule) {
+// resume merges the suspended level if its rate is back, at any position, or if the edited period is long again.
+func (l *level) resume() {
 	before := *l.suspended
-	if shortens(before.rule, l.rule) {
-		return
-	}
-	isRevert := before.rule.Params == l.rule.Params && (before.isEdit || previous.Variant == l.rule.Variant)
-	switch {
-	case isRevert, before.isEdit && before.rule.Variant == l.rule.Variant:
+	isLongAgain := before.isEdit && before.rule.Variant == l.rule.Variant && !shortens(before.rule, l.rule)
+	if isLongAgain || before.rule.Params == l.rule.Params {
 		l.suspended = nil
 		before.convert(l.rule, l.at)
 		l.raise(before.level)
-	case !before.isEdit: // the client has only changed its plans
-		l.suspended = nil
 	}
 }
 

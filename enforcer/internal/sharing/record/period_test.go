@@ -36,7 +36,7 @@ func TestARevertOfAShortPeriodRestoresTheUsage(t *testing.T) {
 	}
 }
 
-func TestAChangeOfPlansIsNoRevert(t *testing.T) {
+func TestUsageReturnsOnlyWithItsRate(t *testing.T) {
 	longPlan := bucket(1000, 30*day).WithVariant(1)
 	shortPlan := bucket(1000, day).WithVariant(2)
 	hourly := bucket(1000, hour).WithVariant(2)
@@ -44,7 +44,8 @@ func TestAChangeOfPlansIsNoRevert(t *testing.T) {
 		rules      []*Rule
 		keepsUsage bool
 	}{
-		"to an hourly plan and back":           {[]*Rule{hourly, hourly, longPlan, longPlan}, false},
+		"a mistake and a block, both reverted": {[]*Rule{hourly, hourly, longPlan, longPlan}, true},
+		"an hourly plan, and then a third one": {[]*Rule{hourly, hourly, bucket(2000, 30*day).WithVariant(3)}, false},
 		"a reverted mistake in the later plan": {[]*Rule{shortPlan, hourly, hourly, shortPlan}, true},
 	} {
 		n := lone(0)
