@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/overtaking"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -82,6 +83,7 @@ func (e *entry) setUsed(n int64) { e.usedOrPlace = uint32(min(max(0, n), math.Ma
 type shard struct {
 	mu     sync.Mutex
 	number int
+	latest overtaking.Latest
 
 	index      []uint32  // open addressing, linear probing; a power of two
 	chunks     [][]entry // entry of slot i: chunks[i/chunkSlots][i%chunkSlots]
@@ -97,7 +99,7 @@ type shard struct {
 	evicted, expired uint64
 	own              []ownTokens // since the last TakeOwn
 
-	_ [56]byte // keeps other data off the last cache line, and makes a shard whole cache lines
+	_ [48]byte // keeps other data off the last cache line, and makes a shard whole cache lines
 }
 
 // clear removes all counters. The generation and the usage stay.

@@ -105,6 +105,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	c.onlyBilled = 0
 	c.prepared = false
 	c.deferred = 0
+	sh.latest.Note(now)
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
 }
@@ -210,6 +211,7 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 		c.Unavailable = true
 		return
 	}
+	now = sh.latest.TimeFor(c.Params, now)
 	if h.standalone == nil {
 		h.standalone = newStandalone(now, c.Params, poolSize, n.firstShare(now, sh, h, poolSize))
 		h.lease.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
@@ -273,6 +275,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter)
 	if l.allowances > 0 && n.awaitRecall(now, sh, l, c, w) {
 		return
 	}
+	now = sh.latest.TimeFor(c.Params, now)
 	sh.decided.Here++
 	c.Outcome = Denied
 	c.taken = takenBy(c.Cost, l.params, l.state, now)
@@ -299,6 +302,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	now = sh.latest.TimeFor(c.Params, now)
 	left := c.Params.Burst()
 	visible := decide.State{}
 	l, h := sh.ledgers.find(c.ID.Key), sh.holders.find(c.ID.Key)

@@ -212,6 +212,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	if l == nil {
 		return fullGrant(a, params.Burst()), true
 	}
+	sh.latest.Note(now)
 	l.activate(now)
 	share := n.longShare(now, v, l, v.peers[from])
 	b, used, refunded := l.report(now, from, a)
@@ -225,7 +226,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 			a = a.onlyReport()
 			ok = false
 		}
-		g = l.respond(now, b, a)
+		g = l.respond(sh.latest.TimeFor(params, now), b, a)
 		l.extend(now, b, a, &g, share)
 		g.allowance = allowance
 	}

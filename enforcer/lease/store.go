@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/overtaking"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -21,6 +22,7 @@ type shard struct {
 	busy    atomic.Bool // the queues have work for the next round; readable without mu
 	decided Decided
 	evicted uint64
+	latest  overtaking.Latest
 
 	_ [64]byte // keeps the locks of two shards on different cache lines
 }

@@ -78,7 +78,8 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	if c.Cautious && r.cold(now, v) {
 		withheld = float64(c.Rule.Params.Burst()) * (1 - 1/float64(v.nodes))
 	}
-	c.decide(now, r.cached.state, withheld)
+	sh.latest.Note(now)
+	c.decide(sh.latest.TimeFor(&c.Rule.Params, now), r.cached.state, withheld)
 	c.taken = 0
 	if c.Admitted && c.Hold != nil && c.Cost > 0 {
 		n.addHold(now, sh, r, c.Rule, c.Cost, c.Hold)
@@ -111,7 +112,14 @@ func (r *record) cold(now limit.Instant, v *view) bool {
 
 // Peek checks whether c would be admitted. It sets c.Admitted and c.Reading from this node's copy of the record, and charges
 // nothing.
-func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.Key, c.Rule), 0) }
+func (n *Node) Peek(now limit.Instant, c *Charge) {
+	var s decide.State
+	n.inspect(c.Key, func(sh *shard, r *record) {
+		s = n.stateUnder(now, r, c.Rule)
+		now = sh.latest.TimeFor(&c.Rule.Params, now)
+	})
+	c.decide(now, s, 0)
+}
 
 // Undo reverts the charge, hold or refund that Take made for c, because another limit has denied the request.
 func (n *Node) Undo(now limit.Instant, c *Charge) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/overtaking"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -77,6 +78,7 @@ type shard struct {
 	stamp  uint64        // counts the changes of entries
 	since  limit.Instant // of the newest cell of this process, so that no two are equal
 	serial uint32        // of the last AllowanceRequest
+	latest overtaking.Latest
 
 	dirty   []*record // with changes for other nodes
 	holding []*record // with open holds
