@@ -63,7 +63,7 @@ func Bouncer(t testing.TB, serverURL string, settings ...string) string {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // only PgBouncer
 	cmd.Dir = dir
 	cmd.Stderr = t.Output()
-	endWithParent(cmd)
+	detach(cmd)
 	t.Cleanup(func() { stop(); _ = cmd.Wait() })
 	must(cmd.Start())
 	must(awaitListener(ctx, u.Host))

@@ -237,7 +237,7 @@ func (s *Instance) start(ctx context.Context) error {
 	cmd.Dir = s.dir
 	cmd.Stdout = log
 	cmd.Stderr = log
-	endWithParent(cmd)
+	detach(cmd)
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -11,8 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// endWithParent ends the server if the test crashes or times out.
-func endWithParent(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+// detach gives a command a session of its own, so that it does not inherit the priority of the test's autogroup. The command
+// still ends if the test crashes or times out.
+func detach(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+}
 
 // freeAtExit lets the kernel free the server's System V memory after SIGKILL too.
 func freeAtExit(id int) { _, _ = unix.SysvShmCtl(id, unix.IPC_RMID, nil) }

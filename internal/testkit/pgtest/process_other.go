@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-func endWithParent(*exec.Cmd) {}
+func detach(*exec.Cmd) {}
 
 func freeAtExit(int) {}
 

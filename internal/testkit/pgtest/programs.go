@@ -129,6 +129,7 @@ func keep(ctx context.Context, data, template string) {
 func run(ctx context.Context, args ...string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // only programs of PostgreSQL and of the system
 	cmd.Dir = os.TempDir()                                // which each user may enter
+	detach(cmd)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", cmd, err, output)
 	}
