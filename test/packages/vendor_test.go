@@ -101,11 +101,13 @@ func shareVendor(t *testing.T, p project, v *vendor) {
 	const calls = 160
 	pool := startPool(t)
 	url := serve(t, v.ServeHTTP)
+	// A worker's first request loads its HTTP client. While the others start, that can take longer than the policy's margin.
+	start := startTogether(t, workers)
 	var all []*worker
 	for i := range workers {
 		all = append(all, p.startJob(t, forms[i%len(forms)], job{
 			Domain: "vendor", Key: []string{"interactive", "batch"}[2*i/workers], Work: fmt.Sprint(url, "/", i),
-			Repeat: math.MaxInt32, Wait: long, Timeout: usualTimeout, Expires: 30, url: pool.url,
+			Repeat: math.MaxInt32, Wait: long, Timeout: usualTimeout, Expires: 30, Start: start, url: pool.url,
 		}))
 	}
 	stalls := stall.Start()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,6 +43,9 @@ type job struct {
 
 	// Work is a URL to get inside a hold. Its answer is the report. Without it, the driver only checks.
 	Work string
+
+	// Start is a URL to get before the first call.
+	Start string
 
 	// NoFiles uses up all open files before the calls. Block stalls the event loop for that long, in each of its first turns.
 	NoFiles bool
@@ -127,6 +131,21 @@ func serve(t *testing.T, handler http.HandlerFunc) (url string) {
 // reports returns work that ends at once with a report.
 func reports(t *testing.T, report string) (url string) {
 	return serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, report) })
+}
+
+// startTogether returns a URL that answers once some number of workers wait for it.
+func startTogether(t *testing.T, count int32) (url string) {
+	var waiting atomic.Int32
+	complete := make(chan struct{})
+	return serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		if waiting.Add(1) == count {
+			close(complete)
+		}
+		select {
+		case <-complete:
+		case <-r.Context().Done():
+		}
+	})
 }
 
 // slowWork lasts until the test ends it.

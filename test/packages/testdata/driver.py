@@ -49,6 +49,8 @@ def finish(hold: Hold, response: httpx.Response) -> None:
 def run_blocking() -> None:
     limits = Client(timeout=job["Timeout"], tls=tls)
     web = httpx.Client(trust_env=False, timeout=None)
+    if job["Start"]:
+        web.get(job["Start"])
     if job["NoFiles"]:
         limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs
         use_up_files()
@@ -74,6 +76,8 @@ async def call(limits: AsyncClient, web: httpx.AsyncClient) -> None:
 
 async def run_async() -> None:
     web = httpx.AsyncClient(trust_env=False, timeout=None)
+    if job["Start"]:
+        await web.get(job["Start"])
     async with AsyncClient(timeout=job["Timeout"], tls=tls) as limits:
         if job["NoFiles"]:
             await limits.check("quota", cost=0, wait=job["Timeout"])  # imports what a call needs

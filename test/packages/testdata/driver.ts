@@ -60,6 +60,7 @@ async function blockLoop(): Promise<void> {
   }
 }
 
+if (job.Start) await fetch(job.Start);
 if (job.NoFiles) useUpFiles();
 void blockLoop();
 for (let i = 0; i < job.Repeat; i++) {
