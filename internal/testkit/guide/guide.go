@@ -32,7 +32,8 @@ type Reader struct {
 
 	dir     string
 	started int
-	paused  bool // the page has slept since its last command without output
+	paused  bool   // the page has slept since its last command without output
+	skipped string // the previous command, if it was a sleep
 }
 
 // Follow saves the files of a page and runs its commands. The folder begins with a copy of the given files.
@@ -79,7 +80,13 @@ func (r *Reader) must(err error) {
 
 // run runs a command, which must print what the page shows, apart from spaces and the parts that an ellipsis leaves out.
 // A reader may paste a whole block, so a command gets one attempt. Only a sleep allows more, and is skipped in return.
+// If the command after a sleep shows no output, an attempt cannot tell whether it came too early. Such a sleep runs.
 func (r *Reader) run(command, want string) {
+	if r.skipped != "" && want == "" {
+		_, err := r.shell(r.skipped)
+		r.must(err)
+	}
+	r.skipped = ""
 	if background, ok := strings.CutSuffix(command, " &"); ok {
 		r.started++
 		_, err := r.Stage.Start(fmt.Sprint("program-", r.started), r.Env, "bash", "-c", `cd "$0" && exec `+background, r.dir)
@@ -88,6 +95,7 @@ func (r *Reader) run(command, want string) {
 	}
 	if strings.HasPrefix(command, "sleep ") {
 		r.paused = true
+		r.skipped = command
 		return
 	}
 	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(withoutSpaces(want)), "…", ".*") + "$")
