@@ -35,6 +35,7 @@ var (
 	release05 = earlierRelease{"0.5", 14}
 	release06 = earlierRelease{"0.6", 15}
 	release07 = earlierRelease{"0.7", 16}
+	release08 = earlierRelease{"0.8", 16}
 )
 
 func (r earlierRelease) precedes(o earlierRelease) bool { return r.version < o.version }
@@ -72,13 +73,13 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 
 // findRelease reads the name of a release, such as 0.4 or v0.4.1.
 func findRelease(text string) (earlierRelease, error) {
-	for _, r := range []earlierRelease{release03, release04, release05, release06, release07} {
+	for _, r := range []earlierRelease{release03, release04, release05, release06, release07, release08} {
 		if strings.HasPrefix(strings.TrimPrefix(text, "v")+".", r.name+".") {
 			return r, nil
 		}
 	}
-	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s, %s or %s",
-		text, release07.name, release06.name, release05.name, release04.name, release03.name)
+	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s, %s, %s or %s",
+		text, release08.name, release07.name, release06.name, release05.name, release04.name, release03.name)
 }
 
 // blockers returns those of all namespaces, unless the options select one.

@@ -26,11 +26,6 @@ type caller struct {
 
 func (c *caller) sendsDescriptors() bool { return slices.Contains(c.files, "envoy.yaml") }
 
-// isOutdated reports whether the upgrade notes say that the caller's files of 0.7 do not hold. They must still block no port.
-func (c *caller) isOutdated() bool {
-	return slices.Contains([]string{"ingress-nginx", "HAProxy", "Envoy-ext_authz"}, c.name)
-}
-
 // supports reports whether the caller has a row.
 func (c *caller) supports(v variation) bool {
 	if v.waiting && !c.waits || v.readme && c.limit != "" || v.tls && c.lacksTLS {
@@ -42,7 +37,7 @@ func (c *caller) supports(v variation) bool {
 	if v.rollout || v.relentless || v.streams {
 		return c.generator != nil
 	}
-	return !v.copied || c.generator != nil || c.isOutdated()
+	return !v.copied || c.generator != nil
 }
 
 func floodedCallers() (all []caller) {

@@ -205,9 +205,6 @@ func (r *row) faults(o *outcome) (all []string) {
 	add(o.sent < r.connections, "the flood has not arrived")
 	// A short flood may end before the ports run out. At this share, the default range lasts for 47,000 requests a second.
 	add(o.blocked > o.sent/100, "over 1 %% of the requests block a port")
-	if r.copied && r.caller.isOutdated() {
-		return all
-	}
 	add(o.spent > 0, "a used-up quota admits %d requests", o.spent)
 	add(o.fast > o.allowed, "a rate admits too much")
 	add(o.fast == 0 && o.allowed > 0 && !r.hangUp, "a rate admits nothing")

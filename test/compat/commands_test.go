@@ -90,6 +90,7 @@ func (c *comparison) commandLines() {
 func (c *comparison) pluginWithFiles() {
 	const explain, replay = "explain -n shop -f testdata/policies.yaml ", "replay -f testdata/replay.yaml testdata/access.txt "
 	c.plugin("explains a file", "0", explain+"bucket -H X-Api-Key:gold --descriptor user=a -o json")
+	c.plugin("takes a namespace before the command", "0", "-n shop explain -f testdata/policies.yaml bucket -o json")
 	c.plugin("explains a file as text", "0", explain+"bucket")
 	c.plugin("explains a route", "0", explain+"httproute/login --source 192.0.2.1 -o json")
 	c.plugin("explains an unknown policy", "1", explain+"nothing")

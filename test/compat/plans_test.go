@@ -78,6 +78,8 @@ func (c *comparison) spellings() {
 	const check = "POST /v1/check/phones"
 	c.http("a condition with replace()", "200", check, client("555-0100"))
 	c.http("another spelling matches the same condition", "429", check, client("5550100"))
+	c.http("another spelling of a header", "400", check, `{"headers": {"x_api_key": "5550100"}}`)
+	c.http("the same value in both spellings", "200", check, `{"headers": {"x-api-key": "a", "x_api_key": "a"}}`)
 }
 
 // why searches the log of the last release, which its enforcer completes when it stops.

@@ -16,12 +16,7 @@ import (
 
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
-var additions = map[string]string{
-	"enforcer/policy.Domain.RespelledHeaders": "the engine and explain ask an index that is built with the domain",
-	"enforcer/match.RespellingOf":             "the engine and explain share it, like ConflictOf",
-	"enforcer/files.Manifests.Origins":        "the plugin reads manifests only through this package",
-	"enforcer/hold.Node.Renumber":             "the engine calls it after an edit, as it does for gossip and lease",
-}
+var additions = map[string]string{}
 
 // guarded has the folders whose packages are public only because they were released that way.
 var guarded = []string{"enforcer", "controllers", "plugin"}

@@ -48,6 +48,7 @@ var releases = map[string]map[string]string{
 	"e99e1770": {},
 	"27a39f61": {},
 	"f382857c": {},
+	"ad9ad4f3": {},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

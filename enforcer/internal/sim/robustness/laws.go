@@ -141,8 +141,7 @@ func (a *account) name() string {
 
 // laws yields the checks for the kind of the limit. Each returns what is wrong, or "".
 func (a *account) laws(yield func(Law, func() string) bool) {
-	promisesShare := a.Overrun && !a.Script.Previous // release 0.7 does not bound the newcomers' part
-	if promisesShare && !yield(Denial, a.checkSteadyClient) {
+	if a.Overrun && !yield(Denial, a.checkSteadyClient) {
 		return
 	}
 	switch {
