@@ -2,16 +2,16 @@ package main
 
 // This file has all ceilings of the command cost, with their goals.
 
-// Ratios to release 0.7 in the part together. Review them when the default of --release changes.
-// Each ceiling is the measured ratio plus about twice its error.
+// Ratios to release 0.8 in the part together. Review them when the default of --release changes.
+// Each ceiling is the last measured ratio plus about twice its error. For a new release, that ratio is 1.
 var (
-	readmeAt100Goal = goal{most: .6, ceiling: .78}
-	readmeAt700Goal = goal{most: .85, ceiling: 1.02}
-	latencyGoal     = goal{most: 1, ceiling: 1.1}
-	exactAt100Goal  = goal{most: .8, ceiling: 1}
-	idleRatioGoal   = goal{most: .7, ceiling: .98}
-	idleVolumesGoal = goal{most: .6, ceiling: .72}
-	peakMemoryGoal  = goal{most: .75, ceiling: .83}
+	readmeAt100Goal = goal{most: .86, ceiling: 1.11}
+	readmeAt700Goal = goal{most: .86, ceiling: 1.04}
+	latencyGoal     = goal{most: .97, ceiling: 1.08}
+	exactAt100Goal  = goal{most: .89, ceiling: 1.11}
+	idleRatioGoal   = goal{most: .79, ceiling: 1.1}
+	idleVolumesGoal = goal{most: .94, ceiling: 1.12}
+	peakMemoryGoal  = goal{most: .95, ceiling: 1.05}
 	saturationGoal  = goal{most: 1.03, ceiling: 1.06}
 )
 
