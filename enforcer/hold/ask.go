@@ -171,7 +171,7 @@ func (s *asks) relist(a *pendingAsk) {
 
 // Do performs an Ask. If another node has to answer first, the result is Waiting, and w is woken
 // when Do should be called again with the same Ask. With a nil w the caller gives up: the result is
-// then NoAnswer or Queued, but the node goes on asking.
+// then NoAnswer or Queued, but the node goes on asking. A caller also gives up if it repeats an Ask that may wait without its Wait.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	a.Parts = a.Terms.cutMarks(a.Parts) // from the deprecated functions
 	if a.Op == Count && a.Wait > 0 {    // as release 0.5 has spelled it
@@ -192,11 +192,12 @@ func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 			n.park(pending, nil)
 		}
 	}
+	givesUp := w == nil || a.Wait == 0 && pending.Wait > 0
 	switch {
 	case pending.result != Waiting:
-	case w == nil && pending.wasQueued && !n.Unreachable(now, a.Hold):
+	case givesUp && pending.wasQueued && !n.Unreachable(now, a.Hold):
 		return Queued
-	case w == nil, now.Sub(pending.began) > askTime+pending.Wait:
+	case givesUp, now.Sub(pending.began) > askTime+pending.Wait:
 		return NoAnswer
 	default:
 		pending.waiters = append(pending.waiters, w)

@@ -94,7 +94,8 @@
 //	any        gone       a Settle cancels it, the asker leaves a Turn unanswered for callTime, or the owner drops its queue
 //
 // A new Ask gets PushedOut at once if a full queue picks it as the one to drop, or if its tokens would come too late. The
-// owner does not time out an Ask in line: the asker cancels it.
+// owner does not time out an Ask in line: the asker cancels it. A caller that repeats its Ask without Wait has stopped waiting,
+// so it gets its result at once.
 //
 // A Count never waits. But a Keep is encoded as a Count with Ask.Wait, and Do accepts that form too.
 //

@@ -220,3 +220,21 @@ func TestNoRefillReplacesKeptTokens(t *testing.T) {
 	p.world.Run(sec)
 	second.expectSoon("after the refill", hold.Done)
 }
+
+// A caller that repeats its Ask without Wait has stopped waiting, although the earlier Ask may still be in the queue.
+func TestAnAskWithoutWaitDoesNotJoinAnEarlierWait(t *testing.T) {
+	for name, want := range map[string]hold.Result{"in line": hold.Queued, "unanswered": hold.NoAnswer} {
+		t.Run(name, func(t *testing.T) {
+			p := newBusyTrio(t)
+			if want == hold.NoAnswer {
+				p.world.Withhold(t, p.owner.sends(hold.KindQueued))
+			}
+			request := p.enqueue(p.third, 1)
+			again := request.ask
+			again.Wait = 0
+			if got := p.third.node.Do(p.third.now(), again, request); got != want {
+				t.Errorf("result %v, want %v", got, want)
+			}
+		})
+	}
+}

@@ -252,3 +252,27 @@ func TestACrashEndsNoWaitEarly(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalShareInAMinorityDeniesWithoutWaiting(t *testing.T) {
+	l := capacity(3)
+	l.OnUnreachable = "LocalShare"
+	c := waitingCrowd(t, l)
+	asker := (c.owner() + 1) % 3
+	c.Link = func(string, string) sim.Link { return sim.Link{Loss: 1} }
+	c.send("a", asker, limit.Minute, nil)
+	c.send("a", asker, limit.Minute, nil)
+	c.Run(100 * ms)
+	c.nodes[asker].SetView(c.Now(), gossip.View{Expected: 3})
+	c.Run(100 * ms)
+	c.send("a", asker, limit.Minute, nil)
+	c.Run(6 * limit.Second)
+
+	for _, v := range c.ended {
+		if v.took > 120*ms || !v.granted && !v.Answer.Unavailable() {
+			t.Errorf("a request gets %+v after %v", v.Answer.Verdict, v.took.Duration())
+		}
+	}
+	if denied := len(c.denied("a")); c.inUse != 1 || denied != 2 {
+		t.Errorf("%d requests are admitted and %d denied, want 1 and 2", c.inUse, denied)
+	}
+}
