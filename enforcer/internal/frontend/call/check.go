@@ -96,7 +96,8 @@ func (c *Check) endTurn(now limit.Instant, pending bool) {
 func (c *Check) asksOwner() bool { return c.questions.Waits() }
 
 // waited returns how long the request has waited in queues and for approval. That does not count against the time for other owners.
-func (c *Check) waited() limit.Span { return c.turn.Waited + c.questions.Waited }
+// Time beyond the deadline of a queue does count, or a request could get the time for owners twice.
+func (c *Check) waited() limit.Span { return c.turn.WaitedInTime + c.questions.Waited }
 
 // WaitsItsTurn reports whether the request has a place in the queue of a limit.
 func (c *Check) WaitsItsTurn() bool { return c.turn.Waits() }
@@ -109,7 +110,8 @@ func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
 // noteAnswer tells the engine if an owner was slow to answer this request, so that later requests wait longer before giving up
 // on owners. It does nothing while the request is pending.
 func (c *Check) noteAnswer(now limit.Instant, pending bool) {
-	if !pending && c.watch.remaining(now, c.waited()+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
+	waited := c.turn.Waited + c.questions.Waited // a late end of a wait need not be an owner's fault
+	if !pending && c.watch.remaining(now, waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
 		c.Engine.NoteSlowAnswer(now)
 	}
 }

@@ -276,3 +276,22 @@ func TestLocalShareInAMinorityDeniesWithoutWaiting(t *testing.T) {
 		t.Errorf("%d requests are admitted and %d denied, want 1 and 2", c.inUse, denied)
 	}
 }
+
+// A request may wait longer than it has declared while an owner is slow to give it a place. That uses up its time for owners.
+func TestALateTurnDoesNotRenewTheTimeForOwners(t *testing.T) {
+	longest := limit.Span(0)
+	for node := range 3 { // one of them owns neither limit
+		c := waitingCrowd(t, capacity(12), slotsOfEach(8))
+		c.maxWait = 100 * ms
+		c.nodes[node].NoteSlowAnswer(c.Now())
+		var v *visit
+		c.Withhold(t, func(string, string, []byte) bool { return c.Now().Sub(v.began) < 200*ms || v.turn.Waited > 0 })
+		v = c.newVisit("a", node, ms, nil)
+		v.step()
+		c.Run(2 * limit.Second)
+		longest = max(longest, v.took)
+	}
+	if want := 100*ms + busyTimeout; longest != want {
+		t.Errorf("the slowest answer takes %v, want %v", longest.Duration(), want.Duration())
+	}
+}

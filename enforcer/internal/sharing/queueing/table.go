@@ -132,6 +132,7 @@ func (t *Table) vacate(now limit.Instant, turn *Turn, s *seat, end End) {
 	}
 	s.queue = nil
 	turn.Waited = now.Sub(turn.Began)
+	turn.WaitedInTime = max(turn.WaitedInTime, min(now, s.deadline).Sub(turn.Began))
 	t.requests.add(q.requests, -1)
 	t.bytes.add(q.bytes, -turn.extraBytes())
 	q.Waiting--

@@ -21,6 +21,9 @@ type Turn struct {
 	// Waited is the time from Began to the end of the last wait.
 	Waited limit.Span
 
+	// WaitedInTime is the part of Waited that the caller and the limits allowed. The rest was spent waiting for a slow owner.
+	WaitedInTime limit.Span
+
 	Stage      Stage
 	Stops      []Stop // the stops that it has reached
 	Beginnings int    // how often it has given up all stops, and begun again
