@@ -79,6 +79,8 @@ func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcom
 		if outcome == outcomeAdmitted {
 			turn.Stage = queueing.AtStops
 			outcome = q.awaitStops(now, s, w)
+		} else if outcome == outcomePending && len(turn.Stops) > 0 {
+			outcome = q.noticeTurn(now, s, w)
 		}
 	case queueing.Passed:
 		outcome = q.checkPlan(now, s, w)

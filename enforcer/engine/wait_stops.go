@@ -29,6 +29,18 @@ func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outco
 	return q.takeKeptTokens(now, s, w)
 }
 
+// noticeTurn fetches the answer at a request's latest stop while the owner of another limit keeps the request pending. Otherwise
+// a request whose turn has come would still count as queued, and would time out without the usual time for that owner.
+func (q *queues) noticeTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	if outcome := q.checkPlan(now, s, w); outcome != outcomeAdmitted {
+		return outcome
+	}
+	if q.awaitStop(now, s, len(s.turn.Stops)-1, w) == outcomeDenied {
+		return outcomeDenied
+	}
+	return outcomePending
+}
+
 // arrive begins a request's wait at the next limit whose queue it must pass, by adding a stop to its Turn. Call it before
 // asking that limit's owner. It returns false if the caller cannot wait any longer, or if the limit's queue does not accept
 // the request.

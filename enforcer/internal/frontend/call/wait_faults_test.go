@@ -295,3 +295,24 @@ func TestALateTurnDoesNotRenewTheTimeForOwners(t *testing.T) {
 		t.Errorf("the slowest answer takes %v, want %v", longest.Duration(), want.Duration())
 	}
 }
+
+func TestATurnCountsWhileTheOwnerOfAnotherLimitIsSlow(t *testing.T) {
+	withoutQueue := bucket("Exact")
+	withoutQueue.Wait = nil
+	for node := range 3 { // two of them have to ask the owner of the bucket
+		c := waitingCrowd(t, capacity(1), withoutQueue)
+		c.maxWait = 3 * limit.Second
+		c.nodes[node].NoteSlowAnswer(c.Now())
+		c.send("a", node, c.maxWait-30*ms, nil)
+		c.Run(10 * ms)
+		v := c.send("b", node, ms, nil)
+		c.Run(c.maxWait - 100*ms)
+		leases := c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == lease.Version })
+		c.Run(150 * ms)
+		leases.Stop()
+		c.Run(limit.Second)
+		if !v.granted {
+			t.Errorf("node %d: the request is refused after %v: %+v", node, v.took.Duration(), v.Answer.Verdict)
+		}
+	}
+}
