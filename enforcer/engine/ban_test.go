@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -272,7 +273,7 @@ func TestAFastExactLimitBansOnlyAClientAboveIt(t *testing.T) {
 	}
 }
 
-// A node may deny while the last tokens are leased to others.
+// A node may deny while the last tokens are leased to others, if their recall fails.
 func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
 	suite.Only(t, suite.Long)
 	denials := 0
@@ -284,9 +285,11 @@ func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
 			req := client("a")
 			if i == 100 { // it goes to another node, and needs all but one of the remaining tokens
 				req.Cost = 299
+				lost := p.Withhold(t, func(from, to string, _ []byte) bool { return from == p.addrs[0] || to == p.addrs[0] })
+				p.At(p.Now().Add(lease.Patience), lost.Stop)
 			}
 			p.askAndWait(i/100, req, func(ans *request.Answer, _ limit.Span) {
-				if ans.Outcome == request.Denied {
+				if ans.Outcome == request.Denied && !ans.Unavailable() {
 					denials++
 				}
 			})

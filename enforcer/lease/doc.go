@@ -16,6 +16,9 @@
 // node, one with steady demand for the counter, also gets tokens ahead, so most of its requests need not wait. The node
 // keeps its side of a lease in a holder. The owner keeps the other side in a balance, one for each node in the ledger.
 //
+// Leased tokens may lie unused at one node while a request needs them at another. So the owner recalls them before it denies a
+// client, and the request waits for that. Only a client that has just been denied gets no recall, see recall.go.
+//
 // # Why it is exact
 //
 // The owner grants only tokens that are left:
@@ -57,13 +60,14 @@
 //
 //	Ask       node to owner          what the lease was used for, and what is needed
 //	Grant     owner to node          tokens, an allowance, or how long to deny
+//	Recall    owner to node          "Return your unused tokens." The answer is an Ask.
 //	Copy      owner to backup        used and leased tokens of one ledger
 //	Handover  old to new owner       the same, for the node that takes over
 //	Claim     new owner to all       "I own these partitions. Do you still decide on them?"
 //	Confirm   all to new owner       "No, and I have reported what I admitted standalone."
 //
 // Counts in Ask and Grant are cumulative, so a repeated or late message changes nothing. A lost
-// Ask or Claim is repeated. Frames with a Copy or Handover are acknowledged, and sent again if
+// Ask, Recall or Claim is repeated. Frames with a Copy or Handover are acknowledged, and sent again if
 // lost. Senders limit how many messages are unanswered (the send window), and back off.
 //
 // # Changes of the owner

@@ -19,6 +19,9 @@ func (n *Node) BacksUp(k limit.Key) bool {
 // SilentAfter is the time after which an owner that does not answer counts as unreachable.
 const SilentAfter = silentAfter
 
+// RecallTime is how long requests wait for recalled tokens, and ContendedTime how long a denial turns recalls off.
+const RecallTime, ContendedTime = recallTime, contendedTime
+
 // Kind is the type of a message.
 type Kind = kind
 
@@ -26,6 +29,7 @@ type Kind = kind
 const (
 	KindAsk      = kindAsk
 	KindGrant    = kindGrant
+	KindRecall   = kindRecall
 	KindCopy     = kindCopy
 	KindHandover = kindHandover
 	KindClaim    = kindClaim

@@ -32,7 +32,7 @@ func (p *pool) makeGuest(guest *member) {
 
 // A guest may be killed at any time, and its tokens would be lost until the lease ends.
 func TestGuestsGetNoLongLease(t *testing.T) {
-	p := newPool(t, 1, 4, bucket(1600, sec, 1600))
+	p := newPool(t, 1, 4, bucket(2500, sec, 2500))
 	guest := p.nodes[3]
 	p.makeGuest(guest)
 	p.world.Run(5 * sec)

@@ -22,10 +22,11 @@ type holder struct {
 	demand demandMeter
 	usedAt limit.Instant // time of the last request
 
-	mustAsk bool // the next round sends an Ask
-	queued  bool // is in queues.asks
-	urgent  bool // is in queues.urgent
-	active  bool // is in queues.active
+	recalled bool // the next Ask answers a Recall
+	mustAsk  bool // the next round sends an Ask
+	queued   bool // is in queues.asks
+	urgent   bool // is in queues.urgent
+	active   bool // is in queues.active
 
 	standalone *standalone // nil while the owner can be reached
 }

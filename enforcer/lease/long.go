@@ -38,17 +38,16 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.
 	case !recurring, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
 		return 0 // only a quick refill makes up for tokens that lie at another node
 	}
-	return p.Burst() / longFraction / max(1, v.poolSize-1)
+	return lateTokens(p) / max(1, v.poolSize-1)
 }
 
 // extend turns the grant for a waiting request into a long lease of up to share tokens, if the client is far below its
 // limit. A busy node gets its tokens by demand instead.
 func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share limit.Amount) {
-	burst := l.params.Burst()
 	held := l.heldAfterRequests(b, a)
-	ahead := min(share-held, burst/longFraction-(l.leased-a.Want))
+	ahead := min(share-held, lateTokens(l.params)-(l.leased-a.Want))
 	expected := tokens(b.demand, prefetchTime(l.params))
-	suits := expected < 1 && l.left(now) >= burst-burst/farFraction
+	suits := expected < 1 && isFarBelow(l.params, l.left(now))
 	if !suits || a.Want == 0 || g.Deny > 0 || ahead < max(1, a.Least) {
 		return
 	}
@@ -61,12 +60,17 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	g.Term = longTerm
 }
 
+// isFarBelow reports whether a client with so many tokens left is far below its limit.
+func isFarBelow(p *decide.Params, left limit.Amount) bool {
+	return left >= p.Burst()-p.Burst()/farFraction
+}
+
 // acceptsLong reports whether this node can accept g as a long lease, instead of one that lasts for Term. The node must have
 // room for another long lease, and the spare tokens must be a small fraction of the burst. They can exceed that fraction if
 // the owner still uses an older, higher limit.
 func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
 	ahead := limit.Amount(excess(g.Granted, h.lease.settled+h.lease.returned)).Sub(h.waiters.cost)
-	return h.rule == nil && ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)
+	return h.rule == nil && ahead <= h.params.Burst()/smallLateFraction && n.hasLongRoom(sh)
 }
 
 func (n *Node) hasLongRoom(sh *shard) bool {

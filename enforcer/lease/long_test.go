@@ -48,7 +48,7 @@ func TestSomeCountersGetNoLongLease(t *testing.T) {
 // withLongLeases returns a pool of three in which both other nodes have a long lease of the slow client.
 func withLongLeases(t *testing.T) (p *pool, owner *member, others []*member) {
 	t.Helper()
-	p = newPool(t, 1, 3, bucket(1600, sec, 1600))
+	p = newPool(t, 1, 3, bucket(2500, sec, 2500))
 	p.policy = lease.Deny
 	owner = p.owner(slowClient)
 	others = slices.DeleteFunc(p.alive(), func(m *member) bool { return m == owner })
@@ -56,7 +56,7 @@ func withLongLeases(t *testing.T) (p *pool, owner *member, others []*member) {
 		m.request(slowClient, 1)
 		p.world.Run(300 * ms)
 	}
-	if leased := owner.leased(); leased < 90 || leased > 102 { // a sixteenth, and two used ones
+	if leased := owner.leased(); leased < 90 || leased > 102 { // 1/25 of the burst, and two used ones
 		t.Fatalf("%d tokens are leased, want about 100", leased)
 	}
 	return p, owner, others
@@ -74,10 +74,10 @@ func (m *member) burst(n int) int {
 	return len(m.admissions) - before
 }
 
-func TestLongLeasesWithholdASixteenthAndReturn(t *testing.T) {
+func TestLongLeasesWithholdLittleAndReturn(t *testing.T) {
 	_, owner, _ := withLongLeases(t)
-	if got := owner.burst(1600); got < 1498 {
-		t.Errorf("the owner admits %d of a burst of 1600", got)
+	if got := owner.burst(2500); got < 2398 {
+		t.Errorf("the owner admits %d of a burst of 2500", got)
 	}
 	owner.world.Run(9 * sec) // before the leases would expire, and count as used
 	if leased := owner.leased(); leased != 0 {
@@ -96,7 +96,7 @@ func TestANewOwnerAndLongLeasesStayWithinTheLimit(t *testing.T) {
 			p.world.Run(4 * sec)
 			p.admissions = nil
 			for _, m := range p.alive() {
-				for range 1600 {
+				for range 2500 {
 					m.request(slowClient, 1)
 				}
 			}

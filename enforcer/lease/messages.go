@@ -68,5 +68,8 @@ func fullGrant(a *Ask, burst limit.Amount) Grant {
 	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: burst}
 }
 
+// defers reports whether the denial is too short to tell the client. Requests that can wait ask again instead.
+func (g *Grant) defers() bool { return g.Deny > 0 && g.Deny < minDenial }
+
 // ownerFull reports whether the owner has no space for the counter.
 func (g *Grant) ownerFull() bool { return g.Term == 0 && g.Deny > 0 }

@@ -268,6 +268,7 @@ type request struct {
 	*member
 	charge  lease.Charge
 	began   limit.Instant
+	took    limit.Span // until its latest attempt
 	pending bool
 }
 
@@ -289,7 +290,8 @@ func (m *member) request(key uint64, cost limit.Amount) *request {
 
 func (r *request) try(w lease.Waiter) {
 	now := r.world.Now()
-	if now.Sub(r.began) >= lease.Patience {
+	r.took = now.Sub(r.began)
+	if r.took >= lease.Patience {
 		w = nil
 	}
 	r.node.Take(r.sim.Now(), &r.charge, w)

@@ -15,6 +15,7 @@ import (
 //
 //	never more than one limiter would admit  TestNoOrderOfFramesAdmitsTooMuch
 //	a slow client gets a long lease          TestSlowClientsFarBelowTheirLimitRarelyWait
+//	idle leases are recalled before a denial recall_test.go
 //	allowances                               allowance_test.go
 //	the send window and its backoff          TestTheWindowBoundsFramesToASilentOwner
 
@@ -45,6 +46,7 @@ func TestABusyNodeAdmitsWithoutAGrantAndReturnsTheRest(t *testing.T) {
 	used := p.third.admittedOf(p.key, 100)
 	grants := p.world.Withhold(t, p.owner.sends(lease.KindGrant))
 	p.expectOutcome(p.third, 5, lease.Admitted)
+	p.world.Run(3 * moment)
 
 	grants.Stop()
 	p.world.Run(lease.Term / 2)

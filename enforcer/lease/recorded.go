@@ -216,7 +216,7 @@ func (l *ledger) leasedOrLapsed(now limit.Instant) limit.Amount {
 // make the tokens expire late. The result is false for a long lease, which reports only when it ends.
 func (h *holder) hasUnreported() bool {
 	delayMatters := h.rule != nil || h.params.Slides()
-	return delayMatters && !h.lease.long && h.lease.settled > h.lastAsk.settled
+	return delayMatters && h.unreported() > 0
 }
 
 // setHolderRule sets whether a lease counts in a record (rule is not nil). When it starts to, usage that the owner may not

@@ -5,7 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// throttle limits the requests at the owner itself while tokens are scarce. Other nodes ask
+// throttle limits the requests at the owner itself while the counter is contended. Other nodes ask
 // only every 5 to 50 ms. Without the limit, requests at the owner would take the whole refill
 // in between.
 //

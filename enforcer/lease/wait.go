@@ -26,7 +26,7 @@ func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Am
 	case aside.Add(cost) <= l.unleased(now):
 		return 0
 	}
-	if n.recall(now, l) {
+	if n.recallAllowances(now, l) {
 		return Interval
 	}
 	if l.params.ChargesAlways() { // RetryAfter would wait for only one token
