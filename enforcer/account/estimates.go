@@ -145,7 +145,10 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		l.Count(c.params, c.rule, now, refund, true)
 		l.ReportAgain()
 	case !c.takes():
-		return
+		if !e.exceedsLeeway(c.rule, now) || !s.mayShare(now, e) {
+			return
+		}
+		l = s.startSharing(sh, now, c.slot, e, c.rule) // it has usage from before the limit was shared
 	default:
 		mustReport := e.addUnreported(c.rule, now, c.Cost) || c.Work != 0 || c.rule.IsLow(c.params, e.state, now) || c.drainsBucket()
 		if !mustReport || !s.mayShare(now, e) {
@@ -156,6 +159,9 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		if c.Work != 0 { // another node may correct this charge, even if this one has crashed
 			l.ReportAgain()
 		}
+	}
+	if c.Work == Reserved && c.Cost > 1 && c.takes() { // a settlement would refund the estimate, even if a crash had lost it
+		l.Replicate()
 	}
 	if c.verdict == approval.Approved && c.takes() {
 		l.ForgetDemand(now, c.Cost)
@@ -183,6 +189,11 @@ func (e *entry) settleUnreported(p *decide.Params, now limit.Instant) {
 	e.setUsed(used)
 	e.unreported = float32(used)
 	e.decayedAt = millis(now)
+}
+
+// exceedsLeeway reports whether the node has to report the tokens that it has used so far.
+func (e *entry) exceedsLeeway(r *estimate.Rule, now limit.Instant) bool {
+	return r.MustReport(r.DecayUnreported(e.unreported, e.sinceDecay(now)))
 }
 
 // addUnreported counts tokens that were used without a report. It reports whether they exceed

@@ -133,3 +133,29 @@ func TestFillOfALocalLimit(t *testing.T) {
 		t.Errorf("after Fill on one node the nodes admitted %d, want 100 and 0", got)
 	}
 }
+
+// One node reports most of the rate, and the others stay within their leeway. Together they exceed the rate, although the
+// owner sees a full bucket.
+func TestTheLeewayAddsNothingToABusyClientsRate(t *testing.T) {
+	const seconds = 40
+	for name, c := range map[string]struct {
+		perSecond   []limit.Span // at each node
+		least, most int
+	}{
+		"above its rate": {[]limit.Span{90, 12, 12}, 90 * seconds, 100 + 102*seconds},
+		"below its rate": {[]limit.Span{66, 12, 12}, 90 * seconds, 90*seconds + 3},
+	} {
+		p := newPool(t, 1, 3, lan, compile(t, perClient("client", 100, "1s", 100)))
+		got := 0
+		for node, perSecond := range c.perSecond {
+			p.Every(p.Now(), limit.Second/perSecond, func() bool {
+				got += admitted(p.nodes[node], p.Now(), client("a"), 1)
+				return true
+			})
+		}
+		p.Run(seconds * limit.Second)
+		if got < c.least || got > c.most {
+			t.Errorf("%s: %d requests were admitted, want %d to %d", name, got, c.least, c.most)
+		}
+	}
+}

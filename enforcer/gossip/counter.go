@@ -118,6 +118,7 @@ func (n *Node) reportToSelf(now limit.Instant, c *estimate.Counter, rep *estimat
 	case isNew && rep.Fresh:
 		l.SeedExcept(c.Params, c.Rule, c.Estimate, *c.State, now, rep.Used)
 	}
+	l.Replicate(c.Estimate)
 	n.applyToLedger(now, l, c.Params, c.Rule, estimate.Sender{Node: self, Incarnation: uint32(n.incarnation), Seq: n.selfSeq}, rep)
 }
 

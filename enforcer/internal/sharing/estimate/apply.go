@@ -28,6 +28,8 @@ type record struct {
 	// hand-over it is the usage that the handed-over level contains. 0: a new node.
 	usedAtHandOver float64
 
+	pace pace
+
 	overflowSeen  float64 // overflowLog.total at the last report
 	sent          sentUpdate
 	preciseSentAt limit.Instant // last update that asked for precise reports
@@ -99,6 +101,7 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	clockAgreedBefore := sameIncarnation && rec.clockAgrees
 	rec.clockAgrees = clockAgreedBefore || rep.Window.isRecent(p, now)
 	refunds := rep.Used < rec.Used
+	rec.pace.observe(now, rep.Used-rec.Used, rep)
 	l.applyUsage(rec, rep, continues)
 	if rep.Raise {
 		l.lowerTo(rep.Level, &rep.Window)
@@ -125,8 +128,12 @@ func (l *Ledger) staysTooLow(rec *record, level float64) bool {
 }
 
 // shareRefund plans an update for the nodes without a forecast whose level is much too low after the refund of another node.
-// A node that has never had an update still counts all its own tokens.
+// A node that has never had an update still counts all its own tokens. If the sender has had none, it has refunded tokens that
+// it does not know of, so it gets one too.
 func (l *Ledger) shareRefund(from *record) {
+	if !from.sent.valid {
+		l.SendAgain(from.node)
+	}
 	margin := l.rule.farMargin(l.level(), 1)
 	for i := range l.records {
 		rec := &l.records[i]

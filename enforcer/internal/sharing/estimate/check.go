@@ -140,10 +140,12 @@ func (l *Ledger) updateUnreported(pool Pool, users int) {
 // number of nodes with a forecast. All others may use their leeway.
 func (c *check) setUrgency(active int) {
 	r := c.rule
-	leeway := r.leewayRate * (r.nodes - float64(active))
-	c.crowded = r.leewayRate > 0 && max(c.rate, c.totalDemand)+leeway > crowdedPart*r.rate
+	var aboveLeeway float64
+	c.totalPace, aboveLeeway = c.measuredUsage()
+	unpredicted := r.leewayRate*(r.nodes-float64(active)) + aboveLeeway
+	c.crowded = r.leewayRate > 0 && max(c.rate, c.totalDemand)+unpredicted > crowdedPart*r.rate
 	c.precise = c.nearLimit || c.effectiveLevel < r.preciseBelow() || c.crowded
-	c.urgent = c.precise || r.withheld > 0 || c.totalDemand > c.effectiveLevel
+	c.urgent = c.precise || r.withheld > 0 || c.totalDemand+c.totalPace > c.effectiveLevel
 }
 
 // isActive reports whether a node uses the counter now: it has a forecast, or it was asked to
@@ -167,12 +169,23 @@ func (c *check) needsUpdate(rec *record) bool {
 	switch {
 	case rec.node == c.self:
 		return c.isSelfWrong(rec)
+	case c.staysWrong(rec):
+		return true
 	case c.isActive(rec):
 		return !rec.sent.valid || c.isWrong(rec)
 	case c.precise && c.isPreciseRequestDue(rec):
 		return true
 	}
 	return !rec.sent.valid && c.rule.withheld > 0 // the node withholds tokens until it knows the level
+}
+
+// staysWrong reports whether a node's level is wrong now that the client has stopped, and no refill will correct it soon.
+func (c *check) staysWrong(rec *record) bool {
+	if !c.rule.lowRate || !c.precise || !rec.sent.valid || c.InDemand(c.now) {
+		return false
+	}
+	levelError := rec.sent.levelError(c.Ledger, rec.usedAt(c.now, c.integral))
+	return math.Abs(levelError) >= max(c.rule.tokens(minMargin), restTolerance*c.rule.full)
 }
 
 // isPreciseRequestDue reports whether to ask a node for precise reports. The owner repeats that
@@ -314,19 +327,31 @@ func (c *check) updateUnconfirmed() {
 	}
 }
 
-// updateBackup renews the copy of the next owner when it is wrong by backupPart of the burst.
+// Replicate makes the next Check update the backup if the owner's own estimate wants that, see Estimate.Replicate. Call it with
+// each report of that estimate. The reports of other nodes need no copy, because the owner is their second node.
+func (l *Ledger) Replicate(own *Estimate) {
+	l.needsCopy = l.needsCopy || own.needsCopy
+	own.needsCopy = false
+}
+
+// updateBackup renews the copy of the next owner when it is wrong by backupPart of the burst, or after Replicate.
 // An active node has a better one, and a new backup has none.
 func (c *check) updateBackup(backup int32) {
+	needsCopy := c.needsCopy
+	c.needsCopy = false
 	if backup < 0 || backup == c.self {
 		return
 	}
 	i, known := c.find(backup)
 	if known && c.isActive(&c.records[i]) {
+		if needsCopy {
+			c.update(&c.records[i])
+		}
 		return
 	}
 	sent := &c.sentBackup
 	sent.valid = sent.valid && backup == c.backup
-	if c.inactiveError(sent) < max(c.rule.tokens(minMargin), c.rule.full*backupPart) {
+	if !needsCopy && c.inactiveError(sent) < max(c.rule.tokens(minMargin), c.rule.full*backupPart) {
 		return
 	}
 	u := c.newUpdate(0, 0)

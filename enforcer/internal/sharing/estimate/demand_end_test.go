@@ -28,6 +28,7 @@ func TestTheDemandEndsAfterAPause(t *testing.T) {
 			n.counter().Due(now)
 		}
 		now = now.Add(c.pause)
+		n.estimate.Contend(now) // so that only the pause can end the forecast
 		n.counter().Settle(now)
 		if got := n.counter().Report(now).Demand; (got == 0) != c.wantEnded {
 			t.Errorf("%s: the node reports a demand of %v, want 0: %v", c.name, got, c.wantEnded)

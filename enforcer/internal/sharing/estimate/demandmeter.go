@@ -118,11 +118,8 @@ func (d *demandMeter) hasChanged(slow, fast, measured float64) bool {
 func (d *demandMeter) isUncertain() bool { return d.previous+d.current < d.tokens(uncertainTokens) }
 
 // isReliable reports whether the rate is based on a full period of requests.
-func (d *demandMeter) isReliable() bool { return d.hasRequests(minPeriodTokens) }
-
-// hasRequests reports whether the rate is based on at least n requests.
-func (d *demandMeter) hasRequests(n float64) bool {
-	return d.previous+d.current >= d.tokensOfRequests(n)
+func (d *demandMeter) isReliable() bool {
+	return d.previous+d.current >= d.tokensOfRequests(minPeriodTokens)
 }
 
 // isSteady reports whether the rate has not changed for at least one period.

@@ -56,6 +56,7 @@ func TestTwoRequestsAreNotADemand(t *testing.T) {
 			n.request(now, 1)
 		}
 	}
+	n.estimate.Contend(now) // otherwise a slow limit has no forecast
 	request(2)
 	if got := n.counter().Report(now).Demand; got > 0 {
 		t.Errorf("after two requests, the node reports a demand of %v", got)
@@ -81,6 +82,7 @@ func TestTheRateOfLargeCosts(t *testing.T) {
 		n := newNode(bucket(100_000, limit.Hour, 100_000), 3)
 		now := start
 		n.receive(now, estimate.Update{Level: 100_000})
+		n.estimate.Contend(now) // otherwise a slow limit has no forecast
 		for _, cost := range c.costs {
 			now = now.Add(limit.Millisecond)
 			n.request(now, cost)

@@ -59,8 +59,8 @@
 //
 //   - Leeway: a node may use some tokens without a report. A counter that no node uses more than
 //     that has neither Estimates nor a Ledger, and causes no messages.
-//   - Slow limits, up to 100 requests per second: nodes report their usage without a forecast, unless
-//     the client requests too much or its bucket has ample room. See view.predicts.
+//   - Slow limits, up to 100 requests per second: nodes report their usage without a forecast, until
+//     the client is denied. See view.predicts.
 //   - Low-rate limits, below 10 tokens per second: a single token matters, so nodes report each one
 //     near the limit. All forecasts are constant rates.
 //   - A node with more than half of the demand: its p is higher, because it may use what the others

@@ -73,6 +73,8 @@ type Ledger struct {
 	precise    bool          // all nodes should report every token
 	urgent     bool          // updates change decisions
 	crowded    bool          // the leeway of all nodes could exceed the refill
+	totalPace  float64       // tokens per second of the nodes without a forecast, at the last Check
+	needsCopy  bool          // the backup gets the level at the next Check, however little it has changed
 	reportedAt limit.Instant // last report with usage or demand, or hand-over
 	usedAt     limit.Instant // last report with new usage
 
@@ -263,7 +265,9 @@ func (l *Ledger) IsBelow(p *decide.Params, r *Rule, fraction float64, now limit.
 }
 
 // BatchingDelay returns how long an update may wait for others in the same frame.
-func (l *Ledger) BatchingDelay(r *Rule) limit.Span { return r.batchingDelay(l.urgent, l.totalDemand) }
+func (l *Ledger) BatchingDelay(r *Rule) limit.Span {
+	return r.batchingDelay(l.urgent, l.totalDemand+l.totalPace)
+}
 
 // InDemand reports whether clients use the counter. Otherwise the owner repeats no update: a node whose
 // estimate is low reports its next request by itself, see Rule.IsLow.

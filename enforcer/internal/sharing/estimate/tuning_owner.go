@@ -30,6 +30,18 @@ const (
 	updateDemandTolerance = 0.1
 	minUpdatedTokens      = 0.02
 
+	// paceTime is the time constant of a node's measured usage, in seconds. Larger: the owner notices a burst later. Smaller:
+	// random arrivals look like one, and cause more messages.
+	paceTime = 1
+
+	// paceTokens is the number of tokens that a measured usage must be based on. Larger: the owner notices a burst later.
+	// Smaller: a few requests that happen to arrive together look like one.
+	paceTokens = 5
+
+	// restTolerance is the part of the burst by which a node's level may stay wrong after the client has stopped. Larger: the
+	// nodes show different balances. Smaller: more messages.
+	restTolerance = 0.02
+
 	// minRate is the smallest usage or demand in an update, in tokens per second. Larger: nodes miss
 	// the usage of a slow client. Much smaller: rounding errors look like usage.
 	minRate = 1e-3

@@ -69,7 +69,8 @@ func TestWhichClientsOfASlowLimitArePredicted(t *testing.T) {
 		{"below the limit", 18, 0, false},
 		{"denied once", 18, 1, false},
 		{"denied twice", 18, 2, true},
-		{"far above the limit, before the first denial", 100, 0, true},
+		{"far above the limit, before the first denial", 100, 0, false},
+		{"far above the limit, and denied", 100, 2, true},
 	} {
 		n := newNode(must(decide.SlidingWindow(20, limit.Second)), 3)
 		now := start
