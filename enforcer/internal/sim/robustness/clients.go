@@ -48,6 +48,7 @@ type behaviour struct {
 	impatient bool          // it waits only briefly, if its limit has a queue
 	visits    bool          // each request has a new key, so the client stands for a crowd
 	further   int           // calls that it sends together with each request
+	bursts    bursting
 	quits     quitting
 	adjusts   adjusting
 	changes   changing
@@ -163,6 +164,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	for i, l := range s.Limits {
 		byName := behaviours(l)
 		maps.Copy(byName, ordinaryClients(l))
+		maps.Copy(byName, burstingClients(s, l))
 		maps.Copy(byName, clientsOfYear(s, l))
 		if l.KeepsAbandoned {
 			byName["abandoning"] = abandoner

@@ -44,13 +44,13 @@ func (a *account) mayDeny(c *Call) bool {
 	if a.excuses(limitHalved, a.exceedsHalvedLimit(c)) {
 		return true
 	}
+	if c.client.sendsBursts() {
+		return !a.promisesBurst(c) || a.excuses(nearLimit, a.isNearLimit(c))
+	}
 	if c.Wait > 0 && (a.hasSlots() || a.isSharedQueue() || a.Paired) {
 		return a.mayMissTurn(c)
 	}
 	if a.isShortGossip() && (a.excuses(burstInPause, a.followsBurst(c)) || a.excuses(aboveShare, a.exceedsShareOfMinority(c))) {
-		return true
-	}
-	if a.Kind == Rate && a.isExact() && a.excuses(leasedForBurst, a.followsBurst(c)) {
 		return true
 	}
 	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))
@@ -91,6 +91,8 @@ func (a *account) exceedsHalvedLimit(c *Call) bool {
 		return least < size && a.sum(Interval{0, c.To}, isLoad)+reserved+float64(c.Cost)+a.uncertain() > least
 	case a.Kind == FairRate && a.Wait: // its honest clients ask for nearly all of their shares
 		return a.leastSizeIn(c.widen(upTo, 0)) < size
+	case c.client.sendsBursts():
+		return a.leastSizeIn(c.widen(2*a.period(), 0)) < size
 	case c.client.paced:
 		return a.leastSizeIn(c.widen(contendedTime, 0)) < size*float64(a.Pace)/100
 	}

@@ -16,7 +16,7 @@
 //	lost       no usage, slot, hold or ban is lost
 //	doubled    no usage is counted twice, no returned slot stays in use, and a lower limit leaves no debt
 //	answered   every call is admitted or denied
-//	denied     no client within its limit is denied, and none while limits are paused
+//	denied     no client within its limit is denied, in a healthy pool not even in a burst; none while limits are paused
 //	yield      a greedy client gets its rate, and no slot stays free while a request waits
 //	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats

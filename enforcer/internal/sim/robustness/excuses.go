@@ -75,7 +75,6 @@ var (
 	limitHalved    = newExcuse("denied: the client was above a halved limit")
 	nearLimit      = newExcuse("denied: the client was in the last 5 % of its limit")
 	burstInPause   = newExcuse("denied: a pause turned the client's calls into a burst")
-	leasedForBurst = newExcuse("denied: such a burst took the last tokens of an Exact rate, or its node leased them")
 	splitRepaid    = newExcuse("denied: for 2 s in a split")
 	aboveShare     = newExcuse("denied: a minority had admitted its share")
 	queueWasFull   = newExcuse("denied: the requests of a crashed node filled the queue")

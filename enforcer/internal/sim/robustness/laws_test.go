@@ -90,6 +90,13 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 			h.Load.To = 2 * calmTime
 		})
 	}
+	burst := func(before int, events ...Event) *History {
+		return with(paced(before), func(h *History) {
+			h.clients[0].paced = false
+			h.clients[0].bursts.calls = perSecond
+			h.Events = events
+		})
+	}
 	greedy := func(admitted int) *History {
 		return historyOf(rate, checks(admitted), repeat(perSecond-admitted, Call{Outcome: Denied}))
 	}
@@ -163,6 +170,8 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		{"exceeded during a crash", Denial, honest(Unavailable, during(Kill)), honest(Denied, during(Kill))},
 		{"unavailable during a rollout", Answered, honest(Admitted, during(Rollout)), honest(Unavailable, during(Rollout))},
 		{"unavailable after the takeover", Answered, refusedAt(takeover), refusedAt(takeover + 1)},
+		{"a burst that fits", Denial, burst(perSecond - 1), burst(perSecond - 2)},
+		{"a burst during a fault", Denial, burst(0, during(Kill)), burst(0)},
 		{"a paced client", Denial, paced(perSecond - 1), paced(perSecond - 2)},
 		{"a greedy client", Yield, greedy(18), greedy(16)},
 		{"a free slot", Yield, waited(slots, upTo, upTo), waited(slots-1, upTo, upTo)},

@@ -25,6 +25,8 @@ type Limit struct {
 	Pace      int  `json:"pace,omitempty"`      // the percentage of such a rate that some clients use, evenly spaced
 	Override  bool `json:"override,omitempty"`  // a Rate has an hourly override for an idle client, and so has records
 
+	Bursts bool `json:"bursts,omitempty"` // a Rate has further clients that send its whole size in a burst
+
 	Strict bool `json:"strict,omitempty"` // of a SlidingWindow
 	Zoned  bool `json:"zoned,omitempty"`  // a long FixedWindow is a month with a time zone and a start day
 	Huge   bool `json:"huge,omitempty"`   // a long FixedWindow counts hugeUnit for each token

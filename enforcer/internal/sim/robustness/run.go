@@ -234,7 +234,11 @@ func (r *runner) step() {
 // sendRequests sends the requests that are due, at a time since the load began.
 func (r *runner) sendRequests(now time.Duration, ready []int) {
 	for _, c := range r.clients {
-		if cost := c.due(now, r.rand); cost > 0 {
+		if c.sendsBursts() {
+			for range c.dueInBursts(now) {
+				r.request(c, c.route(ready, r.rand), 1)
+			}
+		} else if cost := c.due(now, r.rand); cost > 0 {
 			if c.saves != savesNothing {
 				cost = r.costOfSaver(c, now)
 			}

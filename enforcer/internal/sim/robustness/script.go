@@ -152,6 +152,7 @@ func Generate(seed uint64) Script {
 	varySharedQueues(&s)
 	addAbandoning(&s)
 	addOverrun(&s)
+	addBursts(&s)
 	return s
 }
 

@@ -2,6 +2,8 @@
 //
 // For each limit and override, the test finds a request to which it applies. Ordinary clients then send that request to a
 // single engine and to a pool of three at the same time. The answers may differ only within the bounds of docs/guarantees.md.
+//
+// bursts_test.go does the same for page loads and batch jobs, in pools of several sizes.
 package shipped
 
 import (

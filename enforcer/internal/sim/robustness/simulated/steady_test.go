@@ -52,3 +52,20 @@ func TestARolloutDeniesNoClientOfASmallWindow(t *testing.T) {
 		})
 	}
 }
+
+// The clients send their bursts before, during and after the faults.
+func TestBurstsThatFitTheirLimitPass(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	for _, sharing := range []string{"", "Exact"} {
+		for _, algorithm := range []string{policy.TokenBucket, policy.FixedWindow, policy.SlidingWindow} {
+			t.Run(sharing+" "+algorithm, func(t *testing.T) {
+				t.Parallel()
+				rate := robustness.Limit{Kind: robustness.Rate, Sharing: sharing, Algorithm: algorithm, PerMinute: 200, Seconds: 2, Bursts: true}
+				check(t, robustness.Script{
+					Seed: 1, Enforcers: 3, Limits: slices.Repeat([]robustness.Limit{rate}, 3),
+					Faults: []robustness.Fault{{Kind: robustness.Rollout, At: 12_000}, {Kind: robustness.Kill, Count: 1, Millis: 2000}},
+				})
+			})
+		}
+	}
+}
