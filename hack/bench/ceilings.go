@@ -9,6 +9,7 @@ var (
 	readmeAt700Goal = goal{most: .86, ceiling: 1.04}
 	latencyGoal     = goal{most: .97, ceiling: 1.08}
 	exactAt100Goal  = goal{most: .89, ceiling: 1.11}
+	hundredGoal     = goal{most: 1.05, ceiling: 1.08}
 	idleRatioGoal   = goal{most: .79, ceiling: 1.1}
 	idleVolumesGoal = goal{most: .94, ceiling: 1.12}
 	peakMemoryGoal  = goal{most: .95, ceiling: 1.05}

@@ -100,7 +100,7 @@ func (w workload) checkAnswers(c *candidate) error {
 	if rate := c.overall(answeredRate); rate < leastAnswered*w.rate {
 		return fmt.Errorf("%s answered only %.0f of %.0f calls a second: try again on a quieter machine", c.name, rate, w.rate)
 	}
-	if float64(c.denied) > mostDenied*float64(len(c.latencies)) {
+	if !w.flood && float64(c.denied) > mostDenied*float64(len(c.latencies)) {
 		return fmt.Errorf("%s denied %d of %d calls: try again on a quieter machine", c.name, c.denied, len(c.latencies))
 	}
 	return nil

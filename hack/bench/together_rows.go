@@ -11,6 +11,7 @@ type workload struct {
 	clients   int
 	rate      float64 // calls of forward auth a second, for each candidate
 	saturated bool    // by the closed loop, over gRPC
+	flood     bool    // most calls are denied
 	visits    int     // calls of each client before the warm-up, at one enforcer after another
 	long      bool    // lasts twice as long, so that the garbage reaches its peak
 
@@ -25,6 +26,10 @@ var (
 	// readmeQuota is the first policy of the README, which is a small limit.
 	readmeQuota = quota{requests: 10, per: "1s", burst: 10, key: apiKey, when: "'x-api-key' in request.headers"}
 
+	// hundredQuota is the fastest rate whose clients get no forecast before they are denied.
+	hundredQuota      = quota{requests: 100, per: "1s", burst: 100, key: apiKey}
+	exactHundredQuota = quota{requests: 100, per: "1s", burst: 100, sharing: exactSharing, key: apiKey}
+
 	exactPlanQuota = quota{requests: 100_000, per: "Month", algorithm: "FixedWindow", sharing: exactSharing, key: apiKey}
 )
 
@@ -33,6 +38,10 @@ var usualWorkloads = []workload{
 	{name: "readme-100", quota: readmeQuota, clients: 1000, rate: 100, cpu: readmeAt100Goal, latency: latencyGoal},
 	{name: "readme-700", quota: readmeQuota, clients: 1000, rate: 700, cpu: readmeAt700Goal, latency: latencyGoal},
 	{name: "exact-100", quota: exactPlanQuota, clients: 1000, rate: 100, cpu: exactAt100Goal},
+	{name: "steady", quota: hundredQuota, clients: 10, rate: 700, cpu: hundredGoal},
+	{name: "steady-exact", quota: exactHundredQuota, clients: 10, rate: 700, cpu: hundredGoal},
+	{name: "flood", quota: hundredQuota, clients: 2, rate: 1000, flood: true, cpu: hundredGoal},
+	{name: "flood-exact", quota: exactHundredQuota, clients: 2, rate: 1000, flood: true, cpu: hundredGoal},
 	{name: "idle", quota: readmeQuota, cpu: idleRatioGoal},
 	{name: "idle-volumes", quota: monthlyQuota, volumes: true, cpu: idleVolumesGoal},
 	{name: "memory", quota: readmeQuota, clients: manyClients, rate: 700, long: true, memory: peakMemoryGoal},
