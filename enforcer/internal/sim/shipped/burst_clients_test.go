@@ -45,6 +45,7 @@ type visitor struct {
 	single         decide.State
 	singleAdmitted int
 	lastSentAt     limit.Instant
+	firstExcess    int // after the first burst of a flood
 	deniedInBurst  int
 	tally
 }
@@ -351,6 +352,7 @@ func (v *visitor) triples() {
 // floods sends such a burst, and then five times a rate, for three periods and at least 6 s.
 func (v *visitor) floods() {
 	v.triples()
+	v.after(100*ms, func() { v.firstExcess = v.excess() })
 	end := v.world.Now().Add(max(3*v.meter.Quota.Per, 6*limit.Second))
 	var next func()
 	next = func() {
