@@ -439,3 +439,18 @@ func TestAnOwnerThatMissedItsNoticeStopsAtItsFirstCopy(t *testing.T) {
 	p.expectOutcome(p.owner, 1, lease.Admitted)
 	p.expectOwns("after its first grant", p.owner, false)
 }
+
+// A new owner keeps an Ask until its takeover ends. The asking node must not take it for silent during the first second.
+func TestASlowTakeoverDoesNotLookLikeACrash(t *testing.T) {
+	p := newTrioBeforeTakeover(t)
+	p.sidelineThird()
+	p.policy = lease.Admit
+	p.world.Withhold(t, p.backup.sends(lease.KindConfirm))
+	p.sendViews()
+	p.load(100, func(int) uint64 { return p.key }, func(int) *member { return p.third })
+	before := len(p.admissions)
+	p.world.Run(9 * moment)
+	if got := len(p.admissions) - before; got > 0 {
+		t.Errorf("%d requests were admitted without the owner", got)
+	}
+}
