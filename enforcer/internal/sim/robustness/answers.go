@@ -71,7 +71,7 @@ func (h *History) withoutTimeouts(c *client, undecided []*Call) []*Call {
 		missed := func(call *Call) bool { return h.needsOwner(call) && (e.outlasts(call) || h.overloads(&e, call)) }
 		rest := slices.DeleteFunc(slices.Clone(undecided), missed)
 		calls := len(undecided) - len(rest)
-		if h.excuses(handOverLasted, calls > 0 && time.Duration(calls-1)*c.every < e.handOverTime()) {
+		if h.excuses(handOverLasted, calls > 0 && time.Duration(calls-1)*c.shortestGap() < e.handOverTime()) {
 			undecided = rest
 		}
 	}

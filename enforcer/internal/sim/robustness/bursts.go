@@ -61,9 +61,18 @@ func burstingClients(s *Script, l Limit) map[string]behaviour {
 
 func (c *client) sendsBursts() bool { return c.bursts.calls > 0 }
 
-// dueInBursts returns how many calls a client with bursts sends now. The time is that since the load began.
-func (c *client) dueInBursts(now time.Duration) (calls int) {
-	if now < max(c.begins, c.next) {
+// shortestGap returns the average time between two calls while the client is busiest.
+func (c *client) shortestGap() time.Duration {
+	if c.sendsBursts() {
+		return burstStep / time.Duration(c.bursts.group)
+	}
+	return c.every
+}
+
+// dueInBursts returns how many calls a client with bursts sends now. The time is that since the load began. The client
+// pauses while the limits are lowered, because its bursts would not fit.
+func (c *client) dueInBursts(now time.Duration, v version) (calls int) {
+	if now < max(c.begins, c.next) || v.factor < 1 {
 		return 0
 	}
 	b := &c.bursts
@@ -90,4 +99,9 @@ func (a *account) promisesBurst(c *Call) bool {
 	counted := Interval{max(c.client.calls[0].From, c.From-2*a.period()), c.To}
 	isHealthy := !a.anyEvent(counted, func(*Event) bool { return true }) && !a.followsStall(c)
 	return isHealthy && !a.Script.Previous
+}
+
+// isAmongLastRequests reports whether a call is one that the promise leaves out: the last 5 % of the limit, and one for each node.
+func (a *account) isAmongLastRequests(c *Call) bool {
+	return a.leavesFewerThan(a.margin()+a.nodesIn(c.Interval), c)
 }

@@ -45,7 +45,7 @@ func (a *account) mayDeny(c *Call) bool {
 		return true
 	}
 	if c.client.sendsBursts() {
-		return !a.promisesBurst(c) || a.excuses(nearLimit, a.isNearLimit(c))
+		return !a.promisesBurst(c) || a.isAmongLastRequests(c)
 	}
 	if c.Wait > 0 && (a.hasSlots() || a.isSharedQueue() || a.Paired) {
 		return a.mayMissTurn(c)

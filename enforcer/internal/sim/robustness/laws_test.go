@@ -93,7 +93,7 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	burst := func(before int, events ...Event) *History {
 		return with(paced(before), func(h *History) {
 			h.clients[0].paced = false
-			h.clients[0].bursts.calls = perSecond
+			h.clients[0].bursts = bursting{calls: perSecond, group: groupSize}
 			h.Events = events
 		})
 	}
@@ -170,7 +170,7 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		{"exceeded during a crash", Denial, honest(Unavailable, during(Kill)), honest(Denied, during(Kill))},
 		{"unavailable during a rollout", Answered, honest(Admitted, during(Rollout)), honest(Unavailable, during(Rollout))},
 		{"unavailable after the takeover", Answered, refusedAt(takeover), refusedAt(takeover + 1)},
-		{"a burst that fits", Denial, burst(perSecond - 1), burst(perSecond - 2)},
+		{"a burst that fits", Denial, burst(perSecond - 4), burst(perSecond - 5)},
 		{"a burst during a fault", Denial, burst(0, during(Kill)), burst(0)},
 		{"a paced client", Denial, paced(perSecond - 1), paced(perSecond - 2)},
 		{"a greedy client", Yield, greedy(18), greedy(16)},

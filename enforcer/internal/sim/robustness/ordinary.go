@@ -146,7 +146,10 @@ func (a *account) margin() float64 {
 
 // isNearLimit reports whether a call takes its client into the margin. That happens to a client at a Pace if its costs vary,
 // or if its calls have queued somewhere, and then arrive together.
-func (a *account) isNearLimit(call *Call) bool {
+func (a *account) isNearLimit(call *Call) bool { return a.leavesFewerThan(a.margin(), call) }
+
+// leavesFewerThan reports whether a single counter would have fewer than some tokens left after a call.
+func (a *account) leavesFewerThan(tokens float64, call *Call) bool {
 	return slices.ContainsFunc([]time.Duration{0, -clockError, clockError}, func(offset time.Duration) bool {
 		c := a.newCounter(float64(a.size()))
 		c.epoch = c.epoch.Add(offset)
@@ -155,7 +158,7 @@ func (a *account) isNearLimit(call *Call) bool {
 				c.charge(min(other.To, call.To), other.Cost)
 			}
 		}
-		return c.Level(c.state, c.instant(call.To)) < a.margin()
+		return c.Level(c.state, c.instant(call.To)) < tokens
 	})
 }
 

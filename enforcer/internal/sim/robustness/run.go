@@ -235,7 +235,7 @@ func (r *runner) step() {
 func (r *runner) sendRequests(now time.Duration, ready []int) {
 	for _, c := range r.clients {
 		if c.sendsBursts() {
-			for range c.dueInBursts(now) {
+			for range c.dueInBursts(now, r.version) {
 				r.request(c, c.route(ready, r.rand), 1)
 			}
 		} else if cost := c.due(now, r.rand); cost > 0 {
