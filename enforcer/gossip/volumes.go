@@ -24,15 +24,27 @@ type volumes struct {
 	enforcers int           // that the pool had before its restart; 0: this node does not miss any
 	loading   bool          // the pool lacks this node's own volume
 	missing   bool          // it waits, by its own knowledge or by that of a peer
+	unsure    bool          // it has its seed from a node that could not tell whether the pool is running, such as a guest
 }
 
 // awaits reports whether this node tells its peers to wait.
 func (v *volumes) awaits() bool { return v.enforcers > 0 || v.loading }
 
-// reseed notes that the node has taken another seed. A running pool needs no volume. Otherwise the node loads its own again.
-func (v *volumes) reseed(running bool) {
+// reseed notes that the node has taken the seed of a hello frame. Unless the pool is running, the node loads its volume again.
+func (v *volumes) reseed(f *frame) {
 	v.loading = v.awaits()
-	if running {
+	v.unsure = true
+	v.notePool(f)
+}
+
+// notePool learns whether the pool with this node's new seed is running, from the first hello frame that tells. A running
+// pool needs no volume.
+func (v *volumes) notePool(f *frame) {
+	if !v.unsure {
+		return
+	}
+	v.unsure = !f.joined && !f.awaits
+	if f.joined && !f.awaits {
 		v.enforcers = 0
 		v.loading = false
 	}
@@ -62,6 +74,7 @@ func (n *Node) noteAwaits(now limit.Instant, p *peer, f *frame) {
 	p.awaitsNone = p.awaitsNone || !f.awaits
 	p.awaits = !p.awaitsNone
 	n.checkVolumes(now, func(v *volumes) {
+		v.notePool(f)
 		if stopped { // it has seen all enforcers, or has given up
 			v.enforcers = 0
 		}
