@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -154,5 +155,32 @@ func TestAFormerOwnerDoesNotCountAsUnreachable(t *testing.T) {
 	p.world.Run(2 * sec)
 	if got := asker.admittedOf(kept, 10); got > 0 {
 		t.Errorf("%d requests of a client without tokens were admitted, although its owner can be reached", got)
+	}
+}
+
+// A share admits a request while it has one token, so a cost that comes after the work can overdraw it.
+func TestAChangeOfPlanKeepsTheDebtOfAShare(t *testing.T) {
+	const perSecond = limit.Amount(month / sec)
+	plans := []decide.Params{bucket(4*perSecond, month, 3000).ChargeAlways(), bucket(6*perSecond, month, 6000).ChargeAlways()}
+	p := newPool(t, 1, 2, plans[0])
+	p.policy = lease.LocalShare
+	key := p.keyOwnedBy(p.nodes[1], 0)
+	p.split(1)
+	p.world.Run(detection + 100*ms)
+	m := p.nodes[0]
+	admits := func(plan int, cost limit.Amount) bool {
+		c := lease.Charge{ID: id(key), Params: &plans[plan], Cost: cost}
+		m.node.Take(m.sim.Now(), &c, nil)
+		return c.Outcome == lease.Admitted
+	}
+	if !admits(0, 0) {
+		t.Fatal("the node has no share")
+	}
+	admits(0, 1000)
+	for _, plan := range []int{1, 1, 0, 0} {
+		p.world.Run(sec)
+		if admits(plan, 0) {
+			t.Errorf("plan %d admits a client that has overdrawn its share", plan)
+		}
 	}
 }

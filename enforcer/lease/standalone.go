@@ -24,13 +24,14 @@ func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.A
 	return s
 }
 
-// setLimit gives the bucket its part of another rate. It keeps the tokens that it has left, up to a number.
+// setLimit gives the bucket its part of another rate. It keeps the tokens that it has left, up to a number. It also keeps
+// a debt, or each change of a client's plan would admit another request of any cost.
 func (s *standalone) setLimit(now limit.Instant, p *decide.Params, poolSize, most limit.Amount) {
 	left := s.params.Burst().Sub(s.params.Used(s.state, now))
 	next := newStandalone(now, p, poolSize, max(0, min(left, most)))
 	s.whole = decide.Rescale(s.whole, now, s.limit, p)
 	s.params = next.params
-	s.state = next.state
+	s.state = next.params.Debit(next.state, now, max(0, -left))
 	s.limit = p
 }
 
