@@ -55,6 +55,7 @@
 //	Entries  any node to the owner      changed entries
 //	         owner to the backup        changed entries and grants
 //	         owner to all               changed entries, if the counter is Gossip and its level has changed much
+//	         a writer to all            the same, if neither the owner nor the backup answers
 //	         owner to a writer          receipts for its holds
 //	         owner to some              changed entries, if their copies have open holds and all are now settled
 //	Ask      any node to the owner      like Entries; the owner answers with those that the node lacks

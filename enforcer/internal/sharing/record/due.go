@@ -205,7 +205,9 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 	standsIn := backupNumber == self && replacesOwner
 	actsAsOwner := ownerNumber == self || standsIn
-	if actsAsOwner && len(r.entries) > 0 && n.mustTellAll(now, r, r.entries.latestRule()) {
+	// Without a keeper, as while a pool's only enforcer is paused, a node broadcasts when it has usage of its own.
+	lacksKeepers := replacesOwner && backup == nil
+	if (actsAsOwner || lacksKeepers && r.unsent > 0) && len(r.entries) > 0 && n.mustTellAll(now, r, r.entries.latestRule()) {
 		for _, p := range n.peers {
 			if p != backup {
 				p.enqueue(sh, r, r.told, false)

@@ -349,3 +349,30 @@ func TestASlowPeerGetsEachChangeOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestGuestsCountTogetherWithoutAnEnforcer(t *testing.T) {
+	for name, fail := range map[string]func(*member){
+		"pause": func(m *member) { m.host.Pause(limit.Minute) },
+		"crash": (*member).crash,
+	} {
+		c := newCluster(t, 1, 1, goodLink)
+		guests := []*member{c.boot("", nil), c.boot("", nil), c.boot("", nil)}
+		for _, m := range guests {
+			m.guest = true
+		}
+		c.sendViews()
+		c.Run(sec)
+		fail(c.members[0])
+		rule := monthly(100)
+		admitted := 0
+		for i := range 400 {
+			if guests[i%len(guests)].take(c.Now(), rule, 1) {
+				admitted++
+			}
+			c.Run(50 * ms)
+		}
+		if admitted > 102 {
+			t.Errorf("%s: the guests admit %d requests of a quota of 100", name, admitted)
+		}
+	}
+}
