@@ -52,7 +52,7 @@ func (r *runner) play(e *Event) {
 	case Policy, Halve, Overrides:
 		r.changePolicy(f)
 	case Kill:
-		e.Nodes = r.selected(f.Node, f.Count)
+		e.Nodes = r.selected(f.Node, r.keepMajority(f.Count))
 		r.crash(e, e.Nodes, nil)
 	case Restart:
 		e.Nodes = slices.Concat(r.selected(f.Node, size), r.guests)
@@ -64,7 +64,7 @@ func (r *runner) play(e *Event) {
 		e.Nodes = r.selected(f.Node, 1)
 		r.pause(e, lasts)
 	case Split:
-		e.Nodes = r.selected(f.Node, min(f.Count, size/2))
+		e.Nodes = r.selected(f.Node, r.keepMajority(min(f.Count, size/2)))
 		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) != slices.Contains(e.Nodes, b) })
 	case Link:
 		e.Nodes = r.selected(f.Node, 2)
@@ -94,6 +94,22 @@ func (r *runner) selected(first, count int) (nodes []int) {
 		nodes = append(nodes, r.enforcers[(first+i)%len(r.enforcers)])
 	}
 	return nodes
+}
+
+// keepMajority returns how many enforcers a fault may hit instead of count. The laws expect that most running enforcers form a
+// majority. But an enforcer that starts after a scale-down cannot know that some of its fixed peers have left, and counts them
+// as unreachable.
+func (r *runner) keepMajority(count int) int {
+	listed := r.Script.Enforcers
+	startedInSmallerPool := func(e Event) bool {
+		startsEnforcers := e.Kind == Kill || e.Kind == Restart || e.Kind == Rollout || e.Kind == Scale && e.Count > e.Before
+		return startsEnforcers && e.Before < listed
+	}
+	running := len(r.enforcers)
+	if r.Script.Static && 2*count < running && slices.ContainsFunc(r.Events, startedInSmallerPool) {
+		return min(count, running-listed/2-1)
+	}
+	return count
 }
 
 // rollout replaces the enforcers as a Deployment does. With storage or fixed peers, each enforcer keeps its

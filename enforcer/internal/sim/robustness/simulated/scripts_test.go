@@ -122,6 +122,7 @@ func TestFormerFailures(t *testing.T) {
 		"a guest greets an old volume first":              `{"seed":124000085,"enforcers":3,"guests":4,"storage":true,"limits":[{"kind":"rate","sharing":"Exact","algorithm":"TokenBucket","onUnreachable":"Deny","large":true,"pace":70,"wait":true},{"kind":"small","algorithm":"TokenBucket","asks":true,"seconds":60}],"faults":[{"kind":"scale","node":4,"count":2},{"kind":"restart","node":1,"millis":100},{"kind":"kill","count":1,"millis":5000,"volume":"old"}]}`,
 		"plans change while a share is overdrawn":         `{"seed":124000343,"enforcers":2,"static":true,"limits":[{"kind":"always","sharing":"Exact","algorithm":"FixedWindow","zoned":true,"huge":true,"plans":"from"}],"faults":[{"kind":"split","node":1,"count":2,"millis":13000}]}`,
 		"the only enforcer pauses beside two guests":      `{"seed":124000245,"enforcers":1,"guests":2,"static":true,"limits":[{"kind":"fairSlots"},{"kind":"quota","algorithm":"TokenBucket","plans":"when"},{"kind":"slots","onUnreachable":"LocalShare","wait":true},{"kind":"banning","sharing":"Exact","algorithm":"FixedWindow"}],"faults":[{"kind":"pause","count":1,"millis":3000}]}`,
+		"a split follows a restart without some peers":    `{"seed":124000492,"enforcers":7,"static":true,"limits":[{"kind":"fairRate","wait":true}],"faults":[{"kind":"scale","node":3,"count":5},{"kind":"restart","node":4,"millis":100},{"kind":"split","node":5,"count":2,"millis":3000}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
