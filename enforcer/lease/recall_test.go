@@ -172,3 +172,17 @@ func TestTheEndOfABurstIsReportedInTime(t *testing.T) {
 	p.world.Run(2 * moment)
 	p.expectLedger("after the refill", p.owner, 100, 0)
 }
+
+// The denied request inflates the demand, but there is no refill to ration.
+func TestARequestThatIsTooExpensiveKeepsNoTokenFromCheapOnes(t *testing.T) {
+	p := newRecordingTrio(t, quota(100))
+	p.expectOutcome(p.owner, 60, lease.Admitted)
+	var cheap []*request
+	for range 40 {
+		p.third.request(p.key, 50)
+		p.world.Run(2 * roundTrip)
+		cheap = append(cheap, p.third.request(p.key, 1))
+		p.world.Run(2 * roundTrip)
+	}
+	p.expectAnswers(cheap, 40, lease.RecallTime)
+}
