@@ -50,7 +50,10 @@ func (a *account) mayDeny(c *Call) bool {
 	if c.Wait > 0 && (a.hasSlots() || a.isSharedQueue() || a.Paired) {
 		return a.mayMissTurn(c)
 	}
-	if a.isShortGossip() && (a.excuses(burstInPause, a.followsBurst(c)) || a.excuses(aboveShare, a.exceedsShareOfMinority(c))) {
+	if (a.isShortGossip() || a.Kind == Rate && a.isExact()) && a.excuses(burstInPause, a.followsBurst(c)) {
+		return true
+	}
+	if a.isShortGossip() && a.excuses(aboveShare, a.exceedsShareOfMinority(c)) {
 		return true
 	}
 	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))

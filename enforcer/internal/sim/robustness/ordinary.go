@@ -163,7 +163,7 @@ func (a *account) leavesFewerThan(tokens float64, call *Call) bool {
 }
 
 // followsBurst reports whether several calls of a client have just arrived together, after they queued at a node that did not
-// run. For Gossip, that client is not evenly paced, but exceeds its rate.
+// run. For a limit, that client is not evenly paced, but exceeds its rate.
 func (a *account) followsBurst(call *Call) bool {
 	const queued = 4 // as in package estimate
 	if !call.client.paced && !a.isFair() {
