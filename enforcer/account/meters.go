@@ -24,6 +24,9 @@ type Meter struct {
 	// Cautious means that this node grants a new client only its share of the burst, until the
 	// owner of the counter has answered (firstBurst: Share).
 	Cautious bool
+
+	// AsksOwner means that the owner of a counter approves its requests, as for a small limit.
+	AsksOwner bool
 }
 
 // Ref identifies a Meter of a Store. After SetMeters has removed the Meter, the Ref stays valid
@@ -46,21 +49,22 @@ type meterID struct {
 // meterRow is a meter. It stays after the meter was removed until its counters are idle. Params
 // is nil in a free row.
 type meterRow struct {
-	id       meterID
-	params   *decide.Params
-	perNode  bool
-	cautious bool
-	kept     bool // see Own
-	rule     estimate.Rule
-	price    float64       // see SetPrices
-	retired  limit.Instant // when the meter was removed, or 0
+	id        meterID
+	params    *decide.Params
+	perNode   bool
+	cautious  bool
+	asksOwner bool
+	kept      bool // see Own
+	rule      estimate.Rule
+	price     float64       // see SetPrices
+	retired   limit.Instant // when the meter was removed, or 0
 
 	counters, estimates *memquota.Limit
 }
 
 // is reports whether the row has the settings of m.
 func (row *meterRow) is(m *Meter) bool {
-	return *row.params == m.Params && row.perNode == m.Local && row.cautious == m.Cautious
+	return *row.params == m.Params && row.perNode == m.Local && row.cautious == m.Cautious && row.asksOwner == m.AsksOwner
 }
 
 // usageBase keeps the usage of removed meters whose limit still has other meters. Its mutex also
@@ -81,6 +85,9 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 		return estimate.Rule{}
 	}
 	r := estimate.NewPricedRule(row.params, b.nodes, b.delay, row.cautious, row.price)
+	if row.asksOwner && !r.Alone() {
+		r = r.Approved()
+	}
 	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
 		r = r.Leaving()
 	}
@@ -125,7 +132,10 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 		id := meterID{meters[i].Limit, meters[i].Variant}
 		params := meters[i].Params
 		row := &next.rows[free]
-		*row = meterRow{id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, kept: s.keepsOwn && estimate.IsStored(&params)}
+		*row = meterRow{
+			id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, asksOwner: meters[i].AsksOwner,
+			kept: s.keepsOwn && estimate.IsStored(&params),
+		}
 		row.rule = s.base.rule(row)
 		row.counters, row.estimates = s.counters.Of(id.limit, id.variant), s.estimates.Of(id.limit, id.variant)
 		refs[i], next.refs[id] = Ref(free), Ref(free)

@@ -132,7 +132,10 @@ func (rules *Rules) Meters() []account.Meter {
 	all := make([]account.Meter, len(rules.Snapshot.Meters))
 	for i := range all {
 		m := &rules.Snapshot.Meters[i]
-		all[i] = account.Meter{Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious}
+		all[i] = account.Meter{
+			Limit: m.Limit, Variant: m.Variant, Params: m.Params,
+			Local: m.Sharing == policy.Local, Cautious: m.Cautious, AsksOwner: m.AsksOwner(),
+		}
 	}
 	return all
 }

@@ -34,6 +34,9 @@ func (p *pace) rate(now limit.Instant) float64 {
 
 // measuredUsage returns the tokens per second of all nodes without a forecast, and how many of them exceed the leeway.
 func (l *Ledger) measuredUsage() (total, aboveLeeway float64) {
+	if l.rule.approved {
+		return 0, 0
+	}
 	for i := range l.records {
 		if rec := &l.records[i]; !rec.active() && rec.pace.tokens >= l.rule.tokens(paceTokens) {
 			rate := rec.pace.rate(l.now)

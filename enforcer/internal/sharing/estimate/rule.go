@@ -34,6 +34,7 @@ type Rule struct {
 	withheld     float64 // tokens that a node leaves for others until the owner has answered
 
 	lowRate   bool // less than one token of refill in correctionTime
+	approved  bool // see Approved
 	heartbeat limit.Span
 
 	price float64 // see NewPricedRule
@@ -124,6 +125,13 @@ func IsStored(p *decide.Params) bool {
 // cannot report them later.
 func (r Rule) Leaving() Rule {
 	r.leeway = halfToken
+	return r
+}
+
+// Approved returns the Rule of a limit whose requests the owner approves. The leeway cannot exceed such a limit, so the owner
+// need not measure the pace of the nodes.
+func (r Rule) Approved() Rule {
+	r.approved = true
 	return r
 }
 
