@@ -19,8 +19,8 @@ func (n *Node) BacksUp(k limit.Key) bool {
 // SilentAfter is the time after which an owner that does not answer counts as unreachable.
 const SilentAfter = silentAfter
 
-// RecallTime is how long requests wait for recalled tokens, and ContendedTime how long a denial turns recalls off.
-const RecallTime, ContendedTime = recallTime, contendedTime
+// CrowdRecallTime is how long a crowd waits for recalled tokens, and ContendedTime how long a denial turns recalls off.
+const CrowdRecallTime, ContendedTime = crowdRecallTime, contendedTime
 
 // Kind is the type of a message.
 type Kind = kind

@@ -1,6 +1,7 @@
 package lease_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -21,7 +22,7 @@ func newTrioWithIdleLease(t *testing.T) (p *trio, unused limit.Amount) {
 	p.third.crowd(p.key, 20)
 	p.world.Run(3 * roundTrip)
 	unused = 200 - limit.Amount(len(p.admissions))
-	if left, _ := p.owner.node.Level(p.owner.sim.Now(), id(p.key)); unused != 180 || left > unused-20 {
+	if left := p.left(); unused != 180 || left > unused-20 {
 		t.Fatalf("%d tokens are unused and %d left, want 180 and a lease of the difference", unused, left)
 	}
 	return p, unused
@@ -78,7 +79,7 @@ func TestALostRecallIsRepeated(t *testing.T) {
 		requests := at.crowd(p.key, int(unused))
 		p.world.Run(roundTrip)
 		recalls.Stop()
-		p.expectAnswers(requests, int(unused), lease.RecallTime)
+		p.expectAnswers(requests, int(unused), lease.CrowdRecallTime)
 	})
 }
 
@@ -87,12 +88,52 @@ func TestAnUnansweredRecallEndsInADenial(t *testing.T) {
 	atOwnerAndBackup(t, func(t *testing.T, p *trio, at *member, unused limit.Amount) {
 		p.world.Withhold(t, all(lease.KindRecall))
 		frames := p.world.Frames
-		p.expectAnswers([]*request{at.request(p.key, unused)}, 0, lease.RecallTime+lease.Interval+2*roundTrip)
-		if sent := p.world.Frames - frames; sent > 30 {
+		r := at.request(p.key, unused)
+		p.world.Run(ms)
+		p.expectAnswers([]*request{r}, 0, lease.Patience+ms)
+		if sent := p.world.Frames - frames; sent > 50 {
 			t.Errorf("the nodes have sent %d frames", sent)
 		}
-		p.expectAnswers([]*request{at.request(p.key, unused)}, 0, roundTrip)
 	})
+}
+
+// Only those requests wait on that the missing tokens could serve.
+func TestACrowdWaitsOnlyBrieflyForAnUnansweredRecall(t *testing.T) {
+	atOwnerAndBackup(t, func(t *testing.T, p *trio, at *member, unused limit.Amount) {
+		p.world.Withhold(t, all(lease.KindRecall))
+		requests := at.crowd(p.key, 1000)
+		p.world.Run(lease.CrowdRecallTime + lease.Interval + 2*roundTrip)
+		decided := slices.DeleteFunc(requests, func(r *request) bool { return r.charge.Outcome == lease.Pending })
+		if waiting := 1000 - len(decided); waiting > int(unused)-len(p.admissions)+20 {
+			t.Errorf("%d requests still wait", waiting)
+		}
+	})
+}
+
+func TestARequestWaitsForASlowNode(t *testing.T) {
+	atOwnerAndBackup(t, func(_ *testing.T, p *trio, at *member, unused limit.Amount) {
+		p.third.sim.Pause(lease.Patience - 4*roundTrip)
+		p.expectAnswers(at.crowd(p.key, int(unused)), int(unused), lease.Patience)
+	})
+}
+
+// Neither a request that is too expensive nor a late node shows that the client has used its tokens.
+func TestADenialWithTokensLeftTurnsNoRecallOff(t *testing.T) {
+	atOwnerAndBackup(t, func(t *testing.T, p *trio, at *member, unused limit.Amount) {
+		recalls := p.world.Withhold(t, all(lease.KindRecall))
+		p.expectOutcome(at, unused+1, lease.Denied)
+		left := p.left()
+		p.expectAnswers(at.crowd(p.key, int(unused)+1), int(left), lease.Patience)
+		recalls.Stop()
+		p.world.Run(lease.CrowdRecallTime)
+		rest := 200 - len(p.admissions)
+		p.expectAnswers(at.crowd(p.key, rest), rest, 4*roundTrip)
+	})
+}
+
+func (p *trio) left() limit.Amount {
+	left, _ := p.owner.node.Level(p.owner.sim.Now(), id(p.key))
+	return left
 }
 
 // Otherwise a client could reach OnUnreachable at will, behind a proxy with a short timeout.
@@ -122,7 +163,7 @@ func TestARepeatedRecallCostsNoToken(t *testing.T) {
 	p, unused := newTrioWithIdleLease(t)
 	p.world.Link = func(string, string) sim.Link { return sim.Link{Repeat: .5, Min: ms / 2, Max: 3 * ms / 2} }
 	requests := append(p.owner.crowd(p.key, int(unused)-30), p.third.crowd(p.key, 35)...)
-	p.expectAnswers(requests, int(unused), lease.RecallTime)
+	p.expectAnswers(requests, int(unused), lease.CrowdRecallTime)
 }
 
 // Each Ask finds a few new tokens. If those counted as a success, the crowd would wait for the refill until it timed out.
@@ -161,7 +202,7 @@ func TestAClientThatHasExceededItsLimitIsForgiven(t *testing.T) {
 			requests = append(requests, p.nodes[i/40].request(oneKey(i), 1))
 			p.world.Run(ms / 2)
 		}
-		p.expectAnswers(requests, 100, lease.RecallTime)
+		p.expectAnswers(requests, 100, lease.CrowdRecallTime)
 	}
 }
 
@@ -184,5 +225,5 @@ func TestARequestThatIsTooExpensiveKeepsNoTokenFromCheapOnes(t *testing.T) {
 		cheap = append(cheap, p.third.request(p.key, 1))
 		p.world.Run(2 * roundTrip)
 	}
-	p.expectAnswers(cheap, 40, lease.RecallTime)
+	p.expectAnswers(cheap, 40, lease.CrowdRecallTime)
 }
