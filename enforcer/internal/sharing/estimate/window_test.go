@@ -149,3 +149,19 @@ func TestANodeWithTheLargerBucketKeepsTheUsage(t *testing.T) {
 		near(t, "level", n.level(start), want, .01)
 	}
 }
+
+func TestALimitWithAColdStartQuotaPredictsABurst(t *testing.T) {
+	for perSecond, want := range map[limit.Span]bool{3: false, 100: true} {
+		n := newNode(bucket(200, limit.Minute, 200), 3)
+		n.rule = estimate.NewRule(&n.params, 3, delay, true)
+		now := start
+		n.receive(now, estimate.Update{Level: 50})
+		for range 15 {
+			now = now.Add(limit.Second / perSecond)
+			n.request(now, 1)
+		}
+		if rep := n.counter().Report(now); rep.Demand > 0 != want {
+			t.Errorf("at %d a second, the node reports a demand of %v, want a forecast: %t", perSecond, rep.Demand, want)
+		}
+	}
+}
