@@ -17,7 +17,7 @@
 // keeps its side of a lease in a holder. The owner keeps the other side in a balance, one for each node in the ledger.
 //
 // Leased tokens may lie unused at one node while a request needs them at another. So the owner recalls them before it denies a
-// client, and the request waits for that. Only a client that has just been denied gets no recall, see recall.go.
+// client, and the request waits for that. Only a client that has just used up its tokens gets no recall, see recall.go.
 //
 // # Why it is exact
 //
