@@ -169,7 +169,8 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	next := limit.Never
-	sh.dirty = slices.DeleteFunc(sh.dirty, func(r *record) bool {
+	listed := len(sh.dirty)
+	waiting := slices.DeleteFunc(sh.dirty, func(r *record) bool {
 		if r.index >= 0 && now < r.waitUntil && !r.tellAll && !r.resends {
 			next = min(next, nextMultiple(r.waitUntil, exactDelay))
 			return false
@@ -182,6 +183,10 @@ func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 		}
 		return true
 	})
+	if len(sh.dirty) > listed { // queue has compacted a large record, and so has changed it again
+		next = now
+	}
+	sh.dirty = append(waiting, sh.dirty[listed:]...)
 	sh.dueAt.Store(int64(next))
 	n.lowerDueAt(int64(next))
 }
