@@ -124,6 +124,7 @@ func TestFormerFailures(t *testing.T) {
 		"the only enforcer pauses beside two guests":      `{"seed":124000245,"enforcers":1,"guests":2,"static":true,"limits":[{"kind":"fairSlots"},{"kind":"quota","algorithm":"TokenBucket","plans":"when"},{"kind":"slots","onUnreachable":"LocalShare","wait":true},{"kind":"banning","sharing":"Exact","algorithm":"FixedWindow"}],"faults":[{"kind":"pause","count":1,"millis":3000}]}`,
 		"a large record is compacted before it is sent":   `{"seed":124000444,"enforcers":5,"guests":1,"storage":true,"static":true,"limits":[{"kind":"rate","algorithm":"TokenBucket","perMinute":600,"pace":70,"wait":true},{"kind":"rate","sharing":"Exact","algorithm":"TokenBucket","onUnreachable":"Admit","large":true,"pace":70,"override":true,"bursts":true}],"faults":[{"kind":"restart","node":1,"millis":100,"gap":4000},{"kind":"split","node":3,"count":1,"millis":13000},{"kind":"split","node":2,"count":1,"millis":13000}]}`,
 		"a split follows a restart without some peers":    `{"seed":124000492,"enforcers":7,"static":true,"limits":[{"kind":"fairRate","wait":true}],"faults":[{"kind":"scale","node":3,"count":5},{"kind":"restart","node":4,"millis":100},{"kind":"split","node":5,"count":2,"millis":3000}]}`,
+		"an owner gets a ledger after a split":            `{"seed":4,"enforcers":7,"guests":4,"static":true,"limits":[{"kind":"fairRate","onUnreachable":"Admit","wait":true,"usage":true},{"kind":"fairRate","wait":true,"usage":true}],"faults":[{"kind":"split","node":4,"count":1,"millis":13000}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
