@@ -11,7 +11,7 @@ type pace struct {
 	tokens, seconds float64
 }
 
-// observe measures a report that has so many new tokens. Those of a registering node may have any age, so they do not count.
+// observe measures the new tokens of a report. It ignores a report that registers a node, because its tokens may have any age.
 func (p *pace) observe(now limit.Instant, tokens int64, rep *Report) {
 	switch took := since(p.at, now); {
 	case tokens <= 0 || rep.Register:
