@@ -19,6 +19,9 @@ const (
 	// pause between rounds doubles from minRejoinPause to maxRejoinPause. It never gives up, so
 	// the sides of a partitioned pool find each other however long the partition lasts.
 	// memberlist alone forgets dead members and would not.
+	//
+	// A pause counts from the start of a round. Otherwise it would follow the timeout of an attempt
+	// that began just before the partition ended, and the pool would stay apart for both.
 	minRejoinPause = 250 * time.Millisecond
 	maxRejoinPause = 2 * time.Second
 
@@ -77,6 +80,7 @@ func seedsOf(members []discovery.Endpoint, port string, resolved map[string][]ne
 // rejoin looks for missing members until ctx ends.
 func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	for pause := minRejoinPause; ; pause = min(2*pause, maxRejoinPause) {
+		nextRound := time.After(pause + rand.N(pause/4)) //nolint:gosec // no secret
 		if targets, unknown := m.targets(); len(targets) > 0 {
 			m.lookup(ctx, targets)
 			m.lookup(ctx, unknown)
@@ -87,7 +91,7 @@ func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 			return
 		case <-m.listChanged:
 			pause = minRejoinPause
-		case <-time.After(pause + rand.N(pause/4)): //nolint:gosec // no secret
+		case <-nextRound:
 		}
 	}
 }

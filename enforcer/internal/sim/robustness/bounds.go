@@ -10,8 +10,7 @@ import (
 
 const (
 	// aftermath is how long the effects of an event last after the fault has ended: membership looks
-	// for missing nodes every 2.5 s, an attempt that began too early takes 2 s to fail, and then counters
-	// return to their owners.
+	// for missing nodes every 2.5 s, and then counters return to their owners.
 	aftermath = 5 * time.Second
 
 	// unreplicated is how long a decision may be known to one node only.

@@ -20,6 +20,7 @@ type member struct {
 	gate   lifecycle.ViewGate
 
 	rejoinPause limit.Span
+	roundBegan  limit.Instant
 	round       int  // of looking for missing members; it cancels the timers of earlier rounds
 	joining     bool // that round waits for answers
 	listIsNew   bool // discovery has sent a list since that round began
@@ -67,6 +68,7 @@ func (m *member) rejoin() {
 	}
 	targets := m.roster.Targets(m.round == 0, m.cluster.random.IntN)
 	m.round++
+	m.roundBegan = m.machine.Now()
 	m.joining = true
 	m.listIsNew = false
 	round := m.round
@@ -94,6 +96,7 @@ func (m *member) rejoin() {
 func (m *member) endRound() {
 	round := m.round
 	pause := m.rejoinPause + m.cluster.upTo(m.rejoinPause/4)
+	pause = max(0, pause-m.machine.Now().Sub(m.roundBegan))
 	m.joining = false
 	if m.listIsNew {
 		pause = 0
