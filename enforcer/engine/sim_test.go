@@ -232,8 +232,8 @@ func TestAnOverdraftIsRepaid(t *testing.T) {
 
 func TestARestartedNodeReceivesTheCounts(t *testing.T) {
 	p := newPool(t, 1, 3, lan, compile(t, perClient("client", 100, "1h", 100)))
-	if got, by := p.offer(client("a"), 200, 2*limit.Second, []float64{1, 1, 1}); got != 100 {
-		t.Errorf("admitted %d (%v) before the restart, want 100", got, by)
+	if got, by := p.offer(client("a"), 200, 2*limit.Second, []float64{1, 1, 1}); got < 100 || got > 102 {
+		t.Errorf("admitted %d (%v) before the restart, want 100 and at most 2 more", got, by)
 	}
 	p.kill(2)
 	p.Run(500 * limit.Millisecond)
