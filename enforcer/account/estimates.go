@@ -161,7 +161,7 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		}
 	}
 	if c.Work == Reserved && c.Cost > 1 && c.takes() { // a settlement would refund the estimate, even if a crash had lost it
-		l.Replicate()
+		estimate.Replicate(&l.Estimate)
 	}
 	if c.verdict == approval.Approved && c.takes() {
 		l.ForgetDemand(now, c.Cost)

@@ -86,7 +86,7 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 	}
 	r := estimate.NewPricedRule(row.params, b.nodes, b.delay, row.cautious, row.price)
 	if row.asksOwner && !r.Alone() {
-		r = r.Approved()
+		r = estimate.Approved(r)
 	}
 	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
 		r = r.Leaving()

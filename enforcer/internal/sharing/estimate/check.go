@@ -327,7 +327,7 @@ func (c *check) updateUnconfirmed() {
 	}
 }
 
-// Replicate makes the next Check update the backup if the owner's own estimate wants that, see Estimate.Replicate. Call it with
+// Replicate makes the next Check update the backup if the owner's own estimate wants that, see the function Replicate. Call it with
 // each report of that estimate. The reports of other nodes need no copy, because the owner is their second node.
 func (l *Ledger) Replicate(own *Estimate) {
 	l.needsCopy = l.needsCopy || own.needsCopy

@@ -129,8 +129,8 @@ func (r Rule) Leaving() Rule {
 }
 
 // Approved returns the Rule of a limit whose requests the owner approves. The leeway cannot exceed such a limit, so the owner
-// need not measure the pace of the nodes.
-func (r Rule) Approved() Rule {
+// need not measure the pace of the nodes. It is no method, because package share would export it.
+func Approved(r Rule) Rule {
 	r.approved = true
 	return r
 }
