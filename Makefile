@@ -205,8 +205,12 @@ robustness-tcp: ## Check real enforcers without UDP, and while UDP closes and op
 	$(MAKE) robustness ROBUSTNESS='-shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"guests":1,"udp":"closing","limits":[{"kind":"rate"},{"kind":"quota"},{"kind":"quota","sharing":"Exact","onUnreachable":"Deny"},{"kind":"slots"}],"faults":[{"kind":"split","count":1,"millis":2000},{"kind":"split","node":1,"count":1,"millis":2000}]}'
 
 .PHONY: robustness-rollout
-robustness-rollout: ## Check a rollout of real enforcers with 100,000 clients and 30,000 open slots (5 minutes)
+robustness-rollout: rollouts ## Check a rollout of real enforcers with 100,000 clients and 30,000 open slots (5 minutes), after make rollouts
 	$(MAKE) robustness ROBUSTNESS='-shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"crowd":100000,"crowdSlots":30000,"honest":50,"limits":[{"kind":"quota"},{"kind":"quota","sharing":"Exact"},{"kind":"slots"}],"faults":[{"kind":"rollout"}]}'
+
+.PHONY: rollouts
+rollouts: bin/local/suite ## Replace enforcers that have a full table and a tenth of a core (30 minutes; root on Linux); TEST='-run /swarm' selects one
+	@$(SUITE) rollouts $(ALONE) $(TEST)
 
 .PHONY: timing
 timing: bin/local/suite kube ## Run the tests that judge a rate or a duration in real time

@@ -81,7 +81,7 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 		toWarning := r.warnOfExpiry(s)
 		if err == nil {
 			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd)
-			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, toNodes, toEndOfLoss(s.facts.counts, r.now()), s.toNextCopy()))
+			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, toNodes, toEndOfLoss(s.facts.counts.status, r.now()), s.toNextCopy()))
 		}
 	}()
 	s.facts.workloadError = r.reconcileWorkload(ctx, s)

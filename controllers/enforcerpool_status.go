@@ -46,7 +46,7 @@ type poolFacts struct {
 	removed          []v1alpha1.RemovedQuota
 
 	origin    countsOrigin
-	counts    *v1alpha1.CountsStatus
+	counts    knownCounts
 	hasQuotas bool
 	crowding  string // see checkCrowding
 }
@@ -103,7 +103,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	status.GossipKeyRotation = f.rotation
 	status.PostgresPoolName = f.postgresPoolName
 	status.RemovedQuotas = f.removed
-	status.Counts = f.counts.DeepCopy()
+	status.Counts = f.counts.status.DeepCopy()
 	status.Advice = f.advice(pool)
 	status.Document = nil
 	if p := f.published; p != nil {

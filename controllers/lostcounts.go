@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -26,6 +29,7 @@ type countsOrigin struct {
 	since   int64 // the latest report.State.CountsSince
 	started int64 // of the oldest enforcer
 	crash   int64 // the latest confirmed report.State.DoubleCrash, or 0
+	cutOff  bool  // an enforcer without storage reports report.CutOffWarning
 }
 
 // originOf returns the origin on which all running enforcers agree.
@@ -39,6 +43,7 @@ func originOf(states map[string]*report.State) (o countsOrigin) {
 		if isConfirmed(s, states) {
 			o.crash = max(o.crash, s.DoubleCrash.Unix())
 		}
+		o.cutOff = o.cutOff || s.Storage == nil && slices.Contains(s.Warnings, report.CutOffWarning)
 		o.started = min(cmp.Or(o.started, s.Started.Unix()), s.Started.Unix())
 	}
 	return o
@@ -104,6 +109,33 @@ func isNewCrash(crash int64, counts *v1alpha1.CountsStatus) bool {
 	return crash > 0 && (counts.LostAt == nil || time.Unix(crash, 0).Sub(counts.LostAt.Time) > startSpread)
 }
 
+// knownCounts is what the manager remembers about the counts of a pool.
+type knownCounts struct {
+	status *v1alpha1.CountsStatus // nil for a new pool
+	cutOff bool                   // the loss is that of a hand-over
+}
+
+// countsIn returns what the status of a pool says. Only the message of its warning has the cause of a partial loss.
+func countsIn(status *v1alpha1.EnforcerPoolStatus) knownCounts {
+	at := lostAt(status.Counts)
+	warning := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionWarning)
+	return knownCounts{status: status.Counts, cutOff: at != nil && warning != nil && strings.Contains(warning.Message, describeCutOff(at))}
+}
+
+// next adds an observation. A hand-over that was cut off takes the place of a double crash, because enforcers that lack the CPU
+// for it often seem to crash too. It never hides the loss of all counts.
+func (k knownCounts) next(o countsOrigin, hasQuotas bool, now time.Time) knownCounts {
+	status := nextCounts(k.status, o, hasQuotas, now)
+	if k.cutOff && lostAt(status).Equal(lostAt(k.status)) {
+		return knownCounts{status: status, cutOff: true}
+	}
+	if !hasQuotas || !o.cutOff || status.LostID != "" {
+		return knownCounts{status: status}
+	}
+	status.LostAt = new(metav1.Unix(now.Unix(), 0))
+	return knownCounts{status: status, cutOff: true}
+}
+
 // lostAt returns when the counts were lost, or nil. Counts may be nil.
 func lostAt(counts *v1alpha1.CountsStatus) *metav1.Time {
 	if counts == nil {
@@ -124,37 +156,46 @@ func toEndOfLoss(counts *v1alpha1.CountsStatus, now time.Time) time.Duration {
 // the pool, because deleting a pool and applying it again resets its quotas too.
 func (r *poolReconciler) followCounts(ctx context.Context, s *poolScope) (err error) {
 	f := &s.facts
-	known := s.pool.Status.Counts
+	known := countsIn(&s.pool.Status)
 	if last, ok := r.counts.Load(s.pool.Name); ok {
-		known = last.(*v1alpha1.CountsStatus)
+		known = last.(knownCounts)
 	}
-	if known == nil {
-		known, err = savedCounts(ctx, r.client, s.pool)
+	if known.status == nil {
+		known.status, err = savedCounts(ctx, r.client, s.pool)
 	}
 	f.counts = known
 	if f.published == nil { // whether the pool has quotas is not known yet
 		return err
 	}
 	f.hasQuotas = hasQuotas(f.published.document)
-	f.counts = nextCounts(known, f.origin, f.hasQuotas, r.now())
+	f.counts = known.next(f.origin, f.hasQuotas, r.now())
 	r.counts.Store(s.pool.Name, f.counts)
-	if at := lostAt(f.counts); at != nil && !at.Equal(lostAt(known)) {
+	if at := lostAt(f.counts.status); at != nil && !at.Equal(lostAt(known.status)) {
 		r.events.Eventf(s.pool, nil, corev1.EventTypeWarning, v1alpha1.ReasonCountsLost, "Observe", "%s", f.describeLoss(s.pool))
 	}
-	return errors.Join(err, saveCounts(ctx, r.client, s.pool, f.counts))
+	return errors.Join(err, saveCounts(ctx, r.client, s.pool, f.counts.status))
+}
+
+func describeCutOff(at *metav1.Time) string {
+	return fmt.Sprintf("a hand-over was cut off at about %s", at.UTC().Format(time.RFC3339))
 }
 
 // describeLoss returns the warning about lost counts, or "".
 func (f *poolFacts) describeLoss(pool *v1alpha1.EnforcerPool) string {
-	at := lostAt(f.counts)
+	at := lostAt(f.counts.status)
 	if at == nil {
 		return ""
+	}
+	if f.counts.cutOff {
+		return fmt.Sprintf("%s, because an enforcer stopped too early, so some quotas may have been reset: "+
+			"if you have a backup, run kubectl sluice restore FILE --pool %s; "+
+			"to prevent this, give the enforcers more CPU or a longer drain time", describeCutOff(at), pool.Name)
 	}
 	remedy := "check that the pool still has its volumes, or its database and poolName"
 	if f.lacksStorage(pool) {
 		remedy = "to prevent this, " + howToStore(pool)
 	}
-	if f.counts.LostID == "" {
+	if f.counts.status.LostID == "" {
 		return fmt.Sprintf("two enforcers crashed together at %s, so some quotas may have been reset: "+
 			"if you have a backup, run kubectl sluice restore FILE --pool %s; %s", at.UTC().Format(time.RFC3339), pool.Name, remedy)
 	}

@@ -2,10 +2,12 @@ package controllers
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -69,13 +71,59 @@ func TestLostCounts(t *testing.T) {
 	}
 }
 
+func TestTheWarningHasTheCauseOfALoss(t *testing.T) {
+	at := func(seconds int64) time.Time { return time.Unix(1_800_000_000+seconds, 0) }
+	counting := func(started int64) *report.State {
+		return &report.State{CountsID: "a", CountsSince: at(0), Started: at(started)}
+	}
+	cutOff := counting(0)
+	cutOff.Warnings = []string{report.CutOffWarning}
+	stored := *cutOff
+	stored.Storage = &report.Storage{}
+	survivor := counting(0)
+	survivor.DoubleCrash = at(50)
+	crashed := []*report.State{survivor, counting(60), counting(70)}
+	restarted := &report.State{CountsID: "b", CountsSince: at(50), Started: at(50), Warnings: cutOff.Warnings}
+	type polls = [][]*report.State
+	for name, c := range map[string]struct {
+		polls polls // 100 s apart, after one without a problem
+		want  string
+	}{
+		"a cut-off":                        {polls{{cutOff}, {cutOff}}, "a hand-over was cut off at about 2027-01-15T08:01:40Z"},
+		"its witness is replaced":          {polls{{cutOff}, {counting(150)}}, "a hand-over was cut off at about 2027-01-15T08:01:40Z"},
+		"the enforcers also seem to crash": {polls{crashed, append(crashed, cutOff), crashed}, "a hand-over was cut off"},
+		"they only crash":                  {polls{crashed}, "two enforcers crashed together"},
+		"all counts are lost too":          {polls{{cutOff}, {restarted}}, "the pool lost its counts"},
+		"the pool has storage":             {polls{{&stored}}, ""},
+	} {
+		pool := &v1alpha1.EnforcerPool{}
+		for i, poll := range append(polls{{counting(0)}}, c.polls...) {
+			states := map[string]*report.State{}
+			for j, s := range poll {
+				states[fmt.Sprint(j)] = s
+			}
+			now := at(100 * int64(i))
+			f := poolFacts{counts: countsIn(&pool.Status).next(originOf(states), true, now)} // as after a restart of the manager
+			pool.Status.Counts = f.counts.status
+			f.setWarning(pool, &pool.Status, now)
+		}
+		var got string
+		if warning := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionWarning); warning != nil {
+			got = warning.Message
+		}
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: the warning is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestARestoredPoolKnowsItsEarlierCounts(t *testing.T) {
 	c := fake.NewClientBuilder().WithObjects(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "sluice-default"}}).Build()
 	s := &poolScope{pool: &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Name: "default"}}} // without a status
 	if err := saveCounts(t.Context(), c, s.pool, &v1alpha1.CountsStatus{ID: "a"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := (&poolReconciler{client: c}).followCounts(t.Context(), s); err != nil || s.facts.counts == nil || s.facts.counts.ID != "a" {
+	if err := (&poolReconciler{client: c}).followCounts(t.Context(), s); err != nil || s.facts.counts.status == nil || s.facts.counts.status.ID != "a" {
 		t.Errorf("the counts are %+v: %v", s.facts.counts, err)
 	}
 }

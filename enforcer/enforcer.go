@@ -99,6 +99,7 @@ type Enforcer struct {
 
 	started  limit.Instant
 	opened   atomic.Bool // the front ends answer calls, see open
+	copying  atomic.Bool // they are still closed after lifecycle.JoinTime, because records keep arriving
 	stopping atomic.Bool
 	askedAt  time.Time              // when open first waited for the word of the peers
 	waiting  atomic.Pointer[string] // the last reason to wait for a table or a file

@@ -142,7 +142,7 @@ type Options struct {
 	OmitXRateLimit bool
 
 	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot, or an upload that a limit
-	// reads. The default is v1alpha1.DefaultDrainTime.
+	// reads. It also bounds a long hand-over of the counts. The default is v1alpha1.DefaultDrainTime.
 	DrainTime time.Duration
 
 	// SidecarAdmin is the address of the admin port of the enforcer's Istio sidecar. With it, the enforcer warns if the sidecar

@@ -360,8 +360,10 @@ const (
 	// port that must be open.
 	ReasonApart = "Apart"
 
-	// ReasonCountsLost: all enforcers of a pool with quotas have started from zero.
-	// The warning ends after a day, or when a backup of the lost counts is restored.
+	// ReasonCountsLost: all enforcers of a pool with quotas have started from zero,
+	// or some counts may be lost because two enforcers crashed together or a
+	// hand-over was cut off. The warning ends after a day, or when a backup of all
+	// the lost counts is restored.
 	ReasonCountsLost = "CountsLost"
 
 	// ReasonCrowdedNode: one node runs more than half of the enforcers, although the

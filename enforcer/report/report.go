@@ -9,6 +9,10 @@ import (
 	"time"
 )
 
+// CutOffWarning is among the Warnings of an enforcer for an hour after a stopping peer has vanished in the middle of its
+// hand-over. The manager looks for this text, so it must not change.
+const CutOffWarning = "another enforcer stopped before it had handed over all its counts"
+
 // State is the state of one enforcer. Counters are totals since Started. For a rate, keep two
 // States and subtract: see Base and Usage.Since.
 type State struct {
@@ -51,7 +55,7 @@ type State struct {
 	// AsksOwners means that small limits ask their owner, because no enforcer of the pool has release 0.5 or earlier.
 	AsksOwners bool `json:"asksOwners,omitempty"`
 
-	// Warnings name proxies whose requests may not be limited as intended, and what to correct.
+	// Warnings name proxies whose requests may not be limited as intended, and what to correct. They may include CutOffWarning.
 	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`
 

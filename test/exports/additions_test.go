@@ -18,6 +18,7 @@ import (
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
 var additions = map[string]string{
 	"enforcer/account.Meter.AsksOwner": "the engine sets it like Local and Cautious, for the rule by which the store shares the counters",
+	"enforcer/report.CutOffWarning":    "the manager looks for it in the state of an enforcer, which this package defines",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

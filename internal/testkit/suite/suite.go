@@ -33,6 +33,8 @@ const (
 	Timing Name = "timing"
 	// Faults has the checker of histories with real processes.
 	Faults Name = "faults"
+	// Rollouts has the rollouts of real enforcers with a full table and little CPU.
+	Rollouts Name = "rollouts"
 	// Scale has the tests with very many clients, rows or policies.
 	Scale Name = "scale"
 	// Gateway has the tests with a real controller of the Gateway API.
@@ -50,7 +52,7 @@ const (
 	Release Name = "release"
 )
 
-var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Applications, Cluster, Release}
+var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Rollouts, Scale, Gateway, Monitoring, Browser, Applications, Cluster, Release}
 
 // Variable is the environment variable that names the suite of a run.
 const Variable = "SLUICE_SUITE"

@@ -203,3 +203,32 @@ func FuzzPutRows(f *testing.F) {
 		}
 	})
 }
+
+func TestOthersServe(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, later bool // b is ready
+		state        membership.State
+		want         bool
+	}{
+		"a ready peer":             {first: true, later: true, want: true},
+		"it is no longer ready":    {first: true},
+		"it starts too":            {},
+		"it has just become ready": {later: true},
+		"it stops":                 {first: true, later: true, state: membership.Leaving},
+		"it has crashed":           {first: true, later: true, state: membership.Unreachable},
+	} {
+		b := Status{Ready: c.first}
+		a, _ := connect(&b)
+		b.Ready = c.later
+		a.SetView(viewWithB(c.state))
+		a.Ask()
+		if got := a.OthersServe(); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+	unanswered := &Peers{Node: "a"}
+	unanswered.SetView(viewWithB(membership.Alive))
+	if !unanswered.OthersServe() {
+		t.Error("a peer that has not answered yet does not count")
+	}
+}

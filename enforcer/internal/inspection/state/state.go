@@ -30,6 +30,9 @@ import (
 // recentPeer is how recent the last message of a peer must be to count it as connected.
 const recentPeer = 2 * limit.Second
 
+// cutOffWarningTime is how long an enforcer reports a hand-over that was cut off. The manager keeps its own warning for longer.
+const cutOffWarningTime = limit.Hour
+
 // Reporter collects the state of an enforcer's parts. A nil pointer means that the enforcer lacks that
 // part.
 type Reporter struct {
@@ -79,6 +82,9 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	}
 	if s.SidecarDenies {
 		s.Warnings = append(s.Warnings, sidecar.Warning)
+	}
+	if at := e.Engine.Records().CutOffAt(now); at != 0 && now.Sub(at) < cutOffWarningTime {
+		s.Warnings = append(s.Warnings, report.CutOffWarning)
 	}
 	recording, _ := e.Engine.Recording()
 	s.GossipKeys = e.keyNames()

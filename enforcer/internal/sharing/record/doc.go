@@ -66,9 +66,11 @@
 //	Sync     any node to all enforcers  "Have you sent all that I need in this view?"
 //	Synced   receiver to sender         "Yes."
 //
-// When the view changes, each node sends its records to their new keepers. Until all have answered Sync, the
-// owner of an Exact counter asks for its record before it grants, and waits up to a second for the answers. A node deletes a
-// record that it does not keep only after the view has been stable for a while, and the owner has acknowledged all entries.
+// When the view changes, each node sends its records to their new keepers. This hand-over begins with bans, ends with the
+// largest limits, and slows down if either side lacks CPU, see scan.go. Until all nodes have answered Sync, the owner of an
+// Exact counter asks for its record before it grants. It waits up to a second for the answers, or three for a node that is still
+// sending records. A node deletes a record that it does not keep only after the view has been stable for a while, and the
+// owner has acknowledged all entries.
 //
 // A database is one more copy, see database.go. Pools that share it may have different versions of a limit, see versions.go.
 //

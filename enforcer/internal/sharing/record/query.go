@@ -294,7 +294,8 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	case all, q.purpose == toKeep && keeper:
 	case q.purpose == toRead && age > silentAfter && hasKeptCopy:
 	case q.purpose == toReport && age > silentAfter && hasCompleteCopy:
-	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.Has(ring.Partition(q.key))):
+	case q.purpose == toGrant && v.complete.Has(ring.Partition(q.key)):
+	case q.purpose == toGrant && age > pool.TakeoverTimeout && !n.awaitsBusyPeer(now, v, q):
 	case age > q.purpose.patience():
 		result = NoAnswer
 	default:
@@ -316,6 +317,11 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	}
 	q.finish(result)
 	return true
+}
+
+// awaitsBusyPeer reports whether a Query lacks the answer of a peer that is slow only because it hands records over.
+func (n *Node) awaitsBusyPeer(now limit.Instant, v *view, q *Query) bool {
+	return slices.ContainsFunc(n.peers, func(p *peer) bool { return q.waitsFor(v, p) && p.isHandingOver(now) })
 }
 
 // answer replies to a peer's Query. If the Query asks for the record, it sends all entries that the peer can decode, in as

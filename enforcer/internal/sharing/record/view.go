@@ -95,6 +95,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	n.greetFreshPeers()
 	n.view.Store(next)
+	n.noteCutOffs(now, oldPeers)
 	n.abandon(now, oldPeers)
 	n.resendActive(now, old, next)
 	n.startSync(now)
@@ -284,6 +285,7 @@ type syncRequest struct {
 func (n *Node) receiveSync(now limit.Instant, p *peer, e *message) {
 	switch {
 	case e.kind == kindSynced:
+		p.arrival = arrival{}
 		if e.epoch == n.view.Load().epoch {
 			p.synced = true
 			n.noteSynced(p)

@@ -78,15 +78,20 @@ func (n *node) start(role robustness.Role) {
 	p.load(c.policy)
 	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
-	began := p.now()
+	join := lifecycle.NewJoin(p.now())
+	serving := slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return role == robustness.Guest || !o.serves() })
 	n.machine.Every(poll, poll, func() bool {
-		waited := p.now().Sub(began) >= limit.Span(lifecycle.JoinTime)
-		if n.state == robustness.Starting && (p.engine.Joined() || waited) && (n.store == nil || n.store.Start(p.now())) {
+		copying := join.AwaitsCopy(p.now(), lifecycle.Joining(p.engine, slices.ContainsFunc(serving, (*node).serves)))
+		mayOpen := n.state == robustness.Starting && (p.engine.Joined() || join.IsLate(p.now()))
+		if mayOpen && (n.store == nil || n.store.Start(p.now())) && !copying {
 			n.setState(robustness.Ready)
 		}
 		return n.state == robustness.Starting
 	})
 }
+
+// serves reports whether the node is a ready enforcer.
+func (n *node) serves() bool { return n.role != robustness.Guest && n.state == robustness.Ready }
 
 func (n *node) setState(s robustness.State) {
 	n.state = s
@@ -96,17 +101,23 @@ func (n *node) setState(s robustness.State) {
 // farewell is how long membership takes to tell the pool that a node has stopped.
 const farewell = 300 * limit.Millisecond
 
+// drainTime is the default of a pool.
+const drainTime = 5 * limit.Minute
+
 func (n *node) stop() {
 	p := n.process
 	n.setState(robustness.Stopping)
 	n.machine.After(0, n.member.announceLeave)
 	drained := p.now().Add(limit.Span(lifecycle.NoticeTime))
+	leave := lifecycle.NewLeave(drained, p.now().Add(drainTime))
 	n.machine.Every(limit.Span(lifecycle.NoticeTime), poll, func() bool {
 		p.drains = true
 		for _, c := range slices.Clone(p.calls) {
 			c.drain()
 		}
-		if p.now().Sub(drained) < limit.Span(lifecycle.LeaveTime) && (len(p.calls) > 0 || !p.engine.Left()) {
+		handOver := lifecycle.Leaving(p.engine, slices.ContainsFunc(n.cluster.nodes, (*node).serves))
+		handOver.Done = handOver.Done && len(p.calls) == 0
+		if leave.Waits(p.now(), handOver) {
 			return true
 		}
 		n.member.leave()

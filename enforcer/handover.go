@@ -1,0 +1,140 @@
+package enforcer
+
+import (
+	"context"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// This file has the waits for the counts when an enforcer starts or stops. Package lifecycle has their rules.
+
+const (
+	// progressInterval is the time between two lines of the log about a long hand-over.
+	progressInterval = 10 * limit.Second
+
+	// cutOffInterval is how often an enforcer checks whether the hand-over of a peer was cut off.
+	cutOffInterval = 5 * time.Second
+)
+
+// progressLog tells operators that a long hand-over goes on.
+type progressLog struct {
+	e    *Enforcer
+	text string
+	last limit.Instant // of its last line, or of the start
+}
+
+func (l *progressLog) note(now limit.Instant) {
+	if now.Sub(l.last) >= progressInterval {
+		l.last = now
+		l.e.opts.Log.Info(l.text, "records", l.e.engine.Records().Len())
+	}
+}
+
+// awaitCounts opens the front ends once the enforcer has policies, and the counts and tables that it can get. It reports
+// whether it did so before ctx ended.
+func (e *Enforcer) awaitCounts(ctx context.Context) bool {
+	poll := time.NewTicker(lifecycle.PollInterval)
+	defer poll.Stop()
+	var join *lifecycle.Join
+	progress := progressLog{e: e, text: "copying the counts of the pool before taking calls"}
+	for {
+		now := e.clock.Now()
+		if join == nil && e.engine.Snapshot() != nil {
+			join = lifecycle.NewJoin(now)
+			progress.last = now
+		}
+		copying := join != nil && join.AwaitsCopy(now, lifecycle.Joining(e.engine, e.peerData.OthersServe()))
+		late := join != nil && join.IsLate(now)
+		e.copying.Store(copying && late)
+		if e.open(late, copying) {
+			e.copying.Store(false)
+			return true
+		}
+		if copying {
+			progress.note(now)
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-poll.C:
+		}
+	}
+}
+
+// announceLeave tells the other enforcers that this one is going to stop. From now on they own
+// its counters, and it reports its usage without delay.
+func (e *Enforcer) announceLeave(ctx context.Context) {
+	if e.membership == nil {
+		return
+	}
+	notice, cancel := context.WithTimeout(ctx, lifecycle.NoticeTime)
+	defer cancel()
+	if err := e.membership.Leave(notice); err != nil {
+		e.opts.Log.Warn("the other enforcers may not know yet that this one stops", "error", err)
+	}
+}
+
+// leave waits until this enforcer has handed all its counts over to the others. Then it leaves the pool.
+func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
+	if e.membership == nil {
+		return
+	}
+	e.handOver(ctx, drainEnds)
+	farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.FarewellTime)
+	defer cancel()
+	if err := e.membership.Stop(farewell); err != nil {
+		e.opts.Log.Warn("the pool was not left properly; the others notice within seconds", "error", err)
+	}
+}
+
+// handOver waits while the others take this enforcer's counts, and logs why if it has to give up.
+func (e *Enforcer) handOver(ctx context.Context, drainEnds time.Time) {
+	poll := time.NewTicker(lifecycle.PollInterval)
+	defer poll.Stop()
+	began := e.clock.Now()
+	leave := lifecycle.NewLeave(began, began.Add(limit.Span(time.Until(drainEnds))))
+	progress := progressLog{e: e, text: "handing the counts over before stopping", last: began}
+	state := lifecycle.Leaving(e.engine, e.othersServe.Load())
+	for ctx.Err() == nil && leave.Waits(e.clock.Now(), state) {
+		progress.note(e.clock.Now())
+		<-poll.C
+		state = lifecycle.Leaving(e.engine, e.othersServe.Load())
+	}
+	var reason string
+	switch {
+	case state.Done:
+		return
+	case ctx.Err() != nil:
+		reason = "a server has failed"
+	case !state.OthersServe:
+		reason = "no other enforcer is left to take them: stop one at a time"
+	case time.Now().After(drainEnds):
+		reason = "the drain time is over: give the enforcers more CPU, or raise --drain-time, or spec.drainTime of the pool"
+	default:
+		reason = "another enforcer has stopped taking them: check its CPU, and the network"
+	}
+	e.opts.Log.Warn("the hand-over is cut off, so the other enforcers may lack some counts", "reason", reason)
+}
+
+// watchCutOffs logs each stopping peer that has vanished in the middle of its hand-over, until ctx ends. A peer that is killed
+// cannot log that itself.
+func (e *Enforcer) watchCutOffs(ctx context.Context) {
+	if e.membership == nil {
+		return
+	}
+	var logged limit.Instant
+	for tick := time.Tick(cutOffInterval); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		if at := e.engine.Records().CutOffAt(e.clock.Now()); at > logged {
+			logged = at
+			e.opts.Log.Warn(report.CutOffWarning, "at", at.Time())
+		}
+	}
+}
