@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -124,19 +123,33 @@ func (c *clients) useOnce(domain, prefix string, count int) error {
 func (c *clients) block() (denied []call, err error) {
 	for i := range blocked {
 		name := named("blocked", i)
-		earn := slices.Repeat([]call{check("logins", 1, name)}, 2*attempts)
-		denied = append(denied, earn[0])
-		for _, domain := range quotas {
-			earn = append(earn, check(domain, quota, name))
-			denied = append(denied, check(domain, 1, name))
+		login := check("logins", 1, name)
+		denied = append(denied, login)
+		for range 2 * attempts {
+			if _, err := c.insist(login); err != nil {
+				return nil, err
+			}
 		}
-		for _, r := range earn {
-			if _, err := c.insist(r); err != nil {
+		for _, domain := range quotas {
+			denied = append(denied, check(domain, 1, name))
+			if err := c.useUp(domain, name); err != nil {
 				return nil, err
 			}
 		}
 	}
 	return denied, nil
+}
+
+// useUp takes the whole quota of a customer. On a busy machine, tokens that were leased for a call that has timed out
+// can cause a denial.
+func (c *clients) useUp(domain, name string) error {
+	return c.pool.stage.Eventually("a call that takes a whole quota", func() error {
+		a := c.send(check(domain, quota, name))
+		if a.status != http.StatusOK {
+			return fmt.Errorf("it gets %d", a.status)
+		}
+		return nil
+	})
 }
 
 // usage returns what every step-th client has used.

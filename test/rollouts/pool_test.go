@@ -32,7 +32,8 @@ const (
 // pod is one enforcer process.
 type pod struct {
 	*program.Enforcer
-	cgroup *cgroup
+	cgroup  *cgroup
+	isGuest bool
 }
 
 // pool runs enforcers as Kubernetes would. Only remove and serving are safe for concurrent use.
@@ -50,18 +51,16 @@ type pool struct {
 	ready []*pod // the oldest first
 }
 
-func newPool(t *testing.T, binary string, volumes bool, database string) *pool {
-	p := &pool{t: t, binary: binary, volumes: volumes, limits: podspec.DefaultsFor(maxKeys, volumes || database != "")}
+func newPool(t *testing.T, binary string, volumes bool, flags ...string) *pool {
+	hasStorage := volumes || slices.Contains(flags, "--postgres-url")
+	p := &pool{t: t, binary: binary, volumes: volumes, limits: podspec.DefaultsFor(maxKeys, hasStorage)}
 	var err error
 	p.stage, err = program.NewStage(t.Context(), filepath.Join(root, "bin"), filepath.Join("rollouts", filepath.Base(t.Name())), t.Output())
 	p.must(err)
 	t.Cleanup(p.close)
 	file := filepath.Join(p.stage.Dir, "policies.yaml")
 	p.must(os.WriteFile(file, []byte(policies), 0o600))
-	p.flags = []string{"--policies", file, "--profiling"}
-	if database != "" {
-		p.flags = append(p.flags, "--postgres-url", database)
-	}
+	p.flags = append([]string{"--policies", file, "--profiling"}, flags...)
 	var first []*pod
 	for range poolSize {
 		first = append(first, p.newPod())
@@ -110,6 +109,11 @@ func (p *pool) serving() []*pod {
 	return slices.Clone(p.ready)
 }
 
+// enforcers is serving without the guests.
+func (p *pool) enforcers() []*pod {
+	return slices.DeleteFunc(p.serving(), func(one *pod) bool { return one.isGuest })
+}
+
 func (p *pool) newPod() *pod {
 	name := fmt.Sprint("enforcer-", len(p.all))
 	e, err := p.stage.NewEnforcer(name, p.binary, p.flags...)
@@ -134,6 +138,12 @@ func (p *pool) start(one *pod, peers []*pod) {
 	}
 	p.must(one.Start())
 	p.must(one.cgroup.add(one.PID()))
+}
+
+func (p *pool) logOf(one *pod) string {
+	text, err := os.ReadFile(one.Log)
+	p.must(err)
+	return string(text)
 }
 
 // probes has the timeout of a pod's probes.
@@ -199,13 +209,23 @@ func (p *pool) checkMemory(one *pod) error {
 // rollOutDeployment adds one pod at a time. A pod that is being deleted does not count, so the next one starts at once.
 func (p *pool) rollOutDeployment() {
 	var deletions errgroup.Group
-	for _, old := range p.serving() {
+	for _, old := range p.enforcers() {
 		next := p.newPod()
-		p.start(next, append(p.serving(), next))
+		p.start(next, append(p.enforcers(), next))
 		p.awaitReady(next)
 		deletions.Go(p.beginDeletion(old))
 	}
 	p.must(deletions.Wait())
+}
+
+// rollOutBesideGuest lets a guest join first. It takes calls from then on, like an Envoy with the module.
+func (p *pool) rollOutBesideGuest() {
+	guest := p.newPod()
+	guest.isGuest = true
+	guest.Flags = []string{"--policies-from-peers"}
+	p.start(guest, p.enforcers())
+	p.awaitReady(guest)
+	p.rollOutDeployment()
 }
 
 // rollOutStatefulSet restarts each pod in its place.

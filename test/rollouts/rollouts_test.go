@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +41,7 @@ var scenarios = []scenario{
 	{name: "customers", customers: 500_000, replace: (*pool).rollOutDeployment},
 	{name: "upgrade", customers: 500_000, upgrade: true, replace: (*pool).rollOutDeployment},
 	{name: "crash", customers: samples, crawlers: 1_300_000, replace: (*pool).crashOne},
+	{name: "guest", customers: samples, crawlers: 1_000_000, replace: (*pool).rollOutBesideGuest},
 	{name: "volumes", customers: 450_000, volumes: true, replace: (*pool).rollOutStatefulSet}, // two enforcers must have room for all
 	{name: "database", customers: 500_000, database: true, replace: (*pool).rollOutDeployment},
 }
@@ -76,11 +76,11 @@ func (s scenario) run(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var database string
+	var flags []string
 	if s.database {
-		database = pgtest.Start(t).URL()
+		flags = []string{"--postgres-url", pgtest.Start(t).URL()}
 	}
-	p := newPool(t, first, s.volumes, database)
+	p := newPool(t, first, s.volumes, flags...)
 	c := &clients{pool: p}
 	denied := s.fill(c)
 	before := s.sample(c)
@@ -167,7 +167,7 @@ func countLower(after, before []int) (count int) {
 // expectDenied sends each call to each pod.
 func (c *clients) expectDenied(calls []call) error {
 	for _, r := range calls {
-		for range poolSize {
+		for range c.pool.serving() {
 			if a := c.send(r); a.status != http.StatusTooManyRequests {
 				return fmt.Errorf("%s gets %d from the policy %s, want 429", r.clients[0], a.status, r.domain)
 			}
@@ -198,12 +198,39 @@ func (r *traffic) judge(t *testing.T, c *clients, stalls stall.Stalls) {
 	}
 }
 
+// gaveUp is in the log of an enforcer that has stopped before the end of its hand-over.
+const gaveUp = "the hand-over is cut off"
+
 func (p *pool) expectNoCutOff() {
 	for _, one := range p.all {
-		text, err := os.ReadFile(one.Log)
-		p.must(err)
-		if log := string(text); strings.Contains(log, report.CutOffWarning) || strings.Contains(log, "is cut off") {
+		if log := p.logOf(one); strings.Contains(log, report.CutOffWarning) || strings.Contains(log, gaveUp) {
 			p.t.Errorf("%s reports that a hand-over was cut off", one.Name)
 		}
+	}
+}
+
+func TestAHandOverThatIsCutOffIsReported(t *testing.T) {
+	suite.Only(t, suite.Rollouts)
+	binary, _, err := scenario{}.binaries(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPool(t, binary, false, "--drain-time", "1s")
+	p.must((&clients{pool: p}).useOnce("site", "crawler", 800_000))
+	p.limitCPU(0.05)
+	stopping := p.all[0]
+	p.must(p.beginDeletion(stopping)())
+	p.limitCPU(0)
+	if log := p.logOf(stopping); !strings.Contains(log, gaveUp) || !strings.Contains(log, "the drain time is over") {
+		t.Errorf("%s does not say why it has given up", stopping.Name)
+	}
+	for _, one := range p.serving() {
+		p.must(p.stage.Eventually("the warning of "+one.Name, func() error {
+			state, err := one.State()
+			if err == nil && (!slices.Contains(state.Warnings, report.CutOffWarning) || !strings.Contains(p.logOf(one), report.CutOffWarning)) {
+				err = fmt.Errorf("its log or its warnings %q lack it", state.Warnings)
+			}
+			return err
+		}))
 	}
 }
