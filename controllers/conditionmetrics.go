@@ -26,7 +26,7 @@ var (
 	poolConditionsDesc = prometheus.NewDesc("sluice_pool_conditions",
 		"Conditions of each pool, with their status and reason. The value is 1.", []string{"pool", "condition", "status", "reason"}, nil)
 	countsLostDesc = prometheus.NewDesc("sluice_pool_counts_lost",
-		"1 for a day after a pool with quotas has lost its counts, or until they are restored. 0 otherwise.", []string{"pool"}, nil)
+		"1 for a day after a pool with quotas has lost some or all of its counts, or until all are restored. 0 otherwise.", []string{"pool"}, nil)
 )
 
 // conditionSeries has the labels of a sample.

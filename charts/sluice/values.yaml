@@ -26,7 +26,8 @@ gatewayNamespaces: []
 waitForPools:
   enabled: true
   # The hook fails after this time, or after helm's --timeout (5 minutes) if that is shorter.
-  timeoutSeconds: 600
+  # A pool with a full table on busy nodes may need --timeout 20m.
+  timeoutSeconds: 1200
   # Helm prints the log of a failed hook. Write false with Flux, whose helm-controller 1.6 crashes on that.
   printLog: true
 

@@ -39,8 +39,8 @@ spec:
       for: 1m
       labels: {severity: warning}
       annotations:
-        summary: Pool {{ $labels.pool }} has lost its counts, so all quotas and bans were reset
-        description: Restore a backup with kubectl sluice restore, and give the pool storage.
+        summary: Pool {{ $labels.pool }} has lost some or all of its counts, so quotas and bans may have been reset
+        description: The pool's warning CountsLost has the cause. Restore a backup with kubectl sluice restore.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicecountslost
     - alert: SluiceManagerDown
       expr: absent(sluice_pool_enforcers) # the manager that works exports it; others wait

@@ -89,7 +89,7 @@ func TestTheChartHasTheVersionOfTheNextRelease(t *testing.T) {
 
 func TestTheNotesSayWhatToDoNext(t *testing.T) {
 	for values, want := range map[string]string{
-		"":                                     "kubectl wait epool/default -n edge --for=condition=Ready --timeout=5m",
+		"":                                     "kubectl wait epool/default -n edge --for=condition=Ready --timeout=20m",
 		"enforcer: {image: {tag: v2}}":         "kubectl wait epool/default -n edge --for=jsonpath='{.status.image}'=ghcr.io/sluice-dev/enforcer:v2 ",
 		"defaultPoolSpec: {image: 'mine:1'}":   "'{.status.image}'=mine:1 ",
 		"defaultPoolSpec: {replicas: 0}":       "Nothing limits requests yet",

@@ -36,7 +36,7 @@ uses the credentials of "docker login" or "podman login".
 
 Examples:
   make deploy REGISTRY=registry.example.com/sluice PROTECTION=Baseline
-  make deploy KIND=kind IMAGES=--timeout=10m
+  make deploy KIND=kind IMAGES=--timeout=2m
   make images IMAGES=--platforms=linux/arm64
   ctr -n k8s.io images import bin/images/enforcer.tar
 
@@ -128,7 +128,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 	set.Var(&o.platforms, "platforms", "platforms of the images (default linux/amd64,linux/arm64; for deploy, the platforms of the nodes)")
 	set.StringVar(&o.kind, "kind", "", "deploy: `name` of a kind cluster, which gets the images without a registry")
 	set.StringVar(&o.protection, "protection", "", "deploy: `level` of protection of the pool \"default\": Open, Baseline or Restricted (default: unchanged, and Open for a new pool)")
-	set.DurationVar(&o.timeout, "timeout", 5*time.Minute, "deploy: how long to wait for the pods")
+	set.DurationVar(&o.timeout, "timeout", 20*time.Minute, "deploy: how long to wait for the pods; enforcers with very many clients need minutes to copy their counts")
 	set.Var(&o.pluginPlatforms, "plugin-platforms", "bundle: platforms of the kubectl plugin")
 	set.StringVar(&o.downloads, "downloads", "", "bundle: krew downloads the plugin from `URL`/VERSION (default: the releases of the repository)")
 	if err := set.Parse(args); err != nil {

@@ -1620,7 +1620,7 @@ spec:
                   slot through Envoy's ext_proc filter, such as streams and WebSockets behind
                   a Gateway, and for uploads that a limit reads. It exits as soon as the last
                   one ends. After this time, Envoy cuts them, or lets them continue unchecked
-                  if it fails open.
+                  if it fails open. The time also bounds a long hand-over of the counts.
 
                   It is from 1s to 1h, and the default is 5m. The grace period of the pods
                   is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
