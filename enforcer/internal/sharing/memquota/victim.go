@@ -2,14 +2,9 @@ package memquota
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
-const (
-	// maxDraws bounds the random draws for one sample. If they find no candidate, all slots are examined.
-	maxDraws = 128
-
-	// Entries of deleted limits are searched for until they are less than 1/deletedPart of the table. Larger: the search
-	// takes longer. Smaller: more counts are lost while such entries remain.
-	deletedPart = 256
-)
+// Entries of deleted limits are searched for until they are less than 1/deletedPart of the table. Larger: the search
+// takes longer. Smaller: more counts are lost while such entries remain.
+const deletedPart = 256
 
 // Slots is the part of a table in which a new entry needs a place.
 type Slots struct {
@@ -70,7 +65,7 @@ func (t *Table) deletedSlot(s *Slots) int {
 	if deleted := t.deleted.Load(); deleted == 0 || deleted < t.total.Load()/deletedPart {
 		return -1
 	}
-	return s.first(s.Key.Lo, (*Limit).Deleted)
+	return s.firstDeleted()
 }
 
 // Largest returns a slot of the largest limit that the slots have, or of a lower tier of its namespace. It returns -1 if no
@@ -91,37 +86,39 @@ func (s *Slots) Largest() int {
 	return s.choose(func(l *Limit) bool { return l == victim })
 }
 
-// choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any.
+// choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any. The sample is short
+// only if the slots have no more candidates.
+//
+// If one slot in n has a candidate, choose reads about n slots for each member of the sample. It never reads a slot twice.
 func (s *Slots) choose(isCandidate func(*Limit) bool) int {
 	victim := -1
 	least := 0.0
-	random := s.Key.Hi ^ s.Key.Lo
-	for draws, seen := 0, 0; draws < maxDraws && seen < s.Sample && s.Len > 0; draws++ {
-		random = random*6364136223846793005 + 1442695040888963407 // Knuth's generator
-		slot := int((random >> 32) * uint64(s.Len) >> 32)
-		switch l := s.Limit(slot); {
-		case l == nil || !isCandidate(l):
-		case l.Deleted():
-			return slot
-		default:
-			if worth := s.Worth(slot); victim < 0 || worth < least {
-				victim = slot
-				least = worth
-			}
-			seen++
+	seen := 0
+	for slot := range shuffled(s.Len, s.Key) {
+		l := s.Limit(slot)
+		if l == nil || !isCandidate(l) {
+			continue
 		}
-	}
-	if victim < 0 {
-		return s.first(random>>32, isCandidate)
+		if l.Deleted() {
+			return slot
+		}
+		if worth := s.Worth(slot); victim < 0 || worth < least {
+			victim = slot
+			least = worth
+		}
+		seen++
+		if seen >= s.Sample {
+			break
+		}
 	}
 	return victim
 }
 
-// first returns the first candidate from a random slot on, or -1.
-func (s *Slots) first(random uint64, isCandidate func(*Limit) bool) int {
+// firstDeleted returns the first entry of a deleted limit from a random slot on, or -1.
+func (s *Slots) firstDeleted() int {
 	for i := range s.Len {
-		slot := int((random>>1 + uint64(i)) % uint64(s.Len))
-		if l := s.Limit(slot); l != nil && isCandidate(l) {
+		slot := int((s.Key.Lo>>1 + uint64(i)) % uint64(s.Len))
+		if l := s.Limit(slot); l != nil && l.Deleted() {
 			return slot
 		}
 	}
