@@ -8,6 +8,9 @@
 // the lowest tier gives way. A longer limit has a higher tier, see Claim. Each lower one keeps a reserve, so that a flood
 // of a long limit cannot switch it off.
 //
+// Among the entries that may go, the least valuable of a random sample does. The sample is complete however rare they are,
+// unless the shard has too few. A growing table then keeps a valuable entry, and evicts more in other shards.
+//
 // # Entries that must stay
 //
 // A slot or a lease cannot be taken back, so a namespace must leave room for others in advance, see Table.Admits. The more

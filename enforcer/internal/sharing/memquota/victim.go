@@ -2,9 +2,16 @@ package memquota
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
-// Entries of deleted limits are searched for until they are less than 1/deletedPart of the table. Larger: the search
-// takes longer. Smaller: more counts are lost while such entries remain.
-const deletedPart = 256
+const (
+	// Entries of deleted limits are searched for until they are less than 1/deletedPart of the table. Larger: the search
+	// takes longer. Smaller: more counts are lost while such entries remain.
+	deletedPart = 256
+
+	// A growing table evicts an entry that is worth more than highWorth only from a whole sample. For that, it may grow by
+	// 1/overflowPart of its entries. Larger: small limits lose clients at their limit sooner. Smaller: more memory.
+	highWorth    = 0.5
+	overflowPart = 64
+)
 
 // Slots is the part of a table in which a new entry needs a place.
 type Slots struct {
@@ -19,25 +26,40 @@ type Slots struct {
 	// Limit returns the limit of the entry in a slot, or nil if the slot is free or its entry must stay.
 	Limit func(slot int) *Limit
 
-	// Worth says what is lost with an entry. The lowest goes.
+	// Worth says what is lost with an entry. The lowest goes. In a growing table, it is 1 for a client at its limit.
 	Worth func(slot int) float64
+
+	// Excess is the number of entries that a growing table has above its size.
+	Excess int64
 }
 
 // Victim returns the slot whose entry has to make way for a new one of a limit. It returns -1 if the slots have no entry of
-// the limits that use too much.
+// the limits that use too much, or if a growing table should grow instead.
+//
+// It reads each slot at most three times: for entries of deleted limits, for a sample, and again if the ranking was outdated.
 func (t *Table) Victim(now limit.Instant, l *Limit, s *Slots) int {
 	fresh := t.refresh(now)
 	if slot := t.deletedSlot(s); slot >= 0 {
 		return slot
 	}
 	for !t.outranked(l) {
-		if slot := s.choose(l.mayEvict); slot >= 0 || fresh {
-			return slot
+		c := s.choose(l.mayEvict)
+		if t.prefersGrowing(s, c) {
+			return -1
+		}
+		if c.slot >= 0 || fresh {
+			return c.slot
 		}
 		t.rank(now)
 		fresh = true
 	}
 	return -1
+}
+
+// prefersGrowing reports whether a table keeps a valuable entry that has had too few rivals. A small limit may have only a
+// locked account in one shard, and many unused names in the others. Those shards then evict more, and the table shrinks again.
+func (t *Table) prefersGrowing(s *Slots, c choice) bool {
+	return t.grows && c.compared < s.Sample && c.worth > highWorth && s.Excess < t.reserved.Load()+t.total.Load()/overflowPart
 }
 
 // mayEvict reports whether a new entry of l may replace one of another limit, or of l.
@@ -83,35 +105,40 @@ func (s *Slots) Largest() int {
 			victim = l
 		}
 	}
-	return s.choose(func(l *Limit) bool { return l == victim })
+	return s.choose(func(l *Limit) bool { return l == victim }).slot
 }
 
-// choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any. The sample is short
-// only if the slots have no more candidates.
+// choice is the entry with the lowest worth in a sample.
+type choice struct {
+	slot     int // -1 without any candidate
+	worth    float64
+	compared int // the size of the sample
+}
+
+// choose compares a random sample of the candidates. The sample is short only if the slots have no more candidates, or if it
+// meets an entry of a deleted limit.
 //
 // If one slot in n has a candidate, choose reads about n slots for each member of the sample. It never reads a slot twice.
-func (s *Slots) choose(isCandidate func(*Limit) bool) int {
-	victim := -1
-	least := 0.0
-	seen := 0
+func (s *Slots) choose(isCandidate func(*Limit) bool) choice {
+	c := choice{slot: -1}
 	for slot := range shuffled(s.Len, s.Key) {
 		l := s.Limit(slot)
 		if l == nil || !isCandidate(l) {
 			continue
 		}
 		if l.Deleted() {
-			return slot
+			return choice{slot: slot}
 		}
-		if worth := s.Worth(slot); victim < 0 || worth < least {
-			victim = slot
-			least = worth
+		if worth := s.Worth(slot); c.slot < 0 || worth < c.worth {
+			c.slot = slot
+			c.worth = worth
 		}
-		seen++
-		if seen >= s.Sample {
+		c.compared++
+		if c.compared >= s.Sample {
 			break
 		}
 	}
-	return victim
+	return c
 }
 
 // firstDeleted returns the first entry of a deleted limit from a random slot on, or -1.

@@ -32,7 +32,7 @@ func TestAnEvictionComparesAWholeSampleAndReadsNoSlotTwice(t *testing.T) {
 				return float64(slot)
 			},
 		}
-		victim := s.choose(func(*Limit) bool { return true })
+		victim := s.choose(func(*Limit) bool { return true }).slot
 		if slots > 0 && slices.Max(reads) > 1 {
 			t.Errorf("a slot was read %d times", slices.Max(reads))
 		}
@@ -69,7 +69,7 @@ func TestASampleIsSpreadOverTheSlots(t *testing.T) {
 	resets := 0
 	for range evictions {
 		s.Key = limit.Key{Hi: random.Uint64(), Lo: random.Uint64()}
-		if s.choose(func(*Limit) bool { return true }) < locked {
+		if s.choose(func(*Limit) bool { return true }).slot < locked {
 			resets++
 		}
 	}

@@ -144,8 +144,10 @@ func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *re
 		return r
 	}
 	part := n.recordRoom.Of(rule.Limit, rule.Variant)
-	if n.full(sh) && n.evict(now, sh, key, part) && n.full(sh) {
-		n.evict(now, sh, key, part) // shards without a victim have grown
+	for range maxEvictions {
+		if !n.full(sh) || !n.evict(now, sh, key, part) {
+			break
+		}
 	}
 	part.Add(1)
 	n.count.Add(1)
@@ -176,7 +178,7 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *memquota
 	v := n.view.Load()
 	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
 	slots := memquota.Slots{
-		Len: sh.len(), Key: key, Sample: evictionSample,
+		Len: sh.len(), Key: key, Sample: evictionSample, Excess: n.count.Load() - n.maxRecords,
 		Limit: sh.memoryAt,
 		Worth: func(i int) float64 {
 			r := sh.peek(i)
