@@ -33,7 +33,8 @@ func (t *Table) tierOf(c Claim) int64 {
 
 // tiers is the ranking within a namespace whose limits have different tiers.
 type tiers struct {
-	yielding atomic.Int64 // the tier that gives up entries
+	yielding atomic.Int64          // the tier that gives up entries
+	largest  atomic.Pointer[Limit] // of that tier
 
 	// Guarded by ranking.busy.
 	members []member
@@ -61,10 +62,10 @@ func (ts *tiers) divide(entries int64) (reserved int64) {
 		rest = rest[end:]
 		sharers = max(sharers, int64(len(rest)))
 		reserve := above / reservePart / max(1, sharers)
-		var sum, largest int64
+		var sum int64
+		largest := slices.MaxFunc(tier, func(a, b member) int { return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(a.id, b.id)) })
 		for _, m := range tier {
 			sum += m.size
-			largest = max(largest, m.size)
 			above += max(0, m.size-reserve)
 			reserved += min(m.size, reserve)
 		}
@@ -73,9 +74,10 @@ func (ts *tiers) divide(entries int64) (reserved int64) {
 			m.below.Store(entries - seen)
 			m.reserve.Store(reserve)
 		}
-		if largest > reserve {
+		if largest.size > reserve {
 			yielding = tier[0].tier
-			ts.floor = max(reserve+1, floorOf(sum, largest, int64(len(tier))))
+			ts.floor = max(reserve+1, floorOf(sum, largest.size, int64(len(tier))))
+			ts.largest.Store(largest.Limit)
 		}
 	}
 	ts.yielding.Store(yielding)
@@ -94,6 +96,17 @@ func (t *Table) Spares(now limit.Instant, excess int64) bool {
 func (t *Table) outranked(l *Limit) bool {
 	n := l.namespace.Load()
 	return t.grows && n != nil && n.tiers != nil && n.floor.Load() != safe && l.tier.Load() < n.tiers.yielding.Load()
+}
+
+// tierHasYielded reports whether the tier that gives up entries in a limit's namespace has given up enough since the last ranking.
+// A search for its entries would read all slots in vain. In a flood of a limit at its reserve, that is so after most evictions.
+func (l *Limit) tierHasYielded() bool {
+	n := l.namespace.Load()
+	if n == nil || n.tiers == nil || n.floor.Load() == safe {
+		return false
+	}
+	largest := n.tiers.largest.Load()
+	return largest != nil && !largest.yields()
 }
 
 // precedes reports whether a limit gives way before another one of its namespace.

@@ -42,6 +42,10 @@ func (t *Table) Victim(now limit.Instant, l *Limit, s *Slots) int {
 	if slot := t.deletedSlot(s); slot >= 0 {
 		return slot
 	}
+	if !fresh && l.tierHasYielded() {
+		t.rank(now)
+		fresh = true
+	}
 	for !t.outranked(l) {
 		c := s.choose(l.mayEvict)
 		if t.prefersGrowing(s, c) {

@@ -80,3 +80,24 @@ func TestASampleIsSpreadOverTheSlots(t *testing.T) {
 		t.Errorf("an eviction reads %d slots on average, want about %d", mean, want)
 	}
 }
+
+func TestAFloodAtItsReserveSearchesNoSlotsInVain(t *testing.T) {
+	m := newTieredModel((*Plan).NewGrowingTable)
+	const longer, reserve = 100 * entriesPerDecision, 100 * entriesPerDecision / reservePart // so one ranking serves many decisions
+	m.Of(monthly, 0).Add(longer)
+	flooded := m.Of(hourly, 0)
+	flooded.Add(reserve + 1)
+	m.entries = []uint64{monthly, hourly}
+	if slot := m.Victim(0, flooded, m.slots()); slot != 1 {
+		t.Fatalf("above the reserve, the victim is %d", slot)
+	}
+	flooded.Add(-1)
+	s := m.slots()
+	s.Limit = func(int) *Limit {
+		t.Error("a slot was read, although no limit has an entry to give up")
+		return nil
+	}
+	if slot := m.Victim(0, flooded, s); slot >= 0 {
+		t.Errorf("at the reserve, the victim is %d", slot)
+	}
+}
