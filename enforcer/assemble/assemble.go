@@ -153,6 +153,7 @@ func Document(in Input) Result {
 	if in.Cache == nil {
 		in.Cache = NewCache()
 	}
+	in.Cache.standalone = in.Standalone
 	result, again := in.assemble()
 	if again {
 		in.Previous = result.Document

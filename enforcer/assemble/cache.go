@@ -1,6 +1,9 @@
 package assemble
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -11,6 +14,8 @@ import (
 type Cache struct {
 	checks   map[version]*checked
 	measurer policy.Measurer
+
+	standalone bool // as in the current Input
 }
 
 // measured is a valid version of a policy.
@@ -19,11 +24,23 @@ type measured struct {
 	size policy.Size
 }
 
-// version identifies the text of a policy. Policies from files have no UID, so they are
-// compiled each time.
+// version identifies the text of a policy: by its UID and generation, or else by a digest.
 type version struct {
 	uid        string
 	generation int64
+	digest     [sha256.Size]byte
+}
+
+// hasGenerations reports whether each edit of a policy gives it a new generation. A file may have the UID of an object that was
+// exported from a cluster, but its edits keep the generation.
+func (c *Cache) hasGenerations(uid string) bool { return uid != "" && !c.standalone }
+
+func (c *Cache) versionOf(p *policy.Policy) version {
+	if c.hasGenerations(p.UID) {
+		return version{uid: p.UID, generation: p.Generation}
+	}
+	text, _ := json.Marshal(p) // JSON can represent all its types
+	return version{digest: sha256.Sum256(text)}
 }
 
 type checked struct {
@@ -40,10 +57,7 @@ func NewCache() *Cache { return &Cache{checks: map[version]*checked{}} }
 
 // measure checks and measures a policy. With an error the result is nil.
 func (c *Cache) measure(p *policy.Policy) (*measured, error) {
-	known := &checked{}
-	if p.UID != "" {
-		known = c.of(version{p.UID, p.Generation})
-	}
+	known := c.of(c.versionOf(p))
 	if !known.compiled {
 		known.compiled = true
 		known.size, known.err = c.measurer.Measure(p)
@@ -56,10 +70,10 @@ func (c *Cache) measure(p *policy.Policy) (*measured, error) {
 
 // policy returns the wire form of a resource.
 func (c *Cache) policy(p *v1alpha1.RateLimitPolicy, with settings) *policy.Policy {
-	if p.UID == "" {
+	if !c.hasGenerations(string(p.UID)) {
 		return with.policy(p)
 	}
-	known := c.of(version{string(p.UID), p.Generation})
+	known := c.of(version{uid: string(p.UID), generation: p.Generation})
 	if known.policy == nil || known.settings != with {
 		known.policy = with.policy(p)
 		known.settings = with

@@ -25,7 +25,7 @@ func cost(s *stage) (met bool, err error) {
 	parts := []struct {
 		name string
 		run  func(*stage, *tabwriter.Writer) (bool, error)
-	}{{"together", togetherCost}, {"speed", speedCost}, {"decision", decisionCost}, {"idle", idleCost}, {"gossip", gossipCost}, {"cold", coldCost}, {"hot", hotCost}, {"exact", exactCost}, {"overload", overloadCost}, {"storage", storageCost}, {"file", fileCost}, {"small", smallCost}, {"hook", hookCost}, {"sizing", sizingCost}}
+	}{{"together", togetherCost}, {"speed", speedCost}, {"decision", decisionCost}, {"idle", idleCost}, {"gossip", gossipCost}, {"cold", coldCost}, {"hot", hotCost}, {"exact", exactCost}, {"overload", overloadCost}, {"storage", storageCost}, {"file", fileCost}, {"small", smallCost}, {"hook", hookCost}, {"sizing", sizingCost}, {"reload", reloadCost}}
 	met = true
 	for _, part := range parts {
 		if !slices.Contains(s.opts.parts, part.name) {

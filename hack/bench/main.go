@@ -72,7 +72,7 @@ type options struct {
 }
 
 // parts are the parts of the command cost.
-var parts = []string{"together", "speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "file", "small", "hook", "sizing"}
+var parts = []string{"together", "speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "file", "small", "hook", "sizing", "reload"}
 
 var sharings = []string{"Gossip", exactSharing}
 

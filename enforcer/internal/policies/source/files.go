@@ -56,6 +56,8 @@ type Files struct {
 	log    *slog.Logger
 	poll   time.Duration
 
+	compiled *assemble.Cache // nil unless Standalone
+
 	watcher *follow.Watcher // nil before the first Load
 
 	// The state at the last Load: the digest of its document, and the text of its error or of OverBudget.
@@ -80,7 +82,7 @@ func NewFiles(path, pool string, log *slog.Logger) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Files{path: filepath.Clean(path), pool: pool, parser: parser{schema: s}, log: log, poll: pollInterval}, nil
+	return &Files{path: filepath.Clean(path), pool: pool, parser: parser{schema: s, cache: &cache{}}, log: log, poll: pollInterval}, nil
 }
 
 // Load reads the files. Its error names every file, document and field that is invalid.
@@ -90,6 +92,7 @@ func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
 	}
 	before := f.leftOut
 	document, err := f.load(ctx)
+	f.parser.cache.endLoad(err == nil)
 	if !slices.Equal(f.leftOut, before) {
 		for _, l := range f.leftOut {
 			f.log.Info("skipped: not a policy", "at", l.at, "reason", l.reason)
@@ -114,7 +117,7 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.parser = parser{schema: f.parser.schema}
+	f.parser = parser{schema: f.parser.schema, cache: f.parser.cache}
 	defer func() { f.leftOut = append(f.leftOut, f.parser.leftOut...) }()
 	var policies []located
 	var errs []error
@@ -160,7 +163,10 @@ func (f *Files) Versions() follow.Versions { return *f.blank.Load() }
 
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {
-	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document, Paused: f.paused()}
+	if f.Standalone && f.compiled == nil { // otherwise a Cache trusts the generation, which an edit of a file does not change
+		f.compiled = assemble.NewCache()
+	}
+	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document, Paused: f.paused(), Cache: f.compiled}
 	a := assembleLocated(in, policies)
 	if a.invalid != nil {
 		return nil, errors.Join(a.invalid, a.overBudget)
@@ -180,8 +186,9 @@ type assembly struct {
 
 // assembleLocated adds policies to an input, and builds its document. Each error and warning names its file.
 func assembleLocated(in assemble.Input, policies []located) assembly {
+	in.Policies = slices.Grow(in.Policies, len(policies))
 	for i := range policies {
-		in.Policies = append(in.Policies, policies[i].RateLimitPolicy)
+		in.Policies = append(in.Policies, *policies[i].DeepCopy()) // the document may share memory with its input
 	}
 	result := assemble.Document(in)
 	var errs, overBudget []error

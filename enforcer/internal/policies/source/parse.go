@@ -5,9 +5,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -21,18 +23,23 @@ import (
 
 // located is a policy and its origin: "FILE, document N".
 type located struct {
-	v1alpha1.RateLimitPolicy
+	*v1alpha1.RateLimitPolicy // shared with the cache, so it must not change
+
 	at             string
-	lacksNamespace bool // in its manifest
+	lacksNamespace bool   // in its manifest
+	digest         digest // its key in the cache
 }
 
 // parser reads RateLimitPolicies from YAML and JSON.
 type parser struct {
 	schema    *schema.Schema
 	namespace string // for policies without one; "" means default
+	cache     *cache // may be nil
 
-	objects int       // how many it has seen, of any kind except lists
 	leftOut []leftOut // objects of other kinds
+
+	// These two are complete only without a cache.
+	objects int       // how many it has seen, of any kind except lists
 	pools   []rawPool // the EnforcerPools among them
 }
 
@@ -57,10 +64,27 @@ func (p *parser) parse(ctx context.Context, file string, content []byte) ([]loca
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
-		found, err := p.document(ctx, at, document)
+		found, err := p.cachedDocument(ctx, at, document)
 		policies = append(policies, found...)
 		errs = append(errs, err)
 	}
+}
+
+// cachedDocument is document, but does not parse a text that was valid before.
+func (p *parser) cachedDocument(ctx context.Context, at string, text []byte) ([]located, error) {
+	sum := sha256.Sum256(text)
+	if known := p.cache.document(sum); known != nil {
+		p.cache.keepDocument(sum, known)
+		found, others := known.movedTo(at)
+		p.leftOut = append(p.leftOut, others...)
+		return found, nil
+	}
+	before := len(p.leftOut)
+	found, err := p.document(ctx, at, text)
+	if err == nil {
+		p.cache.keepDocument(sum, &parsedDocument{at: at, policies: found, leftOut: slices.Clone(p.leftOut[before:])})
+	}
+	return found, err
 }
 
 // document reads one YAML document. It may consist of comments only.
@@ -143,7 +167,7 @@ func (p *parser) list(ctx context.Context, at string, object map[string]any) ([]
 	return policies, errors.Join(errs...)
 }
 
-// policy validates a RateLimitPolicy as the API server does for a new object.
+// policy reads a RateLimitPolicy.
 func (p *parser) policy(ctx context.Context, at string, object map[string]any) ([]located, error) {
 	lacksNamespace := false
 	if meta, ok := object["metadata"].(map[string]any); ok {
@@ -153,17 +177,26 @@ func (p *parser) policy(ctx context.Context, at string, object map[string]any) (
 		}
 		at = fmt.Sprintf("%s (%v/%v)", at, meta["namespace"], meta["name"])
 	}
-	if err := p.schema.Check(ctx, object); err != nil {
+	policy, sum, err := p.cache.policy(object, func() (*v1alpha1.RateLimitPolicy, error) { return p.validate(ctx, object) })
+	if err != nil {
 		return nil, prefix(at, err)
 	}
-	policy := located{at: at, lacksNamespace: lacksNamespace}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &policy.RateLimitPolicy); err != nil {
-		return nil, fmt.Errorf("%s: %w", at, err)
+	return []located{{RateLimitPolicy: policy, at: at, lacksNamespace: lacksNamespace, digest: sum}}, nil
+}
+
+// validate checks a RateLimitPolicy as the API server does for a new object, and fills in its defaults.
+func (p *parser) validate(ctx context.Context, object map[string]any) (*v1alpha1.RateLimitPolicy, error) {
+	if err := p.schema.Check(ctx, object); err != nil {
+		return nil, err
+	}
+	policy := &v1alpha1.RateLimitPolicy{}
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, policy); err != nil {
+		return nil, err
 	}
 	if policy.Generation == 0 {
 		policy.Generation = 1 // as for a new object
 	}
-	return []located{policy}, nil
+	return policy, nil
 }
 
 // prefix adds the position to an error, or to each of several joined errors.
