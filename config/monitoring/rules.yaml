@@ -212,7 +212,9 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: Limit {{ $labels.limit }} of {{ $labels.namespace }}/{{ $labels.policy }} has no room for more clients or holds
-        description: The limit forgets the usage of some clients, or denies their requests.
+        description: >-
+          The limit forgets the usage of some clients, or denies their requests.
+          If crawlers fill it, see https://github.com/sluice-dev/sluice/blob/main/docs/cookbook.md#a-swarm-of-crawlers
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicelimitfull
     - alert: SluiceQueueDropsRequests # the histogram counts the requests that got their turn
       expr: |

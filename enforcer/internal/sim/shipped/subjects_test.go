@@ -204,7 +204,10 @@ func (s *subject) workTime() limit.Span {
 	return limit.Millisecond
 }
 
-var literal = regexp.MustCompile(`'([^']*)'`)
+var (
+	literal = regexp.MustCompile(`'([^']*)'`)
+	absence = regexp.MustCompile(`!\('[^']*' in `) // a condition that only an empty value meets
+)
 
 // wordsOf returns the hints, the strings in a limit's expressions, and a value for each pattern of its overrides.
 func wordsOf(l policy.Limit) []string {
@@ -212,6 +215,9 @@ func wordsOf(l policy.Limit) []string {
 	text, _ := json.Marshal(l)
 	for _, found := range literal.FindAllStringSubmatch(string(text), -1) {
 		words = append(words, found[1])
+	}
+	if absence.Match(text) {
+		words = append(words, "")
 	}
 	for _, o := range l.Overrides {
 		for _, pattern := range o.Key {
