@@ -99,7 +99,7 @@ func (t *Table) outranked(l *Limit) bool {
 }
 
 // tierHasYielded reports whether the tier that gives up entries in a limit's namespace has given up enough since the last ranking.
-// A search for its entries would read all slots in vain. In a flood of a limit at its reserve, that is so after most evictions.
+// A search would then read all slots and find nothing. In a flood of a limit at its reserve, this follows most evictions.
 func (l *Limit) tierHasYielded() bool {
 	n := l.namespace.Load()
 	if n == nil || n.tiers == nil || n.floor.Load() == safe {

@@ -119,7 +119,7 @@ type choice struct {
 	compared int // the size of the sample
 }
 
-// choose compares a random sample of the candidates. The sample is short only if the slots have no more candidates, or if it
+// choose compares a random sample of the candidates. The sample is short only if the slots have too few candidates, or if it
 // meets an entry of a deleted limit.
 //
 // If one slot in n has a candidate, choose reads about n slots for each member of the sample. It never reads a slot twice.

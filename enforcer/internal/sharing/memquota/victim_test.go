@@ -81,7 +81,7 @@ func TestASampleIsSpreadOverTheSlots(t *testing.T) {
 	}
 }
 
-func TestAFloodAtItsReserveSearchesNoSlotsInVain(t *testing.T) {
+func TestAFloodAtItsReserveMakesNoFutileSearch(t *testing.T) {
 	m := newTieredModel((*Plan).NewGrowingTable)
 	const longer, reserve = 100 * entriesPerDecision, 100 * entriesPerDecision / reservePart // so one ranking serves many decisions
 	m.Of(monthly, 0).Add(longer)
