@@ -182,7 +182,7 @@ func TestARaiseEndsTheDebtOfAQuietClient(t *testing.T) {
 	}
 }
 
-func TestACallAfterAReturnToAPlanRevivesNoUsage(t *testing.T) {
+func TestAClientThatReturnsToAPlanKeepsItsUsage(t *testing.T) {
 	s := newSubscriber(t, byRow, "Gossip", "Month")
 	s.call(60)
 	s.change("10s", func() {})
@@ -191,8 +191,8 @@ func TestACallAfterAReturnToAPlanRevivesNoUsage(t *testing.T) {
 	before := s.balance().Used
 	s.call(4)
 	s.change("Day", func() {}) // replays the record
-	if after := s.balance().Used; before != 0 || after != 4 {
-		t.Errorf("%d tokens are used before a call of 4, and %d after it", before, after)
+	if after := s.balance().Used; before != 60 || after != 64 {
+		t.Errorf("%d tokens are used before a call of 4, and %d after it; want 60 and 64", before, after)
 	}
 }
 

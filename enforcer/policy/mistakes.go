@@ -122,7 +122,7 @@ func checkRaise(field string, o *Override, l *Limit, add warner) {
 	copiesQuota := o.Rate.From.Requests != "" && o.Rate.From.Requests == l.Rate.From.Requests
 	switch {
 	case isTemporary && own >= limit.Day && lengthOf(o.Rate.Per) < own:
-		add(field+".rate.per", "its clients' usage expires with this shorter period, so they get a fresh quota afterwards: write per: %s", l.Rate.Per)
+		add(field+".rate.per", "its clients get a fresh quota in each of these shorter periods: write per: %s", l.Rate.Per)
 	case isTemporaryForAll(*o) && l.Rate.From.Requests != "" && o.Rate.From.Requests == "":
 		add(field+".rate", "one number replaces the quotas of all clients, also higher ones and 0: copy from.requests of the limit, and multiply it")
 	case isHigher && copiesQuota && (isTemporary || len(o.Key) > 0):

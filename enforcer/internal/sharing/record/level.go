@@ -14,7 +14,7 @@ type level struct {
 	state decide.State
 	at    limit.Instant // of the last entry
 
-	suspended *suspension
+	suspended *level // from before a shorter period, see period.go; immutable
 }
 
 // convert switches a level to another rule as of the given time, for example after a quota has changed. Used tokens stay used,

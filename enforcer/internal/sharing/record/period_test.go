@@ -36,27 +36,48 @@ func TestARevertOfAShortPeriodRestoresTheUsage(t *testing.T) {
 	}
 }
 
-func TestUsageReturnsOnlyWithItsRate(t *testing.T) {
-	longPlan := bucket(1000, 30*day).WithVariant(1)
-	shortPlan := bucket(1000, day).WithVariant(2)
-	hourly := bucket(1000, hour).WithVariant(2)
+func TestAShorterPeriodNeverErasesUsage(t *testing.T) {
+	const own, first, second, third = 0, 1, 2, 3 // variants
+	month := monthly(1000)
+	daily := fixed(1000, day)
+	hourly := fixed(1000, hour)
+	type step struct {
+		rule    *Rule
+		variant uint16
+		cost    limit.Amount
+		stays   limit.Span
+	}
 	for name, c := range map[string]struct {
-		rules      []*Rule
-		keepsUsage bool
+		steps []step
+		want  limit.Amount // after the last step
 	}{
-		"a mistake and a block, both reverted": {[]*Rule{hourly, hourly, longPlan, longPlan}, true},
-		"an hourly plan, and then a third one": {[]*Rule{hourly, hourly, bucket(2000, 30*day).WithVariant(3)}, false},
-		"a reverted mistake in the later plan": {[]*Rule{shortPlan, hourly, hourly, shortPlan}, true},
+		"an override comes and goes":  {[]step{{month, own, 900, hour}, {daily, first, 0, 2 * day}, {month, own, 1, 0}}, 901},
+		"the own rate is the shorter": {[]step{{month, first, 900, hour}, {daily, own, 0, 2 * day}, {month, first, 1, 0}}, 901},
+		"both plans are overrides":    {[]step{{month, first, 900, hour}, {daily, second, 0, 2 * day}, {month, first, 1, 0}}, 901},
+		"a larger plan follows":       {[]step{{month, first, 900, hour}, {hourly, second, 0, day}, {monthly(2000), third, 1, 0}}, 901},
+		"a top-up and another day":    {[]step{{month, own, 900, hour}, {daily, first, 0, 2 * day}, {month.With(1500, 20), own, 1, 0}}, 901},
+		"a sliding window":            {[]step{{sliding(1000, 30*day), first, 900, hour}, {sliding(100, day), own, 0, 3 * day}, {sliding(1000, 30*day), first, 1, 0}}, 901},
+		"the month ends meanwhile":    {[]step{{month, own, 900, hour}, {daily, first, 1, 31 * day}, {month, own, 1, 0}}, 1},
+		"a week is still short":       {[]step{{month, own, 900, hour}, {hourly, first, 1, 8 * day}, {fixed(1000, 7*day), second, 1, 0}}, 1},
+		"a reverted mistake in the daily plan": {
+			[]step{{month, own, 900, hour}, {daily, first, 0, day}, {daily, first, 70, hour}, {hourly, first, 0, 2 * hour}, {daily, first, 1, 0}}, 71,
+		},
+		"two steps down, and one up": {
+			[]step{{month, own, 900, hour}, {daily, first, 0, day}, {daily, first, 70, hour}, {hourly, second, 0, 2 * day}, {month, own, 1, 0}}, 901,
+		},
 	} {
-		n := lone(0)
-		now := start
-		n.take(now, longPlan, 900)
-		for _, rule := range c.rules {
-			now = now.Add(2 * hour)
-			n.take(now, rule, 1)
-		}
-		if used := n.entriesOf(key).used(now, c.rules[len(c.rules)-1]); (used > 100) != c.keepsUsage {
-			t.Errorf("%s: %d tokens are used", name, used)
-		}
+		t.Run(name, func(t *testing.T) {
+			n := lone(0)
+			now := start.Add(hour)
+			var rule *Rule
+			for _, s := range c.steps {
+				rule = s.rule.WithVariant(s.variant)
+				n.take(now, rule, s.cost)
+				for end := now.Add(s.stays); now < end; now = now.Add(hour) {
+					n.Tick(now, nil)
+				}
+			}
+			expectUsed(t, n, now, rule, c.want)
+		})
 	}
 }

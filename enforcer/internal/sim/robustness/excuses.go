@@ -34,7 +34,6 @@ var (
 	costWasInFlight   = newExcuse("bound: charge Always counted the requests in flight")
 	estimateWasLow    = newExcuse("bound: a response cost more than its estimate")
 	slotUnchecked     = newExcuse("bound: onUnreachable has granted slots without the owner")
-	planWasShorter    = newExcuse("lost: a raise began or ended while the limit had a short period")
 	leasedInPause     = newExcuse("lost: a paused limit would have denied, because its last tokens were leased")
 	holdLostWithBoth  = newExcuse("lost: a hold lost its owner and its backup")
 	holdUnstored      = newExcuse("lost: the storage lacked a hold of the last second")

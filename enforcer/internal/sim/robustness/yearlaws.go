@@ -72,7 +72,7 @@ const withheldPart = 1./16 + 1./64
 
 // uncountedInYear returns the tokens that excuses for milestones let a quota lack.
 func (a *account) uncountedInYear() float64 {
-	return a.movedInTypo() + a.forgottenInTypo() + a.tolerates(leasedInPause, a.lastInPause)
+	return a.movedInTypo() + a.tolerates(leasedInPause, a.lastInPause)
 }
 
 // findOptionalTokens finds the admitted tokens that the pool need not count.
@@ -142,26 +142,6 @@ func (a *account) overchargedInTypo(e *Event) (tokens float64) {
 		}
 	}
 	return a.tolerates(faultInTypo, tokens)
-}
-
-// forgottenInTypo returns the tokens from before a Typo that its revert need not bring back. If a client moves between the
-// mistaken period and a raise, that is a change of its plan, and its usage counts only for the shorter period.
-func (a *account) forgottenInTypo() float64 {
-	var last *Call
-	for _, c := range a.calls {
-		if last != nil && a.mayChangePlanInTypo(last, c) {
-			typo := a.Script.timeOf(Typo)
-			return a.tolerates(planWasShorter, a.sum(Interval{0, typo.To}, nil))
-		}
-		last = c
-	}
-	return 0
-}
-
-// mayChangePlanInTypo reports whether a raise may have begun or ended between two calls, of which one may have had a Typo.
-func (a *account) mayChangePlanInTypo(earlier, later *Call) bool {
-	both := Interval{earlier.From, later.To}
-	return a.mayBeIn(Raise, both) && !a.mustBeIn(Raise, both) && (a.mayHaveTypo(earlier) || a.mayHaveTypo(later))
 }
 
 // roomInPause returns how many tokens of a call a paused limit must count. It either counts the whole cost, or is too full
