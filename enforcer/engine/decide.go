@@ -45,7 +45,7 @@ func (e *Engine) DecideAtOnce(now limit.Instant, req *request.Request, ans *requ
 	}
 	s.questions = &s.localQuestions
 	waits := e.match(now, req, ans, s) && e.decideMatches(now, s, ans, nil, nil)
-	e.endAttempt(s, waits)
+	e.endAttempt(s, ans, waits)
 	if !kept {
 		e.scratches.Put(s)
 	}
@@ -68,15 +68,19 @@ func (e *Engine) DecideAsking(now limit.Instant, req *request.Request, ans *requ
 		waits = e.decideMatches(now, s, ans, nil, w)
 		s.turn = nil
 	}
-	e.endAttempt(s, waits)
+	e.endAttempt(s, ans, waits)
 	if !kept {
 		e.scratches.Put(s)
 	}
 	return waits
 }
 
-// endAttempt follows each attempt to decide a request. Only the last one counts the expressions that have failed.
-func (e *Engine) endAttempt(s *scratch, waits bool) {
+// endAttempt follows each attempt to decide a request. Only the last one names clients, and counts the expressions that have
+// failed.
+func (e *Engine) endAttempt(s *scratch, ans *request.Answer, waits bool) {
+	if s.names.Len() > 0 {
+		e.keepNames(s, ans, waits)
+	}
 	if s.failed > 0 && !waits {
 		e.failed.Add(uint64(s.failed))
 	}
@@ -96,7 +100,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	if conflicts.exist() && refuseConflict(domain, conflicts, ans) {
 		return false
 	}
-	s.matcher.NoteName = e.noteName
+	s.names.Table = e.Names()
 	s.matcher.Now = now
 	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
 	if s.matcher.WithoutTable > 0 {

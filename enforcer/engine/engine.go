@@ -111,9 +111,9 @@ type Engine struct {
 	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt    atomic.Int64  // the Instant of the first SetPolicy
 
-	queues   queues
-	names    *names.Table
-	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
+	queues     queues
+	names      *names.Table
+	keepsNames bool
 
 	// mu serializes the calls of drivers. Decide needs it only for slots, and for a limit that a caller
 	// sends for the first time.
@@ -179,9 +179,7 @@ func New(o Options) (*Engine, error) {
 	e.hitCounts = hitcount.New(store.Stats().MaxKeys)
 	e.approvals = approval.New(e.requestTick, e.requestFlush)
 	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
-	if o.KeepNames {
-		e.noteName = e.names.Note
-	}
+	e.keepsNames = o.KeepNames
 	e.holds.SetBuckets(e.lease)
 	table := queueing.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
 	e.backends = newBackendSet(backendSet{

@@ -68,7 +68,9 @@ func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 // change.
 func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	for i := range r.grant.tickets {
-		e.SettleTicket(now, &r.grant.tickets[i], 0, nil)
+		t := &r.grant.tickets[i]
+		t.Unused = true
+		e.SettleTicket(now, t, 0, nil)
 	}
 	var charges []charge
 	for _, p := range r.grant.parts {
@@ -138,7 +140,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		s.matched = s.matched[:0] // they and their charges may be from an earlier request
 		s.reset()
 	}
-	e.endAttempt(s, waits)
+	e.endAttempt(s, ans, waits)
 	if waits {
 		r.state = reservationPending
 		if s.slotsReturned { // an owner remembers returned slots, so the next attempt needs other IDs
@@ -224,6 +226,7 @@ func (e *Engine) undoReservation(now limit.Instant, charges []charge, h hold.Han
 	}
 	for _, c := range charges {
 		e.addToChargeLocked(now, c, -c.Tokens)
+		e.records.DropRefunded(c.Counter.Key, c.Tokens)
 	}
 	e.holds.sendLocked()
 }

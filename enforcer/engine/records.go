@@ -113,10 +113,17 @@ const minNames = 100_000
 // Names returns the table of readable client names for limits with keyVisibility: Plain, or nil without Options.KeepNames. The
 // names are collected there to be sent to the database, or from a guest to its host.
 func (e *Engine) Names() *names.Table {
-	if e.noteName == nil {
+	if !e.keepsNames {
 		return nil
 	}
 	return e.names
+}
+
+// keepNames adds the new names of a decided request to the table. It skips the clients of a denied request that have no usage.
+func (e *Engine) keepNames(s *scratch, ans *request.Answer, waits bool) {
+	s.names.Commit(func(key limit.Key) bool {
+		return !waits && (ans.Outcome != request.Denied || e.records.HasEntries(key))
+	})
 }
 
 // The reasons why a pool takes no records from a backup.

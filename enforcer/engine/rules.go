@@ -129,7 +129,7 @@ func slotQueueOf(s *policy.Snapshot, m *policy.Meter) hold.QueueRule {
 
 // setNamedLimitsLocked tells the table of names which limits have keyVisibility: Plain.
 func (e *Engine) setNamedLimitsLocked(now limit.Instant, rules *ruleset.Rules) {
-	if e.noteName == nil {
+	if !e.keepsNames {
 		return
 	}
 	hasRecords := map[uint64]bool{}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -25,7 +26,8 @@ type scratch struct {
 	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
 	rejected       bool              // by the owner of a limit that applies in this attempt
 
-	failed int // expressions that have failed in this attempt
+	failed int         // expressions that have failed in this attempt
+	names  names.Draft // of this attempt
 
 	stage *Stage // of the reservation, or nil
 }
@@ -33,6 +35,7 @@ type scratch struct {
 func newScratch() *scratch {
 	s := &scratch{}
 	s.init()
+	s.matcher.NoteName = s.names.Note
 	s.charges = s.chargeBuffer[:0]
 	return s
 }

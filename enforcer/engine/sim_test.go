@@ -27,6 +27,7 @@ type pool struct {
 	nodes    []*engine.Engine
 	boots    byte
 	maxKeys  int
+	guests   int   // how many of the last nodes are guests
 	revision uint8 // that the nodes announce
 }
 
@@ -41,8 +42,14 @@ func newPool(t testing.TB, seed uint64, n int, link sim.Link, snapshot *policy.S
 // newPoolFor returns a pool whose nodes have memory for so many counters.
 func newPoolFor(t testing.TB, maxKeys int, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
 	t.Helper()
+	return newPoolOf(t, maxKeys, seed, n, 0, link, snapshot)
+}
+
+// newPoolOf returns a pool of n nodes, of which the last ones are guests.
+func newPoolOf(t testing.TB, maxKeys int, seed uint64, n, guests int, link sim.Link, snapshot *policy.Snapshot) *pool {
+	t.Helper()
 	suite.WithoutRace(t, "a simulated pool has only one goroutine")
-	p := &pool{World: sim.New(seed, start), t: t, maxKeys: maxKeys, snapshot: snapshot, nodes: make([]*engine.Engine, n)}
+	p := &pool{World: sim.New(seed, start), t: t, maxKeys: maxKeys, guests: guests, snapshot: snapshot, nodes: make([]*engine.Engine, n)}
 	p.Link = func(string, string) sim.Link { return link }
 	for i := range n {
 		p.addrs = append(p.addrs, fmt.Sprintf("10.0.0.%d:7946", i+1))
@@ -79,7 +86,7 @@ func (p *pool) boot(i int) {
 	e, err := engine.New(engine.Options{
 		Wake:  func() { tickAfter(0) },
 		Hurry: func() { p.At(p.Now(), func() { e.Flush(p.Now(), out) }) },
-		Node:  nameOf(i), MaxKeys: p.maxKeys, KeepNames: true,
+		Node:  nameOf(i), MaxKeys: p.maxKeys, KeepNames: true, Guest: p.isGuest(i),
 		Seed: match.Seed{0: byte(i), 15: p.boots}, Born: p.Now(),
 	})
 	if err != nil {
@@ -107,11 +114,13 @@ func (p *pool) view(i int) gossip.View {
 	v := gossip.View{Expected: len(p.addrs)}
 	for j, addr := range p.addrs {
 		if j != i {
-			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive, Revision: p.revision})
+			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive, Revision: p.revision, Guest: p.isGuest(j)})
 		}
 	}
 	return v
 }
+
+func (p *pool) isGuest(i int) bool { return i >= len(p.addrs)-p.guests }
 
 func nameOf(i int) limit.NodeID { return limit.NodeID(fmt.Sprintf("node-%d", i)) }
 

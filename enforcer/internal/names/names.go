@@ -97,12 +97,24 @@ func (t *Table) Generation() uint64 { return t.generation.Load() }
 
 // Note adds a name, and copies its parts. For a known name it takes no lock, and allocates no memory.
 func (t *Table) Note(id uint64, key limit.Key, parts []string) {
-	s := &t.shards[(key.Lo>>32)*uint64(len(t.shards))>>32]
-	minute := t.minute.Load()
-	if s.slots.Load().knows(key, minute) {
-		return
+	if !t.knows(key) {
+		t.add(id, key, join(parts))
 	}
-	text := join(parts)
+}
+
+func (t *Table) shardOf(key limit.Key) *shard {
+	return &t.shards[(key.Lo>>32)*uint64(len(t.shards))>>32]
+}
+
+// knows reports whether the table has a name that needs no renewal. It takes no lock.
+func (t *Table) knows(key limit.Key) bool {
+	return t.shardOf(key).slots.Load().knows(key, t.minute.Load())
+}
+
+// add adds or renews a name. text is the result of join.
+func (t *Table) add(id uint64, key limit.Key, text string) {
+	s := t.shardOf(key)
+	minute := t.minute.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, keep := (*t.limits.Load())[id]; !keep {

@@ -275,6 +275,9 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 		return
 	}
 	op := NewEnd(f.Engine, x.holds, limit.Amount(cost), req, resp, random())
+	for _, t := range op.tickets {
+		t.Unused = resp != nil && resp.NeverSent
+	}
 	op.settleRevised(f.Runner.now(), x.holds.responses)
 	if resp != nil && resp.Background != "" {
 		op.deferCosts(f.Runner.now(), x.holds.responses, resp.Background)

@@ -10,6 +10,7 @@ import (
 	filterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -125,6 +126,34 @@ func TestADenialAtTheBodyChargesNoOtherLimit(t *testing.T) {
 			s.expectUsed(c.want)
 		})
 	}
+}
+
+func TestADenialAtTheBodyLeavesNoRecord(t *testing.T) {
+	const byPath = "request.path"
+	exact := daily(100, "", byPath)
+	exact.Sharing = "Exact"
+	unlimited := daily(100, "", byPath)
+	unlimited.Overrides = []policy.Override{{When: []string{"true"}, Unlimited: true}}
+	for name, other := range map[string]policy.Limit{
+		"a quota": daily(100, "", byPath), "an exact quota": exact, "a response cost": daily(100, failedLogin, byPath), "a bill": unlimited,
+	} {
+		run(t, name, []policy.Limit{other, daily(1, "", byUser)}, func(s *stage) {
+			s.expectStatus("the first request", s.play(post("/"), upload(ann, true)), 200)
+			before := s.storedBytes()
+			s.expectStatus("the second one", s.play(post("/new"), upload(ann, true)), 429)
+			if after := s.storedBytes(); after != before {
+				s.Errorf("the records have grown from %d to %d bytes", before, after)
+			}
+		})
+	}
+}
+
+func (s *stage) storedBytes() int {
+	var all []byte
+	for part := range record.Parts {
+		all = s.options.Frontend.Engine.Records().AppendPart(all, part)
+	}
+	return len(all)
 }
 
 func TestASlotForEachModel(t *testing.T) {

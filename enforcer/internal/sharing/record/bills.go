@@ -58,7 +58,7 @@ func (n *Node) Bill(now limit.Instant, key limit.Key, rule *Rule, tokens limit.A
 // bill adds tokens to the bill of a record without changing its level. Negative tokens are a refund. It does nothing for a
 // limit that is too short to be billed. The lock of the shard must be held.
 func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
-	if tokens == 0 || !rule.IsLong() {
+	if tokens == 0 || !rule.IsLong() || n.cancelBill(now, r, rule, tokens) {
 		return
 	}
 	if tokens > 0 {

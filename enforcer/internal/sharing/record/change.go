@@ -36,7 +36,7 @@ func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
 func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *entry {
 	rule = r.entries.shared(rule)
 	sh.since = max(now, n.cellsBeginAt(r, rule), sh.since+1, imported+1)
-	c := entry{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
+	c := entry{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true, private: true}
 	i, _ := r.entries.find(&c)
 	r.entries = slices.Insert(r.entries, i, c)
 	return &r.entries[i]
@@ -112,8 +112,8 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 			r.allowance.end()
 		}
 		n.noteChange(sh, r, entry)
-		if entry.kind == receipt && !n.awaitsOtherPools(now, r, entry) {
-			n.absorb(now, sh, r, entry, 0)
+		if entry.kind == receipt {
+			n.receiveReceipt(now, sh, r, entry)
 		}
 	}
 	if changed {

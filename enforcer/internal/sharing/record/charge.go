@@ -139,6 +139,12 @@ func (n *Node) Look(now limit.Instant, key limit.Key, rule *Rule) (s decide.Stat
 	return s
 }
 
+// HasEntries reports whether this node's copy of a counter's record has any entry.
+func (n *Node) HasEntries(key limit.Key) (has bool) {
+	n.inspect(key, func(_ *shard, r *record) { has = len(r.entries) > 0 })
+	return has
+}
+
 // Add charges tokens without checking the limit, and returns the new state and the amount charged. Negative tokens are a
 // refund, capped at what the counter has used; pass any excess to Bill.
 func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) (decide.State, limit.Amount) {
@@ -190,7 +196,9 @@ func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit
 				c.version++
 				c.charged -= max(0, tokens)
 				c.refunded -= max(0, -tokens)
-				n.changed(now, sh, r, c, -tokens)
+				if !n.dropIfEmpty(r, c) {
+					n.changed(now, sh, r, c, -tokens)
+				}
 				r.cached.rule = nil
 				return
 			}

@@ -71,7 +71,9 @@ func appendUvarints(b []byte, values ...uint64) []byte {
 	return b
 }
 
+// appendEntry encodes an entry. No entry leaves the process in another way, so this also ends the privacy of a cell.
 func appendEntry(b []byte, r *entry, previous *Rule) []byte {
+	r.private = false
 	at := len(b)
 	b = append(b, byte(r.kind))
 	if !r.rule.equal(previous) {

@@ -29,6 +29,8 @@
 // Node b adds a receipt, and 60 tokens count. When node a sees the receipt, it replaces the hold in its cell by
 // 10 tokens. A receipt for a hold that its cell no longer lists is void, so a retry changes nothing.
 //
+// A cell that becomes empty before anyone else has seen it is dropped, so a denied request leaves no entry. See private.go.
+//
 // A replay computes the level of a counter by applying the entries of its record in order.
 //
 // # Checkpoints

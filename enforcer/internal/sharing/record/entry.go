@@ -49,6 +49,8 @@ type entry struct {
 	from  int32  // peer that has sent this version, or self
 	kind  kind
 	own   bool // this process may change the cell
+
+	private bool // no peer, file or database has seen the cell, so it may still be dropped; see private.go
 }
 
 // A receipt's version says whether it renews or settles its hold. The higher version wins, so a settlement beats a renewal.

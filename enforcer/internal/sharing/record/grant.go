@@ -214,6 +214,7 @@ func (n *Node) withGrants(r *record, p *peer, after uint64) entries {
 		return r.entries
 	}
 	rule := r.entries.latestRule()
+	r.entries.share()
 	n.outgoing = append(n.outgoing[:0], r.entries...)
 	for _, g := range r.grants {
 		if g.writer == n.writer || n.view.Load().holders.mayRun(g.writer) { // a new peer cannot know who has left

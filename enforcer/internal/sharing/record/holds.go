@@ -12,6 +12,10 @@ import (
 type Ticket struct {
 	Key     limit.Key
 	receipt entry // with the estimate in charged, and the deadline in time
+
+	// Unused means that the request never reached the application, and that no caller has the ticket. Its settlement is then
+	// never repeated, so a cost of 0 needs no receipt.
+	Unused bool
 }
 
 // Rule returns the rule under which the ticket's tokens were reserved.
@@ -49,7 +53,7 @@ func ParseTickets(b []byte) (all []Ticket, err error) {
 		if r.Failed() || len(rs) != 1 || rs[0].kind != receipt {
 			return nil, ErrMalformed
 		}
-		all = append(all, Ticket{key, rs[0]})
+		all = append(all, Ticket{Key: key, receipt: rs[0]})
 	}
 	return all, nil
 }
@@ -92,7 +96,7 @@ func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, esti
 }
 
 func newTicket(key limit.Key, c *entry, h *hold, reservedAt limit.Instant) *Ticket {
-	return &Ticket{key, entry{
+	return &Ticket{Key: key, receipt: entry{
 		kind: receipt, rule: c.rule, end: c.end, since: c.since, writer: c.writer, number: h.number, version: settled,
 		at: reservedAt, charged: h.estimate, time: h.deadline,
 	}}
@@ -154,14 +158,16 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 	if h == nil || h.Ticket == nil {
 		return
 	}
-	n.with(h.Ticket.Key, func(sh *shard, r *record) {
-		in := h.Ticket.receipt
-		in.charged = cost
-		sh.activate(r)
-		r.cached.rule = nil
-		n.absorb(now, sh, r, &in, cost-h.Ticket.Estimate())
-	})
+	n.with(h.Ticket.Key, func(sh *shard, r *record) { n.release(now, sh, r, h.Ticket, cost) })
 	h.Ticket = nil
+}
+
+func (n *Node) release(now limit.Instant, sh *shard, r *record, t *Ticket, cost limit.Amount) {
+	in := t.receipt
+	in.charged = cost
+	sh.activate(r)
+	r.cached.rule = nil
+	n.absorb(now, sh, r, &in, cost-t.Estimate())
 }
 
 // Settle replaces a hold by its real cost, even after its deadline. If a hold is settled more than once, the earliest call
@@ -171,6 +177,11 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 // The returned Query is done when a second node has the receipt. isNew is false if this node already knew that the hold was
 // settled.
 func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter) (q *Query, isNew bool) {
+	if t.Unused && cost == 0 && n.withdraw(now, t) {
+		q = new(Query)
+		q.finish(Done)
+		return q, true
+	}
 	in := t.receipt
 	in.version = settled
 	in.charged = min(max(0, cost), in.rule.maxCount())
@@ -207,6 +218,16 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in entry, w Waiter
 	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
 }
 
+// receiveReceipt acts on a receipt that is new to a record.
+func (n *Node) receiveReceipt(now limit.Instant, sh *shard, r *record, in *entry) {
+	if c := r.entries.sibling(in, 0); c != nil {
+		c.private = false // without the cell, a repeated settlement would count
+	}
+	if !n.awaitsOtherPools(now, r, in) {
+		n.absorb(now, sh, r, in, 0)
+	}
+}
+
 // absorb makes a settlement permanent: it replaces the hold in this process's cell by the cost from the given receipt, and
 // drops the receipt. It ignores renewals, and holds of other processes. The argument tokens is the rough size of the change,
 // which decides how soon it is sent.
@@ -219,6 +240,9 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens
 	c.version++
 	c.charge(in.charged)
 	n.countHold(sh, c.rule, -1)
+	if n.dropIfEmpty(r, c) {
+		return
+	}
 	n.changed(now, sh, r, c, tokens)
 	i, _ := r.entries.find(c)
 	r.entries.dropAbsorbed(i)

@@ -185,6 +185,7 @@ func (n *Node) followRequest(now limit.Instant, sh *shard, r *record, old level,
 	}
 	c := n.ownCell(now, sh, r, rule)
 	isNew := c.version == 0
+	c.private = false // it is needed even without tokens
 	c.add(now, 0)
 	c.at = max(c.at, now) // if the rule returns within a slice, its cell must become the latest one again
 	n.changed(now, sh, r, c, 0)
@@ -197,6 +198,7 @@ func (n *Node) followRequest(now limit.Instant, sh *shard, r *record, old level,
 // a rule by the start of its cell.
 func (n *Node) mark(now limit.Instant, sh *shard, r *record, rule *Rule) {
 	c := n.newCell(now, sh, r, rule)
+	c.private = false // it is needed even without tokens
 	c.add(c.since, 0)
 	n.changed(now, sh, r, c, 0)
 }

@@ -216,6 +216,7 @@ func (u *unpacker) entry(r *entry, previousEnd limit.Instant) {
 	flags := u.uvarint()
 	r.kind = kind(flags & kindBits)
 	r.own = flags&ownEntry != 0
+	r.private = false // a copy from store.peek may have been sent
 	end := limit.Span(u.varint())
 	if flags&endInSeconds != 0 {
 		end *= limit.Second

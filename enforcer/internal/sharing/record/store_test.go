@@ -56,7 +56,7 @@ func drawAllowances(t *rapid.T, r *record) {
 
 func TestPackingCoversAllFields(t *testing.T) {
 	for value, want := range map[reflect.Type]int{
-		reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 15,
+		reflect.TypeFor[entry](): 16, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 15,
 		reflect.TypeFor[allowance](): 7, reflect.TypeFor[grant](): 6,
 	} {
 		if value.NumField() != want {

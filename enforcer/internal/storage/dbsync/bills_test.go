@@ -2,6 +2,7 @@ package dbsync
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -63,6 +64,30 @@ func TestRefundsAreBilledInFull(t *testing.T) {
 		restarted := prepare(t, url, "eu")
 		restarted.setLimits(l)
 		restarted.expectUsed(l, "a", 30)
+	}
+}
+
+func TestADeniedSwarmLeavesNoRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		url := pgtest.Database(t)
+		l := perPool
+		l.Sharing = sharing
+		capOnAll := policy.Limit{Name: "cap", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 10, Per: "1s"}}
+		eu := prepare(t, url, "eu")
+		eu.setPolicies(policy.Policy{Namespace: "shop", Name: l.Name, Domain: l.Name, Generation: 1, Limits: []policy.Limit{l, capOnAll}})
+		eu.spend(l, "customer", 10)
+		for i := range 500 {
+			eu.spend(l, fmt.Sprint("crawler-", i), 11) // more than the cap ever has
+		}
+		eu.run().awaitSync()
+		awaitBill(t, url, "eu pool customer 10")
+		var records, names int
+		err := connect(t, url).QueryRow(t.Context(), "SELECT (SELECT count(*) FROM sluice.records), (SELECT count(*) FROM sluice.clients)").Scan(&records, &names)
+		if records != 1 || names != 1 {
+			t.Errorf("%s: the database has %d records and %d names (error %v), want 1 each", sharing, records, names, err)
+		}
 	}
 }
 

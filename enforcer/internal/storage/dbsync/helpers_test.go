@@ -102,11 +102,15 @@ func start(t *testing.T, url, pool string, change ...func(*Options)) *node {
 func (n *node) now() limit.Instant { return n.Now() }
 
 func (n *node) setLimits(limits ...policy.Limit) {
-	d := &policy.Document{Version: policy.MaxVersion, Pool: "default"}
+	var policies []policy.Policy
 	for _, l := range limits {
-		d.Policies = append(d.Policies, policy.Policy{Namespace: "shop", Name: l.Name, Domain: l.Name, Generation: 1, Limits: []policy.Limit{l}})
+		policies = append(policies, policy.Policy{Namespace: "shop", Name: l.Name, Domain: l.Name, Generation: 1, Limits: []policy.Limit{l}})
 	}
-	snapshot, err := policy.Compile(d)
+	n.setPolicies(policies...)
+}
+
+func (n *node) setPolicies(policies ...policy.Policy) {
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Pool: "default", Policies: policies})
 	if err != nil {
 		n.t.Fatal(err)
 	}
