@@ -79,11 +79,7 @@ func (rs entries) neededUntil(r *entry, early bool) limit.Instant {
 // compact shrinks a record by folding the entries that began before the given cutoff into one checkpoint. It returns that
 // checkpoint.
 func (rs *entries) compact(now, before limit.Instant, own *OwnRules) *entry {
-	for i := range rs.firstCell() {
-		if c := &(*rs)[i]; c.kind == checkpoint && c.since > before && !rs.hasCells(before, c.since) {
-			before = c.since // such as the checkpoints of several nodes after an upgrade
-		}
-	}
+	before = rs.extendCutoff(before)
 	r := rs.read(now, before, own)
 	c := entry{kind: checkpoint, rule: r.rule, since: before, at: r.at, time: before, details: &details{state: r.state}}
 	*rs = slices.DeleteFunc(*rs, func(old entry) bool {
@@ -98,6 +94,17 @@ func (rs *entries) compact(now, before limit.Instant, own *OwnRules) *entry {
 	i, _ := rs.find(&c)
 	*rs = slices.Clone(slices.Insert(*rs, i, c)) // releases the memory of the old entries
 	return &(*rs)[i]
+}
+
+// extendCutoff moves a cutoff past the checkpoints that follow it without any cell in between, such as those of several nodes
+// after an upgrade.
+func (rs entries) extendCutoff(before limit.Instant) limit.Instant {
+	for i := range rs.firstCell() {
+		if c := &rs[i]; c.kind == checkpoint && c.since > before && !rs.hasCells(before, c.since) {
+			before = c.since
+		}
+	}
+	return before
 }
 
 // hasCells reports whether a cell or receipt began in an interval.

@@ -52,7 +52,7 @@ func (rs entries) awaitsRevert(now, before limit.Instant, own *OwnRules) bool {
 	if rs.haveOneRate() || len(rs) > maxSuspendedEntries {
 		return false
 	}
-	r := rs.read(now, before, own)
+	r := rs.read(now, rs.extendCutoff(before), own)
 	return r.suspendedUntil() > now
 }
 

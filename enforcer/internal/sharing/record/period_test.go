@@ -3,6 +3,7 @@ package record
 import (
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -80,4 +81,34 @@ func TestAShorterPeriodNeverErasesUsage(t *testing.T) {
 			expectUsed(t, n, now, rule, c.want)
 		})
 	}
+}
+
+// raiseFromMistake does what a node does when a limit gets its records back: it writes the count of the mistaken period as a
+// checkpoint.
+func (n *Node) raiseFromMistake(now limit.Instant) {
+	mistake := bucket(1000, minute)
+	n.Raise(now, key, mistake, mistake.Params.Debit(decide.State{}, now, 500))
+}
+
+func TestAKeeperKeepsUsageFromBeforeTheCheckpointOfAShortPeriod(t *testing.T) {
+	quota := monthly(1000)
+	n := lone(0)
+	n.take(start, quota, 900)
+	now := start.Add(hour)
+	n.raiseFromMistake(now)
+	for end := now.Add(3 * day); now < end; now = now.Add(hour) {
+		n.Tick(now, nil)
+	}
+	expectUsed(t, n, now, quota, 900)
+}
+
+func TestACopyKeepsUsageFromBeforeTheCheckpointsOfAShortPeriod(t *testing.T) {
+	c := newTrio(t, monthly(1000))
+	c.charge(c.third, 900)
+	for range 3 {
+		c.Run(2 * sec)
+		c.third.raiseFromMistake(c.Now())
+	}
+	c.Run(2 * minute)
+	c.expectCount("after the sweep", c.third, 900)
 }
