@@ -112,6 +112,9 @@ type account struct {
 
 	// lastInPause has the tokens that a paused Exact quota has admitted while other nodes may have held all that was left.
 	lastInPause float64
+
+	// crowdedOutInPause has those that a paused budget has admitted while estimates beyond a split may have filled it.
+	crowdedOutInPause float64
 }
 
 // tokens returns what a limit with tokens must count for a call.

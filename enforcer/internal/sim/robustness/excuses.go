@@ -35,6 +35,7 @@ var (
 	estimateWasLow    = newExcuse("bound: a response cost more than its estimate")
 	slotUnchecked     = newExcuse("bound: onUnreachable has granted slots without the owner")
 	leasedInPause     = newExcuse("lost: a paused limit would have denied, because its last tokens were leased")
+	heldInPause       = newExcuse("lost: a paused limit would have denied, because estimates were settled beyond a split")
 	holdLostWithBoth  = newExcuse("lost: a hold lost its owner and its backup")
 	holdUnstored      = newExcuse("lost: the storage lacked a hold of the last second")
 	holdOfGuestAlone  = newExcuse("lost: a guest made a hold while its only enforcer restarted")

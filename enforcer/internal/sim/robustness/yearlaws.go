@@ -72,7 +72,7 @@ const withheldPart = 1./16 + 1./64
 
 // uncountedInYear returns the tokens that excuses for milestones let a quota lack.
 func (a *account) uncountedInYear() float64 {
-	return a.movedInTypo() + a.tolerates(leasedInPause, a.lastInPause)
+	return a.movedInTypo() + a.tolerates(leasedInPause, a.lastInPause) + a.tolerates(heldInPause, a.crowdedOutInPause)
 }
 
 // findOptionalTokens finds the admitted tokens that the pool need not count.
@@ -93,6 +93,8 @@ func (a *account) findOptionalTokens() {
 			a.optional[c] = tokens - min(tokens, room)
 			if a.isExact() && float64(room) <= withheldPart*a.sizeIn(c.widen(policyDelay, 0)) {
 				a.lastInPause += float64(a.tokens(c))
+			} else if room > 0 && room <= a.estimatesBeyondSplit(c.decision()) {
+				a.crowdedOutInPause += float64(a.tokens(c))
 			}
 		}
 		used += a.tokens(c)
@@ -156,6 +158,22 @@ func (a *account) roomInPause(c *Call, used int) int {
 	}
 	reserved := c.client.parallel * c.client.estimate
 	return max(0, size-used-reserved-c.decision().Cost+1)
+}
+
+// estimatesBeyondSplit returns the estimates that still count for a call, because they were settled on the other side of a split.
+func (a *account) estimatesBeyondSplit(c *Call) (tokens int) {
+	for _, settle := range a.calls {
+		if settle.Op != Settle || settle.repeats || settle.From > c.To {
+			continue
+		}
+		separates := func(e *Event) bool {
+			return e.Kind == Split && e.effect().overlaps(settle.Interval) && e.affects(settle.Node) != e.affects(c.Node)
+		}
+		if a.anyEvent(c.Interval, separates) {
+			tokens += settle.decision().Cost
+		}
+	}
+	return tokens
 }
 
 // optionalTokens returns how many tokens the pool may count beyond account.tokens.
