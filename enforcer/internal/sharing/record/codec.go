@@ -73,7 +73,9 @@ func appendUvarints(b []byte, values ...uint64) []byte {
 
 // appendEntry encodes an entry. No entry leaves the process in another way, so this also ends the privacy of a cell.
 func appendEntry(b []byte, r *entry, previous *Rule) []byte {
-	r.private = false
+	if r.private { // other entries, such as that of a ticket, may be read without a lock
+		r.private = false
+	}
 	at := len(b)
 	b = append(b, byte(r.kind))
 	if !r.rule.equal(previous) {
