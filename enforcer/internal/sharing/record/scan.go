@@ -100,7 +100,7 @@ func (n *Node) continueScan(now limit.Instant, v *view, p *peer, out pool.Outbox
 	}
 	lastFrame := p.number
 	n.scanStep(now, v, p, out)
-	if p.number != lastFrame {
+	if p.number != lastFrame && n.Len() > manyRecords { // a small hand-over ends before it can harm
 		s.pace.stepped(now)
 	}
 }
