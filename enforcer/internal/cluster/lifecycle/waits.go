@@ -46,10 +46,11 @@ func (l *Leave) Waits(now limit.Instant, h HandOver) bool {
 	return (!h.Done || mayLackConfirmation) && now < l.givesUpAt
 }
 
-// Joining describes the hand-over to a new enforcer. In a minority, the copy only seems complete.
+// Joining describes the hand-over to a new enforcer. In a minority, the copy only seems complete. No other enforcer takes
+// the calls of a guest, because it runs inside its proxy.
 func Joining(e *engine.Engine, othersServe bool) HandOver {
 	m := e.Members()
-	return HandOver{Done: !m.MovingRecords && !m.Minority, MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
+	return HandOver{Done: !m.MovingRecords && !m.Minority, MovedAt: e.Records().MovedAt(), OthersServe: othersServe && !m.Self.Guest}
 }
 
 // Leaving describes the hand-over from a stopping enforcer.

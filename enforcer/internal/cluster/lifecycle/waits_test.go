@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -44,6 +46,19 @@ func TestHowLongANewEnforcerCopies(t *testing.T) {
 	} {
 		if got := c.waited(NewJoin(began).AwaitsCopy); got != c.want {
 			t.Errorf("%s: it waits for %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestNobodyTakesTheCallsOfAGuest(t *testing.T) {
+	for _, guest := range []bool{false, true} {
+		e, err := engine.New(engine.Options{Node: "new", MaxKeys: 100, Born: began, Guest: guest})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e.SetView(began, gossip.View{Expected: 1})
+		if got := Joining(e, true).OthersServe; got == guest {
+			t.Errorf("guest: %v; others serve: %v", guest, got)
 		}
 	}
 }

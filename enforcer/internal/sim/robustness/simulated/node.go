@@ -79,7 +79,7 @@ func (n *node) start(role robustness.Role) {
 	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
 	join := lifecycle.NewJoin(p.now())
-	serving := slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return role == robustness.Guest || !o.serves() })
+	serving := slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return !o.serves() })
 	n.machine.Every(poll, poll, func() bool {
 		copying := join.AwaitsCopy(p.now(), lifecycle.Joining(p.engine, slices.ContainsFunc(serving, (*node).serves)))
 		mayOpen := n.state == robustness.Starting && (p.engine.Joined() || join.IsLate(p.now()))
