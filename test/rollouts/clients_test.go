@@ -168,7 +168,7 @@ func (c *clients) usage(domain, prefix string, count, step int) (used []int, err
 type traffic struct {
 	mu             sync.Mutex
 	paid, admitted int             // calls of customers with an Exact quota
-	waits          []time.Duration // of those calls
+	waits          []time.Duration // of the paid calls
 	passed         map[string]int  // calls that had to be denied, by their domain
 }
 

@@ -36,13 +36,13 @@ func (c transfer) waited(waits func(limit.Instant, HandOver) bool) (d time.Durat
 
 func TestHowLongANewEnforcerCopies(t *testing.T) {
 	for name, c := range map[string]transfer{
-		"no records":              {done: forever, othersServe: forever},
-		"a few":                   {moves: time.Second, done: time.Second, othersServe: forever, want: time.Second},
-		"very many":               {moves: time.Minute, done: time.Minute, othersServe: forever, want: time.Minute},
-		"the peers get stuck":     {moves: time.Minute, done: forever, othersServe: forever, want: time.Minute + JoinTime},
-		"the copy never ends":     {moves: forever, done: forever, othersServe: forever, want: MaxJoinTime},
-		"nobody else takes calls": {moves: forever, done: forever},
-		"the others stop":         {moves: forever, done: forever, othersServe: time.Minute, want: time.Minute + JoinTime - PollInterval},
+		"no records":               {done: forever, othersServe: forever},
+		"a few":                    {moves: time.Second, done: time.Second, othersServe: forever, want: time.Second},
+		"very many":                {moves: time.Minute, done: time.Minute, othersServe: forever, want: time.Minute},
+		"the peers get stuck":      {moves: time.Minute, done: forever, othersServe: forever, want: time.Minute + JoinTime},
+		"the copy never ends":      {moves: forever, done: forever, othersServe: forever, want: MaxJoinTime},
+		"no other enforcer serves": {moves: forever, done: forever},
+		"the others stop":          {moves: forever, done: forever, othersServe: time.Minute, want: time.Minute + JoinTime - PollInterval},
 	} {
 		if got := c.waited(NewJoin(began).AwaitsCopy); got != c.want {
 			t.Errorf("%s: it waits for %v, want %v", name, got, c.want)
@@ -66,12 +66,12 @@ func TestNobodyTakesTheCallsOfAGuest(t *testing.T) {
 func TestHowLongAStoppingEnforcerStays(t *testing.T) {
 	const drainTime = 5 * time.Minute
 	for name, c := range map[string]transfer{
-		"nothing is left":         {othersServe: forever},
-		"very many records":       {moves: time.Minute, done: time.Minute, othersServe: forever, want: time.Minute + confirmTime},
-		"nobody takes them":       {done: forever, othersServe: forever, want: LeaveTime},
-		"the peers get stuck":     {moves: time.Minute, done: forever, othersServe: forever, want: time.Minute + LeaveTime},
-		"the drain time is over":  {moves: forever, done: forever, othersServe: forever, want: drainTime + LeaveTime - PollInterval},
-		"nobody else takes calls": {moves: forever, done: forever, want: LeaveTime},
+		"nothing is left":          {othersServe: forever},
+		"very many records":        {moves: time.Minute, done: time.Minute, othersServe: forever, want: time.Minute + confirmTime},
+		"nobody takes them":        {done: forever, othersServe: forever, want: LeaveTime},
+		"the peers get stuck":      {moves: time.Minute, done: forever, othersServe: forever, want: time.Minute + LeaveTime},
+		"the drain time is over":   {moves: forever, done: forever, othersServe: forever, want: drainTime + LeaveTime - PollInterval},
+		"no other enforcer serves": {moves: forever, done: forever, want: LeaveTime},
 	} {
 		if got := c.waited(NewLeave(began, began.Add(limit.Span(drainTime))).Waits); got != c.want {
 			t.Errorf("%s: it waits for %v, want %v", name, got, c.want)

@@ -18,7 +18,7 @@ type progress struct {
 // arrival says when the first and the latest records of a peer's hand-over came. It is zero once the peer has answered Sync.
 type arrival struct{ firstAt, lastAt limit.Instant }
 
-// MovedAt returns when a hand-over to or from this node last made progress, or 0. What it sends to guests does not count.
+// MovedAt returns when a hand-over to or from this node last made progress, or 0. Records sent to guests do not count.
 func (n *Node) MovedAt() limit.Instant { return limit.Instant(n.progress.movedAt.Load()) }
 
 // CutOffAt returns when a stopping enforcer last vanished in the middle of its hand-over to this node, or 0. It leaves out one
