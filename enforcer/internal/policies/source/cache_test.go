@@ -2,7 +2,6 @@ package source_test
 
 import (
 	"fmt"
-	"os"
 	"reflect"
 	"runtime"
 	"slices"
@@ -151,12 +150,8 @@ func drawObject(t *rapid.T) string {
 }
 
 func TestAReloadEqualsAFirstLoad(t *testing.T) {
-	root := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
-		dir, err := os.MkdirTemp(root, "")
-		if err != nil {
-			rt.Fatal(err)
-		}
+		dir := t.TempDir()
 		f := standalone(t, dir)
 		objects := rapid.SliceOfN(rapid.Custom(drawObject), 5, 5).Draw(rt, "objects")
 		for range 6 {
