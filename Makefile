@@ -209,7 +209,7 @@ robustness-rollout: rollouts ## Check a rollout of real enforcers with 100,000 c
 	$(MAKE) robustness ROBUSTNESS='-shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"crowd":100000,"crowdSlots":30000,"honest":50,"limits":[{"kind":"quota"},{"kind":"quota","sharing":"Exact"},{"kind":"slots"}],"faults":[{"kind":"rollout"}]}'
 
 .PHONY: rollouts
-rollouts: bin/local/suite ## Replace enforcers that have a full table and a tenth of a core (40 minutes; root on Linux); TEST='-run /swarm' selects one
+rollouts: bin/local/suite ## Replace enforcers that have a full table and a tenth of a core (10 minutes; root on Linux); NIGHTLY=1 adds an upgrade, a crash, a guest and storage
 	@$(SUITE) rollouts $(ALONE) $(TEST)
 
 .PHONY: timing

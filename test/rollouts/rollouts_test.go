@@ -36,6 +36,7 @@ type scenario struct {
 	replace   func(*pool)
 }
 
+// At its usual length, the soak runs only the first two scenarios.
 var scenarios = []scenario{
 	{name: "swarm", customers: samples, crawlers: 1_300_000, replace: (*pool).rollOutDeployment},
 	{name: "customers", customers: 500_000, replace: (*pool).rollOutDeployment},
@@ -48,7 +49,7 @@ var scenarios = []scenario{
 
 func TestARolloutLosesNothing(t *testing.T) {
 	suite.Only(t, suite.Rollouts)
-	for _, s := range scenarios {
+	for _, s := range suite.Length(scenarios[:2], scenarios) {
 		s.customers = max(samples, int(*share*float64(s.customers)))
 		s.crawlers = int(*share * float64(s.crawlers))
 		t.Run(s.name, s.run)
