@@ -245,6 +245,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 	for _, m := range f.Missing {
 		all = append(all, []string{"reads", m, "which the request does not have"})
 	}
+	if f.Path != "" {
+		all = append(all, []string{"path", fmt.Sprintf("%.200q", f.Path), "as some servers read it"})
+	}
 	if f.Row != nil {
 		all = append(all, []string{"row", f.Row.Key.Expression, describeRow(f.Row)})
 	}

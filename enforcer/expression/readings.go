@@ -13,6 +13,10 @@ import (
 // Evaluate some expressions, and repeat that while Next returns true. Only what they read has a choice, so a list that a
 // condition skips adds no readings. The zero value is ready.
 type Readings struct {
+	// OtherPaths are the further readings of request.path, for an index of conditions. Next and Reset ignore them: to evaluate
+	// expressions for one, change Input.HTTP.
+	OtherPaths []string
+
 	known []parameter
 	texts []string // the values of known
 	path  []int    // the positions in known for which this reading has made a choice, in that order

@@ -22,6 +22,9 @@ type Finding struct {
 	// expressions. If it is not empty, the limit does not apply, and When and Key are empty.
 	Missing []string
 
+	// Path is the reading of the path for which When and Key have their values, or "" for the usual one.
+	Path string
+
 	// When has the value of every condition. If the limit applies, Key has the value of every
 	// part of the key.
 	When []Value[bool]
@@ -89,8 +92,7 @@ func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) [
 			}
 		}
 	}
-	m.in.HTTP = req.HTTP
-	m.in.KeepRow()
+	m.beginRequest(req.HTTP)
 	each(false, req.Cost, AllDescriptors)
 	if len(req.Descriptors) == 0 {
 		each(true, req.Cost, AllDescriptors)
@@ -128,35 +130,70 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 		m.spent = spent
 		all = append(all, m.describe(f))
 		m.readings.Reset()
+		m.useSentPath()
 	}
 	m.budget = after
 	return all
 }
 
-// findReading moves to the first reading that has the key and the rate of a charge. Each reading gets the same budget.
+// findReading moves to the first reading that has the key and the rate of a charge. If the rate is that of another path than the
+// key, it moves to the key, and keeps the override of the rate.
 func (m *Matcher) findReading(l *policy.CompiledLimit, cost limit.Amount, c *Charge, budget expression.Budget) {
-	for range maxReadings {
-		m.budget = budget
-		m.override = -1
-		m.failures = nil
-		one := m.applyReading(l, cost, c.Descriptor, nil)
-		m.invalid = expression.Lookup{}
-		if len(one) > 0 {
-			isSame := one[0].Key == c.Key && !c.isStricter(&one[0])
-			if isSame || c.Doubt.Refuses() {
-				return
+	hasKey := func(one *Charge) bool { return one.Key == c.Key }
+	hasRate := func(one *Charge) bool { return !c.isStricter(one) }
+	hasBoth := func(one *Charge) bool { return hasKey(one) && hasRate(one) || c.Doubt.Refuses() }
+	seek := func(wanted func(*Charge) bool) bool { return m.seek(l, cost, c.Descriptor, budget, wanted) }
+	if seek(hasBoth) || len(m.otherPaths(l)) == 0 {
+		return
+	}
+	seek(hasRate)
+	override := m.override
+	failures := m.failures
+	seek(hasKey)
+	m.override = override
+	m.failures = failures
+}
+
+// seek moves to the first reading whose charge is wanted, and reports whether there is one. Each reading gets the same budget.
+func (m *Matcher) seek(l *policy.CompiledLimit, cost limit.Amount, descriptor int, budget expression.Budget, wanted func(*Charge) bool) bool {
+	inThisPath := func() bool {
+		m.readings.Reset()
+		for range maxReadings {
+			m.budget = budget
+			m.override = -1
+			m.failures = nil
+			one := m.applyReading(l, cost, descriptor, nil)
+			m.invalid = expression.Lookup{}
+			if len(one) > 0 && wanted(&one[0]) {
+				return true
+			}
+			if !m.readings.Next() {
+				break
 			}
 		}
-		if !m.readings.Next() {
-			return
+		return false
+	}
+	m.useSentPath()
+	if inThisPath() {
+		return true
+	}
+	for _, path := range m.otherPaths(l) {
+		m.useOtherPath(path)
+		if inThisPath() {
+			return true
 		}
 	}
+	m.useSentPath()
+	return false
 }
 
 // describe adds the values of the current reading to a Finding.
 func (m *Matcher) describe(f Finding) Finding {
 	in := &m.in
 	l := f.Limit
+	if m.readsOtherPath() {
+		f.Path = in.HTTP.Path
+	}
 	if t := l.Table; t != nil {
 		key, err := t.Key.Eval(in)
 		f.RowKey = &Value[string]{t.Key.Source(), strings.Clone(key), err}

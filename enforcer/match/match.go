@@ -98,10 +98,11 @@ type Matcher struct {
 	invalid    expression.Lookup // the value that makes the cost of the current limit invalid, or zero
 	unreadable Unreadable        // of the last request
 
-	// See readings.go.
+	// See readings.go and paths.go.
 	readings                 expression.Readings
 	enforcedWork, shadowWork expression.Budget
-	keyVaries                bool // the last key has read something with several values
+	keyVaries                bool // the last key has read something with several values, or another path
+	paths                    paths
 
 	// Results of the last call of selectRate.
 	override int
@@ -156,9 +157,8 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	m.unreadable.Quota = nil
 	m.keys.begin(seed)
 	in := &m.in
-	in.HTTP = req.HTTP
 	in.Descriptor = nil
-	in.KeepRow()
+	m.beginRequest(req.HTTP)
 	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
 		for _, at := range domain.PerRequest(in, &m.positions) {
 			out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)
@@ -229,9 +229,21 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		return out
 	}
 	first := len(out)
+	out = m.applyPath(l, cost, descriptor, out)
+	if m.readings.OtherPaths != nil {
+		out = m.applyOtherPaths(l, cost, descriptor, out, first)
+	}
+	return out
+}
+
+// applyPath appends the charges of a limit for the current reading of the path, with all readings of the query and the body.
+func (m *Matcher) applyPath(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge) []Charge {
+	first := len(out)
 	out = m.applyReading(l, cost, descriptor, out)
 	if m.readings.Differ() {
 		out = m.applyOtherReadings(l, cost, descriptor, out, first)
+	} else if m.keyVaries && len(out) > first {
+		m.noteKey(&out[first])
 	}
 	if m.invalid.From != 0 {
 		out = m.endInvalid(l, out, first)
@@ -260,7 +272,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 		}
 		m.parts = append(m.parts, part)
 	}
-	m.keyVaries = m.readings.Choices() != choices
+	m.keyVaries = m.readings.Choices() != choices || m.keyReadsOtherPath(l)
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
 	responseCost := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost)
 	awaited := false
@@ -365,6 +377,10 @@ func (m *Matcher) slotValue(slot *expression.String) (string, error) {
 	reads := slot.Reads()
 	if reads.HTTP && m.in.HTTP == nil || !hasEntries(m.in.Descriptor, reads.Entries) {
 		return "", nil
+	}
+	if m.readsOtherPath() {
+		defer m.useOtherPath(m.in.HTTP.Path)
+		m.useSentPath()
 	}
 	m.in.Readings = nil // the call that returns the slot must find the same value
 	value, err := slot.Eval(&m.in)

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // A request that servers read in several ways pays for its most expensive reading. A limit applies if any reading meets its
@@ -47,10 +48,8 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 		m.noteKey(&out[first])
 		sure[0] = m.isKeySure()
 	}
-	work := &m.enforcedWork
-	if l.Shadow() {
-		work = &m.shadowWork
-	}
+	budget := m.in.Budget
+	work := m.work(l, m.readsOtherPath())
 	failed := m.failed
 	withoutTable := m.WithoutTable
 	m.in.Budget = work
@@ -72,7 +71,7 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 			why = tooManyKeys
 		}
 	}
-	m.in.Budget = &m.budget
+	m.in.Budget = budget
 	m.failed = min(m.failed, failed+1) // metrics count requests, not readings
 	m.WithoutTable = min(m.WithoutTable, withoutTable+1)
 	chargeHighest(out[first:])
@@ -86,6 +85,19 @@ func (m *Matcher) applyOtherReadings(l *policy.CompiledLimit, cost limit.Amount,
 		return append(out[:first], m.refuse(l, descriptor, why))
 	}
 	return out
+}
+
+// work returns the budget for the further readings of a limit.
+func (m *Matcher) work(l *policy.CompiledLimit, ofOtherPath bool) *expression.Budget {
+	switch {
+	case ofOtherPath && l.Shadow():
+		return &m.paths.shadowWork
+	case ofOtherPath:
+		return &m.paths.enforcedWork
+	case l.Shadow():
+		return &m.shadowWork
+	}
+	return &m.enforcedWork
 }
 
 // isKeySure reports whether the last key counts even if other readings have keys too.
@@ -178,10 +190,29 @@ func chargeHighest(charges []Charge) {
 // ResponseCost returns the response cost of a limit for the most expensive reading. It fails only if that of each reading does.
 func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) {
 	first, err := tokensAfterResponse(l, in)
-	if !l.Reads.JSON && !l.Reads.Descriptor && !l.ResponseCost.Lookups().Uses(expression.Query) {
+	hasOtherPaths := in.HTTP != nil && in.HTTP.AmbiguousPath && l.ReadsPath()
+	if !hasOtherPaths && !l.Reads.JSON && !l.Reads.Descriptor && !l.ResponseCost.Lookups().Uses(expression.Query) {
 		return first, err
 	}
 	in.Readings = new(expression.Readings)
+	highest := highestResponseCost(l, in)
+	if hasOtherPaths {
+		sent := in.HTTP
+		other := *sent
+		in.HTTP = &other
+		for _, other.Path = range canonical.OtherPaths(sent.RawPath) {
+			highest = max(highest, highestResponseCost(l, in))
+		}
+		in.HTTP = sent
+	}
+	if highest < 0 {
+		return first, err
+	}
+	return highest, nil
+}
+
+// highestResponseCost tries the readings of the query and the body. It returns -1 if none meets the conditions and has a cost.
+func highestResponseCost(l *policy.CompiledLimit, in *expression.Input) int64 {
 	highest := int64(-1)
 	for range maxReadings + 1 { // Match has refused a request with more
 		if meetsConditions(l, in) {
@@ -193,10 +224,7 @@ func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) 
 			break
 		}
 	}
-	if highest < 0 {
-		return first, err
-	}
-	return highest, nil
+	return highest
 }
 
 func tokensAfterResponse(l *policy.CompiledLimit, in *expression.Input) (int64, error) {

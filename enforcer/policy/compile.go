@@ -186,6 +186,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	c.addThresholds(f, field, out, l)
 	c.markResponseCost(out)
 	lookups := out.Lookups()
+	out.readsPath = lookups.Uses(expression.Path)
 	out.features = capability.Limit{Reads: out.Reads, Lookups: lookups, InFlight: out.Quota.InFlight, Slot: out.Slot != nil, Wait: written.Wait != nil}.Needs()
 	markQuotas(out, compileOnDeny(f, field, l.OnDeny))
 	if out.ReadsBody() {

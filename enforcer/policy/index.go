@@ -172,7 +172,7 @@ func (x *index) candidates(in *expression.Input, room *[]int) []int {
 		l := &x.byLookup[i]
 		first := len(out)
 		out, sources = l.find(l.lookup.Get(in), out, sources)
-		if in.Readings != nil && in.Readings.Differ() {
+		if r := in.Readings; r != nil && (r.Differ() || r.OtherPaths != nil) {
 			out, sources = l.findOthers(in, first, out, sources)
 		}
 	}
@@ -254,12 +254,20 @@ func (l *lookupIndex) find(text string, out []int, sources int) ([]int, int) {
 
 // findOthers is find for the remaining readings. The positions for the first one begin at first. It lists each limit once.
 func (l *lookupIndex) findOthers(in *expression.Input, first int, out []int, sources int) ([]int, int) {
-	for in.Readings.Next() {
+	add := func(text string) {
 		before := len(out)
-		out, sources = l.find(l.lookup.Get(in), out, sources)
+		out, sources = l.find(text, out, sources)
 		if len(out) > before {
 			slices.Sort(out[first:])
 			out = out[:first+len(slices.Compact(out[first:]))]
+		}
+	}
+	for in.Readings.Next() {
+		add(l.lookup.Get(in))
+	}
+	if l.lookup.From == expression.Path {
+		for _, path := range in.Readings.OtherPaths {
+			add(path)
 		}
 	}
 	return out, sources

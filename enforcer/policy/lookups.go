@@ -51,6 +51,9 @@ func (l *CompiledLimit) Lookups() expression.Lookups {
 	return expression.NewLookups(all)
 }
 
+// ReadsPath reports whether Lookups has request.path. Unlike Lookups, it is cheap enough for each request.
+func (l *CompiledLimit) ReadsPath() bool { return l.readsPath }
+
 // KeyLookups returns the values of a request that identify a client of the limit.
 func (l *CompiledLimit) KeyLookups() expression.Lookups {
 	var all []expression.Lookup

@@ -133,6 +133,10 @@ type HTTP struct {
 
 	RawPath string // path as the client sent it, without the query
 
+	// AmbiguousPath means that RawPath has a semicolon, a backslash or a newline, so some servers route it to another path than Path.
+	// Limits then try each of those paths.
+	AmbiguousPath bool
+
 	// Principal is the identity that the proxy has verified for the client's connection, or "".
 	Principal Principal
 

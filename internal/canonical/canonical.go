@@ -37,6 +37,7 @@ func (r *Received) describeAny(h *request.HTTP) (query Query, err error) {
 	h.Host = host(r.Authority())
 	h.Source = client(r.Client)
 	h.RawPath = path
+	h.AmbiguousPath = isAmbiguous(path)
 	h.Path, err = Path(path)
 	return Query(rest), err
 }

@@ -12,13 +12,18 @@ import (
 // path leaves the root. A malformed escape is an error, and plain text in the result.
 func Path(raw string) (string, error) {
 	decoded, err := unescape(raw)
+	return resolveDecoded(decoded), err
+}
+
+// resolveDecoded is resolve for any text.
+func resolveDecoded(decoded string) string {
 	if decoded == "" {
-		return "", err
+		return ""
 	}
 	if decoded[0] != '/' { // not from a request line, so the application named it
-		return resolve("/" + decoded)[1:], err
+		return resolve("/" + decoded)[1:]
 	}
-	return resolve(decoded), err
+	return resolve(decoded)
 }
 
 // resolve merges the slashes of a path that begins with one, and resolves its dot segments.

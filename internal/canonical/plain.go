@@ -26,6 +26,7 @@ func (r *Received) describePlain(h *request.HTTP) (query Query, ok bool) {
 	h.Source = source
 	h.RawPath = path
 	h.Path = path
+	h.AmbiguousPath = false
 	return query, true
 }
 
@@ -39,7 +40,7 @@ func plainMethod(method string) bool {
 	return true
 }
 
-// plainTarget splits a target without a fragment, whose path needs no change.
+// plainTarget splits a target without a fragment, whose path needs no change and has only one reading.
 func plainTarget(target string) (path string, query Query, ok bool) {
 	if target == "" || target[0] != '/' {
 		return "", "", false
@@ -53,7 +54,7 @@ func plainTarget(target string) (path string, query Query, ok bool) {
 		case c == '?':
 			path = target[:i]
 			query = Query(target[i+1:])
-		case c == '%', target[i-1] == '/' && (c == '/' || c == '.'):
+		case c == '%', c == ';', c == '\\', c == '\n', target[i-1] == '/' && (c == '/' || c == '.'):
 			return "", "", false
 		}
 	}
