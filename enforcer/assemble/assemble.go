@@ -186,6 +186,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 
 	policies := make([]policy.Policy, 0, len(candidates))
 	outcomes := make(map[types.NamespacedName]Outcome, len(candidates))
+	spellings := mixedSpellings(candidates)
 	for _, c := range candidates {
 		if c.version != nil {
 			c.outcome.InForce = c.version.Generation
@@ -199,7 +200,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 					c.outcome.Message += frozenSlots
 				}
 			} else {
-				c.outcome.Mistakes = c.version.size.Warnings
+				c.outcome.Mistakes = joinWarnings(c.version.size.Warnings, spellings[policy.Name{Namespace: c.name.Namespace, Policy: c.name.Name}])
 			}
 		}
 		if c.outcome.Warning != "" && !in.Standalone {
@@ -208,6 +209,24 @@ func (in *Input) assemble() (_ Result, again bool) {
 		outcomes[c.name] = c.outcome
 	}
 	return Result{Document: policy.New(in.Pool, policies), Outcomes: outcomes}, again
+}
+
+// mixedSpellings returns the warnings of policy.MixedSpellings for the versions in force.
+func mixedSpellings(candidates []*candidate) map[policy.Name]string {
+	sizes := make([]policy.Size, 0, len(candidates))
+	for _, c := range candidates {
+		if c.version != nil {
+			sizes = append(sizes, c.version.size)
+		}
+	}
+	return policy.MixedSpellings(sizes)
+}
+
+func joinWarnings(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
 }
 
 // refused returns the candidate for a policy that may not use the pool. No version of it is

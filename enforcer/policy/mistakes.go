@@ -25,6 +25,14 @@ func (s *Snapshot) Warnings() (all []string) {
 			all = append(all, l.Quota.Namespace+"/"+l.Quota.Policy+": "+w)
 		}
 	}
+	if mixed := s.mixedSpellings(); len(mixed) > 0 {
+		for i := range s.Document.Policies {
+			p := &s.Document.Policies[i]
+			if w := mixed[Name{Namespace: p.Namespace, Policy: p.Name}]; w != "" {
+				all = append(all, p.Namespace+"/"+p.Name+": "+w)
+			}
+		}
+	}
 	return all
 }
 

@@ -89,6 +89,8 @@ type Size struct {
 
 	// Warnings has the first of the limits' Warnings, and counts the others.
 	Warnings string
+
+	headerLimits *[]headerLimit // for MixedSpellings; a pointer keeps sizes comparable
 }
 
 // Measurer checks and measures policies without spending their memory. The zero value is ready. It is not safe for
@@ -110,7 +112,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	counted := map[any]bool{}
 	selected := map[string]int64{}
 	var warnings []string
+	var headerLimits []headerLimit
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
+		headerLimits = appendHeaderLimit(headerLimits, p, l)
 		warnings = append(warnings, l.Warnings()...)
 		cost := s.addLimit(l, i, counted)
 		if len(p.Targets) > 0 {
@@ -122,6 +126,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 			selected[by] += cost
 			s.SomeCalls = max(s.SomeCalls, selected[by])
 		}
+	}
+	if headerLimits != nil {
+		s.headerLimits = &headerLimits
 	}
 	s.Warnings = strings.Join(warnings[:min(len(warnings), maxWarnings)], "; ")
 	if len(warnings) > maxWarnings {

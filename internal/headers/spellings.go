@@ -3,6 +3,7 @@ package headers
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Servers that name headers like CGI read X_Api_Key as X-Api-Key. PHP does that with dots too, and some do with all punctuation.
@@ -97,6 +98,16 @@ func resembles(sent, read string) bool {
 		}
 	}
 	return true
+}
+
+// WithHyphens returns the one form of all spellings of a lower-case name.
+func WithHyphens(name string) string {
+	return strings.Map(func(c rune) rune {
+		if c < utf8.RuneSelf && isSeparator(byte(c)) {
+			return '-'
+		}
+		return c
+	}, name)
 }
 
 // isSeparator reports whether a byte is punctuation that RFC 9110 allows in a name.

@@ -23,6 +23,7 @@ var additions = map[string]string{
 	"enforcer/policy.CompiledLimit.ReadsPath": "package match asks it for each limit of a request with several readings",
 	"enforcer/match.Finding.Path":             "explain says which reading of the path has selected a limit",
 	"enforcer/inspect.Finding.Path":           "the same, in the answer of the admin port",
+	"enforcer/policy.MixedSpellings":          "package assemble puts these warnings into the status, without compiling the whole pool",
 	"enforcer/report.CutOffWarning":           "the manager looks for it in the state of an enforcer, which this package defines",
 }
 
