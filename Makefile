@@ -290,11 +290,15 @@ alerts: bin/local/suite ## Check the alerts with promtool, and run their tests
 console: bin/local/suite build ## Test the console and the pages of replay and suggest in headless Chromium (1 minute); SCREENSHOTS=FOLDER keeps pictures of them
 	@chromium=$$(hack/console/chromium.sh) && CHROMIUM=$$chromium SCREENSHOTS='$(abspath $(SCREENSHOTS))' $(SUITE) browser $(ALONE) $(TEST)
 
+# The class path of an embedded Tomcat 10. This is that of Debian's libtomcat10-embed-java and libtomcat10-java.
+TOMCAT ?= /usr/share/java/tomcat10-embed-core.jar:/usr/share/java/tomcat10-annotations-api.jar
+
 .PHONY: applications
-applications: bin/local/suite build ## Run the manual's recipes with Django, PHP, git and Chromium; needs PHP, pip and nginx (1 minute)
+applications: bin/local/suite build ## Run the manual's recipes with Django, FastAPI, Tomcat, PHP, git and Chromium; needs PHP, pip, nginx, and a JDK with Tomcat in TOMCAT (3 minutes)
 	hack/packages.sh python
 	bin/packages/venv/bin/pip install -q --disable-pip-version-check --no-compile --constraint hack/models/requirements.txt django
-	@CHROMIUM=$$(hack/console/chromium.sh) ENVOY=$$(hack/proxies/install.sh envoy) NGINX=$$(hack/proxies/install.sh nginx) $(SUITE) applications $(ALONE) $(TEST)
+	bin/packages/venv/bin/pip install -q --disable-pip-version-check --no-compile --no-deps --upgrade --target bin/packages/old-starlette starlette==1.11.0
+	@TOMCAT='$(TOMCAT)' CHROMIUM=$$(hack/console/chromium.sh) ENVOY=$$(hack/proxies/install.sh envoy) NGINX=$$(hack/proxies/install.sh nginx) $(SUITE) applications $(ALONE) $(TEST)
 
 .PHONY: e2e
 e2e: bin/local/suite build bin/helm bin/local/release ## Test installation, failures and upgrades on a cluster of three nodes (root on Linux); TEST='-run /kill' selects scenarios, FROM=REVISION the old release

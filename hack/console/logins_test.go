@@ -57,7 +57,7 @@ func TestGuessesStopAtPHP(t *testing.T) {
 
 func (f form) checkRecipes(t *testing.T) {
 	t.Run("every attempt", func(t *testing.T) {
-		policy := strings.ReplaceAll(firstExample(t, "policies.md"), "/login", f.path)
+		policy := strings.ReplaceAll(loginRecipe(t), "/login", f.path)
 		f.checkGuesses(t, protect(t, "nginx", policy, f.address))
 	})
 	t.Run("only failures", func(t *testing.T) {

@@ -44,7 +44,18 @@ func save(t *testing.T, name, text string) string {
 // firstExample returns the first block of YAML on a page of the manual.
 func firstExample(t *testing.T, page string) string {
 	t.Helper()
-	_, rest, _ := strings.Cut(readFile(t, "../../docs/"+page), "```yaml\n")
+	return firstYAML(readFile(t, "../../docs/"+page))
+}
+
+// loginRecipe returns the guide's limit on logins.
+func loginRecipe(t *testing.T) string {
+	t.Helper()
+	_, section, _ := strings.Cut(readFile(t, "../../docs/policies.md"), `<a id="limit-logins">`)
+	return firstYAML(section)
+}
+
+func firstYAML(markdown string) string {
+	_, rest, _ := strings.Cut(markdown, "```yaml\n")
 	example, _, _ := strings.Cut(rest, "```")
 	return example
 }

@@ -146,6 +146,10 @@ func TestTheProposedConditionLeavesOutStaticFiles(t *testing.T) {
 	if got := run(t, log, o); got.Requests != 201 || got.Hint != nil {
 		t.Errorf("with the condition, %d requests count, want 201; the hint is %+v", got.Requests, got.Hint)
 	}
+	disguised := visit(998, chrome, 0, time.Hour, 5, "/export;.css") // Tomcat serves /export
+	if got := run(t, log+disguised, o); got.Requests != 201+5 {
+		t.Errorf("%d requests count, want 206 with those that only look like static files", got.Requests)
+	}
 }
 
 func TestThePolicyNamesItsDefaultDomain(t *testing.T) {

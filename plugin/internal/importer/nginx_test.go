@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/plugin/internal/importer"
 )
 
@@ -35,7 +36,8 @@ func counterOf(t *testing.T, r *importer.Result, line string) string {
 	for name := range target.Query() {
 		query[name] = target.Query().Get(name)
 	}
-	asked := request.Request{HTTP: &request.HTTP{Method: words[0], Host: target.Host, Path: target.Path, Source: words[2], Headers: headers, Query: query}}
+	asked := request.Request{HTTP: &request.HTTP{Headers: headers, Query: query}}
+	_, _ = (&canonical.Received{Method: words[0], Target: words[1], Client: words[2], Host: target.Host}).Describe(asked.HTTP)
 	var counters []string
 	for _, f := range match.Explain(snapshot.Domain(r.Policies[0].Spec.Domain), &asked) {
 		if f.Charge != nil && f.Override < 0 {
@@ -82,6 +84,12 @@ var nginxKeys = []struct {
 	{"only some networks", "geo $key { 0.0.0.0/0 a; 10.0.0.0/8 b; }", "$key", map[string]string{"GET / 10.0.0.1": "z", "GET / 11.0.0.1": "z-2", "GET / ::1": ""}},
 	{"a map of addresses", `map $remote_addr $key { default $remote_addr; 10.0.0.1 ""; ~^11\. ""; }`, "$key", map[string]string{
 		"GET / 10.0.0.1": "", "GET / 11.0.0.1": "", "GET / 110.0.0.1": "z 110.0.0.1",
+	}},
+	{"other spellings of a path", "map $uri $key { ~^/login$ $binary_remote_addr; }", "$key", map[string]string{
+		"POST /login ::1": "z ::1", "POST /login%0A ::1": "z ::1", "POST /;/login ::1": "z ::1", "POST /%5Clogin ::1": "z ::1", "POST /cart;login ::1": "",
+	}},
+	{"an exempt path", `map $uri $key { ~\.css$ ""; default $binary_remote_addr; }`, "$key", map[string]string{
+		"GET /a.css ::1": "", "GET /export;.css ::1": "z ::1",
 	}},
 	{"a method", "map $request_method $key { post $binary_remote_addr; PUT $binary_remote_addr; }", "$key", map[string]string{"POST / ::1": "z ::1", "PUT / ::1": "z ::1", "GET / ::1": ""}},
 	{"texts ignore case, and win over patterns", `map $http_user_agent $key { ~*bot bots; GoodBot ""; ~^x? $uri; }`, "$key", map[string]string{
