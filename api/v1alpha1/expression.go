@@ -20,6 +20,7 @@ package v1alpha1
 // request.query.anyCase('x') reads the parameter x whatever the case of its name.
 //
 // request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+// If servers disagree, as for '/;/login', a limit applies to each of their paths.
 // request.rawPath is the path as the client sent it.
 //
 // source.address.network(64) is the /64 network of an IPv6 client, and the

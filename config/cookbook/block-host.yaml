@@ -13,7 +13,7 @@ spec:
   - name: logins
     key: ["source.address.network(64)", request.host]
     cost: >-
-      (request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c'))
+      request.path.matches('(?i)^/login([/.;]|$)')
       && response.status == 401 ? 1 : 0
     algorithm: SlidingWindow
     rate: {requests: 20, per: 1h}

@@ -10,7 +10,7 @@ spec:
   limits:
   - name: failures
     when:
-    - request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
+    - request.path.matches('(?i)^/login([/.;]|$)')
     - "!(request.method in ['GET', 'HEAD', 'OPTIONS']) || 'password' in request.query" # viewing the form is free
     key: ["source.address.network(64)"]
     # After a login, Django redirects and renews this cookie. In other applications, every attempt counts until you adapt the cost.

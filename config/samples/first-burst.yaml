@@ -12,7 +12,7 @@ spec:
   - name: per-device
     when:
     - request.method == 'POST'
-    - request.path.matches('(?i)^/sign-up([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
+    - request.path.matches('(?i)^/sign-up([/.;]|$)')
     key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 300, per: 1m}
     firstBurst: Share

@@ -12,7 +12,7 @@ spec:
   - name: attempts
     when:
     - request.method == 'POST'
-    - request.path.matches('(?i)^/login([/.;]|$)') || request.rawPath.matches(r'(?i)\\|%5c')
+    - request.path.matches('(?i)^/login([/.;]|$)')
     key: [source.address.network(64)]
     algorithm: SlidingWindow
     strict: true

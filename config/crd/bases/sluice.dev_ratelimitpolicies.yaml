@@ -375,6 +375,7 @@ spec:
                           request.query.anyCase('x') reads the parameter x whatever the case of its name.
 
                           request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+                          If servers disagree, as for '/;/login', a limit applies to each of their paths.
                           request.rawPath is the path as the client sent it.
 
                           source.address.network(64) is the /64 network of an IPv6 client, and the
@@ -766,6 +767,7 @@ spec:
                                 request.query.anyCase('x') reads the parameter x whatever the case of its name.
 
                                 request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+                                If servers disagree, as for '/;/login', a limit applies to each of their paths.
                                 request.rawPath is the path as the client sent it.
 
                                 source.address.network(64) is the /64 network of an IPv6 client, and the
@@ -1055,6 +1057,7 @@ spec:
                           request.query.anyCase('x') reads the parameter x whatever the case of its name.
 
                           request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+                          If servers disagree, as for '/;/login', a limit applies to each of their paths.
                           request.rawPath is the path as the client sent it.
 
                           source.address.network(64) is the /64 network of an IPv6 client, and the
