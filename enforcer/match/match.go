@@ -272,7 +272,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 		}
 		m.parts = append(m.parts, part)
 	}
-	m.keyVaries = m.readings.Choices() != choices || m.keyReadsOtherPath(l)
+	m.keyVaries = m.readings.Choices() != choices || m.readsOtherPath() && keyReadsPath(l)
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
 	responseCost := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost)
 	awaited := false

@@ -47,9 +47,8 @@ func (m *Matcher) otherPaths(l *policy.CompiledLimit) []string {
 
 func (m *Matcher) readsOtherPath() bool { return m.in.HTTP == &m.paths.current }
 
-// keyReadsOtherPath reports whether a limit's key would be different for the usual reading of the path.
-func (m *Matcher) keyReadsOtherPath(l *policy.CompiledLimit) bool {
-	return m.readsOtherPath() && slices.ContainsFunc(l.Key, func(part *expression.String) bool { return part.Lookups().Uses(expression.Path) })
+func keyReadsPath(l *policy.CompiledLimit) bool {
+	return slices.ContainsFunc(l.Key, func(part *expression.String) bool { return part.Lookups().Uses(expression.Path) })
 }
 
 // useOtherPath makes the expressions read another path, until useSentPath.
