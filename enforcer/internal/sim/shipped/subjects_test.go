@@ -253,8 +253,10 @@ func (g guesser) request(domain *policy.Domain) request.Request {
 		descriptor.Entries = append(descriptor.Entries, request.Entry{Key: name, Value: g.word()})
 	}
 	values := &guessed{guesser: g, known: map[string]string{}}
+	method := g.word()
+	path := g.word()
 	return request.Request{Domain: domain.Name, Descriptors: []request.Descriptor{descriptor}, HTTP: &request.HTTP{
-		Method: g.word(), Path: g.word(), Host: g.word(), Source: g.address(), Route: &request.Route{Rule: g.word()},
+		Method: method, Path: path, RawPath: path, Host: g.word(), Source: g.address(), Route: &request.Route{Rule: g.word()},
 		Headers: values, Query: values, JSON: values, JWT: values,
 	}}
 }
