@@ -48,6 +48,9 @@ func (w *watch) describe(r response) *request.Response {
 	out.Status = statusOf(out.Headers)
 	out.NeverSent = neverSent(details)
 	out.Aborted = !r.complete() || !out.NeverSent && gaveUp(details)
+	if strings.HasPrefix(details, "upstream_reset_before_response_started{connection_termination") {
+		w.download.NoteTermination()
+	}
 	w.download.Describe(out)
 	return out
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
@@ -36,6 +37,37 @@ func TestHowAResponseHasEnded(t *testing.T) {
 		if got.Status != 503 || got.Aborted != tc.aborted || got.NeverSent != tc.neverSent {
 			t.Errorf("%s: %+v", tc.details, got)
 		}
+	}
+}
+
+func TestAClosedConnectionIsFreeOnlyRightAfterTheCall(t *testing.T) {
+	const closed = "upstream_reset_before_response_started{connection_termination}"
+	for _, tc := range []struct {
+		details string
+		after   time.Duration // in virtual time
+		free    bool
+	}{
+		{details: closed, free: true},
+		{details: closed, after: 1100 * time.Millisecond},
+		{details: "upstream_reset_before_response_started{remote_reset}"},
+		{details: "upstream_reset_after_response_started{connection_termination}"},
+		{details: "response_timeout"},
+	} {
+		enforcertest.InMemory(t, func(t *testing.T) {
+			p, s := newTestProcess(t)
+			e := started(t, p, s)
+			c := asked(s, &routeSettings{Domain: "models"}, "/chat")
+			c.Request.Body = request.BodyAbsent
+			admit(t, e, c)
+			h := c.hold(e)
+			time.Sleep(tc.after)
+			r := answered{fakeResponse: fakeResponse{reason: tc.details}, status: "503"}
+			h.download.BeginResponse(503, r.headers())
+			if got := h.describe(r); got.NeverSent != tc.free || got.Aborted == tc.free {
+				t.Errorf("%s after %v: %+v", tc.details, tc.after, got)
+			}
+			h.end(r)
+		})
 	}
 }
 

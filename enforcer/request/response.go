@@ -12,7 +12,7 @@ type Response struct {
 	// Aborted means that the response has not reached its end, for example because the client has left.
 	Aborted bool
 
-	// NeverSent means that the proxy had no connection to the application, so no work was done.
+	// NeverSent means that the proxy had no usable connection to the application, so no work was done.
 	NeverSent bool
 
 	// Background is the ID of a response whose work goes on after the request, or of a stored one that the request has read.

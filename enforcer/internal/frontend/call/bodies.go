@@ -42,6 +42,8 @@ type Bodies struct {
 	kind   modelusage.Kind
 	budget *request.Quota // an enforced limit that reads usage.*, or nil
 
+	delivery delivery
+
 	fields    *jsonbody.Reader // nil unless a limit reads request.json, or answers with the ID of a call
 	reader    *request.Quota   // an enforced limit that reads request.json, or nil
 	withheld  []byte           // the end of a form, which the application must not get yet
@@ -141,6 +143,7 @@ func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 	}
 	if reads {
 		b.Model = modelusage.Begin(b.req.HTTP, b.kind, rewrite, socketBudget{b})
+		b.noteSent()
 	}
 }
 
@@ -273,6 +276,7 @@ var socketWithBody = &request.Refusal{Status: http.StatusBadRequest, Detail: "Th
 // next is Decide: the limits then use the part of the body that has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
 	b.responded = true
+	b.noteResponse()
 	opensSocket := status == http.StatusSwitchingProtocols && strings.EqualFold(request.Find(headers, "upgrade"), "websocket")
 	b.oddSocket = opensSocket && b.Model != nil && b.kind != modelusage.Socket
 	switch {

@@ -129,6 +129,7 @@ func (b *Bodies) refusalsOf(limits []*policy.CompiledLimit) (all map[uint64]*req
 func (b *Bodies) endSecond(op *Reserve) {
 	b.ans.Waited = op.waited
 	b.deciding = false
+	b.noteSent()
 	b.timing.Peers += op.timing().Peers
 	if b.ans.Outcome == request.Denied {
 		b.noteCallID()

@@ -99,6 +99,9 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 		out, changed = b.withhold(chunk)
 	}
 	if b.Model != nil {
+		if !b.Model.RequestComplete() { // a server may begin its work when the JSON closes, whatever follows
+			b.noteSent()
+		}
 		length := len(out)
 		var rewritten bool
 		out, rewritten = b.Model.Request(out)

@@ -17,6 +17,10 @@ func (b *Bodies) Describe(resp *request.Response) {
 	if b == nil || b.Model == nil {
 		return
 	}
+	if b.wasNeverRead() {
+		resp.NeverSent = true
+		resp.Aborted = false
+	}
 	b.Model.Describe(resp)
 	switch u := &resp.Usage; {
 	case b.awaited, b.ans.Outcome == request.Denied && !b.responded:

@@ -35,12 +35,24 @@ func (r *reply) gaveUp(status int, aborted bool) bool {
 	case status == 504 || status == 408 || status >= 500 && aborted:
 		return true
 	}
-	_, reason, _ := bytes.Cut(r.start, []byte("upstream connect error or disconnect/reset before headers."))
-	_, reason, isReset := bytes.Cut(reason, []byte("reset reason: "))
+	reason, isReset := r.resetReason()
 	for _, neverSent := range [...]string{"local connection failure", "remote connection failure", "connection failure", "connection timeout", "overflow"} {
 		if bytes.HasPrefix(reason, []byte(neverSent)) {
 			return false
 		}
 	}
 	return isReset
+}
+
+// resetReason returns the text from Envoy's reason on, if the connection has failed before the headers of a response.
+func (r *reply) resetReason() (reason []byte, isReset bool) {
+	_, reason, _ = bytes.Cut(r.start, []byte("upstream connect error or disconnect/reset before headers."))
+	_, reason, isReset = bytes.Cut(reason, []byte("reset reason: "))
+	return reason, isReset
+}
+
+// Terminated reports whether the response is Envoy's report that the server has closed its connection without answering.
+func (c *Call) Terminated() bool {
+	reason, _ := c.reply.resetReason()
+	return bytes.HasPrefix(reason, []byte("connection termination"))
 }
