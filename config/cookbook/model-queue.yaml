@@ -1,4 +1,5 @@
 # The model servers process 32 requests at a time. Further ones wait, and the team with the fewest running goes first.
+# A slot is a request, not an answer: a request with n, or with a list of prompts, takes one slot for all its answers.
 # Requests wait only if the Gateway allows it: set maxWait in the pool's gateways.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy

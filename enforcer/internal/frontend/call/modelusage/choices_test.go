@@ -148,6 +148,7 @@ func TestUsageMustCoverWhatHasPassed(t *testing.T) {
 			want: final(12, 8, 0, 2, "m"),
 		},
 		{name: "several responses", body: severalBody, response: "[" + storedBody + "," + storedBody + "]", want: final(18, 0, 0, 2, "m")},
+		{name: "responses to a list", body: `{"prompt":["a","b"]}`, response: "[" + storedBody + "," + storedBody + "]", want: final(18, 0, 0, 2, "m")},
 		{name: "several responses in a stream", body: severalBody, response: events(completed, completed), want: final(18, 0, 0, 2, "m")},
 		{name: "a response that ends twice", response: events(completed, completed), want: final(9, 0, 0, 1, "m")},
 

@@ -46,7 +46,7 @@ func (c *Call) Describe(r *request.Response) {
 func (c *Call) reported(b *body, aborted bool) request.Usage {
 	u := b.reported()
 	stream := b.stream || c.prompt.stream
-	if b.choices.reportSeparately(c.prompt.stated.choices) {
+	if b.choices.reportSeparately(c.prompt.stated.answers()) {
 		u = b.choices.sum
 	}
 	u.Final = u.Seen && b.covers() && (b.ended || !stream || !aborted && !b.truncated)

@@ -89,13 +89,18 @@ func roleOf(object role, key []byte) role {
 }
 
 // bounds is what a request says about the size of its output. A value is 0 if it is not stated.
-type bounds struct{ tokens, choices int64 }
+type bounds struct{ tokens, choices, prompts int64 }
+
+// answers returns the number of texts that the model generates.
+func (b bounds) answers() int64 {
+	return int64(min(float64(max(b.choices, 1))*float64(max(b.prompts, 1)), maxCount))
+}
 
 func (b bounds) output(unstated int64) int64 {
 	if b.tokens == 0 {
 		b.tokens = unstated
 	}
-	return int64(min(float64(b.tokens)*float64(max(b.choices, 1)), maxCount))
+	return int64(min(float64(b.tokens)*float64(b.answers()), maxCount))
 }
 
 // prompt reads the body of a request, or the messages of a socket's client.
@@ -117,6 +122,7 @@ type prompt struct {
 	complete         bool
 
 	stated, item       bounds
+	list               promptList
 	inItem             int   // depth of the batch's current request, or 0
 	batchOutput        int64 // of its requests so far
 	model              string
@@ -162,6 +168,7 @@ func (r *prompt) endKey(last []byte) {
 	s := &r.scanner
 	key := s.Unquoted()
 	r.role = roleOf(r.roles[s.Depth()-1], key)
+	r.list.key(s.Depth(), key)
 	r.isModel = s.Depth() == 1 && string(key) == "model"
 	r.hasTools = r.hasTools || string(key) == "tools"
 	if s.Depth() == 1 && string(key) != "metadata" && string(key) != "items" && string(key) != "safety_identifier" {
@@ -184,6 +191,9 @@ func (r *prompt) next() {
 // beginValue enters an object or an array, and returns the number of bytes to skip.
 func (r *prompt) beginValue(first byte) int {
 	s := &r.scanner
+	if s.InArray() {
+		r.list.element(s.Depth(), first)
+	}
 	switch depth := s.Depth(); {
 	case depth == 0:
 		r.role = settings
@@ -219,6 +229,7 @@ func (r *prompt) leave() {
 		r.item = bounds{}
 		r.inItem = 0
 	}
+	r.stated.prompts = r.list.count
 	r.complete = r.complete || depth == 0
 }
 

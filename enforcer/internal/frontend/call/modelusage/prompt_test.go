@@ -26,6 +26,26 @@ var outputs = map[string]int64{
 	`{"requests":[{"params":{"max_tokens":10}},{"params":{"n":2}},7,[]]}`: 2058,
 
 	`{"batch":{"input_config":{"requests":{"requests":[{"request":{"generationConfig":{"maxOutputTokens":5}}},{}]}}}}`: 1029,
+
+	// Each prompt of a list gets its own answers.
+	`{"prompt":["a","b","c"],"max_tokens":10,"n":2}`:                 60,
+	`{"PROMPT":["a","b"]}`:                                           2048,
+	`{"prompt":[[1,2,3],[4]],"max_tokens":10}`:                       20,
+	`{"prompt":[{"prompt_string":"a"},{"prompt_string":"b"}],"n":1}`: 2048,
+	`{"prompt":["a","b"],"prompt":"c","max_tokens":10}`:              20,
+	`{"prompt_embeds":["QUJD","QUJD"],"max_tokens":10}`:              20,
+	`{"text":["a","b"],"max_tokens":10}`:                             20,
+	`{"input_ids":[[1,2],[3,4],[5]],"max_tokens":10}`:                30,
+	`{"input_embeds":[[[0.1],[0.2],[0.3]],[[0.4]]],"max_tokens":10}`: 20,
+
+	// These have one prompt.
+	`{"prompt":[1,2,3],"max_tokens":10}`:                                  10,
+	`{"prompt":[1,"a",2],"max_tokens":10}`:                                10,
+	`{"prompt":[],"stop":["a","b"],"max_tokens":10}`:                      10,
+	`{"prompt":[{"role":"system"},{"role":"user"}],"max_tokens":10}`:      10,
+	`{"prompt":{"variables":["a","b"],"x":"c"},"max_tokens":10}`:          10,
+	`{"input_embeds":[[0.1],[0.2]],"max_tokens":10}`:                      10,
+	`{"input":["a","b"],"messages":[{"text":["a","b"]}],"max_tokens":10}`: 10,
 }
 
 func TestExpectedOutput(t *testing.T) {

@@ -40,7 +40,7 @@ func (c *Call) textContradicts(b *body, u request.Usage) bool {
 	if c.prompt.echo {
 		tokens = u.Total()
 	}
-	if max(b.choices.listed, c.prompt.stated.choices) > 1 {
+	if max(b.choices.listed, c.prompt.stated.answers()) > 1 {
 		factor = choicesFactor
 	}
 	return !b.foreign && roundUp(b.passed) > factor*tokens+textSlack
