@@ -15,6 +15,7 @@ var file []byte
 // Response is an entry of responses.yaml, which explains the fields.
 type Response struct {
 	Name, Type, Body string
+	Headers          map[string]string
 	Usage            request.Usage
 	Cost             int64
 }

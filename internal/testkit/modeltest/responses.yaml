@@ -1,4 +1,5 @@
 # Bodies in the shapes that the vendors' SDKs define. TEXT stands for a generated string.
+#   headers of the response, beside its type
 #   usage   what the enforcer reads. If it is not final, it is the estimate for the text "word", and the packages keep their own.
 #   cost    what the packages charge: the vendor's own total, which for Anthropic leaves out cache reads
 
@@ -273,6 +274,92 @@
 
     data: {"delta":{"usage":{"billed_units":{"input_tokens":5,"output_tokens":7},"tokens":{"input_tokens":500},"cached_tokens":400}}}
 
+- name: SGLang
+  type: application/json
+  usage: {input: 4, cachedInput: 8, output: 30, seen: true, final: true}
+  cost: 42
+  body: |-
+    {"text":TEXT,"output_ids":[5,6],"meta_info":{"id":"a","finish_reason":{"type":"length","length":30},"prompt_tokens":12,"completion_tokens":30,"cached_tokens":8}}
+
+- name: SGLang's list
+  type: application/json
+  usage: {input: 15, output: 37, seen: true, final: true}
+  cost: 52
+  body: |-
+    [{"text":TEXT,"meta_info":{"prompt_tokens":12,"completion_tokens":30}},{"text":TEXT,"meta_info":{"prompt_tokens":3,"completion_tokens":7}}]
+
+- name: SGLang's stream of two answers
+  type: text/event-stream
+  usage: {input: 15, output: 11, seen: true, final: true}
+  cost: 26
+  body: |+
+    data: {"text":TEXT,"meta_info":{"finish_reason":null,"prompt_tokens":3,"completion_tokens":1},"index":1}
+
+    data: {"text":TEXT,"meta_info":{"finish_reason":{"type":"stop"},"prompt_tokens":12,"completion_tokens":2},"index":0}
+
+    data: {"text":TEXT,"meta_info":{"finish_reason":{"type":"stop"},"prompt_tokens":3,"completion_tokens":9},"index":1}
+
+    data: [DONE]
+
+- name: SGLang's embeddings
+  type: application/json
+  usage: {input: 9, seen: true, final: true}
+  cost: 9
+  body: |-
+    [{"embedding":[0.5],"meta_info":{"id":TEXT,"prompt_tokens":4}},{"embedding":[0.5],"meta_info":{"prompt_tokens":5}}]
+
+- name: TGI
+  type: application/json
+  headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
+  usage: {input: 5, output: 20, seen: true, final: true}
+  cost: 25
+  body: |-
+    {"generated_text":TEXT}
+
+- name: TGI's list with details
+  type: application/json
+  headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
+  usage: {input: 5, output: 20, seen: true, final: true}
+  cost: 25
+  body: |-
+    [{"generated_text":TEXT,"details":{"finish_reason":"length","generated_tokens":20,"prefill":[],"tokens":[{"id":7,"text":TEXT}]}}]
+
+- name: TGI's stream with details
+  type: text/event-stream
+  usage: {input: 5, output: 2, seen: true, final: true}
+  cost: 7
+  body: |+
+    data: {"index":1,"token":{"id":7,"text":TEXT,"special":false},"generated_text":null,"details":null}
+
+    data: {"index":2,"token":{"id":8,"text":TEXT,"special":false},"generated_text":TEXT,"details":{"finish_reason":"length","generated_tokens":2,"input_length":5}}
+
+- name: llama.cpp
+  type: application/json; charset=utf-8
+  usage: {input: 6, output: 40, model: llama, seen: true, final: true}
+  cost: 46
+  body: |-
+    {"index":0,"content":TEXT,"tokens":[],"stop":true,"model":"llama","tokens_predicted":40,"tokens_evaluated":6,"generation_settings":{"tokens_predicted":1},"prompt":TEXT,"tokens_cached":45,"timings":{"predicted_n":40}}
+
+- name: llama.cpp's list
+  type: application/json; charset=utf-8
+  usage: {input: 8, output: 43, seen: true, final: true}
+  cost: 51
+  body: |-
+    [{"content":TEXT,"tokens_predicted":40,"tokens_evaluated":6},{"content":TEXT,"tokens_predicted":3,"tokens_evaluated":2}]
+
+- name: llama.cpp's stream of two answers
+  type: text/event-stream
+  usage: {input: 8, output: 3, model: llama, seen: true, final: true}
+  cost: 11
+  body: |+
+    data: {"index":0,"content":TEXT,"tokens":[7],"stop":false,"tokens_predicted":1,"tokens_evaluated":6}
+
+    data: {"index":1,"content":TEXT,"tokens":[7],"stop":false,"tokens_predicted":1,"tokens_evaluated":2}
+
+    data: {"index":0,"content":"","tokens":[],"stop":true,"model":"llama","tokens_predicted":2,"tokens_evaluated":6}
+
+    data: {"index":1,"content":"","tokens":[],"stop":true,"model":"llama","tokens_predicted":1,"tokens_evaluated":2}
+
 - name: a stream without [DONE]
   type: text/event-stream
   usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
@@ -384,4 +471,36 @@
   usage: {input: 100, output: 2, seen: true}
   body: |+
     data: {"candidates":[{"content":{"parts":[{"text":TEXT}]}}],"usageMetadata":{"promptTokenCount":100,"totalTokenCount":100}}
+
+- name: llama.cpp without the count of its output
+  type: application/json
+  usage: {input: 6, output: 2, seen: true}
+  body: |-
+    {"content":TEXT,"tokens_evaluated":6}
+
+- name: llama.cpp without the count of its input
+  type: application/json
+  usage: {output: 40, seen: true}
+  body: |-
+    {"content":TEXT,"tokens_predicted":40}
+
+- name: text after llama.cpp's counts
+  type: text/event-stream
+  usage: {input: 6, output: 2, seen: true}
+  body: |+
+    data: {"content":TEXT,"tokens_predicted":1,"tokens_evaluated":6}
+
+    data: {"content":TEXT}
+
+- name: more answers than a stream is followed for
+  type: text/event-stream
+  usage: {input: 6, output: 4, seen: true}
+  body: |+
+    data: {"text":TEXT,"meta_info":{"prompt_tokens":3,"completion_tokens":2},"index":1025}
+
+- name: TGI's stream without details
+  type: text/event-stream
+  usage: {output: 2}
+  body: |+
+    data: {"index":1,"token":{"id":7,"text":TEXT},"generated_text":TEXT,"details":null}
 

@@ -36,9 +36,15 @@ const root = {
   envelope: "x_groq interaction",
   predictions: "predictions",
   results: "results",
-  content: "candidates content completion generation",
+  content: "candidates content completion generation token",
   wholeInput: "prompt_eval_count prompt_token_count inputTextTokenCount",
   output: "eval_count generation_token_count totalOutputTextTokenCount",
+  answerIndex: "index",
+  answerInput: "tokens_evaluated",
+  answerOutput: "tokens_predicted",
+  metaInfo: "meta_info",
+  tgiDetails: "details",
+  tgiText: "generated_text",
 };
 const content = {
   content:
@@ -65,6 +71,12 @@ export const objects: Record<string, Map<string, string>> = {
   iterations: byKey(totals, { iterationType: "type" }),
   predictions: byKey({ predictions: "embeddings statistics", input: "token_count" }),
   results: byKey({ output: "tokenCount" }),
+  metaInfo: byKey({
+    answerInput: "prompt_tokens",
+    answerCached: "cached_tokens",
+    answerOutput: "completion_tokens",
+  }),
+  tgiDetails: byKey({ answerInput: "input_length", answerOutput: "generated_tokens" }),
 };
 
 export const lists = new Set(["root", "choices", "content", "iterations", "predictions", "results"]);

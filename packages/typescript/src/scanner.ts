@@ -118,6 +118,10 @@ export class Scanner {
     return this.#first === "{";
   }
 
+  get isList(): boolean {
+    return this.#first === "[";
+  }
+
   *#readEvents(text: string): Generator<Found> {
     const lines = (this.#afterCr ? text.replace(/^\n/, "") : text).split(/\r\n?|\n/);
     this.#afterCr = text.endsWith("\r");

@@ -9,7 +9,7 @@ const structured = /json|event-stream/i;
 export class Tokens {
   readonly #estimate?: number;
   readonly #status: number;
-  readonly #reader = new UsageReader();
+  readonly #reader: UsageReader;
   readonly #onlyCounts: boolean;
   readonly #isTranscript: boolean;
 
@@ -17,6 +17,7 @@ export class Tokens {
   constructor(call: { url: string; isUpload: boolean; estimate?: number }, response: Response) {
     this.#estimate = call.estimate;
     this.#status = response.status;
+    this.#reader = new UsageReader(response.headers);
     this.#onlyCounts = response.ok && countingUrl.test(call.url);
     this.#isTranscript = call.isUpload && !structured.test(response.headers.get("content-type") ?? "");
   }

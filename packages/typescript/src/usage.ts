@@ -1,5 +1,6 @@
 // Reads the usage in the response of a language model, by the rules of the enforcer's package modelusage.
 
+import { Answers, isAnswerCounter } from "./answers.js";
 import { type Counter, isCounter } from "./places.js";
 import { type Bracket, Scanner, type Value } from "./scanner.js";
 
@@ -50,10 +51,10 @@ function usageOf(counts: Counts, extra: Usage): Usage {
 }
 
 export class UsageReader {
-  /** The usage after the last whole event. */
-  usage = nothing;
   model?: string;
   readonly #scanner = new Scanner();
+  readonly #answers: Answers;
+  #report = nothing; // the usage for the whole response
   readonly #counts: Counts = {}; // the last value wins, because streams count cumulatively
 
   // Anthropic's main counters omit some iterations. Each event repeats the whole list.
@@ -69,6 +70,21 @@ export class UsageReader {
   #isStale = false; // text has followed the usage
   #isPending = false;
   #hasEnded = false;
+
+  constructor(headers: Headers) {
+    this.#answers = new Answers(headers);
+  }
+
+  /** The usage after the last whole event. */
+  get usage(): Usage {
+    if (this.#hasReport) return this.#report;
+    const { answerInput, answerCached, answerOutput } = this.#answers.total;
+    return usageOf({ wholeInput: answerInput, cachedPrompt: answerCached, output: answerOutput }, nothing);
+  }
+
+  get #hasReport(): boolean {
+    return totalOf(this.#report) > 0;
+  }
 
   read(chunk: Uint8Array): void {
     for (const found of this.#scanner.read(chunk)) {
@@ -88,12 +104,16 @@ export class UsageReader {
     const lacksOutput = this.#hasText && this.#counts.wholeInput && this.usage.output === 0;
     if (this.#inEvent || this.#isStale || (lacksOutput && !this.#scanner.isObject)) return false;
     const isOver = this.#hasEnded || (isComplete && !this.#isPending);
-    return isOver && this.#hasTotals && this.hasUsage;
+    const isWhole = this.#hasReport ? this.#hasTotals : this.#answers.isWhole;
+    return isOver && isWhole && this.hasUsage;
   }
 
   #followEvent(bracket: Bracket): void {
     if (bracket === "}" && this.#eventCounts) {
-      this.usage = usageOf(this.#counts, this.#extra);
+      this.#report = usageOf(this.#counts, this.#extra);
+      this.#isStale = false;
+    }
+    if (bracket === "}" && this.#answers.endEvent(this.#scanner.isList) && !this.#hasReport) {
       this.#isStale = false;
     }
     this.#eventCounts = false;
@@ -126,7 +146,17 @@ export class UsageReader {
     } else if ((place === "eventType" && lastEvent.test(text)) || (place === "done" && text === "true")) {
       this.#hasEnded = true;
     } else if (isCounter(place) && number.test(text)) {
-      this.#count(place, Math.floor(Math.min(Number(text), maxCount)), parents);
+      this.#count(place, numberOf(text), parents);
+    } else if (place === "answerIndex") {
+      this.#answers.index = numberOf(text);
+    } else if (isAnswerCounter(place) && number.test(text)) {
+      this.#answers.count(place, numberOf(text));
+      // SGLang leaves out the output only if there is none.
+      if (parents.includes("metaInfo")) this.#answers.count("answerOutput", 0);
+    } else if (place === "tgiText") {
+      for (const [counter, header] of this.#answers.noteTgi()) {
+        if (numberOf(header) > 0) this.#answers.count(counter, numberOf(header));
+      }
     }
   }
 
@@ -141,6 +171,10 @@ export class UsageReader {
     this.#counts[counter] = count + (parents.includes("predictions") ? (this.#counts[counter] ?? 0) : 0);
     this.#hasTotals ||= !parents.includes("message");
   }
+}
+
+function numberOf(text: string): number {
+  return number.test(text) ? Math.floor(Math.min(Number(text), maxCount)) : 0;
 }
 
 function stringOf(text: string): string {

@@ -21,10 +21,12 @@ DECOYS = ['"', "\\", "{", "}", "]", "\n\ndata: [DONE]\n\n", '"usage":{"total_tok
 USAGE = b'"usage":{"input_tokens":7}}'
 
 
-def settle(chunks: Iterable[bytes], kind: str = "", path: str = "/", files: Any = None) -> Any:
+def settle(
+    chunks: Iterable[bytes], kind: str = "", path: str = "/", files: Any = None, headers: Any = None
+) -> Any:
     """Returns what a transport reports for a response."""
     vendor = httpx.MockTransport(
-        lambda _: httpx.Response(200, headers={"content-type": kind}, content=iter(chunks))
+        lambda _: httpx.Response(200, headers={"content-type": kind, **(headers or {})}, content=iter(chunks))
     )
     transport = FAKE.transport("model", {}, wait=1, estimate=lambda _: ESTIMATE, base=vendor)
     with httpx.Client(transport=transport).stream(
@@ -54,7 +56,8 @@ class Usage(unittest.TestCase):
         for vector, line_end, size in itertools.product(VECTORS, ["\n", "\r\n", "\r"], [1, 2, 7, 10_000]):
             text = json.dumps("".join(draw.choices(DECOYS, k=8)), ensure_ascii=False)
             body = vector["Body"].replace("TEXT", text).replace("\n", line_end).encode()
-            self.assertEqual(settle(split(body, size), vector["Type"]), report_of(vector), body)
+            report = settle(split(body, size), vector["Type"], headers=vector["Headers"])
+            self.assertEqual(report, report_of(vector), body)
 
     def test_chunks_have_no_effect_on_a_damaged_body(self) -> None:
         draw = random.Random(1)
@@ -77,7 +80,7 @@ class Usage(unittest.TestCase):
 
     def test_memory_is_bounded(self) -> None:
         for start, end in [(b'{"model":"', b'",'), (b'data: {"', b'":1,'), (b'{"usage":{"x":', b"},")]:
-            reader = UsageReader()  # a transport would add what it reads ahead
+            reader = UsageReader({})  # a transport would add what it reads ahead
             tracemalloc.start()
             for chunk in [start, *[b"1" * 4096] * 1000, end + USAGE]:
                 reader.read(chunk)

@@ -9,6 +9,7 @@ import { FakeClient, type Report } from "@sluice-dev/client";
 interface Vector {
   Type: string;
   Body: string;
+  Headers: Record<string, string> | null;
   Usage: {
     Input: number;
     CachedInput: number;
@@ -33,7 +34,13 @@ function draw(below: number): number {
 }
 
 /** Returns what a fetch reports for a response. */
-async function settle(chunks: Iterator<Buffer>, type = "", path = "/", body?: FormData): Promise<Report> {
+async function settle(
+  chunks: Iterator<Buffer>,
+  type = "",
+  path = "/",
+  body?: FormData,
+  headers?: Vector["Headers"],
+): Promise<Report> {
   const fake = new FakeClient();
   const stream = new ReadableStream({
     pull(out) {
@@ -42,7 +49,7 @@ async function settle(chunks: Iterator<Buffer>, type = "", path = "/", body?: Fo
       else out.enqueue(value);
     },
   });
-  const base = async () => new Response(stream, { headers: { "content-type": type } });
+  const base = async () => new Response(stream, { headers: { "content-type": type, ...headers } });
   const send = fake.fetch("model", { waitMs: 1, estimate: () => estimate, base });
   const response = await send(`http://vendor.test${path}`, { method: "POST", body });
   await response.body?.pipeTo(new WritableStream());
@@ -68,7 +75,8 @@ test("text and chunks have no effect", async () => {
       for (const size of [1, 7, 10_000]) {
         const text = JSON.stringify(decoys.map(() => decoys[draw(decoys.length)]).join(""));
         const body = vector.Body.replaceAll("TEXT", text).replaceAll("\n", lineEnd);
-        assert.deepEqual(await settle(split(body, size), vector.Type), reportOf(vector), body);
+        const report = await settle(split(body, size), vector.Type, "/", undefined, vector.Headers);
+        assert.deepEqual(report, reportOf(vector), body);
       }
     }
   }

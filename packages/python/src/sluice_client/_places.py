@@ -40,9 +40,15 @@ _ROOT = _keys(
     envelope="x_groq interaction",
     predictions="predictions",
     results="results",
-    content="candidates content completion generation",
+    content="candidates content completion generation token",
     whole_input="prompt_eval_count prompt_token_count inputTextTokenCount",
     output="eval_count generation_token_count totalOutputTextTokenCount",
+    answer_index="index",
+    answer_input="tokens_evaluated",
+    answer_output="tokens_predicted",
+    meta_info="meta_info",
+    tgi_details="details",
+    tgi_text="generated_text",
 )
 _CONTENT = _keys(
     content="""content text delta parts thinking reasoning reasoning_content partial_json tool_calls
@@ -64,6 +70,10 @@ OBJECTS = {
     "iterations": _COUNTERS | _keys(iteration_type="type"),
     "predictions": _keys(predictions="embeddings statistics", input="token_count"),
     "results": _keys(output="tokenCount"),
+    "meta_info": _keys(
+        answer_input="prompt_tokens", answer_cached="cached_tokens", answer_output="completion_tokens"
+    ),
+    "tgi_details": _keys(answer_input="input_length", answer_output="generated_tokens"),
 }
 LISTS = {"root", "choices", "content", "iterations", "predictions", "results"}
 COUNTERS = {*_COUNTERS.values(), *_DETAILS.values()}

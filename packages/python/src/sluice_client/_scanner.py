@@ -117,6 +117,9 @@ class Scanner:
     def is_object(self) -> bool:
         return self._first == "{"
 
+    def is_list(self) -> bool:
+        return self._first == "["
+
     def _read_events(self, text: str) -> Iterator[Found]:
         lines = LINE_END.split(text.removeprefix("\n") if self._after_cr else text)
         self._after_cr = text.endswith("\r")

@@ -17,7 +17,7 @@ class Tokens:
     def __init__(self, estimate: int | None, response: httpx.Response) -> None:
         self._estimate = estimate
         self._status = response.status_code
-        self._reader = UsageReader()
+        self._reader = UsageReader(response.headers)
         self._only_counts = response.is_success and response.request.url.path.endswith(COUNTING_PATHS)
         is_upload = response.request.headers.get("content-type", "").lower().startswith("multipart/")
         self._is_transcript = is_upload and not STRUCTURED.search(response.headers.get("content-type", ""))

@@ -3,7 +3,9 @@
 import json
 import re
 from collections import Counter
+from collections.abc import Mapping
 
+from ._answers import Answers
 from ._places import COUNTERS
 from ._scanner import Found, Scanner
 
@@ -35,11 +37,19 @@ def _usage_of(counts: Counter[str], extra: Counter[str]) -> Counter[str]:
     return Counter({name: min(count, MAX_COUNT) for name, count in usage.items() if count})
 
 
+def _usage_of_answers(total: Counter[str]) -> Counter[str]:
+    counts = Counter(
+        whole_input=total["answer_input"], cached_prompt=total["answer_cached"], output=total["answer_output"]
+    )
+    return _usage_of(counts, Counter())
+
+
 class UsageReader:
-    def __init__(self) -> None:
-        self.usage: Counter[str] = Counter()  # after the last whole event, with PARTS and the cost
+    def __init__(self, headers: Mapping[str, str]) -> None:
         self.model = ""
         self._scanner = Scanner()
+        self._answers = Answers(headers)
+        self._report: Counter[str] = Counter()  # the usage for the whole response
         self._counts: Counter[str] = Counter()  # the last value wins, because streams count cumulatively
 
         # Anthropic's main counters omit some iterations. Each event repeats the whole list.
@@ -55,6 +65,11 @@ class UsageReader:
         self._is_stale = False  # text has followed the usage
         self._is_pending = False
         self._has_ended = False
+
+    @property
+    def usage(self) -> Counter[str]:
+        """The usage after the last whole event, with PARTS and the cost."""
+        return self._report or _usage_of_answers(self._answers.total)
 
     def read(self, chunk: bytes) -> None:
         for found in self._scanner.read(chunk):
@@ -73,11 +88,14 @@ class UsageReader:
         if self._in_event or self._is_stale or (lacks_output and not self._scanner.is_object()):
             return False
         is_over = self._has_ended or (complete and not self._is_pending)
-        return is_over and self._has_totals and bool(self.usage)
+        is_whole = self._has_totals if self._report else self._answers.is_whole()
+        return is_over and is_whole and bool(self.usage)
 
     def _follow_event(self, bracket: str) -> None:
         if bracket == "}" and self._event_counts:
-            self.usage = _usage_of(self._counts, self._extra)
+            self._report = _usage_of(self._counts, self._extra)
+            self._is_stale = False
+        if bracket == "}" and self._answers.end_event(in_list=self._scanner.is_list()) and not self._report:
             self._is_stale = False
         self._event_counts = False
         if bracket in "{}":
@@ -111,7 +129,17 @@ class UsageReader:
             case "done" if text == "true":
                 self._has_ended = True
             case place if place in COUNTERS and NUMBER.fullmatch(text):
-                self._count(place, int(min(float(text), MAX_COUNT)), found.parents)
+                self._count(place, _number_of(text), found.parents)
+            case "answer_index":
+                self._answers.index = _number_of(text)
+            case "answer_input" | "answer_cached" | "answer_output" if NUMBER.fullmatch(text):
+                self._answers.count(found.place, _number_of(text))
+                if "meta_info" in found.parents:  # SGLang leaves out the output only if there is none
+                    self._answers.count("answer_output", 0)
+            case "tgi_text":
+                for counter, header in self._answers.note_tgi().items():
+                    if count := _number_of(header):
+                        self._answers.count(counter, count)
 
     def _count(self, counter: str, count: int, parents: tuple[str, ...]) -> None:
         # Gateways send 0 for what they do not know, but Anthropic may move cached tokens to an iteration.
@@ -123,6 +151,10 @@ class UsageReader:
             return
         self._counts[counter] = count + (self._counts[counter] if "predictions" in parents else 0)
         self._has_totals |= "message" not in parents
+
+
+def _number_of(text: str) -> int:
+    return int(min(float(text), MAX_COUNT)) if NUMBER.fullmatch(text) else 0
 
 
 def _string_of(text: str) -> str:

@@ -1,9 +1,9 @@
 // Package modelusage finds out how many tokens a call to a language model has used. It reads the APIs of OpenAI and
-// compatible servers, Anthropic, Gemini, Ollama, Cohere and Bedrock: as JSON, as streams and on WebSockets. Where
-// the usage is missing, it estimates it from the request and from the response so far.
+// compatible servers, Anthropic, Gemini, Ollama, Cohere, Bedrock, SGLang, TGI and llama.cpp: as JSON, as streams and on
+// WebSockets. Where the usage is missing, it estimates it from the request and from the response so far.
 //
-// A body may arrive in any chunks, and may have any size. A Call keeps a few KiB of it, or 48 KiB if the response is
-// compressed. It follows the structure of the JSON, so generated text that looks like usage is not read as usage.
+// A body may arrive in any chunks, and may have any size. A Call keeps a few KiB of it, or up to 48 KiB if the response is
+// compressed or has very many answers. It follows the structure of the JSON, so generated text that looks like usage is not read as usage.
 package modelusage
 
 import (
@@ -64,7 +64,7 @@ func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c.prompt.stream = matchesAny(h.Path, streamPaths)
 	c.prompt.compressed = contentEncoding(h.Headers) != ""
 	c.prompt.upload = isUpload(request.Find(h.Headers, "content-type"))
-	c.asksForUsage = kind == Work && rewrite && h.Method == "POST" && isCompletions(h.Path)
+	c.asksForUsage = kind == Work && rewrite && h.Method == "POST" && isCompletions(h)
 	switch {
 	case kind == Socket:
 		c.socket = newSocket(h, b)
@@ -137,7 +137,13 @@ func (c *Call) expectedOutput() int64 {
 	return c.prompt.output()
 }
 
-func (c *Call) model() string { return cmp.Or(c.pathModel, c.prompt.model) }
+// model returns the model that the request names. A client that can remove the real one from the response is not believed.
+func (c *Call) model() string {
+	if c.prompt.selectsFields {
+		return c.pathModel
+	}
+	return cmp.Or(c.pathModel, c.prompt.model)
+}
 
 // BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
 func (c *Call) BeginResponse(status int, headers request.Lookup) (changesBody bool) {
@@ -150,6 +156,7 @@ func (c *Call) BeginResponse(status int, headers request.Lookup) (changesBody bo
 	if c.kind == Work && c.pathModel != "" {
 		c.inHeaders = amazonHeaderUsage(headers)
 	}
+	c.body.answers.inHeaders = tgiHeaderCounts(headers)
 	c.body.begin(headers, c.prompt.upload && !c.prompt.complete)
 	if r := c.rewriter; r != nil && r.streams && !r.clientAsked && status/100 == 2 && c.body.syntax == undecided {
 		c.filter = &filter{}

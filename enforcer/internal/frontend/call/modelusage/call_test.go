@@ -35,6 +35,7 @@ func TestKinds(t *testing.T) {
 			"GET /v1/vector_stores", "DELETE /v1/vector_stores/vs_1/files/f", "GET /v1/threads/t/messages", "GET /v1beta/files/f:download",
 			"GET /v1/models/llama:8b", "DELETE /api/delete body",
 			"POST /v1/messages/count_tokens", "POST /v1beta/models/gemini:countTokens", "POST /tokenize", "POST /api/show",
+			"POST /apply-template", "POST /chat_tokenize", "POST /v1/chat/completions/input_tokens",
 			"POST /model/claude-v1%3A0/count-tokens", "POST /v1/publishers/anthropic/models/count-tokens:rawPredict",
 		},
 		modelusage.Auxiliary: {
@@ -53,6 +54,7 @@ func TestKinds(t *testing.T) {
 
 			// A server may route these to a model, by a prefix or by a model's name with slashes.
 			"POST /v1/chat/completions/tokenize", "POST /v1/Messages/files", "POST /v1/responses/x/responses/r1/cancel",
+			"POST /invocations/tokenize", "POST /generate_stream/apply-template", "POST /infill/apply-template", "POST /completion;/apply-template",
 			"POST /v1beta/models/gemini:generateContent:countTokens", "POST /deployments/assistants/completions",
 			"POST /deployments/v1/organization/x/chat/completions", "POST /models/assistants/asst_1:generate",
 			"GET /v1beta/models/gemini:generateContent", "PATCH /v1beta/models/gemini:streamGenerateContent",

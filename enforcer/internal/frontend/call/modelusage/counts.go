@@ -9,14 +9,19 @@ import (
 // maxCount is the highest number of tokens in one field, as in the rate of a limit. Sums of counts cannot overflow.
 const maxCount = 1e15
 
+func isCount(text []byte) bool { return len(text) > 0 && text[0] >= '0' && text[0] <= '9' }
+
 // parseCount returns a number of tokens, or 0 for anything else.
 func parseCount(text []byte) int64 {
-	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
+	if !isCount(text) {
 		return 0
 	}
 	n, _ := strconv.ParseFloat(string(text), 64) // infinite if it is too large, and 0 if it is malformed
 	return int64(min(n, maxCount))
 }
+
+// product multiplies two counts, up to maxCount.
+func product(a, b int64) int64 { return int64(min(float64(a)*float64(b), maxCount)) }
 
 // counts has the counters as a server reports them.
 type counts [endCounts - firstCount]int64

@@ -35,6 +35,8 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = noWork()
 	case u.Final:
 		r.Usage = c.verified(b, u)
+	case !u.Seen && c.isNative(b):
+		r.Usage = c.nativeUsage(b, r.Aborted)
 	case !u.Seen && (!c.hasPrompt() || b.onlyLoads) && !b.generates():
 		r.Usage = noWork()
 	default:
@@ -90,12 +92,15 @@ func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 	case c.asksForUsage && c.prompt.unreadable > 0 && b.stream && !u.Seen: // the client has kept the usage from being asked for
 		unseen = true
 	case r.Aborted:
-		unseen = !b.stream && !c.prompt.stream
+		unseen = (!b.stream || b.isList) && !c.prompt.stream
 	default:
 		unseen = u.Output == 0 && !u.Seen && !b.failed
 	}
 	if unseen {
 		u.Output = max(u.Output, c.expectedOutput())
+	}
+	if !u.Seen && !c.noOutput {
+		u.Output = max(u.Output, b.listedTokens())
 	}
 	r.Usage = u
 }

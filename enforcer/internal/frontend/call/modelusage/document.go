@@ -14,6 +14,7 @@ const maxDepth = 12
 type document struct {
 	stream    bool // the response has several events
 	framed    bool // the caller separates them, so an array is not a list of events
+	isList    bool // the response is an array
 	keepsText bool // the caller decides which text a report covers
 
 	scanner jsonscan.Scanner
@@ -24,6 +25,9 @@ type document struct {
 	shape shape
 	progress
 	choices choiceList
+	answers answerList
+
+	ids, odds int64 // elements of tokenIDs and of tokenOdds
 
 	passed  int64 // units of all text in complete events, without sound
 	foreign bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
@@ -83,7 +87,7 @@ func (d *document) read(p []byte) {
 		token, n := s.Next(p)
 		switch token {
 		case jsonscan.KeyEnd:
-			d.field = fieldOf(d.fields[s.Depth()-1], s.Unquoted(), d.stream)
+			d.endKey(s.Unquoted())
 		case jsonscan.ValueStart:
 			n = d.beginValue(p[0])
 		case jsonscan.ValuePart:
@@ -103,10 +107,40 @@ func (d *document) read(p []byte) {
 			if d.fields[s.Depth()] == iterations {
 				d.extra.endList()
 			}
+			d.ended = d.ended || s.Depth() == 0 && (d.answers.hasCounts() || d.answers.isTGI)
 		}
 		p = p[n:]
 	}
 }
+
+func (d *document) endKey(key []byte) {
+	d.field = fieldOf(d.fields[d.scanner.Depth()-1], key, d.stream)
+	if d.field == tgiText {
+		d.answers.noteTGI()
+	}
+	if d.field == tgiText && !d.framed || d.field == tgiToken && d.framed {
+		d.field = content
+	}
+}
+
+// beginElement prepares for an element of an array.
+func (d *document) beginElement(array field) {
+	d.field = array
+	switch array {
+	case choices:
+		d.shape.hasChoices = true
+	case tokenIDs:
+		d.ids++
+		d.field = ignored
+	case tokenOdds:
+		d.odds++
+		d.field = ignored
+	}
+}
+
+// listedTokens returns the number of tokens that a response has listed one by one. A client of llama.cpp can ask for such
+// lists in place of the text and the counts.
+func (d *document) listedTokens() int64 { return max(d.ids, d.odds) }
 
 // beginValue enters the value that begins with a byte, if it has fields that matter. It returns the number of bytes to skip.
 func (d *document) beginValue(first byte) int {
@@ -116,8 +150,7 @@ func (d *document) beginValue(first byte) int {
 	if depth == 0 {
 		d.field = root
 	} else if inArray {
-		d.field = d.fields[depth-1]
-		d.shape.hasChoices = d.shape.hasChoices || d.field == choices
+		d.beginElement(d.fields[depth-1])
 	}
 	switch {
 	case d.field == ignored:
@@ -133,6 +166,7 @@ func (d *document) beginValue(first byte) int {
 		s.Enter()
 	case !inArray && (d.field >= iterations || d.field == root && !d.framed):
 		d.stream = d.stream || d.field == root // Gemini streams an array
+		d.isList = d.isList || d.field == root
 		if d.field == iterations {
 			d.extra.beginList()
 		}
@@ -203,6 +237,10 @@ func (d *document) endValue() {
 		d.choices.finish(s.Unquoted())
 	case timedOutput:
 		d.choices.timed = parseCount(s.Text())
+	case answerIndex:
+		d.answers.index = parseCount(s.Text())
+	case answerInput, answerCached, answerOutput:
+		d.countAnswer(s.Text())
 	case contentKind:
 		d.foreign = d.foreign || isForeign(s.Unquoted())
 	case done:
@@ -269,6 +307,16 @@ func (d *document) count(text []byte) {
 	}
 }
 
+func (d *document) countAnswer(text []byte) {
+	if !isCount(text) {
+		return
+	}
+	d.answers.count(d.field, parseCount(text))
+	if d.fields[d.scanner.Depth()-1] == metaInfo { // SGLang leaves out the output only if there is none
+		d.answers.count(answerOutput, 0)
+	}
+}
+
 func (e *event) setType(name []byte) {
 	switch string(name) {
 	case "response.created":
@@ -291,6 +339,7 @@ func (d *document) beginEvent() {
 	d.stream = d.stream || d.event.complete // a second object makes it a stream of lines
 	d.text.escape = 0                       // the last event may be damaged
 	d.event = event{open: true, start: d.text.units}
+	d.answers.beginEvent()
 }
 
 func (d *document) endEvent() {
@@ -301,6 +350,7 @@ func (d *document) endEvent() {
 	d.text.units, d.deltas = d.uncovered()
 	e.open = false
 	e.complete = true
+	d.answers.endEvent(d.isList, d.unreported())
 	d.stale = !e.hasCounts && (d.stale || e.textSize > 0)
 	d.ended = d.ended || e.phase == closing
 	if !e.hasCounts {

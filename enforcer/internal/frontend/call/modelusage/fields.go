@@ -17,10 +17,14 @@ const (
 	usage
 	metrics // Bedrock's own usage, beside that of the model
 	inputDetails
+	metaInfo // of SGLang
+	tgiDetails
 	iterations
 	predictions // Vertex's embeddings, each with its own count
 	results     // of Titan
 	timings     // of llama.cpp
+	tokenIDs    // llama.cpp's output as IDs
+	tokenOdds   // and with probabilities
 	choices
 	content // generated text, or an object with some
 
@@ -46,6 +50,14 @@ const (
 	doneReason
 	failure
 	greeting // Gemini Live's first message
+
+	// The values of one answer in a native format, see answerList.
+	answerIndex
+	answerInput
+	answerCached
+	answerOutput
+	tgiToken // one token of a stream
+	tgiText  // the whole answer; in a stream it repeats the tokens
 
 	firstCount // the fields from here on are counters
 )
@@ -89,6 +101,8 @@ func fieldOf(object field, key []byte, stream bool) field {
 		return ignored
 	case predictions, results, timings:
 		return vendorField(object, key)
+	case metaInfo, tgiDetails, tokenIDs, tokenOdds:
+		return answerField(object, key)
 	case choices:
 		return choiceField(key, stream)
 	}
@@ -108,6 +122,19 @@ func vendorField(object field, key []byte) field {
 		return content
 	case object == timings && string(key) == "predicted_n":
 		return timedOutput
+	}
+	return ignored
+}
+
+// answerField returns a field of an object that describes one answer in a native format.
+func answerField(object field, key []byte) field {
+	switch {
+	case object == metaInfo && string(key) == "prompt_tokens", object == tgiDetails && string(key) == "input_length":
+		return answerInput
+	case object == metaInfo && string(key) == "completion_tokens", object == tgiDetails && string(key) == "generated_tokens":
+		return answerOutput
+	case object == metaInfo && string(key) == "cached_tokens":
+		return answerCached
 	}
 	return ignored
 }
@@ -168,6 +195,24 @@ func rootField(key []byte, stream bool) field {
 		return failure
 	case "setupComplete":
 		return greeting
+	case "index":
+		return answerIndex
+	case "meta_info":
+		return metaInfo
+	case "details":
+		return tgiDetails
+	case "token":
+		return tgiToken
+	case "generated_text":
+		return tgiText
+	case "tokens_evaluated":
+		return answerInput
+	case "tokens_predicted":
+		return answerOutput
+	case "tokens":
+		return tokenIDs
+	case "completion_probabilities":
+		return tokenOdds
 	}
 	return reportField(key)
 }

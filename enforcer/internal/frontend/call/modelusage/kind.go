@@ -2,6 +2,7 @@ package modelusage
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage/jsonscan"
@@ -82,11 +83,27 @@ func isCanonical(h *request.HTTP) bool {
 	}
 }
 
-// isCompletions reports whether a path may lead to OpenAI's completions, in any spelling.
-func isCompletions(path string) bool {
-	const suffix = "/completions"
-	path = strings.TrimSuffix(path, "/")
-	return strings.EqualFold(path[max(0, len(path)-len(suffix)):], suffix)
+// isCompletions reports whether a path may lead to OpenAI's completions, in any spelling. vLLM and others also serve
+// them at /invocations.
+func isCompletions(h *request.HTTP) bool {
+	hosted := !strings.ContainsAny(h.Path, `;#\`) && slices.ContainsFunc(hostedPrefixes, func(prefix string) bool {
+		return strings.Contains(h.Path, prefix)
+	})
+	beforeParameters, _, _ := strings.Cut(h.Path, ";")
+	rawBeforeParameters, _, _ := strings.Cut(h.RawPath, ";")
+	for _, path := range [...]string{h.Path, beforeParameters, rawBeforeParameters} {
+		if name := endpointOf(path); strings.EqualFold(name, "completions") || strings.EqualFold(name, "invocations") && !hosted {
+			return true
+		}
+	}
+	return false
+}
+
+// endpointOf returns the last segment of a path, without what some servers ignore: a final slash or newline, and parameters.
+func endpointOf(path string) string {
+	path = strings.TrimRight(path, "/\\\n")
+	name, _, _ := strings.Cut(path[strings.LastIndexAny(path, `/\`)+1:], ";")
+	return name
 }
 
 // modelInPath returns the model of Gemini's /models/NAME:generateContent or of Bedrock's /model/NAME/converse, or "".

@@ -11,7 +11,7 @@ import (
 //   - After the prefix of an ID, as in vs_*, it stands for the rest of the ID. So it cannot match the name of an endpoint.
 //   - A final /** stands for a path and everything below it.
 
-// The calls without model work, from the SDKs of OpenAI, Anthropic, Google and Ollama.
+// The calls without model work, from the SDKs of OpenAI, Anthropic, Google and Ollama, and the routes of llama.cpp and TGI.
 var (
 	// GET, HEAD and DELETE. Common words have no /**, because an application may have a model below them.
 	storedPaths = []string{
@@ -41,6 +41,7 @@ var (
 	queryPaths = []string{
 		"/messages/count_tokens", "/responses/input_tokens", ":countTokens", ":computeTokens", "/model/*/count-tokens",
 		"/anthropic/models/count-tokens:rawPredict", "/tokenize", "/detokenize", "/api/show", ":fetchPredictOperation",
+		"/apply-template", "/chat/completions/input_tokens", "/chat_tokenize",
 	}
 
 	// POST that stores something.
@@ -84,7 +85,13 @@ var (
 // The calls that make a model work.
 var (
 	// modelSegments are endpoints. A server may route anything below them to a model.
-	modelSegments = []string{"completions", "completion", "responses", "messages", "interactions", "generate", "embeddings"}
+	modelSegments = []string{
+		"completions", "completion", "responses", "messages", "interactions", "generate", "generate_stream", "infill", "invocations", "embeddings",
+	}
+
+	// hostedPrefixes mark the /invocations of SageMaker, Databricks and Bedrock's agents. A request to them may be signed, and
+	// may have any format, so it must not change.
+	hostedPrefixes = []string{"/endpoints/", "/serving-endpoints/", "/runtimes/"}
 
 	// modelMethods are work with any HTTP method, because a request to Google can override that.
 	modelMethods = []string{
@@ -95,9 +102,9 @@ var (
 	responsePaths = []string{"/responses/*", "/responses/*/cancel", "/interactions/*", "/interactions/*/cancel"}
 	noOutputPaths = []string{
 		"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/multimodalembeddings", "/contextualizedembeddings",
-		"/rerank", "/reranking", "/moderations", "/classify", "/score", "/pooling", "/cachedContents",
+		"/rerank", "/reranking", "/moderations", "/classify", "/score", "/pooling", "/cachedContents", "/embedding", "/encode",
 	}
-	streamPaths  = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
+	streamPaths  = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/generate_stream", "/converse-stream", "/invoke-with-response-stream"}
 	wrappedPaths = []string{"/invoke-with-response-stream"}
 )
 

@@ -29,6 +29,7 @@ const (
 
 	// These exist only in settings.
 	settings  // the request, or an object with more of its settings
+	sampling  // settings, or a list with those of each prompt
 	batch     // a list of requests
 	batchItem // one of them
 	modelName
@@ -64,13 +65,15 @@ func roleOf(object role, key []byte) role {
 		return promptText
 	}
 	switch string(name) {
-	case "generationconfig", "options", "inferenceconfig", "params", "request", "batch", "inputconfig", "setup", "session":
+	case "generationconfig", "options", "inferenceconfig", "params", "request", "batch", "inputconfig", "setup", "session", "parameters":
 		return settings
+	case "samplingparams":
+		return sampling
 	case "requests":
 		return batch
 	case "model":
 		return modelName
-	case "maxtokens", "maxcompletiontokens", "maxoutputtokens", "maxtokenstosample", "numpredict", "npredict":
+	case "maxtokens", "maxcompletiontokens", "maxoutputtokens", "maxtokenstosample", "maxnewtokens", "numpredict", "npredict":
 		return maxOutput
 	case "n", "ncmpl", "bestof", "candidatecount":
 		return choiceCount
@@ -92,15 +95,13 @@ func roleOf(object role, key []byte) role {
 type bounds struct{ tokens, choices, prompts int64 }
 
 // answers returns the number of texts that the model generates.
-func (b bounds) answers() int64 {
-	return int64(min(float64(max(b.choices, 1))*float64(max(b.prompts, 1)), maxCount))
-}
+func (b bounds) answers() int64 { return product(max(b.choices, 1), max(b.prompts, 1)) }
 
 func (b bounds) output(unstated int64) int64 {
 	if b.tokens == 0 {
 		b.tokens = unstated
 	}
-	return int64(min(float64(b.tokens)*float64(b.answers()), maxCount))
+	return product(b.tokens, b.answers())
 }
 
 // prompt reads the body of a request, or the messages of a socket's client.
@@ -128,6 +129,7 @@ type prompt struct {
 	model              string
 	stream, background bool
 	echo               bool // the response repeats the prompt
+	selectsFields      bool // the client chooses the members of llama.cpp's response
 	hasTools           bool
 	beyondMetadata     bool // it has a key that a request without model work lacks
 	passive            bool // the message has a type that asks for no response
@@ -170,6 +172,7 @@ func (r *prompt) endKey(last []byte) {
 	r.role = roleOf(r.roles[s.Depth()-1], key)
 	r.list.key(s.Depth(), key)
 	r.isModel = s.Depth() == 1 && string(key) == "model"
+	r.selectsFields = r.selectsFields || s.Depth() == 1 && string(key) == "response_fields"
 	r.hasTools = r.hasTools || string(key) == "tools"
 	if s.Depth() == 1 && string(key) != "metadata" && string(key) != "items" && string(key) != "safety_identifier" {
 		r.beyondMetadata = true
@@ -204,9 +207,13 @@ func (r *prompt) beginValue(first byte) int {
 		r.inItem = depth + 1
 	case s.InArray() && r.roles[depth-1] == media && first == '"':
 		r.role = media
+	case s.InArray() && r.roles[depth-1] == sampling && first == '{':
+		r.role = settings
 	case s.InArray():
 		r.role = promptText
 	case r.role == batch && first == '{': // Gemini nests its list in an object of the same name
+		r.role = settings
+	case r.role == sampling && first == '{':
 		r.role = settings
 	}
 	if first != '{' && first != '[' || s.Depth() == jsonscan.MaxDepth {

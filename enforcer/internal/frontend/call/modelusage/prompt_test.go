@@ -27,6 +27,11 @@ var outputs = map[string]int64{
 
 	`{"batch":{"input_config":{"requests":{"requests":[{"request":{"generationConfig":{"maxOutputTokens":5}}},{}]}}}}`: 1029,
 
+	`{"inputs":"a","parameters":{"max_new_tokens":8,"best_of":2}}`:                      16,
+	`{"sampling_params":{"max_new_tokens":8,"n":3}}`:                                    24,
+	`{"tools":[{"parameters":{"max_new_tokens":8}}]}`:                                   1024,
+	`{"text":["a","b"],"sampling_params":[{"max_new_tokens":8},{"max_new_tokens":30}]}`: 60,
+
 	// Each prompt of a list gets its own answers.
 	`{"prompt":["a","b","c"],"max_tokens":10,"n":2}`:                 60,
 	`{"PROMPT":["a","b"]}`:                                           2048,
@@ -54,7 +59,7 @@ func TestExpectedOutput(t *testing.T) {
 			t.Errorf("%s: %d, want %d", body, got, want)
 		}
 	}
-	for _, path := range []string{"/v1/embeddings", "/api/embed", "/v2/rerank", "/v1/models/e:batchEmbedContents"} {
+	for _, path := range []string{"/v1/embeddings", "/api/embed", "/v2/rerank", "/embedding", "/encode", "/v1/models/e:batchEmbedContents"} {
 		if got := post(path, plainBody).Expected(); got.Input != 10 || got.Output != 0 {
 			t.Errorf("%s: %+v", path, got)
 		}

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -31,6 +32,7 @@ const (
 type response struct {
 	name, contentType, body string
 	want                    request.Usage
+	headers                 map[string]string
 }
 
 func (r response) with(text string) []byte { return []byte(strings.ReplaceAll(r.body, "TEXT", text)) }
@@ -59,7 +61,7 @@ var responses, incompleteResponses = sharedResponses()
 
 func sharedResponses() (complete, incomplete []response) {
 	for _, shared := range modeltest.Responses() {
-		if r := (response{shared.Name, shared.Type, shared.Body, shared.Usage}); r.want.Final {
+		if r := (response{shared.Name, shared.Type, shared.Body, shared.Usage, shared.Headers}); r.want.Final {
 			complete = append(complete, r)
 		} else {
 			incomplete = append(incomplete, r)
@@ -70,7 +72,9 @@ func sharedResponses() (complete, incomplete []response) {
 
 func (r response) begin(encoding string) *modelusage.Call {
 	c := post("/v1/any", "{}")
-	c.BeginResponse(200, request.Values{"content-type": r.contentType, "content-encoding": encoding})
+	headers := request.Values{"content-type": r.contentType, "content-encoding": encoding}
+	maps.Copy(headers, r.headers)
+	c.BeginResponse(200, headers)
 	return c
 }
 
