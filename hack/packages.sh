@@ -5,6 +5,7 @@
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
 #   hack/packages.sh python   only install the servers and libraries of the tests in bin/packages/venv
 #   hack/packages.sh flood    build the servers of make flood
+#   hack/packages.sh speed    compare how fast the Python package and that of 0.7 read responses
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
@@ -48,8 +49,15 @@ flood() {
   chmod +x dist/flooded.js
 }
 
+speed() {
+  local release=f382857c # 0.7
+  install_libraries
+  git show "$release:packages/python/src/sluice_client/_tokens.py" >"$work/tokens_before.py"
+  PYTHONPATH=$work/python/src "$work/venv/bin/python" test/packages/testdata/speed.py "$work/tokens_before.py"
+}
+
 case ${1-} in
-  build | lint | flood) copy_sources; "$1" ;;
+  build | lint | flood | speed) copy_sources; "$1" ;;
   python) make_venv; install_libraries ;;
-  *) echo "usage: $0 build|lint|python|flood" >&2; exit 2 ;;
+  *) echo "usage: $0 build|lint|python|flood|speed" >&2; exit 2 ;;
 esac

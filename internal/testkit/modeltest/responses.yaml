@@ -360,6 +360,13 @@
 
     data: {"index":1,"content":"","tokens":[],"stop":true,"model":"llama","tokens_predicted":1,"tokens_evaluated":2}
 
+- name: rows before a usage
+  type: application/json
+  usage: {input: 3, output: 40, model: m, seen: true, final: true}
+  cost: 43
+  body: |-
+    [{"x":TEXT},{"x":[[[[[[[[[TEXT]]]]]]]]]},{"x":{"usage":1}},{"y":2},{"model":"m","results":[{"x":TEXT},{"y":[]},{"tokenCount":40},{}],"inputTextTokenCount":3},{"x":1},{}]
+
 - name: a stream without [DONE]
   type: text/event-stream
   usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}

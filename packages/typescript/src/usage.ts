@@ -65,6 +65,7 @@ export class UsageReader {
 
   #inEvent = false;
   #eventCounts = false;
+  #hasCounts = false;
   #hasText = false;
   #hasTotals = false; // more than the usage at the beginning
   #isStale = false; // text has followed the usage
@@ -116,8 +117,17 @@ export class UsageReader {
     if (bracket === "}" && this.#answers.endEvent(this.#scanner.isList) && !this.#hasReport) {
       this.#isStale = false;
     }
+    if (bracket === "}" && this.#scanner.isList && !this.#hasCounts) this.#forgetRow();
     this.#eventCounts = false;
     if ("{}".includes(bracket)) this.#inEvent = bracket === "{";
+  }
+
+  /** The elements of a list before its first count only count as text, as in the package for Python. */
+  #forgetRow(): void {
+    this.model = undefined;
+    this.#hasText = true;
+    this.#isPending = false;
+    this.#hasEnded = false;
   }
 
   #followIterations(bracket: Bracket): void {
@@ -134,6 +144,7 @@ export class UsageReader {
   }
 
   #readValue({ place, text, parents }: Value): void {
+    this.#hasCounts ||= isCounter(place) || isAnswerCounter(place) || place === "tgiText";
     if (["content", "delta", "response"].includes(place) && text.startsWith('"') && text !== '""') {
       this.#hasText = true;
       this.#isStale = true;

@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 
 from sluice_client import FakeClient
+from sluice_client._places import COUNTING, OBJECTS, SIGNS
 from sluice_client._usage import UsageReader
 
 ESTIMATE = 100_000
@@ -66,6 +67,18 @@ class Usage(unittest.TestCase):
             for _ in range(3):
                 body[draw.randrange(len(body))] = draw.choice(b'{}[]",:\\\n\r 9\xff')
             self.assertEqual(settle(split(bytes(body), 3)), settle([bytes(body)]), body)
+
+    def test_no_row_with_a_count_is_left_out(self) -> None:
+        for key, place in itertools.chain.from_iterable(keys.items() for keys in OBJECTS.values()):
+            self.assertTrue(place not in COUNTING or any(sign in key for sign in SIGNS["root"]), key)
+
+    def test_long_values_have_no_effect(self) -> None:
+        numbers = [0.5] * 5000
+        for value in [numbers, [numbers] * 3, '\\"' * 20_000, [{"a": "]" * 300, "b": numbers[:99]}] * 99]:
+            body = json.dumps({"x": value, "results": [{"x": value}] * 2, "model": 'a"\\'})[:-1] + ","
+            for size in [1000, 1_000_000]:
+                report = settle(split(body.encode() + USAGE, size))
+                self.assertEqual((report["cost"], report["usage"]["model"]), (7, 'a"\\'))
 
     def test_counting_is_free(self) -> None:
         for path in ["/v1/messages/count_tokens?beta=true", "/v1/responses/input_tokens", "/m:countTokens"]:

@@ -77,3 +77,11 @@ OBJECTS = {
 }
 LISTS = {"root", "choices", "content", "iterations", "predictions", "results"}
 COUNTERS = {*_COUNTERS.values(), *_DETAILS.values()}
+COUNTING = COUNTERS | {"answer_input", "answer_cached", "answer_output", "tgi_text"}
+
+# An element of a list matters only if it contains one of these. For the root, they are parts of all keys
+# whose place is in COUNTING.
+SIGNS = {
+    "root": ("oken", "eval_count", "input_length", "generated_text"),
+    **{place: tuple(f'"{key}"' for key in OBJECTS[place]) for place in LISTS - {"root", "iterations"}},
+}

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping
 
 from ._answers import Answers
-from ._places import COUNTERS
+from ._places import COUNTERS, COUNTING
 from ._scanner import Found, Scanner
 
 MAX_COUNT = 10**15  # the most that an enforcer accepts
@@ -60,6 +60,7 @@ class UsageReader:
 
         self._in_event = False
         self._event_counts = False
+        self._has_counts = False
         self._has_text = False
         self._has_totals = False  # more than the usage at the beginning
         self._is_stale = False  # text has followed the usage
@@ -97,9 +98,18 @@ class UsageReader:
             self._is_stale = False
         if bracket == "}" and self._answers.end_event(in_list=self._scanner.is_list()) and not self._report:
             self._is_stale = False
+        if bracket == "}" and self._scanner.is_list() and not self._has_counts:
+            self._forget_row()
         self._event_counts = False
         if bracket in "{}":
             self._in_event = bracket == "{"
+
+    def _forget_row(self) -> None:
+        """The scanner may leave out the elements before the first count, so each only counts as text."""
+        self.model = ""
+        self._has_text = True
+        self._is_pending = False
+        self._has_ended = False
 
     def _follow_iterations(self, bracket: str) -> None:
         if bracket == "[":
@@ -114,6 +124,7 @@ class UsageReader:
 
     def _read_value(self, found: Found) -> None:
         text = found.text
+        self._has_counts |= found.place in COUNTING
         match found.place:
             case "content" | "delta" | "response" if text.startswith('"') and text != '""':
                 self._has_text = True
