@@ -1,0 +1,20 @@
+# Lets clients call only routes that Sluice can price. That also denies the calls that reconfigure a model server.
+# List the routes that you offer. If your paths have a prefix, put it after each ^.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: model-routes
+  namespace: shop
+spec:
+  targetRefs:
+  - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
+  limits:
+  - name: other-routes
+    when:
+    - request.method in ['POST', 'PUT']
+    - "!request.path.matches('^/v1/(chat/completions|completions|responses|messages|messages/count_tokens|embeddings|rerank)$')"
+    - "!request.path.matches('^/(generate|generate_stream|completion|infill|invocations|embedding|encode|tokenize|detokenize|apply-template)$')"
+    key: ["jwt['org']"]
+    rate: {requests: 1, per: 1s}
+    overrides: [{key: ["*"], deny: true}]
+    onDeny: {status: 403, format: OpenAI, message: This route is not available.}
