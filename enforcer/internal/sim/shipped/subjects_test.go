@@ -22,7 +22,7 @@ import (
 var hints = []string{
 	"alice", "192.0.2.1", "session=1", "20", "gpt-5-mini", "claude-sonnet", "/v1/completions", "/v1/batches",
 	"/models/other:generateContent", "/models/gemini-2-flash:generateContent",
-	"/login", "/sign-up", "/search", "/export", "/products", "/status", "/v1/payments/1",
+	"/login", "/sign-up", "/search", "/export", "/products", "/status", "/v1/payments/1", "/v1/payments/01",
 }
 
 const (
