@@ -239,6 +239,15 @@ type guesser struct {
 
 func (g guesser) word() string { return g.words[g.random.IntN(len(g.words))] }
 
+// host avoids paths and patterns, because an override with such a host gets a warning.
+func (g guesser) host() string {
+	for {
+		if word := g.word(); !strings.Contains(word, "/") && word == strings.ToLower(word) {
+			return word
+		}
+	}
+}
+
 func (g guesser) address() string {
 	for {
 		if address, ok := expression.Address(g.word()); ok {
@@ -256,7 +265,7 @@ func (g guesser) request(domain *policy.Domain) request.Request {
 	method := g.word()
 	path := g.word()
 	return request.Request{Domain: domain.Name, Descriptors: []request.Descriptor{descriptor}, HTTP: &request.HTTP{
-		Method: method, Path: path, RawPath: path, Host: g.word(), Source: g.address(), Route: &request.Route{Rule: g.word()},
+		Method: method, Path: path, RawPath: path, Host: g.host(), Source: g.address(), Route: &request.Route{Rule: g.word()},
 		Headers: values, Query: values, JSON: values, JWT: values,
 	}}
 }
