@@ -162,7 +162,7 @@ export class UsageReader {
       this.#answers.index = numberOf(text);
     } else if (isAnswerCounter(place) && number.test(text)) {
       this.#answers.count(place, numberOf(text));
-      // SGLang leaves out the output only if there is none.
+      // SGLang omits the output only for embeddings and scores.
       if (parents.includes("metaInfo")) this.#answers.count("answerOutput", 0);
     } else if (place === "tgiText") {
       for (const [counter, header] of this.#answers.noteTgi()) {

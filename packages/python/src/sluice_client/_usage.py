@@ -145,7 +145,7 @@ class UsageReader:
                 self._answers.index = _number_of(text)
             case "answer_input" | "answer_cached" | "answer_output" if NUMBER.fullmatch(text):
                 self._answers.count(found.place, _number_of(text))
-                if "meta_info" in found.parents:  # SGLang leaves out the output only if there is none
+                if "meta_info" in found.parents:  # SGLang omits the output only for embeddings and scores
                     self._answers.count("answer_output", 0)
             case "tgi_text":
                 for counter, header in self._answers.note_tgi().items():

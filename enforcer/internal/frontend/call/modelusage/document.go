@@ -312,7 +312,7 @@ func (d *document) countAnswer(text []byte) {
 		return
 	}
 	d.answers.count(d.field, parseCount(text))
-	if d.fields[d.scanner.Depth()-1] == metaInfo { // SGLang leaves out the output only if there is none
+	if d.fields[d.scanner.Depth()-1] == metaInfo { // SGLang omits the output only for embeddings and scores
 		d.answers.count(answerOutput, 0)
 	}
 }
