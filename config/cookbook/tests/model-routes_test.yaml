@@ -33,7 +33,7 @@ tests:
   - request: {method: PUT, path: '/set_internal_state', claims: {org: a}}
     expect: {status: 403, limit: other-routes}
   - request: {method: POST, path: /vertex}
-    expect: {status: 403, limit: other-routes}
+    expect: {status: 403, limit: other-routes, emptyKey: true}
 - name: a listed name does not hide another route
   steps:
   - request: {method: POST, path: '/vertex/generate', claims: {org: a}}
