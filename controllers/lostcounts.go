@@ -176,8 +176,9 @@ func (r *poolReconciler) followCounts(ctx context.Context, s *poolScope) (err er
 	return errors.Join(err, saveCounts(ctx, r.client, s.pool, f.counts.status))
 }
 
+// describeCutOff takes the time at which the manager first learned of it. Enforcers report no time.
 func describeCutOff(at *metav1.Time) string {
-	return fmt.Sprintf("a hand-over was cut off at about %s", at.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("a hand-over was cut off before %s", at.UTC().Format(time.RFC3339))
 }
 
 // describeLoss returns the warning about lost counts, or "".

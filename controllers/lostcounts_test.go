@@ -89,8 +89,8 @@ func TestTheWarningHasTheCauseOfALoss(t *testing.T) {
 		polls polls // 100 s apart, after one without a problem
 		want  string
 	}{
-		"a cut-off":                        {polls{{cutOff}, {cutOff}}, "a hand-over was cut off at about 2027-01-15T08:01:40Z"},
-		"its witness is replaced":          {polls{{cutOff}, {counting(150)}}, "a hand-over was cut off at about 2027-01-15T08:01:40Z"},
+		"a cut-off":                        {polls{{cutOff}, {cutOff}}, "a hand-over was cut off before 2027-01-15T08:01:40Z"},
+		"its witness is replaced":          {polls{{cutOff}, {counting(150)}}, "a hand-over was cut off before 2027-01-15T08:01:40Z"},
 		"the enforcers also seem to crash": {polls{crashed, append(crashed, cutOff), crashed}, "a hand-over was cut off"},
 		"they only crash":                  {polls{crashed}, "two enforcers crashed together"},
 		"all counts are lost too":          {polls{{cutOff}, {restarted}}, "the pool lost its counts"},
