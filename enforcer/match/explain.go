@@ -92,7 +92,7 @@ func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) [
 			}
 		}
 	}
-	m.beginRequest(req.HTTP)
+	m.beginRequest(domain, req.HTTP)
 	each(false, req.Cost, AllDescriptors)
 	if len(req.Descriptors) == 0 {
 		each(true, req.Cost, AllDescriptors)

@@ -158,7 +158,7 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	m.keys.begin(seed)
 	in := &m.in
 	in.Descriptor = nil
-	m.beginRequest(req.HTTP)
+	m.beginRequest(domain, req.HTTP)
 	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
 		for _, at := range domain.PerRequest(in, &m.positions) {
 			out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)

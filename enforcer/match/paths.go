@@ -27,11 +27,11 @@ type paths struct {
 }
 
 // beginRequest makes the expressions read a request, which may be nil.
-func (m *Matcher) beginRequest(h *request.HTTP) {
+func (m *Matcher) beginRequest(domain *policy.Domain, h *request.HTTP) {
 	m.in.HTTP = h
 	m.in.KeepRow()
 	m.readings.OtherPaths = nil
-	if h != nil && h.AmbiguousPath {
+	if h != nil && h.AmbiguousPath && domain.Lookups().Uses(expression.Path) {
 		m.paths = paths{sent: h, current: *h}
 		m.readings.OtherPaths = canonical.OtherPaths(h.RawPath)
 	}

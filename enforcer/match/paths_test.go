@@ -28,6 +28,7 @@ func TestALimitAppliesToEachReadingOfThePath(t *testing.T) {
 	type answers = map[string]string
 	logins := answers{
 		"/login": "1", "/login%0A": "1", "/;/login": "1", "/x/..;/login": "1", "/login;%2F..%2Fx": "1", "/login;/../x": "1", "/%5Clogin": "1",
+		"/x%2Fy/../login": "1", "//u@x/login#": "1", "/log%ffin": "1", "/%u006cogin": "1", "//cart/login": "", "/x%2Flogin": "",
 		`/x\..\login`: "1", "/;x/%5Clogin%0A": "1", "/cart;login": "", "/users/CORP%5Clogin": "", "/login%0Ax": "", "/%3B/login": "",
 	}
 	isAdmin := []string{"request.path.startsWith('/admin')"}
@@ -124,8 +125,13 @@ func TestAResponseCostHasTheReadingsOfThePath(t *testing.T) {
 	}
 }
 
-// longPath has 8 KiB, and as many readings as a path can have.
+// longPath has 8 KiB, and all readings of semicolons, backslashes and newlines.
 func longPath() string { return "/a" + strings.Repeat(`%0Ab\c;d/`, 909) + "%0A" }
+
+// worstPath has 8 KiB, and every part about which servers disagree.
+func worstPath() string {
+	return "//u@x/" + strings.Repeat(`a%0Ab\c;d/e%2Ff//../%ff%u0041%5C../g/`, 220) + "%0A"
+}
 
 func TestALongPathStaysWithinTheBudget(t *testing.T) {
 	var limits []policy.Limit
@@ -154,7 +160,7 @@ func TestExpensiveReadingsOfThePathCauseNoRefusal(t *testing.T) {
 }
 
 func BenchmarkPath(b *testing.B) {
-	for name, target := range map[string]string{"ordinary": "/products/42/reviews", "session": "/products/42;jsessionid=1", "worst": longPath()} {
+	for name, target := range map[string]string{"ordinary": "/products/42/reviews", "session": "/products/42;jsessionid=1", "long": longPath(), "worst": worstPath()} {
 		b.Run(name, func(b *testing.B) {
 			domain := compile(b, policy.Limit{When: []string{login}}).Domain("web")
 			req := requestFor(target)

@@ -133,7 +133,7 @@ type HTTP struct {
 
 	RawPath string // path as the client sent it, without the query
 
-	// AmbiguousPath means that RawPath has a semicolon, a backslash or a newline, so some servers route it to another path than Path.
+	// AmbiguousPath means that some servers may route RawPath to another path than Path, for example because it has a semicolon.
 	// Limits then try each of those paths.
 	AmbiguousPath bool
 

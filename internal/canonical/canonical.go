@@ -5,6 +5,7 @@ package canonical
 import (
 	"cmp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -37,8 +38,8 @@ func (r *Received) describeAny(h *request.HTTP) (query Query, err error) {
 	h.Host = host(r.Authority())
 	h.Source = client(r.Client)
 	h.RawPath = path
-	h.AmbiguousPath = isAmbiguous(path)
 	h.Path, err = Path(path)
+	h.AmbiguousPath = isAmbiguous(path) || !utf8.ValidString(h.Path)
 	return Query(rest), err
 }
 

@@ -54,7 +54,7 @@ func plainTarget(target string) (path string, query Query, ok bool) {
 		case c == '?':
 			path = target[:i]
 			query = Query(target[i+1:])
-		case c == '%', c == ';', c == '\\', c == '\n', target[i-1] == '/' && (c == '/' || c == '.'):
+		case c == '%', c == ';', c == '\\', c == '\n', c >= utf8.RuneSelf, target[i-1] == '/' && (c == '/' || c == '.'):
 			return "", "", false
 		}
 	}
