@@ -32,6 +32,7 @@ type Call struct {
 	target    string // the last segment of the path, if the request may only store metadata
 	readsOne  bool   // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
 	noOutput  bool   // the model generates no text
+	anyTask   bool   // the route also serves tasks without output, such as reranking
 	connect   bool   // the method is CONNECT
 	announced bool   // the headers announce a body
 
@@ -57,6 +58,7 @@ func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	}
 	c.readsOne = matchesAny(h.Path, responsePaths)
 	c.noOutput = isCanonical(h) && matchesAny(h.Path, noOutputPaths)
+	c.anyTask = matchesAny(h.Path, anyTaskPaths)
 	if matchesAny(h.Path, wrappedPaths) {
 		c.body.wrapper = &wrapper{}
 	}

@@ -44,6 +44,11 @@ func (c *Call) Describe(r *request.Response) {
 	}
 }
 
+// lacksOutput reports whether the model has generated nothing, so that a lone total is input.
+func (c *Call) lacksOutput(b *body) bool {
+	return c.noOutput || c.anyTask && !b.stream && !b.shape.hasChoices && b.passed == 0
+}
+
 // reported returns the usage according to the server.
 func (c *Call) reported(b *body, aborted bool) request.Usage {
 	u := b.reported()
@@ -56,7 +61,7 @@ func (c *Call) reported(b *body, aborted bool) request.Usage {
 	case u.Output == 0 && !stream && c.inHeaders.Seen:
 		u = c.inHeaders
 		u.Final = true
-	case c.noOutput && b.counts.onlyTotal():
+	case b.counts.onlyTotal() && c.lacksOutput(b):
 		u.Input = u.Output
 		u.Output = 0
 	}

@@ -102,6 +102,15 @@ func TestWhatANativeCallPays(t *testing.T) {
 		{name: "TGI's headers on another answer", body: plainBody, headers: tgiHeaders, response: `{}`, want: estimated(10, 500)},
 
 		{name: "llama.cpp's embedding", path: "/embedding", body: plainBody, response: `[{"index":0,"embedding":[[0.5]]}]`, want: estimated(10, 0)},
+		{
+			name: "vLLM's reranking", path: "/invocations", body: plainBody, want: final(100, 0, 0, 0, "m"),
+			response: `{"usage":{"total_tokens":100},"results":[{"index":0,"document":{"text":"a"},"relevance_score":0.1}]}`,
+		},
+		{
+			name: "an answer there with only a total", path: "/invocations", body: plainBody,
+			response: `{"choices":[{"text":"a"}],"usage":{"total_tokens":100}}`,
+			want:     request.Usage{Input: 10, Overlap: 10, Output: 100, Model: "m", Seen: true, Estimated: true},
+		},
 		{name: "a template", path: "/apply-template", body: plainBody, response: `{"prompt":"a"}`, want: free},
 		{name: "token IDs of a text", path: "/tokenize", body: plainBody, response: `{"tokens":[1,2,3]}`, want: free},
 		{name: "an answer at a free route", path: "/x/apply-template", body: plainBody, response: llama(0, 3), want: final(10, 0, 0, 3, "")},

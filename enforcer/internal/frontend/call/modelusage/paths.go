@@ -104,6 +104,7 @@ var (
 		"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/multimodalembeddings", "/contextualizedembeddings",
 		"/rerank", "/reranking", "/moderations", "/classify", "/score", "/pooling", "/cachedContents", "/embedding", "/encode",
 	}
+	anyTaskPaths = []string{"/invocations"}
 	streamPaths  = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/generate_stream", "/converse-stream", "/invoke-with-response-stream"}
 	wrappedPaths = []string{"/invoke-with-response-stream"}
 )

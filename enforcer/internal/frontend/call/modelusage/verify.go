@@ -14,7 +14,7 @@ const (
 // verified returns a final usage as it is, or an estimate if the usage cannot be the whole truth.
 func (c *Call) verified(b *body, u request.Usage) request.Usage {
 	switch {
-	case b.counts.onlyTotal() && !c.noOutput:
+	case b.counts.onlyTotal() && !c.lacksOutput(b):
 		return withUnknownParts(u, c.prompt.input(c.model()))
 	case b.choices.lackReports(u.Output, c.prompt.stated.tokens):
 		return c.atLeastTheText(b, b.choices.extrapolate(u))
