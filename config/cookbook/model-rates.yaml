@@ -12,7 +12,9 @@ spec:
   - name: by-body
     when: # only calls that name a model, because a limit refuses a body that it cannot read, such as a file
     - request.method == 'POST'
-    - request.path.matches('(?i)/(completions|responses|interactions|messages|embed(dings)?|(audio|images)/[a-z]+|api/(chat|generate))/?$')
+    - >-
+      request.path.matches('(?i)/(completions?|responses|interactions|messages|embed(dings?)?|(audio|images)/[a-z]+|api/chat)/?$') ||
+      request.path.matches('(?i)(/(generate(_stream)?|infill|invocations|encode|rerank)/?|^/)$')
     key:
     - jwt['org']
     - >-

@@ -13,7 +13,7 @@ spec:
     when:
     - request.method in ['POST', 'PUT']
     - "!request.path.matches('^/v1/(chat/completions|completions|responses|messages|messages/count_tokens|embeddings|rerank)$')"
-    - "!request.path.matches('^/(generate|generate_stream|completion|infill|invocations|embedding|encode|tokenize|detokenize|apply-template)$')"
+    - "!request.path.matches('^/(generate|generate_stream|completions?|infill|invocations|embeddings?|encode|tokenize|detokenize|apply-template)?$')"
     key: ["jwt['org']"]
     rate: {requests: 1, per: 1s}
     overrides: [{key: ["*"], deny: true}]

@@ -37,6 +37,31 @@ tests:
     repeat: 600
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-path}
+- name: the native routes of model servers count too
+  steps:
+  - request: {method: POST, claims: {org: acme}, path: /completion, json: {model: llama}}
+    repeat: 20
+    expect: {outcome: admitted}
+  - request: {method: POST, claims: {org: acme}, path: /generate, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /generate_stream, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /api/generate, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /infill, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /invocations, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /embedding, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /encode, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /v1/rerank, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /tokenize, json: {model: llama}}
+    expect: {outcome: not_limited}
 - name: a visit to the login page and a preflight use no quota
   steps:
   - request: {path: /login}

@@ -16,6 +16,10 @@ tests:
     expect: {outcome: not_limited}
   - request: {method: POST, path: '/embedding', claims: {org: a}}
     expect: {outcome: not_limited}
+  - request: {method: POST, path: '/completions', claims: {org: a}}
+    expect: {outcome: not_limited}
+  - request: {method: POST, path: '/', claims: {org: a}}
+    expect: {outcome: not_limited}
 - name: a client may read and delete
   steps:
   - request: {method: GET, path: '/v1/models', claims: {org: a}}
