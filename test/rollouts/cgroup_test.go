@@ -39,9 +39,11 @@ func (g *cgroup) add(pid int) error { return g.write("cgroup.procs", pid) }
 
 // limit sets the quota. 0 cores remove it.
 func (g *cgroup) limit(cores float64) error {
-	file, none := "cpu.max", "max"
+	file := "cpu.max"
+	none := "max"
 	if g.isV1 {
-		file, none = "cpu.cfs_quota_us", "-1"
+		file = "cpu.cfs_quota_us"
+		none = "-1"
 	}
 	if cores == 0 {
 		return g.write(file, none)

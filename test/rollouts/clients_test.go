@@ -91,7 +91,8 @@ func (c *clients) send(r call) (a answer) {
 // insist repeats a call that a busy machine has left undecided.
 func (c *clients) insist(r call) (a answer, err error) {
 	err = c.pool.stage.Eventually("a decision", func() error {
-		if a = c.send(r); !a.isDecided() {
+		a = c.send(r)
+		if !a.isDecided() {
 			return fmt.Errorf("%s of %s answers %d", r.route, r.domain, a.status)
 		}
 		return nil

@@ -76,7 +76,9 @@ func TestASampleIsSpreadOverTheSlots(t *testing.T) {
 	if resets > 0 {
 		t.Errorf("%d of %d evictions have reset a locked account", resets, evictions)
 	}
-	if mean, want := reads/evictions, s.Sample*slots/(locked+others); mean > want+want/10 {
+	mean := reads / evictions
+	want := s.Sample * slots / (locked + others)
+	if mean > want+want/10 {
 		t.Errorf("an eviction reads %d slots on average, want about %d", mean, want)
 	}
 }

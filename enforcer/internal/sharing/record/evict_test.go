@@ -90,7 +90,8 @@ func TestTwoSwarmsHardlyGrowTheTable(t *testing.T) {
 			s.arrive(s.logins, attempts)
 			s.arrive(s.visits, 1)
 		}
-		if got, most := s.count.Load(), int64(maxRecords+reserve+overflow); got > most {
+		most := int64(maxRecords + reserve + overflow)
+		if got := s.count.Load(); got > most {
 			t.Errorf("with %d attempts for each name, the table has %d records, want at most %d", attempts, got, most)
 		}
 	}
