@@ -76,10 +76,20 @@ class Estimates(Case):
         for prefix, hang_up, status in ("/auto/impatient", False, 504), ("/auto", True, 503):
             with self.subTest(status=status):
                 c = self.client(prefix)
-                c.account.stall_after, c.account.hang_up = 0, hang_up
+                c.account.stall_after = 0
+                c.account.hang_up = hang_up
+                c.account.delay = 1.5 if hang_up else 0  # the model has worked
                 response = c.post("/v1/chat/completions", {"messages": [{"content": text(1000)}]})
                 self.assertEqual(response.status_code, status)
                 c.paid("tokens/auto", 500, 100_000)
+
+    def test_a_connection_that_closes_at_once_is_free(self) -> None:
+        c = self.client("/auto")
+        c.account.stall_after = 0
+        c.account.hang_up = True
+        response = c.post("/v1/chat/completions", {"messages": [{"content": text(1000)}]})
+        self.assertEqual(response.status_code, 503)
+        c.paid("tokens/auto", 0)
 
     def test_parallel_requests_reserve_their_maximum(self) -> None:
         c = self.client("/openai")
