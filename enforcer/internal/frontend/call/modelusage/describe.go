@@ -96,6 +96,8 @@ func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 		unseen = true
 	case c.asksForUsage && c.prompt.unreadable > 0 && b.stream && !u.Seen: // the client has kept the usage from being asked for
 		unseen = true
+	case c.prompt.selectsFields && !b.framed && !u.Seen: // the client has removed the counts, and can choose text that looks short
+		unseen = true
 	case r.Aborted:
 		unseen = (!b.stream || b.isList) && !c.prompt.stream
 	default:

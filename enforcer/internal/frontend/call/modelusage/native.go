@@ -35,7 +35,7 @@ func (c *Call) nativeUsage(b *body, aborted bool) request.Usage {
 		u = c.withHiddenAnswers(u)
 	}
 	// Without a stream, the model has finished its work before the response begins.
-	if !b.framed && (cut || !a.hasOutput && u.Output == 0) {
+	if !b.framed && (cut || !a.hasOutput && (u.Output == 0 || c.prompt.selectsFields)) {
 		u.Output = max(u.Output, c.expectedOutput())
 	}
 	if !a.hasOutput {

@@ -78,10 +78,12 @@ func TestWhatANativeCallPays(t *testing.T) {
 		},
 
 		{name: "selected counts", body: eightPrompts, response: array(`{"tokens_predicted":3,"tokens_evaluated":2}`, 8), want: final(16, 0, 0, 24, "")},
-		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(9, 21)},
+		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(9, 320)},
+		{name: "selected text beyond the maximum", body: eightPrompts, response: array(`{"content":`+words(96)+`}`, 8), want: guessed(9, 793)},
+		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(9, 24)},
 		{name: "only the output count", body: eightPrompts, response: array(`{"tokens_predicted":3}`, 8), want: partial(9, 24)},
 		{name: "only the input count", body: eightPrompts, response: array(`{"tokens_evaluated":2}`, 8), want: partial(16, 320)},
-		{name: "the input count and text", body: eightPrompts, response: array(`{"tokens_evaluated":2,"content":"a a a a"}`, 8), want: partial(16, 21)},
+		{name: "the input count and text", body: eightPrompts, response: array(`{"tokens_evaluated":2,"content":"a a a a"}`, 8), want: partial(16, 320)},
 		{name: "only token IDs", body: eightPrompts, response: array(`{"tokens":`+array("7", 40)+`}`, 8), want: guessed(9, 320)},
 		{name: "token IDs without a maximum", body: `{"response_fields":[]}`, response: `{"tokens":` + array("7", 5000) + `}`, want: guessed(0, 5000)},
 		{
