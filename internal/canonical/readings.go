@@ -11,8 +11,8 @@ import (
 //
 //	semicolon  Tomcat removes ;parameters from each segment, and Fastify 4 ends the path at the first one.
 //	           Both do so before they decode escapes and resolve dot segments.
-//	//u@host/  Express and Koa may take it for an authority.
-//	escapes    Jetty 9 decodes %uXXXX, and Bottle drops bytes that are not UTF-8.
+//	//u@host/  Express and Koa may take it for an authority. Express looks again after the prefix of each router.
+//	escapes    Jetty 9 decodes %uXXXX, and takes some punctuation for hex digits. Bottle drops bytes that are not UTF-8.
 //	backslash  Sinatra and some others read it as a slash.
 //	..         nginx first decodes %2F and merges slashes. Jetty only decodes, and the URL parser of Hono does neither.
 //	           Express does not resolve it at all.
@@ -33,12 +33,13 @@ func isAmbiguous(raw string) bool {
 				return true
 			}
 		case '%':
-			if slices.ContainsFunc(ambiguousEscapes[:], func(e string) bool { return len(rest) >= len(e) && strings.EqualFold(rest[:len(e)], e) }) {
+			begins := func(e string) bool { return len(rest) >= len(e) && strings.EqualFold(rest[:len(e)], e) }
+			if slices.ContainsFunc(ambiguousEscapes[:], begins) || strings.ContainsAny(rest[:min(2, len(rest))], falseDigits) {
 				return true
 			}
 		}
 	}
-	return withoutAuthority(raw) != raw
+	return withoutAuthorities(raw) != raw
 }
 
 // ambiguousEscapes lack their percent sign.
@@ -54,7 +55,7 @@ func OtherPaths(raw string) []string {
 		}
 	}
 	beforeSemicolon, _, _ := strings.Cut(raw, ";")
-	for _, encoded := range distinct(raw, withoutParameters(raw), beforeSemicolon, withoutAuthority(raw)) {
+	for _, encoded := range distinct(raw, withoutParameters(raw), beforeSemicolon, withoutAuthorities(raw), withoutParameters(withHexDigits(raw))) {
 		for _, p := range resolutions(encoded) {
 			add(p)
 			add(strings.ReplaceAll(strings.TrimSuffix(p, "\n"), "\n", "%0A"))
@@ -123,16 +124,55 @@ func withoutParameters(raw string) string {
 	}
 }
 
-// withoutAuthority removes //USER@HOST from the beginning of a path, as Node's url.parse does.
-func withoutAuthority(raw string) string {
-	if !strings.HasPrefix(raw, "//") && !strings.HasPrefix(raw, `/\`) {
+// withoutAuthorities removes each //USER@HOST and \USER@HOST. Node's url.parse does so at the beginning of a path, where a
+// router has removed its prefix and added a slash.
+func withoutAuthorities(raw string) string {
+	if !strings.Contains(raw, "@") {
 		return raw
 	}
-	authority, rest, _ := strings.Cut(slashed(raw[2:]), "/")
-	if !strings.Contains(authority, "@") {
+	text := slashed(raw)
+	var kept []string
+	found := false
+	start := 0 // of the segment
+	for segment := range strings.SplitSeq(text, "/") {
+		mayBeAuthority := strings.HasSuffix(text[:start], "//") || strings.HasSuffix(raw[:start], `\`)
+		if mayBeAuthority && strings.Contains(segment, "@") {
+			found = true
+		} else {
+			kept = append(kept, segment)
+		}
+		start += len(segment) + 1
+	}
+	if !found {
 		return raw
 	}
-	return "/" + rest
+	return strings.Join(kept, "/")
+}
+
+// Jetty 9 reads each of falseDigits as the hex digit at the same position of trueDigits.
+const (
+	falseDigits = "@`:;<=>"
+	trueDigits  = "99abcde"
+)
+
+// withHexDigits replaces the falseDigits in each %XX and %uXXXX.
+func withHexDigits(raw string) string {
+	out := []byte(raw)
+	expected := 0 // digits that the current escape still lacks
+	for i, c := range out {
+		switch {
+		case c == '%':
+			expected = 2
+		case expected > 0 && c == 'u' && out[i-1] == '%':
+			expected = 4
+		case expected > 0:
+			expected--
+			if at := strings.IndexByte(falseDigits, c); at >= 0 {
+				out[i] = trueDigits[at]
+			}
+		}
+	}
+	return string(out)
 }
 
 // withoutWideEscapes replaces each %uXXXX by the usual escapes of its character.
