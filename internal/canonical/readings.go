@@ -43,7 +43,7 @@ func isAmbiguous(raw string) bool {
 }
 
 // ambiguousEscapes lack their percent sign.
-var ambiguousEscapes = [...]string{"5C", "0A", "2E", "2F.", "u"} //nolint:gochecknoglobals // constant
+var ambiguousEscapes = [...]string{"5C", "0A", "2E", "2F.", "u"}
 
 // OtherPaths returns the readings of a raw path that differ from the result of Path, and from each other. Their order is
 // fixed, because the first one that a limit selects gives the key.
@@ -86,7 +86,7 @@ func resolutions(encoded string) (all []string) {
 // climbs reports whether a path has the segment "..".
 func climbs(p string) bool { return strings.Contains("/"+p+"/", "/../") }
 
-var escapedDots = strings.NewReplacer("%2e", ".", "%2E", ".") //nolint:gochecknoglobals // constant
+var escapedDots = strings.NewReplacer("%2e", ".", "%2E", ".")
 
 // decodings returns the readings of the escapes and backslashes of a path. A malformed escape stays as text.
 func decodings(encoded string) (all []string) {

@@ -21,6 +21,7 @@ var additions = map[string]string{
 	"enforcer/request.HTTP.AmbiguousPath":     "front ends set it while they read the path anyway, so that an ordinary request costs the matcher nothing",
 	"enforcer/expression.Readings.OtherPaths": "package match gives them to the index in package policy",
 	"enforcer/policy.CompiledLimit.ReadsPath": "package match asks it for each limit of a request with several readings",
+	"enforcer/engine.IndexedLimit.ReadsPath":  "IndexedLimit has the fields and methods of CompiledLimit",
 	"enforcer/match.Finding.Path":             "explain says which reading of the path has selected a limit",
 	"enforcer/inspect.Finding.Path":           "the same, in the answer of the admin port",
 	"enforcer/policy.MixedSpellings":          "package assemble puts these warnings into the status, without compiling the whole pool",
