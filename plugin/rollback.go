@@ -36,6 +36,7 @@ var (
 	release06 = earlierRelease{"0.6", 15}
 	release07 = earlierRelease{"0.7", 16}
 	release08 = earlierRelease{"0.8", 16}
+	release09 = earlierRelease{"0.9", 16}
 )
 
 func (r earlierRelease) precedes(o earlierRelease) bool { return r.version < o.version }
@@ -73,13 +74,12 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 
 // findRelease reads the name of a release, such as 0.4 or v0.4.1.
 func findRelease(text string) (earlierRelease, error) {
-	for _, r := range []earlierRelease{release03, release04, release05, release06, release07, release08} {
+	for _, r := range []earlierRelease{release03, release04, release05, release06, release07, release08, release09} {
 		if strings.HasPrefix(strings.TrimPrefix(text, "v")+".", r.name+".") {
 			return r, nil
 		}
 	}
-	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s, %s, %s, %s, %s or %s",
-		text, release08.name, release07.name, release06.name, release05.name, release04.name, release03.name)
+	return earlierRelease{}, fmt.Errorf("the release is %.20q: write %s", text, release09.name)
 }
 
 // blockers returns those of all namespaces, unless the options select one.

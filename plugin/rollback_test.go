@@ -42,7 +42,7 @@ func TestBlockersOfARollback(t *testing.T) {
 			t.Errorf("%s: the error is %v after\n%s", release, err, out)
 		}
 	}
-	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.8, 0.7, 0.6, 0.5, 0.4 or 0.3")
+	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.9")
 	shows(t, o, plugin.Blockers{Release: "0.5"}, "Nothing uses a field or function that release 0.5 lacks.\n")
 	o.Namespace = "blog"
 	shows(t, o, plugin.Blockers{Release: "0.3"}, "Nothing uses a field or function that release 0.3 lacks.\n")
@@ -85,7 +85,7 @@ func TestBlockersKnowsKeepAbandoned(t *testing.T) {
 	})
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
 	shows(t, o, plugin.Blockers{Release: "0.7"}, "Nothing uses a field or function that release 0.7 lacks.\n")
-	shows(t, o, plugin.Blockers{Release: "0.8"}, "Nothing uses a field or function that release 0.8 lacks.\n")
+	shows(t, o, plugin.Blockers{Release: "0.9"}, "Nothing uses a field or function that release 0.9 lacks.\n")
 	out, err := run(t, o, plugin.Blockers{Release: "0.6"})
 	if err == nil || !strings.Contains(out, "inFlight.keepAbandoned") {
 		t.Errorf("the error is %v after\n%s", err, out)

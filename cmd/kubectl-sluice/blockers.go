@@ -20,14 +20,14 @@ Usage:
   kubectl sluice blockers RELEASE [flags]
 
 Examples:
-  kubectl sluice blockers 0.8
+  kubectl sluice blockers 0.9
   kubectl sluice blockers 0.7 -n shop
 `,
 	namespace: "`namespace` of the policies (default: all, and the pools and Gateways)",
 	read: func(*pflag.FlagSet) func([]string) (plugin.Command, error) {
 		return func(args []string) (plugin.Command, error) {
 			if len(args) != 1 {
-				return nil, errors.New("write the release to go back to, such as 0.8")
+				return nil, errors.New("write the release to go back to, such as 0.9")
 			}
 			return plugin.Blockers{Release: args[0]}, nil
 		}

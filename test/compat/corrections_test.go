@@ -6,6 +6,6 @@ type correction struct {
 	paths  []string // that differ, each with everything below it
 }
 
-// corrections has the corrections by the names of their steps. docs/upgrade.md tells users about each one. Empty the list
+// corrections has the corrections by the names of their steps. CHANGELOG.md tells users about each one. Empty the list
 // when you add a release.
 var corrections = map[string]correction{}

@@ -50,10 +50,7 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 		t.Fatal(err)
 	}
 	c.applyLimits(t)
-	check := func(*testing.T, string) {}
-	if previous == previousReleases(t)[0] { // the first releases have no balances
-		check = c.newCustomers(t, v1alpha1.DefaultPool).check
-	}
+	customers := c.newCustomers(t, v1alpha1.DefaultPool)
 	before, err := policies(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +64,7 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 	for _, step := range steps {
 		s := scenario{previous.name() + ": " + step.name, planned, step.install}
 		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
-		check(t, step.name)
+		customers.check(t, step.name)
 	}
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })

@@ -16,17 +16,7 @@ import (
 
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
-var additions = map[string]string{
-	"enforcer/account.Meter.AsksOwner":        "the engine sets it like Local and Cautious, for the rule by which the store shares the counters",
-	"enforcer/request.HTTP.AmbiguousPath":     "front ends set it while they read the path anyway, so that an ordinary request costs the matcher nothing",
-	"enforcer/expression.Readings.OtherPaths": "package match gives them to the index in package policy",
-	"enforcer/policy.CompiledLimit.ReadsPath": "package match asks it for each limit of a request with several readings",
-	"enforcer/engine.IndexedLimit.ReadsPath":  "IndexedLimit has the fields and methods of CompiledLimit",
-	"enforcer/match.Finding.Path":             "explain says which reading of the path has selected a limit",
-	"enforcer/inspect.Finding.Path":           "the same, in the answer of the admin port",
-	"enforcer/policy.MixedSpellings":          "package assemble puts these warnings into the status, without compiling the whole pool",
-	"enforcer/report.CutOffWarning":           "the manager looks for it in the state of an enforcer, which this package defines",
-}
+var additions = map[string]string{}
 
 // guarded has the folders whose packages are public only because they were released that way.
 var guarded = []string{"enforcer", "controllers", "plugin"}

@@ -32,23 +32,9 @@ import (
 const module = "github.com/sluice-dev/sluice"
 
 // releases lists each release with all incompatible changes since then, as the test prints them, and
-// their reasons. docs/upgrade.md and docs/upgrades list the same changes for users.
+// their reasons. CHANGELOG.md lists the same changes for users.
 var releases = map[string]map[string]string{
-	"32927de": {
-		"enforcer/share.Counter.Local: removed": "a store holds estimates, which lack the fields of Local; use Counter.Estimate",
-
-		// 2d85226 has the new values, and a constant cannot have both.
-		"enforcer/request.MaxDescriptors: value changed from 64 to 1024":    "Envoy may send more than 64 descriptors",
-		"enforcer/policy.Version: value changed from 2 to 4":                "limits have charge, inFlight and FairShare",
-		"enforcer/account.BytesPerShard: value changed from 10368 to 10496": "a shard counts calls too",
-	},
-	"2d85226":  {},
-	"57c9df92": {},
-	"7a5e3013": {},
-	"e99e1770": {},
-	"27a39f61": {},
-	"f382857c": {},
-	"ad9ad4f3": {},
+	"c2c3f4bc": {},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

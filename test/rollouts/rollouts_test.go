@@ -111,9 +111,7 @@ func (s scenario) run(t *testing.T) {
 	for _, one := range p.serving() {
 		p.must(p.checkMemory(one))
 	}
-	if !s.upgrade { // release 0.8 gives up its own hand-over after 10 s
-		p.expectNoCutOff()
-	}
+	p.expectNoCutOff()
 }
 
 // fill gives the pool its clients. It returns calls that must be denied.
