@@ -84,7 +84,7 @@ func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		issuer := tokentest.New()
 		server := enforcertest.Serve(t, issuer)
-		e := startWith(t, enforcer.Options{Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))}, policies)
+		e := startWith(t, enforcer.Options{Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))}, strings.ReplaceAll(policies, ", refunds: Allow", ""))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Ready would wait forever after a fallback
 		defer cancel()
 		target := e.Addresses().RLS

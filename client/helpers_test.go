@@ -22,7 +22,7 @@ metadata: {name: web, namespace: shop}
 spec:
   domain: web
   limits:
-  - {name: per-user, key: ["descriptor['user']"], rate: {requests: 10, per: 1h}}
+  - {name: per-user, key: ["descriptor['user']"], rate: {requests: 10, per: 1h}, refunds: Allow}
   - {name: per-address, key: [source.address], when: ["request.path.startsWith('/shop')"], rate: {requests: 2, per: 1h}}
 ---
 apiVersion: sluice.dev/v1alpha1

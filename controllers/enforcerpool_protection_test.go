@@ -30,8 +30,10 @@ func TestProtectedSaysWhatIsOpen(t *testing.T) {
 		was          string // the earlier reason
 		want, advice string
 	}{
-		"open":                     {spec{}, poolFacts{enforcers: runs("")}, "", "False Open", "set spec.protection to Baseline"},
-		"opened again":             {spec{}, poolFacts{enforcers: runs("Restricted")}, "Restricted", "False Open", "reset every quota"},
+		"no level":                 {spec{}, poolFacts{enforcers: runs("Baseline")}, "", "False Baseline", "resets and refunds are protected"},
+		"no level, in an upgrade":  {spec{ServiceName: "s"}, poolFacts{enforcers: runs("")}, "Open", "False Pending", "--protection=Baseline"},
+		"open":                     {spec{Protection: "Open"}, poolFacts{enforcers: runs("")}, "", "False Open", "set spec.protection to Baseline"},
+		"opened again":             {spec{Protection: "Open"}, poolFacts{enforcers: runs("Restricted")}, "Restricted", "False Open", "reset every quota"},
 		"baseline":                 {spec{Protection: "Baseline"}, poolFacts{enforcers: runs("Baseline", "Restricted")}, "", "False Baseline", "to Restricted"},
 		"restricted":               {restricted, poolFacts{enforcers: runs("Restricted")}, "", "True Restricted", "only the domains"},
 		"guests":                   {spec{Protection: "Restricted", Guests: make([]v1alpha1.GuestNamespace, 1)}, poolFacts{enforcers: runs("Restricted")}, "", "True Restricted", "spec.guests"},

@@ -20,6 +20,10 @@ const (
 	versionOfMinority = 5 // every release with the metric sluice_minority
 )
 
+// versionOfRefunds is read by every enforcer that accepts --protection, and so by each one that starts in a pod of the manager.
+// The policies of a protected pool need it. So they are in force from the start, whatever spec.image is.
+const versionOfRefunds = 6
+
 // readerGrace is how long an old guest counts after it was last reported. A guest is missing for a few seconds when its host
 // stops. It is also how long a new enforcer that has not answered yet may be an old one.
 const readerGrace = 10 * time.Second
@@ -92,7 +96,7 @@ func oldestOf(pool *v1alpha1.EnforcerPool, o *observation, image string) assembl
 			return assemble.Reader{} // the pool will start enforcers of this release, or others do
 		}
 		return assemble.Reader{
-			MaxVersion: firstVersion, Remedy: "wait until one is ready",
+			MaxVersion: versionOfRefunds, Remedy: "wait until one is ready",
 			Problem: fmt.Sprintf("no enforcer of EnforcerPool %s has reported yet what its spec.image reads", pool.Name),
 		}
 	}

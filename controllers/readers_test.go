@@ -70,10 +70,10 @@ func TestWhatLimitsNewPolicies(t *testing.T) {
 		version  int
 		remedy   string
 	}{
-		"before the first poll":           {"", nil, firstVersion, "wait"},
+		"before the first poll":           {"", nil, versionOfRefunds, "wait"},
 		"no enforcers of our image":       {"", &observation{}, 0, ""},
 		"no enforcers of the same image":  {"ours", &observation{}, 0, ""},
-		"no enforcers of another image":   {"theirs", &observation{}, firstVersion, "wait until one is ready"},
+		"no enforcers of another image":   {"theirs", &observation{}, versionOfRefunds, "wait until one is ready"},
 		"old enforcers of another image":  {"theirs", old, 4, "spec.image"},
 		"old enforcers during an upgrade": {"", old, 4, "rollout"},
 		"an old guest":                    {"theirs", &observation{oldest: reader{maxVersion: 5, guest: true}}, 5, "upgrade the guests"},

@@ -109,6 +109,7 @@ func TestALostAPIServerIsReported(t *testing.T) {
 		server := enforcertest.Serve(t, api)
 		options := inKubernetes(t, server.URL)
 		options.Log = slog.New(slog.NewTextHandler(log, nil))
+		options.Protection = "Open" // this API server reviews no token
 		e := start(t, options)
 		const reason = "configmaps is forbidden: the role is gone"
 		reports := func(readyz, reason string, metric int) {

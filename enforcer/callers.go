@@ -15,8 +15,10 @@ func (o *Options) validateCallers(wrong func(format string, args ...any)) {
 	switch b, err := caller.ParseBindings(o.Callers); {
 	case err != nil:
 		wrong("--callers %v", err)
+	case len(o.Callers) > 0 && o.Ratelimit.on():
+		wrong("--callers needs RateLimitPolicies, because the rules of envoyproxy/ratelimit have no namespaces: remove it")
 	case (b.HasAccounts() || b.HasCertificates()) && !o.Protection.AtLeastBaseline():
-		wrong("--callers needs --protection Baseline or Restricted: add it, or remove --callers")
+		wrong("--callers has no effect with --protection Open: remove one of them")
 	case b.HasCertificates() && len(o.TLSClientCAFiles) == 0:
 		wrong("--callers names a certificate, which needs --tls-client-ca-file: add it")
 	case b.HasAccounts() && o.PoolNamespace+o.Kubeconfig == "":

@@ -291,8 +291,8 @@ func TestErrorsNameTheWrongOptions(t *testing.T) {
 		"nothing at all": {enforcer.Options{}, []string{"--policies PATH for files, or --pool-namespace NAMESPACE for Kubernetes"}},
 		"both modes":     {enforcer.Options{Policies: good, PoolNamespace: "n"}, []string{"--policies and --pool-namespace exclude each other"}},
 		"options of the other mode": {
-			enforcer.Options{Policies: good, Journal: "j", Kubeconfig: "k", PoolName: "p", Peers: "kubernetes"},
-			[]string{"--journal needs --pool-namespace", "--kubeconfig needs", "--pool-name needs", "--peers kubernetes needs --pool-namespace"},
+			enforcer.Options{Policies: good, Journal: "j", Kubeconfig: "k", PoolName: "p", Peers: "kubernetes", Protection: "Open"},
+			[]string{"--journal needs --pool-namespace", "--kubeconfig has no effect", "--pool-name needs", "--peers kubernetes needs --pool-namespace"},
 		},
 		"invalid addresses": {
 			enforcer.Options{Policies: good, HTTPListen: "8080", GossipListen: "here"},
@@ -313,11 +313,12 @@ func TestErrorsNameTheWrongOptions(t *testing.T) {
 		},
 		"an unknown protection":         {enforcer.Options{Policies: good, Protection: "strict"}, []string{`--protection "strict": write Open, Baseline or Restricted`}},
 		"Restricted without identities": {enforcer.Options{Policies: good, Protection: "Restricted"}, []string{"cannot identify any caller", "--tls-client-ca-file", "--kubeconfig"}},
-		"a protected drop-in": {
-			enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: good}, Protection: "Baseline"}, []string{"--protection Baseline needs RateLimitPolicies"},
+		"a restricted drop-in": {
+			enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: good}, Protection: "Restricted", Callers: []string{"certificate:edge=*"}},
+			[]string{"--protection Restricted needs RateLimitPolicies", "--callers needs RateLimitPolicies"},
 		},
 		"an invalid caller":           {enforcer.Options{Policies: good, Callers: []string{"shop/web=shop"}}, []string{`--callers "shop/web=shop": write serviceaccount:`}},
-		"callers of an open enforcer": {enforcer.Options{Policies: good, Callers: []string{"certificate:edge=*"}}, []string{"--callers needs --protection"}},
+		"callers of an open enforcer": {enforcer.Options{Policies: good, Protection: "Open", Callers: []string{"certificate:edge=*"}}, []string{"--callers has no effect"}},
 		"callers without authorities": {enforcer.Options{Policies: good, Protection: "Baseline", Callers: []string{"certificate:edge=*"}}, []string{"needs --tls-client-ca-file"}},
 		"callers without a cluster":   {enforcer.Options{Policies: good, Protection: "Baseline", Callers: []string{"serviceaccount:edge/envoy=*"}}, []string{"add --kubeconfig"}},
 		"too few keys":                {enforcer.Options{Policies: good, MaxKeys: 1}, []string{"--max-keys 1: write a number from "}},

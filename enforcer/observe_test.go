@@ -38,7 +38,9 @@ spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key'
 	handler := e.admin.Handler
 	get := func(path string) string {
 		w := httptest.NewRecorder()
-		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		r := httptest.NewRequest(http.MethodGet, path, nil)
+		r.RemoteAddr = "127.0.0.1:1024"
+		handler.ServeHTTP(w, r)
 		return w.Body.String()
 	}
 	const unknown = `domain \"storefornt\" has no policy, so its requests are not limited: correct the domain in the proxy or in the policy; known domains: storefront`

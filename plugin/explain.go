@@ -393,7 +393,9 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("firstBurst", f.FirstBurst)
 	add("charge", f.Charge)
 	add("onInvalidCost", f.OnInvalidCost)
-	add("refunds", f.Refunds)
+	if f.Refunds == "" && f.Rate != nil && !f.Rate.InFlight {
+		add("refunds", policy.RefundsAllow)
+	}
 	return all
 }
 

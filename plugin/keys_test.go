@@ -13,7 +13,7 @@ func TestKeys(t *testing.T) {
 	}
 	const used = `"rate": {"requests": 10, "per": "1s", "burst": 20}, "remaining": 3, "resetAfter": "1.7123s"`
 	s := serve(t, map[string]string{
-		"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
+		"GET " + webPath: webPolicy, "GET " + poolPath: openPool, "GET " + podsPath: twoPods,
 		"POST " + proxies + "a:9090/proxy/v1/keys": counter("a", used), "POST " + proxies + "b:9090/proxy/v1/keys": counter("b", strings.Replace(used, "3", "20", 1)),
 		"PUT " + proxies + "a:9090/proxy/v1/keys": counter("a", strings.Replace(used, "3", "20", 1)), "PUT " + proxies + "b:9090/proxy/v1/keys": `502 {"kind": "Status", "message": "error trying to reach service"}`,
 	})
@@ -61,7 +61,7 @@ func TestKeysShowsTheOwnersCount(t *testing.T) {
 			"rate": {"requests": 20, "per": "24h", "burst": 20}, "remaining": ` + left + `, "resetAfter": "1h"}`
 	}
 	s := serve(t, map[string]string{
-		"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
+		"GET " + webPath: webPolicy, "GET " + poolPath: openPool, "GET " + podsPath: twoPods,
 		"POST " + proxies + "a:9090/proxy/v1/keys": counter("a", "20"), "POST " + proxies + "b:9090/proxy/v1/keys": counter("b", "3"),
 	})
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}

@@ -41,7 +41,7 @@ func forwardTo(t *testing.T, pod *server, w http.ResponseWriter, r *http.Request
 
 func TestPodsThatTheAPIServerCannotReach(t *testing.T) {
 	pod := serve(t, map[string]string{"GET /healthz": "ok", "GET /v1/state": `{"node": "behind-the-firewall"}`})
-	objects := serve(t, map[string]string{"GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods})
+	objects := serve(t, map[string]string{"GET " + poolPath: openPool, "GET " + podsPath: twoPods})
 	apiServer := &server{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mayForward := r.Header.Get("Impersonate-User") == ""
 		switch path := r.URL.Path; {

@@ -37,7 +37,7 @@ func (c *cluster) teamEnforcers(ctx context.Context, pool string, denied error) 
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("EnforcerPool %s/%s has no ready pod with spec.protection: try again when its rollout has ended", c.pools, pool)
+		return nil, fmt.Errorf("EnforcerPool %s/%s has no ready pod with the argument --protection: try again when its rollout has ended", c.pools, pool)
 	}
 	return all, nil
 }

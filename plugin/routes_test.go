@@ -117,7 +117,7 @@ func TestARouteSelectsItsGatewayAndPool(t *testing.T) {
 		routePath: `{"spec": {"parentRefs": [{"namespace": "edge", "name": "public", "sectionName": "http"}, {"namespace": "edge", "name": "public"},
 			{"group": "", "kind": "Service", "name": "mesh"}], "rules": [{"name": "login"}, {}]}}`,
 		poolsPath:           `{"items": [{"metadata": {"name": "default"}}, {"metadata": {"name": "edge"}, "spec": {"gateways": [{"namespace": "edge", "name": "public"}]}}]}`,
-		poolsPath + "/edge": `{"metadata": {"name": "edge"}}`, "GET " + podsPath: twoPods,
+		poolsPath + "/edge": `{"metadata": {"name": "edge"}, "spec": {"protection": "Open"}}`, "GET " + podsPath: twoPods,
 		explain: `{"domain": "` + domain + `", "hidden": 2}`,
 	})
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}

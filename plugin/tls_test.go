@@ -16,7 +16,7 @@ import (
 // While a pool changes to TLS, only some of its pods use it.
 func TestTheAPIServerUsesTLSForPodsWithTLS(t *testing.T) {
 	s := serve(t, map[string]string{
-		"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`,
+		"GET " + webPath: webPolicy, "GET " + poolPath: openPool,
 		"GET " + podsPath: `{"items": [
 			{"ports": [{"name": "admin", "port": 9090}], "endpoints": [{"targetRef": {"kind": "Pod", "name": "a"}}]},
 			{"ports": [{"name": "admin-tls", "port": 9090}], "endpoints": [{"targetRef": {"kind": "Pod", "name": "b"}}]}]}`,

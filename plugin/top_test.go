@@ -128,7 +128,7 @@ func TestTopThroughTheAPIServer(t *testing.T) {
 	s := serve(t, map[string]string{
 		"GET /apis/sluice.dev/v1alpha1/namespaces/shop/ratelimitpolicies": policies,
 		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies":                 `403 {"kind": "Status", "message": "ratelimitpolicies is forbidden at the cluster scope"}`,
-		"GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
+		"GET " + poolPath: openPool, "GET " + podsPath: twoPods,
 		"GET " + strings.Replace(poolPath, "default", "gone", 1): `404 {"kind": "Status", "message": "enforcerpools \"gone\" not found"}`,
 		"GET " + proxies + "a:9090/proxy/v1/state":               state(1, 10), "GET " + proxies + "b:9090/proxy/v1/state": state(5, 50),
 	})

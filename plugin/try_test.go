@@ -11,6 +11,7 @@ import (
 
 const (
 	poolPath = "/apis/sluice.dev/v1alpha1/namespaces/sluice-system/enforcerpools/default"
+	openPool = `{"metadata": {"name": "default"}, "spec": {"protection": "Open"}}` // its enforcers need no token
 	podsPath = "/apis/discovery.k8s.io/v1/namespaces/sluice-system/endpointslices"
 	webPath  = "/apis/sluice.dev/v1alpha1/namespaces/shop/ratelimitpolicies/web"
 	proxies  = "/api/v1/namespaces/sluice-system/pods/"
@@ -33,7 +34,7 @@ const (
 
 func TestTryAsksEveryPodThroughTheAPIServer(t *testing.T) {
 	s := serve(t, map[string]string{
-		"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
+		"GET " + webPath: webPolicy, "GET " + poolPath: openPool, "GET " + podsPath: twoPods,
 		"POST " + proxies + "a:9090/proxy/v1/try": admits, "POST " + proxies + "b:9090/proxy/v1/try": denies,
 	})
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
@@ -104,7 +105,7 @@ No answer: enforcer b: 503 Service Unavailable: no endpoints
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := serve(t, map[string]string{
-				"GET " + webPath: webPolicy, "GET " + poolPath: `{"metadata": {"name": "default"}}`, "GET " + podsPath: twoPods,
+				"GET " + webPath: webPolicy, "GET " + poolPath: openPool, "GET " + podsPath: twoPods,
 				"POST " + proxies + "a:9090/proxy/v1/try": c.a, "POST " + proxies + "b:9090/proxy/v1/try": c.b,
 			})
 			shows(t, plugin.Options{Kubeconfig: s.kubeconfig(t)}, plugin.Try{Question: ask("web", requestjson.Request{})}, c.want)
@@ -117,7 +118,7 @@ func TestErrorsOfTheAPIServer(t *testing.T) {
 	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
 	web := plugin.Try{Question: ask("web", requestjson.Request{})}
 	fails(t, o, web, "EnforcerPool sluice-system/default: 404 Not Found")
-	s.answers["GET "+poolPath] = `{"metadata": {"name": "default"}, "spec": {"serviceName": "mine"}}`
+	s.answers["GET "+poolPath] = `{"metadata": {"name": "default"}, "spec": {"serviceName": "mine", "protection": "Open"}}`
 	for _, pod := range []string{"a", "b"} {
 		s.answers["POST "+proxies+pod+":9090/proxy/v1/try"] = forbids
 		s.answers["POST "+proxies+pod+":9090/proxy/v1/explain"] = forbids

@@ -14,7 +14,6 @@ defaultPool: true
 # Settings of the pool "default": any fields of an EnforcerPool's spec, such as
 # {replicas: 5, storage: {}, podLabels: {team: edge}}. docs/pools.md describes them. A field that you
 # remove here is removed from the pool. Fields that others set in the pool stay.
-# Write {protection: Baseline} in a new installation: see docs/security.md.
 defaultPoolSpec: {}
 
 # Namespaces in which the manager may write the objects that make a Gateway ask a pool: those of the

@@ -23,7 +23,7 @@ func serveNames(t *testing.T) (url string) {
 			{"metadata": {"name": "web"}, "spec": {"limits": [{"name": "search"}, {"name": "logins"}]}},
 			{"metadata": {"name": "reset"}, "spec": {"limits": [{"name": "mails"}]}}]}`,
 		"/enforcerpools":         `{"items": [{"metadata": {"name": "default"}}]}`,
-		"/enforcerpools/default": `{"metadata": {"name": "default"}}`,
+		"/enforcerpools/default": `{"metadata": {"name": "default"}, "spec": {"protection": "Open"}}`,
 		"/endpointslices":        `{"items": [{"ports": [{"name": "admin", "port": 9090}], "endpoints": [{"targetRef": {"kind": "Pod", "name": "a"}}]}]}`,
 		"/v1/state": `{"policies": [
 			{"namespace": "blog", "name": "posts", "limits": [{"name": "daily"}, {"name": "$HOME"}]},

@@ -39,7 +39,6 @@ spec:
       image: {repository: registry.example.com/sluice/manager, tag: v1.2.3}
     enforcer:
       image: {repository: registry.example.com/sluice/enforcer, tag: v1.2.3}
-    defaultPoolSpec:
-      protection: Baseline
-      # To keep the counts in PostgreSQL. A rebuilt cluster finds them by poolName.
-      # storage: {postgres: {secretRef: {name: sluice-db}, poolName: eu-west}}
+    # To keep the counts in PostgreSQL. A rebuilt cluster finds them by poolName.
+    # defaultPoolSpec:
+    #   storage: {postgres: {secretRef: {name: sluice-db}, poolName: eu-west}}

@@ -131,7 +131,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sluice-manager}
 subjects:
 - {kind: ServiceAccount, name: sluice-manager, namespace: sluice-system}
 ---
-# Enforcers of pools with spec.protection ask the API server whose a token is, and what its user may
+# Enforcers of protected pools ask the API server whose a token is, and what its user may
 # do. Neither question changes anything. Each pool has its own ServiceAccount, so the binding names
 # all ServiceAccounts of this namespace.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -76,14 +76,14 @@ func TestArgs(t *testing.T) {
 		"--journal=/var/lib/sluice", "--gossip-key-file=/etc/sluice/gossip/keys",
 	}
 	_, _, c := deploymentOf(v1alpha1.EnforcerPoolSpec{})
-	if diff := cmp.Diff(always, c.Args); diff != "" {
+	if diff := cmp.Diff(append(always, "--protection=Baseline"), c.Args); diff != "" {
 		t.Errorf("args (-want +got):\n%s", diff)
 	}
 	_, _, c = deploymentOf(v1alpha1.EnforcerPoolSpec{
 		MaxKeys: new(int32(5000)), TrustedProxies: []v1alpha1.Network{"203.0.113.0/24", "2001:db8::/32"}, UnavailableStatus: 429,
 		DenialLog: &v1alpha1.DenialLog{LinesPerSecond: 20}, Profiling: true,
 	})
-	if diff := cmp.Diff(append(always, "--max-keys=5000", "--trusted-proxies=203.0.113.0/24,2001:db8::/32", "--unavailable-status=429", "--denial-log=20", "--profiling"), c.Args); diff != "" {
+	if diff := cmp.Diff(append(always, "--max-keys=5000", "--trusted-proxies=203.0.113.0/24,2001:db8::/32", "--unavailable-status=429", "--denial-log=20", "--profiling", "--protection=Baseline"), c.Args); diff != "" {
 		t.Errorf("args (-want +got):\n%s", diff)
 	}
 }

@@ -15,12 +15,13 @@ func TestCallersReachOnlyThePodsOfAProtectedPool(t *testing.T) {
 		{CertificateName: "spiffe://example.org/nginx", Namespaces: []v1alpha1.CallerNamespace{"shop", "blog"}},
 	}}
 	_, _, plain := deploymentOf(v1alpha1.EnforcerPoolSpec{})
-	if _, _, open := deploymentOf(spec); !slices.Equal(open.Args, plain.Args) {
+	others := slices.Clip(plain.Args[:len(plain.Args)-1])
+	if _, _, open := deploymentOf(spec); !slices.Equal(open.Args, append(others, "--protection=Open")) {
 		t.Errorf("an open pool has the args %q", open.Args)
 	}
 	spec.Protection = v1alpha1.ProtectionRestricted
 	_, _, c := deploymentOf(spec)
-	want := append(plain.Args, "--protection=Restricted", "--callers=serviceaccount:edge/envoy=*", "--callers=certificate:spiffe://example.org/nginx=shop,blog")
+	want := append(others, "--protection=Restricted", "--callers=serviceaccount:edge/envoy=*", "--callers=certificate:spiffe://example.org/nginx=shop,blog")
 	if diff := cmp.Diff(want, c.Args); diff != "" {
 		t.Errorf("args (-want +got):\n%s", diff)
 	}

@@ -1,6 +1,7 @@
 package assemble
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -211,7 +212,7 @@ func TestEnforcersThatAreTooOld(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := Input{Policies: tc.policies, Previous: published(tc.previous...), Protection: tc.protection, Oldest: Reader{tc.reads, "one is old", "replace it"}}
+			in := Input{Policies: tc.policies, Previous: published(tc.previous...), Protection: cmp.Or(tc.protection, v1alpha1.ProtectionOpen), Oldest: Reader{tc.reads, "one is old", "replace it"}}
 			outcomes(t, in, tc.want)
 			if got := Document(in).Document.Version; got > max(tc.reads, in.Previous.Version) {
 				t.Errorf("the document has version %d", got)

@@ -265,7 +265,7 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 		c.last = &measured{last, c.version.size}
 		c.unchanged = true
 	default:
-		c.last, _ = in.Cache.measure(last) // nil if this release cannot compile it
+		c.last, _ = in.Cache.measure(withDeniedRefunds(last, next)) // nil if this release cannot compile it
 	}
 	if err != nil {
 		c.outcome.Reason = v1alpha1.ReasonInvalid
@@ -277,6 +277,21 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 		c.version = c.last
 	}
 	return c
+}
+
+// withDeniedRefunds returns the last version of a policy, in which each limit refuses refunds if it does so in the next one.
+// Otherwise a rejected edit would keep a limit open to refunds after its pool has become protected.
+func withDeniedRefunds(last, next *policy.Policy) *policy.Policy {
+	kept := *last
+	kept.Limits = slices.Clone(last.Limits)
+	for i := range kept.Limits {
+		l := &kept.Limits[i]
+		denies := func(n policy.Limit) bool { return n.Name == l.Name && n.Refunds == policy.RefundsDeny }
+		if l.InFlight == nil && slices.ContainsFunc(next.Limits, denies) {
+			l.Refunds = policy.RefundsDeny
+		}
+	}
+	return &kept
 }
 
 // sameVersion reports whether two policies with the same UID have the same spec. A file can change without a new generation.
@@ -304,9 +319,6 @@ func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
 	})
 	add("firstBurst", string(d.FirstBurst), func(l v1alpha1.Limit) bool {
 		return hasSharing(l) && l.FirstBurst == "" && d.FirstBurstOf(&l) != ""
-	})
-	add("refunds", string(v1alpha1.RefundsDeny), func(l v1alpha1.Limit) bool {
-		return l.Refunds == "" && in.Protection.RefundsOf(&l) == v1alpha1.RefundsDeny
 	})
 	if len(all) == 0 {
 		return ""

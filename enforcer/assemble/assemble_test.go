@@ -311,7 +311,7 @@ func TestDefaultsOfSharing(t *testing.T) {
 			l.Sharing = tc.limit.Sharing
 			l.OnUnreachable = tc.limit.OnUnreachable
 			l.FirstBurst = tc.limit.FirstBurst
-			r := Document(Input{Pool: "edge", Policies: []v1alpha1.RateLimitPolicy{p}, Defaults: tc.defaults})
+			r := Document(Input{Pool: "edge", Policies: []v1alpha1.RateLimitPolicy{p}, Defaults: tc.defaults, Protection: v1alpha1.ProtectionOpen})
 			if got := r.Outcomes[types.NamespacedName{Namespace: "a", Name: "x"}].Message; got != tc.message {
 				t.Errorf("message %q, want %q", got, tc.message)
 			}

@@ -1,10 +1,10 @@
 package assemble
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 func TestDefaultsForSharingDoNotApplyToInFlight(t *testing.T) {
@@ -34,16 +34,11 @@ func TestProtectionSetsTheDefaultOfRefunds(t *testing.T) {
 	deny.Refunds = v1alpha1.RefundsDeny
 	p.Spec.Limits = append(p.Spec.Limits, allow, deny, v1alpha1.Limit{Name: "slots", InFlight: &v1alpha1.InFlight{Requests: 1, Timeout: "1m"}})
 	cache := NewCache()
-	for protection, unset := range map[v1alpha1.Protection]string{"": "", "Open": "", "Baseline": "Deny", "Restricted": "Deny"} {
+	for protection, unset := range map[v1alpha1.Protection]string{"": "Deny", "Open": "", "Baseline": "Deny", "Restricted": "Deny"} {
 		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}, Protection: protection, Cache: cache})
 		for i, want := range []string{unset, "", "Deny", ""} {
 			if l := result.Document.Policies[0].Limits[i]; l.Refunds != want {
 				t.Errorf("protection %q: limit %s has refunds %q, want %q", protection, l.Name, l.Refunds, want)
-			}
-		}
-		for _, o := range result.Outcomes {
-			if strings.Contains(o.Message, "refunds Deny") != (unset != "") {
-				t.Errorf("protection %q: the message is %q", protection, o.Message)
 			}
 		}
 	}
@@ -57,11 +52,23 @@ func TestOnlyACostFromTheResponseKeepsWhenAdmitted(t *testing.T) {
 		p := resource("shop/p", 1, 0, "", good)
 		p.Spec.Limits[0].Cost = &cost
 		p.Spec.Limits[0].Charge = v1alpha1.ChargeWhenAdmitted
-		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}})
+		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}, Protection: v1alpha1.ProtectionOpen})
 		for _, o := range result.Outcomes {
 			if o.Reason != reason || result.Document.Version != 1 {
 				t.Errorf("%s: %+v in a document of version %d, want %s and 1", cost, o, result.Document.Version, reason)
 			}
+		}
+	}
+}
+
+func TestARejectedEditDoesNotKeepRefundsOpen(t *testing.T) {
+	for refunds, want := range map[v1alpha1.Refunds]string{"": policy.RefundsDeny, v1alpha1.RefundsAllow: ""} {
+		edited := resource("a/x", 2, 1, "", "no such variable")
+		edited.Spec.Limits[0].Refunds = refunds
+		previous := published(resource("a/x", 1, 1, "", good)) // by an Open pool
+		kept := Document(Input{Pool: "default", Policies: resources{edited}, Previous: previous}).Document.Policies[0]
+		if kept.Generation != 1 || kept.Limits[0].Refunds != want {
+			t.Errorf("with refunds %q: generation %d has refunds %q, want generation 1 with %q", refunds, kept.Generation, kept.Limits[0].Refunds, want)
 		}
 	}
 }

@@ -201,6 +201,7 @@ func (p *process) newEnforcer(s processSettings) (*enforcer.Enforcer, error) {
 		GossipKeyFile: s.GossipKeyFile, Journal: s.Journal, MaxKeys: s.MaxKeys, FailOpen: p.failOpen, UnavailableStatus: s.UnavailableStatus,
 		GossipListen: cmp.Or(s.GossipListen, enforcer.DefaultGossipListen), AdminListen: cmp.Or(s.AdminListen, enforcer.Off),
 		AwaitAdminPort: true, RLSListen: enforcer.Off, HTTPListen: enforcer.Off, Log: p.log, DenialLog: s.DenialLog, Traces: true,
+		Protection: s.Protection,
 	}
 	e, err := enforcer.New(context.Background(), options)
 	if listen, _, _ := net.SplitHostPort(options.GossipListen); errors.Is(err, syscall.EADDRINUSE) {

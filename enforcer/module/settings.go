@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -76,6 +77,8 @@ type processSettings struct {
 	Journal       string `json:"journal"`
 	MaxKeys       int    `json:"maxKeys"`
 
+	Protection v1alpha1.Protection `json:"protection"`
+
 	UnavailableStatus int `json:"unavailableStatus"`
 	DenialLog         int `json:"denialLog"`
 }
@@ -92,6 +95,9 @@ func parseSettings(text []byte) (*settings, error) {
 	}
 	if s.OnFailure != "Admit" && s.OnFailure != "Deny" {
 		errs = append(errs, fmt.Errorf("onFailure %q: write Admit or Deny", s.OnFailure))
+	}
+	if p := s.Protection.OrDefault(); p != v1alpha1.ProtectionBaseline && p != v1alpha1.ProtectionOpen {
+		errs = append(errs, fmt.Errorf("protection %q: write Baseline or Open", p))
 	}
 	if s.Peers == "" && s.Policies == "" {
 		errs = append(errs, errors.New("no source of policies: set peers to the address of the pool, such as dns:default-enforcers.sluice-system:7946, or policies to a folder of files"))

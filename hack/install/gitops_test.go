@@ -96,9 +96,6 @@ func TestTheChartAcceptsTheValuesOfTheHelmRelease(t *testing.T) {
 	if at(all[hook], "metadata.annotations").(object)["helm.sh/hook-output-log-policy"] != nil {
 		t.Error("a failed hook would crash Flux's helm-controller")
 	}
-	if got := at(all[manager], container+"args.4"); got != `--default-pool-spec={"protection":"Baseline"}` {
-		t.Errorf("the manager gets %v, want a pool with Baseline", got)
-	}
 	if at(release, "spec.chart.spec.reconcileStrategy") != "Revision" {
 		t.Error("Flux would keep the old chart between two releases")
 	}

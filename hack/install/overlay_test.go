@@ -23,7 +23,7 @@ images: [{name: ghcr.io/sluice-dev/enforcer, newName: example.com/e, newTag: v2}
 		object, path string
 		value        any
 	}{
-		{"EnforcerPool edge/default", "spec", object{"image": "example.com/e:v2", "protection": "Baseline"}},
+		{"EnforcerPool edge/default", "spec", object{"image": "example.com/e:v2"}},
 		{manager, container + "args", []any{"--namespace=$(MANAGER_NAMESPACE)", "--leader-elect", "--enforcer-image=$(ENFORCER_IMAGE)"}},
 		{manager, container + "env.0.value", "example.com/e:v2"},
 		{manager, container + "env.1.name", "MANAGER_NAMESPACE"},

@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 )
 
 // deploy builds the images, brings them to the cluster, installs them, and waits until they run.
@@ -51,36 +48,7 @@ func (o *options) deploy(ctx context.Context) error {
 		return fmt.Errorf("%w\nIf another tool installed Sluice, read \"Change how you install\" in docs/install.md. To take over, run:\n"+
 			"kubectl --context %s apply --server-side --force-conflicts -f %s", err, c.context, manifest)
 	}
-	if err := o.protect(ctx, c); err != nil {
-		return err
-	}
 	return o.awaitRollout(ctx, c)
-}
-
-// protect sets spec.protection of the pool "default". It creates a missing pool, usually before the manager
-// does, so that no enforcer starts unprotected. The setting is not part of the manifest: a later deploy without
-// it must not open the pool, and the manager must not undo a change by kubectl.
-func (o *options) protect(ctx context.Context, c cluster) error {
-	if o.protection == "" {
-		return nil
-	}
-	o.say("setting the protection of the pool default to %s", o.protection)
-	file := filepath.Join(o.out, "protection.yaml")
-	pool := fmt.Appendf(nil, "apiVersion: sluice.dev/v1alpha1\nkind: EnforcerPool\nmetadata: {name: default, namespace: %s}\nspec: {protection: %s}\n", namespace, o.protection)
-	if err := os.WriteFile(file, pool, 0o644); err != nil {
-		return err
-	}
-	if _, err := c.kubectl(ctx, "wait", "--for=condition=Established", "crd/enforcerpools.sluice.dev"); err != nil {
-		return err
-	}
-	// The API server may use the previous CRD for a moment, which does not have the field.
-	for try := 1; ; try++ {
-		_, err := c.kubectl(ctx, "apply", "--server-side", "--force-conflicts", "--field-manager=sluice-deploy", "-f", file)
-		if err == nil || try == 5 || ctx.Err() != nil {
-			return err
-		}
-		time.Sleep(time.Second)
-	}
 }
 
 // selectCluster returns the kind cluster, or else the current context of kubectl.

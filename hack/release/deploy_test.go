@@ -69,9 +69,6 @@ func TestDeployToKind(t *testing.T) {
 kind load image-archive bin/images/enforcer.tar --name dev
 kubectl --context kind-dev apply --server-side -f bin/install.yaml
 `)
-	if strings.Contains(read(t, "calls"), "protection") {
-		t.Error("deploy changed the protection without being asked")
-	}
 	for _, program := range []string{"manager", "enforcer"} {
 		name, images := imagesIn(t, "bin/images/"+program+".tar")
 		wantInFile(t, "bin/install.yaml", name+"\n")
@@ -79,17 +76,6 @@ kubectl --context kind-dev apply --server-side -f bin/install.yaml
 			t.Errorf("%s has %d images, want only %s", name, len(images), native)
 		}
 	}
-}
-
-func TestDeployWithProtection(t *testing.T) {
-	withCluster(t, defaultRegistry, isReady)
-	wantError(t, release(t, "deploy --kind dev --protection baseline"), "write Open, Baseline or Restricted")
-	check(t, release(t, "deploy --kind dev --protection Baseline"))
-	wantInFile(t, "calls", `-f bin/install.yaml
-kubectl --context kind-dev wait --for=condition=Established crd/enforcerpools.sluice.dev
-kubectl --context kind-dev apply --server-side --force-conflicts --field-manager=sluice-deploy -f bin/protection.yaml
-`)
-	wantInFile(t, "bin/protection.yaml", "metadata: {name: default, namespace: sluice-system}\nspec: {protection: Baseline}\n")
 }
 
 func TestDeployToARegistryWithAPassword(t *testing.T) {

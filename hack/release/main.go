@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -35,7 +34,7 @@ shell and no libraries. The same sources, Go version and flags give the same byt
 uses the credentials of "docker login" or "podman login".
 
 Examples:
-  make deploy REGISTRY=registry.example.com/sluice PROTECTION=Baseline
+  make deploy REGISTRY=registry.example.com/sluice
   make deploy KIND=kind IMAGES=--timeout=2m
   make images IMAGES=--platforms=linux/arm64
   ctr -n k8s.io images import bin/images/enforcer.tar
@@ -72,7 +71,6 @@ type options struct {
 	pluginPlatforms          platforms
 	downloads                string
 	timeout                  time.Duration
-	protection               string // of the pool "default"; empty leaves it unchanged
 
 	progress io.Writer
 	began    time.Time
@@ -127,7 +125,6 @@ func parse(args []string, out io.Writer) (*options, error) {
 	set.StringVar(&o.revision, "revision", "unknown", "`commit` that the programs report")
 	set.Var(&o.platforms, "platforms", "platforms of the images (default linux/amd64,linux/arm64; for deploy, the platforms of the nodes)")
 	set.StringVar(&o.kind, "kind", "", "deploy: `name` of a kind cluster, which gets the images without a registry")
-	set.StringVar(&o.protection, "protection", "", "deploy: `level` of protection of the pool \"default\": Open, Baseline or Restricted (default: unchanged, and Open for a new pool)")
 	set.DurationVar(&o.timeout, "timeout", 20*time.Minute, "deploy: how long to wait for the pods; enforcers with very many clients need minutes to copy their counts")
 	set.Var(&o.pluginPlatforms, "plugin-platforms", "bundle: platforms of the kubectl plugin")
 	set.StringVar(&o.downloads, "downloads", "", "bundle: krew downloads the plugin from `URL`/VERSION (default: the releases of the repository)")
@@ -174,9 +171,6 @@ func (o *options) validate() error {
 	}
 	if _, err := name.NewTag(o.image("manager"), name.StrictValidation); err != nil || strings.Contains(o.registry, "//") {
 		return fmt.Errorf("REGISTRY=%q: write a host and a path in lower case, such as registry.example.com/sluice or docker.io/USER", o.registry)
-	}
-	if !slices.Contains([]string{"", "Open", "Baseline", "Restricted"}, o.protection) {
-		return fmt.Errorf("PROTECTION=%q: write Open, Baseline or Restricted; docs/security.md explains them", o.protection)
 	}
 	for _, p := range o.platforms {
 		if p.os != "linux" {

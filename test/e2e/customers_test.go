@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,32 @@ func (c customers) check(t *testing.T, after string) {
 	if usage[customerCost] != 2*customerCount {
 		t.Errorf("want a usage of %d in all %d", customerCost, 2*customerCount)
 	}
+}
+
+// checkDoors tries to reset, refund and back up the quotas without credentials. The plugin of an administrator must still work.
+func (c customers) checkDoors(t *testing.T) {
+	t.Helper()
+	expect(t, "Baseline", "get epool "+c.pool+" -n "+system+" -o jsonpath={.status.conditions[?(@.type=='Protected')].reason}")
+	policy := "customers-" + c.pool
+	pods := c.enforcers(t)
+	for i := range pods {
+		check := "http://" + net.JoinHostPort(pods[i].Status.PodIP, "8080") + "/v1/check/customers"
+		wantAnswer(t, http.StatusForbidden, http.MethodPost, check, `{"headers": {"customer": "0"}, "cost": -1}`)
+		reset := `{"namespace": "shop", "policy": "` + policy + `", "limit": "default", "key": ["0"]}`
+		wantAnswer(t, http.StatusUnauthorized, http.MethodPut, adminURL(&pods[i])+"/v1/keys", reset)
+		wantAnswer(t, http.StatusUnauthorized, http.MethodGet, adminURL(&pods[i])+"/v1/records", "")
+	}
+	const other = customerCount // whose balance check does not read
+	askFor(t, other, &pods[0], "check")
+	for _, limit := range []string{"default", "exact"} {
+		shell(t, fmt.Sprintf("kubectl sluice keys reset %s %s -n shop --key %d", policy, limit, other))
+	}
+	for _, l := range askFor(t, other, &pods[0], "balance").Limits {
+		if l.Used != 0 {
+			t.Errorf("after a reset, the customer has used %d", l.Used)
+		}
+	}
+	expect(t, "Wrote", "sluice backup "+filepath.Join(t.TempDir(), "usage.backup"))
 }
 
 type balances struct{ Limits []struct{ Used int } }

@@ -64,6 +64,9 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 	for _, step := range steps {
 		s := scenario{previous.name() + ": " + step.name, planned, step.install}
 		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
+		if step.manager == current {
+			customers.checkDoors(t)
+		}
 		customers.check(t, step.name)
 	}
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })

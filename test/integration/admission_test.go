@@ -17,6 +17,7 @@ import (
 func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
+	w.openPool()
 	reads := func(version int) {
 		e := w.enforcers[0]
 		e.mu.Lock()

@@ -27,8 +27,8 @@ func TestThePoolOwnsWhatIsBuilt(t *testing.T) {
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	want := []string{
 		"Deployment default-enforcers", "NetworkPolicy default-enforcers", "PodDisruptionBudget default-enforcers",
-		"Role default-enforcers", "RoleBinding default-enforcers", "Secret default-gossip-keys",
-		"Service default-enforcers", "Service sluice", "ServiceAccount default-enforcers",
+		"Role default-enforcers", "Role default-enforcers-teams", "RoleBinding default-enforcers", "RoleBinding default-enforcers-teams",
+		"Secret default-gossip-keys", "Service default-enforcers", "Service sluice", "ServiceAccount default-enforcers",
 	}
 	built := w.built()
 	if got := slices.Sorted(maps.Keys(built)); !slices.Equal(got, want) {
@@ -265,8 +265,9 @@ func TestAPoolWithExternalEnforcers(t *testing.T) {
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Autoscaling: &v1alpha1.Autoscaling{MaxReplicas: 9}})
 	before := w.keys()
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { *s = v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"} })
-	wait.For(w, "only the keys are left", func() error {
-		if got := slices.Sorted(maps.Keys(w.built())); !slices.Equal(got, []string{"Secret default-gossip-keys"}) {
+	wait.For(w, "only the keys and the access of teams are left", func() error {
+		want := []string{"Role default-enforcers-teams", "RoleBinding default-enforcers-teams", "Secret default-gossip-keys"}
+		if got := slices.Sorted(maps.Keys(w.built())); !slices.Equal(got, want) {
 			return fmt.Errorf("there are %v", got)
 		}
 		return nil

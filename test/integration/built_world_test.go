@@ -45,8 +45,12 @@ func (w *world) buildPool(spec v1alpha1.EnforcerPoolSpec) *v1alpha1.EnforcerPool
 	w.Helper()
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}, Spec: spec}
 	w.create(pool)
+	last := []string{workload.Kind(pool) + " default-enforcers", "PodDisruptionBudget default-enforcers"}
+	if pool.Spec.Protection.AtLeastBaseline() {
+		last = append(last, "RoleBinding "+v1alpha1.TeamRole(pool.Name))
+	}
 	wait.For(w, "the pool is built", func() error {
-		for _, want := range []string{workload.Kind(pool) + " default-enforcers", "PodDisruptionBudget default-enforcers"} {
+		for _, want := range last {
 			if _, ok := w.built()[want]; !ok {
 				return fmt.Errorf("there is no %s", want)
 			}

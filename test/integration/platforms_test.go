@@ -29,7 +29,7 @@ func TestAdviceIsTheLastColumnAndNoWarning(t *testing.T) {
 	cpu := func(limit string) *corev1.ResourceRequirements {
 		return &corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(limit)}}
 	}
-	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Resources: cpu("99m")})
+	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Resources: cpu("99m"), Protection: v1alpha1.ProtectionOpen})
 	awaitAdvice := func(want string) {
 		t.Helper()
 		wait.For(t, want, func() error {
@@ -49,7 +49,7 @@ func TestAdviceIsTheLastColumnAndNoWarning(t *testing.T) {
 	}
 
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
-		*s = v1alpha1.EnforcerPoolSpec{Resources: cpu("100m"), Protection: v1alpha1.ProtectionBaseline, Storage: &v1alpha1.Storage{}}
+		*s = v1alpha1.EnforcerPoolSpec{Resources: cpu("100m"), Storage: &v1alpha1.Storage{}}
 	})
 	wait.Until(t, "the end of the advice", func() bool {
 		w.read(pool)

@@ -115,7 +115,7 @@ func newPool(w *world, size int) *pool {
 			Node: fmt.Sprintf("sluice-%d", i), PoolNamespace: w.operator, Kubeconfig: p.kubeconfig,
 			HTTPListen: enforcertest.FreeAddress(w), RLSListen: enforcertest.FreeAddress(w),
 			AdminListen: enforcertest.FreeAddress(w), GossipListen: enforcertest.FreeAddress(w),
-			MaxKeys: 1000,
+			MaxKeys: 1000, Protection: v1alpha1.ProtectionOpen, // the account of kubeconfig may review no token
 		}}
 		gossip = append(gossip, m.options.GossipListen)
 		p.members = append(p.members, m)

@@ -13,6 +13,7 @@ import (
 func TestTheStatusSaysWhetherALimitHasRecords(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
+	w.openPool()
 	p := w.policy(w.shop, "storefront", "", byKey)
 	await := func(kept bool, reason string) {
 		t.Helper()

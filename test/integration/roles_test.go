@@ -40,13 +40,13 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 	team := w.team()
 	w.checkObserver(observer)
 	w.checkResetter(resetter)
-	team.gets(w.shop, explainShop, "if their pool has spec.protection Baseline or Restricted, but not in an Open pool")
+	team.gets(w.shop, explainShop, "unless their pool has spec.protection Open")
 	if code, text := observer.proxy(http.MethodGet, "9090", "/v1/state"); code != http.StatusOK {
 		t.Errorf("an older plugin sends no token, and gets %d %s", code, text)
 	}
 
-	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = v1alpha1.ProtectionBaseline })
-	team.gets(w.shop, explainShop, "has no ready pod with spec.protection")
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
+	team.gets(w.shop, explainShop, "has no ready pod with the argument --protection")
 	if code, text := team.proxy(http.MethodGet, "9090", "/v1/state"); code != http.StatusForbidden {
 		t.Errorf("a team reaches an enforcer that is still open: %d %s", code, text)
 	}
@@ -73,7 +73,7 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 	}
 
 	w.delete(&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: observer.name + "-" + v1alpha1.ObserverAccount}})
-	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = v1alpha1.ProtectionOpen })
 	for _, p := range []*person{observer, team} {
 		wait.For(w, p.name+" no longer reaches the admin port", func() error {
 			if code, _ := p.proxy(http.MethodGet, "9090", "/healthz"); code != http.StatusForbidden {

@@ -50,6 +50,7 @@ func newRolesWorld(t *testing.T) *rolesWorld {
 	w := &rolesWorld{world: newEmptyWorld(t), log: &syncBuffer{}}
 	w.bank = w.createNamespace("bank")
 	w.epool = w.createPool("default")
+	w.openPool()
 	w.install("users.yaml", "")
 	w.install("manager.yaml", "sluice-reviewer")
 	w.enforcer = newPool(w.world, 1)

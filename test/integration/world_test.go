@@ -85,6 +85,13 @@ func (w *world) createPool(name string) *v1alpha1.EnforcerPool {
 	return pool
 }
 
+// openPool gives the pool the protection Open, so that its policies need only the oldest version of the document.
+func (w *world) openPool() {
+	w.Helper()
+	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
+	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = v1alpha1.ProtectionOpen })
+}
+
 // startManager runs the reconcilers until the test ends or stop is called.
 func (w *world) startManager() {
 	w.Helper()

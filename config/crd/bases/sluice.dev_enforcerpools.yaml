@@ -2294,7 +2294,7 @@ spec:
                 type: boolean
               protection:
                 description: |-
-                  Protection is Open, Baseline or Restricted. The default is Open. The
+                  Protection is Open, Baseline or Restricted. The default is Baseline. The
                   condition Protected says what is open. docs/security.md has the details.
 
                   Open: whoever reaches the enforcers can charge, refund, read and reset
@@ -2307,7 +2307,7 @@ spec:
                   token or a client certificate, and reaches only the domains of the
                   caller's namespaces.
 
-                  With serviceName, also start the enforcers with --protection.
+                  With serviceName, give the enforcers the same level with --protection.
                 enum:
                 - Open
                 - Baseline

@@ -12,4 +12,3 @@ metadata:
 spec:
   # With the image here, an upgrade changes the pool, and so the tools wait for its rollout.
   image: ghcr.io/sluice-dev/enforcer:latest
-  protection: Baseline

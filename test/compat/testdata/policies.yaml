@@ -10,6 +10,7 @@ spec:
     keyVisibility: Plain
     rate: {requests: 1, per: 100h}
     burst: 3
+    refunds: Allow
     overrides:
     - {key: [gold], rate: {requests: 50, per: 1000h}}
     - {key: ["internal-*"], unlimited: true}

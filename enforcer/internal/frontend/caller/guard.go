@@ -75,7 +75,9 @@ type Guard struct {
 
 // New returns a Guard.
 func New(o Options) *Guard {
-	g := &Guard{Options: o, checks: o.Protection.AtLeastBaseline(), refuses: o.Protection == v1alpha1.ProtectionRestricted}
+	g := &Guard{Options: o, refuses: o.Protection == v1alpha1.ProtectionRestricted}
+	canIdentify := o.Tokens != nil || o.Certificates // otherwise Baseline would only count every call as unauthorized
+	g.checks = g.refuses || o.Protection.AtLeastBaseline() && canIdentify
 	g.owners.Store(&owners{})
 	return g
 }

@@ -105,7 +105,7 @@ func TestInvalidTokensDelayOnlyTheirSender(t *testing.T) {
 }
 
 func TestLoopback(t *testing.T) {
-	for from, want := range map[string]int{"127.0.0.1": 200, "[::1]": 200, "192.0.2.1": 403, "": 403} {
+	for from, want := range map[string]int{"127.0.0.1": 200, "127.0.0.2": 200, "[::1]": 200, "127.0.0.6": 403, "[::ffff:127.0.0.6]": 403, "192.0.2.1": 403, "": 403} {
 		if got := admit(Loopback{}, from, ""); got != want {
 			t.Errorf("from %q: %d, want %d", from, got, want)
 		}
