@@ -1,11 +1,15 @@
 package enforcer_test
 
 import (
+	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
@@ -61,6 +65,88 @@ func TestCountsAreSharedWhileTheKeyRotates(t *testing.T) {
 				shared(fmt.Sprintf("client-%d-%d", step, i))
 			}
 		}
+	})
+}
+
+func TestAPoolWithoutAKeyGetsOneInARollout(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 2, enforcer.Options{Policies: enforcertest.PolicyFile(t, perHour(10))})
+		left := int64(10)
+		shared := func() {
+			t.Helper()
+			for i := range pool {
+				pool[i].check("web", "alice", 1)
+				left--
+				pool[1-i].sees("web", "alice", left)
+			}
+		}
+		const key = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n"
+		for i, old := range pool {
+			old.Stop()
+			o := old.Options
+			o.GossipKeyFile = filepath.Join(t.TempDir(), "keys")
+			writePolicy(t, o.GossipKeyFile, "plain\n"+key)
+			pool[i] = start(t, o)
+			shared()
+		}
+		for _, text := range []string{key + "plain\n", key} {
+			keys, err := gossipkey.Parse([]byte(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, e := range pool {
+				writePolicy(t, e.Options.GossipKeyFile, text)
+				enforcertest.Soon(t, "the new keys", func() error { return e.has(keys) })
+			}
+			shared()
+		}
+	})
+}
+
+func TestPeersNeedAKeyExceptOnLoopback(t *testing.T) {
+	keys := filepath.Join(t.TempDir(), "keys")
+	writePolicy(t, keys, "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")
+	policies := enforcertest.PolicyFile(t, perHour(10))
+	const peer = "127.0.0.1:1" // these enforcers never run
+	for name, c := range map[string]struct {
+		options enforcer.Options
+		starts  bool
+	}{
+		"peers":           {enforcer.Options{Policies: policies, Peers: peer}, false},
+		"a guest":         {enforcer.Options{PoliciesFromPeers: true, Peers: peer}, false},
+		"the drop-in":     {enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}, Peers: peer}, false},
+		"an Open pool":    {enforcer.Options{Policies: policies, Peers: peer, Protection: "Open"}, false},
+		"with a key":      {enforcer.Options{Policies: policies, Peers: peer, GossipKeyFile: keys}, true},
+		"on loopback":     {enforcer.Options{Policies: policies, Peers: peer, GossipListen: "127.0.0.1:0"}, true},
+		"a lone enforcer": {enforcer.Options{Policies: policies}, true},
+	} {
+		o := c.options
+		o.GossipListen = cmp.Or(o.GossipListen, ":0")
+		o.HTTPListen = enforcer.Off
+		o.RLSListen = enforcer.Off
+		o.AdminListen = enforcer.Off
+		o.MaxKeys = maxKeys
+		e, err := enforcer.New(t.Context(), o)
+		if err == nil {
+			_ = e.Close()
+		}
+		if starts := err == nil; starts != c.starts || err != nil && !strings.Contains(err.Error(), "--gossip-key-file") {
+			t.Errorf("%s: the error is %v", name, err)
+		}
+	}
+}
+
+func TestALoneEnforcerWithoutAKeyOpensNoMessage(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		policies := enforcertest.PolicyFile(t, perHour(10))
+		lone := start(t, enforcer.Options{Node: "lone", Policies: policies})
+		launch(t, enforcer.Options{Node: "stranger", Policies: policies, Peers: lone.Gossip})
+		enforcertest.Soon(t, "a dropped message", func() error {
+			if !regexp.MustCompile(`reason="unsealed"} [1-9]`).MatchString(lone.metrics()) {
+				return errors.New("there is none")
+			}
+			return nil
+		})
 	})
 }
 

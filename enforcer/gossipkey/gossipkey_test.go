@@ -37,6 +37,14 @@ func TestParseReadsTheResultOfFormat(t *testing.T) {
 	}
 }
 
+func TestTheLinePlain(t *testing.T) {
+	text := append([]byte("plain\n"), line(0)...)
+	keys, err := gossipkey.Parse(text)
+	if err != nil || !keys[0].IsPlain() || keys[1].IsPlain() || keys[0].String() != "plain" || !bytes.Equal(gossipkey.Format(keys), text) {
+		t.Errorf("keys %v (%v), want plain and a key of zeros", keys, err)
+	}
+}
+
 func TestParse(t *testing.T) {
 	join := func(lines ...[]byte) string { return string(bytes.Join(lines, nil)) }
 	for _, c := range []struct {
@@ -53,6 +61,8 @@ func TestParse(t *testing.T) {
 		{"four", join(line(1), line(2), line(3), line(4)), "1 2 3 4", ""},
 
 		{"empty", "", "", "the file has no key: write 32 random bytes in base64"},
+		{"only plain", "plain\n", "", "the file has no key"},
+		{"plain twice", "plain\nplain\n", "", "line 2 repeats a key"},
 		{"only comments", "# key\n", "", "the file has no key"},
 		{"no base64", "# key\nsecret!\n", "", "line 2 is not base64: write 32 random bytes in base64 on a line of its own, as `openssl rand -base64 32` prints them"},
 		{"hexadecimal", strings.Repeat("0a", 32), "", "line 1 has a key of 48 bytes"},

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"os"
 	"path/filepath"
 
@@ -50,10 +48,8 @@ func copyProgram(binary, dir string) (path string, err error) {
 // startDefaultPool is the starter of enforcers. Like default pods, they have one thread, and encrypt their messages.
 func (s *stage) startDefaultPool(w workload, binary string) (*server, error) {
 	dir := filepath.Dir(binary)
-	keyFile := filepath.Join(dir, "gossip-key")
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	if err := os.WriteFile(keyFile, base64.StdEncoding.AppendEncode(nil, key), 0o600); err != nil {
+	keyFile, err := s.GossipKeyFile()
+	if err != nil {
 		return nil, err
 	}
 	w.quota.domain = monthlyQuota.domain // which monthlyCall asks for

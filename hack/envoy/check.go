@@ -138,7 +138,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if g.down, err = s.Ports.Free(s.Context); err != nil {
 		return nil, err
 	}
-	if g.keys, err = s.writeKeys(); err != nil {
+	if g.keys, err = s.GossipKeyFile(); err != nil {
 		return nil, err
 	}
 	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.AllPolicies))

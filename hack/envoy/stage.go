@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
@@ -43,15 +41,6 @@ func (s *stage) write(name string, text []byte) (path string, err error) {
 		return "", err
 	}
 	return path, os.Rename(path+"~", path)
-}
-
-// writeKeys writes a file with a new gossip key.
-func (s *stage) writeKeys() (path string, err error) {
-	key, err := gossipkey.New(rand.Reader)
-	if err != nil {
-		return "", err
-	}
-	return s.write("keys", gossipkey.Format([]gossipkey.Key{key}))
 }
 
 // startEnforcer starts an enforcer that reads its policies from a file.

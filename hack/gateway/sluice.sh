@@ -8,6 +8,7 @@ install_sluice() {
   k apply --server-side -k hack/local/manifests >/dev/null
   k wait --for=condition=Established crd/{enforcerpools,ratelimitpolicies}.sluice.dev >/dev/null
   enforcer_config=$(service_account sluice-enforcer)
+  head -c 32 /dev/urandom | base64 >"$S/gossip.key"
 }
 
 manager() {
@@ -36,7 +37,8 @@ X
 }
 
 enforcer() {
-  ip netns exec "limiter-$1" "$S/bin/enforcer" --kubeconfig "$enforcer_config" --pool-namespace sluice-system --node-name "enforcer-$1" >"$S/enforcer-$1.log" 2>&1 &
+  ip netns exec "limiter-$1" "$S/bin/enforcer" --kubeconfig "$enforcer_config" --pool-namespace sluice-system --node-name "enforcer-$1" \
+    --gossip-key-file "$S/gossip.key" >"$S/enforcer-$1.log" 2>&1 &
   enforcers[$1]=$!
 }
 

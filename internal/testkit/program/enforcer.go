@@ -1,17 +1,21 @@
 package program
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
@@ -47,6 +51,26 @@ func (s *Stage) newEnforcer(name, binary string, flags []string, address func(po
 		}
 	}
 	return e, nil
+}
+
+// RemoteFlags returns the flags for enforcers that do not listen on loopback: the gossip key of this stage, and an admin
+// port that answers the test.
+func (s *Stage) RemoteFlags() ([]string, error) {
+	keys, err := s.GossipKeyFile()
+	return []string{"--gossip-key-file", keys, "--protection", "Open"}, err
+}
+
+// GossipKeyFile returns the path of a file with a gossip key, which is the same for the whole stage.
+func (s *Stage) GossipKeyFile() (string, error) {
+	path := filepath.Join(s.Dir, "gossip.key")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	key, err := gossipkey.New(rand.Reader)
+	if err != nil {
+		return "", err
+	}
+	return path, os.WriteFile(path, gossipkey.Format([]gossipkey.Key{key}), 0o600)
 }
 
 func (e *Enforcer) command() *exec.Cmd {

@@ -83,6 +83,12 @@ func TestGreeting(t *testing.T) {
 		{"the client lacks the server's key", []byte{1}, []byte{2, 1}, seal.ErrForged, io.ErrUnexpectedEOF},
 		{"only the client has a key", []byte{1}, nil, seal.ErrUnsealed, seal.ErrNoKey},
 		{"only the server has a key", nil, []byte{1}, seal.ErrNoKey, seal.ErrUnsealed},
+		{"the client begins to get a key", []byte{plain, 1}, nil, nil, nil},
+		{"the server begins to get a key", nil, []byte{plain, 1}, nil, nil},
+		{"only the client encrypts yet", []byte{1, plain}, []byte{plain, 1}, nil, nil},
+		{"only the server encrypts yet", []byte{plain, 1}, []byte{1, plain}, nil, nil},
+		{"the server no longer accepts plain", []byte{1, plain}, []byte{1}, nil, nil},
+		{"the client still sends plain", []byte{plain, 1}, []byte{1}, seal.ErrNoKey, seal.ErrUnsealed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			client, server, clientErr, serverErr := greet(t, ring(t, c.client...), ring(t, c.server...))
@@ -369,7 +375,12 @@ func TestChangedOrMovedRecordsAreRejected(t *testing.T) {
 }
 
 func TestAStreamEndsWhenItsKeyIsRemoved(t *testing.T) {
-	rc, rs := ring(t, 1, 2), ring(t, 1, 2)
+	t.Run("a key", func(t *testing.T) { removeKeyOfAStream(t, 1) })
+	t.Run("plain", func(t *testing.T) { removeKeyOfAStream(t, plain) })
+}
+
+func removeKeyOfAStream(t *testing.T, old byte) {
+	rc, rs := ring(t, old, 2), ring(t, old, 2)
 	client, server := connect(t, rc, rs)
 	exchange := func() error {
 		if err := client.WriteRecord([]byte("counts")); err != nil {
@@ -381,7 +392,7 @@ func TestAStreamEndsWhenItsKeyIsRemoved(t *testing.T) {
 	if err := exchange(); err != nil || client.Outdated() {
 		t.Fatalf("with the same keys: %v, outdated %t", err, client.Outdated())
 	}
-	set(t, rc, 2, 1)
+	set(t, rc, 2, old)
 	if err := exchange(); err != nil || !client.Outdated() {
 		t.Errorf("after another key became the first: %v, outdated %t", err, client.Outdated())
 	}

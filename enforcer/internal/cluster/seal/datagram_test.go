@@ -247,7 +247,14 @@ func TestASessionIsReplacedAfterItsLastCount(t *testing.T) {
 // An operator replaces a key in three steps: add the new one, make it the first, remove the old
 // one. All datagrams can be opened meanwhile.
 func TestReplacingAKeyLosesNoDatagram(t *testing.T) {
-	ra, rb := ring(t, 1), ring(t, 1)
+	t.Run("a key", func(t *testing.T) { replaceKey(t, []byte{1}, 1, seal.ErrForged) })
+	t.Run("no key", func(t *testing.T) { replaceKey(t, nil, plain, seal.ErrUnsealed) })
+}
+
+// replaceKey replaces the key first by the key 2. An enforcer that has not been changed has the keys before. In the end, its
+// datagrams get the error refused.
+func replaceKey(t *testing.T, before []byte, first byte, refused error) {
+	ra, rb := ring(t, first, 2), ring(t, first, 2)
 	s := seal.NewSealer(ra)
 	o := seal.NewOpener(rb)
 	exchange := func(step string, want error) []byte {
@@ -258,24 +265,23 @@ func TestReplacingAKeyLosesNoDatagram(t *testing.T) {
 		}
 		return datagram
 	}
-	exchange("before", nil)
-	set(t, ra, 1, 2)
-	exchange("the sender has both keys", nil)
-	set(t, rb, 1, 2)
+	if _, _, err := seal.NewOpener(ring(t, before...)).Open(s.Seal(nil, seal.Gossip, nil)); err != nil {
+		t.Errorf("only the sender has both keys: %v", err)
+	}
 	exchange("both sides have both keys", nil)
-	set(t, ra, 2, 1)
+	set(t, ra, 2, first)
 	exchange("the new key is first at the sender", nil)
-	set(t, rb, 2, 1)
+	set(t, rb, 2, first)
 	exchange("the new key is first on both sides", nil)
-	old := seal.NewSealer(ring(t, 1))
+	old := seal.NewSealer(ring(t, before...))
 	if _, _, err := o.Open(old.Seal(nil, seal.Gossip, nil)); err != nil {
 		t.Errorf("a datagram with the old key before its removal: %v", err)
 	}
 	set(t, ra, 2)
 	set(t, rb, 2)
 	exchange("the old key is removed", nil)
-	if _, _, err := o.Open(old.Seal(nil, seal.Gossip, nil)); !errors.Is(err, seal.ErrForged) {
-		t.Errorf("a datagram with the old key after its removal: %v, want %v", err, seal.ErrForged)
+	if _, _, err := o.Open(old.Seal(nil, seal.Gossip, nil)); !errors.Is(err, refused) {
+		t.Errorf("a datagram with the old key after its removal: %v, want %v", err, refused)
 	}
 	set(t, ra, 3)
 	exchange("only the sender has the key", seal.ErrForged)

@@ -41,6 +41,7 @@ func (f *File) open() (*File, error) {
 	}
 	f.files = files
 	f.ring = ring
+	f.warnOfPlain()
 	return f, nil
 }
 
@@ -78,5 +79,13 @@ func (f *File) apply(text []byte) error {
 		return err
 	}
 	f.log.Info("gossip keys changed", "file", f.path, "keys", len(keys), "seals", keys[0].String())
+	f.warnOfPlain()
 	return nil
+}
+
+func (f *File) warnOfPlain() {
+	if f.ring.load().acceptsPlain() {
+		f.log.Warn("the gossip key file has the line plain, so any host that reaches the gossip port can read and change the counts: "+
+			"once all enforcers have the key, move it above that line on all of them, and then delete the line", "file", f.path)
+	}
 }

@@ -96,3 +96,16 @@ func TestOpenFileErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLinePlainIsLogged(t *testing.T) {
+	for text, want := range map[string]bool{"plain\n" + string(line(1)): true, string(line(1)) + "plain\n": true, string(line(1)): false} {
+		path := filepath.Join(t.TempDir(), "keys")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		if _, err := seal.OpenFile(path, slog.New(slog.NewTextHandler(&log, nil))); err != nil || strings.Contains(log.String(), "any host") != want {
+			t.Errorf("%q: error %v, log %q", text, err, &log)
+		}
+	}
+}

@@ -9,10 +9,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 )
 
+// plain selects the line "plain" instead of a key.
+const plain = 0
+
 // key returns a key whose bytes are all b.
 func key(t testing.TB, b byte) gossipkey.Key {
 	t.Helper()
-	keys, err := gossipkey.Parse(line(b))
+	keys, err := gossipkey.Parse(append(line(b), line(^b)...)) // a file needs a key besides "plain"
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,6 +24,9 @@ func key(t testing.TB, b byte) gossipkey.Key {
 
 // line returns key(b) as a line of a key file.
 func line(b byte) []byte {
+	if b == plain {
+		return []byte("plain\n")
+	}
 	text := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{b}, gossipkey.Size))
 	return append([]byte(text), '\n')
 }

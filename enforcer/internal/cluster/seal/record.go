@@ -47,10 +47,10 @@ func (l *direction) nextNonce() {
 	binary.BigEndian.PutUint64(l.nonce[4:], binary.BigEndian.Uint64(l.nonce[4:])+1)
 }
 
-// revoked returns ErrRevoked if the key is no longer in the ring.
+// revoked returns ErrRevoked if the key is no longer in the ring. For an unencrypted stream, that key is "plain".
 func (l *direction) revoked(ring *Ring) error {
 	if keys := ring.load(); keys != l.checked {
-		if !keys.has(l.key) {
+		if l.aead == nil && !keys.acceptsPlain() || l.aead != nil && !keys.has(l.key) {
 			return ErrRevoked
 		}
 		l.checked = keys

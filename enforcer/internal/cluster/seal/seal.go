@@ -59,7 +59,7 @@ var (
 	ErrVersion = errors.New("unknown version of the message format: run the same release on all enforcers of the pool")
 
 	// ErrUnsealed means that the message is plain although this enforcer has a key.
-	ErrUnsealed = errors.New("the message is not encrypted, but this enforcer has a key: set the same --gossip-key-file on all enforcers of the pool")
+	ErrUnsealed = errors.New("the message is not encrypted, but this enforcer accepts only those with its key: set the same --gossip-key-file on all enforcers of the pool")
 
 	// ErrNoKey means that the message is sealed and this enforcer has no key.
 	ErrNoKey = errors.New("the message is encrypted, but this enforcer has no key: set the same --gossip-key-file on all enforcers of the pool")

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 
@@ -136,25 +135,6 @@ func TestRejectedFramesAreCountedAndRarelyLogged(t *testing.T) {
 	})
 	if got := strings.Count(log.String(), "wrong pool"); got > 3 {
 		t.Errorf("%d log lines, want one in 10 s", got)
-	}
-}
-
-func TestMissingKeyIsLoggedOnce(t *testing.T) {
-	for _, c := range []struct {
-		keys []byte
-		want int
-	}{{nil, 1}, {[]byte{1}, 0}} {
-		var log safeBuffer
-		a := sender()
-		ta := run(t, a, logTo(&log), keys(ring(t, c.keys...)))
-		for i := range 5 {
-			list := []string{fmt.Sprintf("127.0.0.1:%d", i+1)}
-			ta.SetPeers(list, nil)
-			wait.Until(t, "the new list", func() bool { got, _ := ta.Peers(); return slices.Equal(got, list) })
-		}
-		if got := strings.Count(log.String(), "gossip is not authenticated"); got != c.want {
-			t.Errorf("%d keys: logged %d times, want %d:\n%s", len(c.keys), got, c.want, log.String())
-		}
 	}
 }
 

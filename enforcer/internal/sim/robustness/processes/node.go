@@ -89,7 +89,11 @@ func (n *node) newEnforcer(role robustness.Role) (*program.Enforcer, error) {
 	case c.script.Storage:
 		flags = append(flags, "--storage", string(n.volume))
 	}
-	e, err := c.stage.NewEnforcer(name, binary, flags...)
+	remote, err := c.stage.RemoteFlags()
+	if err != nil {
+		return nil, err
+	}
+	e, err := c.stage.NewEnforcer(name, binary, append(flags, remote...)...)
 	if err != nil {
 		return nil, err
 	}
