@@ -146,7 +146,7 @@ func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (de
 	if f.Engine.MayWait() {
 		return false
 	}
-	f.Runner.Yield()
+	f.Runner.Yield(req.Caller)
 	if f.Engine.MayWait() || hasLeft(req.Caller) { // either may have changed meanwhile
 		return false
 	}

@@ -10,6 +10,9 @@
 // everything that competes for the CPU, and excludes calls that wait for something else.
 //
 // The calls that have been read must still leave CPU time for sharing counts, see timeslice.go.
+//
+// A call that its proxy has given up while it waited must not be charged, because the proxy has asked another enforcer.
+// With HTTP/1, the proxy has closed the connection: see hangup_linux.go. With HTTP/2, it has sent a cancellation: see backlog.go.
 package overload
 
 import (
