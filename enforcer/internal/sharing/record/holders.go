@@ -16,8 +16,8 @@ import (
 type holders struct {
 	reachable, missing []uint64 // writers
 
-	// knowsAll means that this node has seen the pool complete, and has watched it ever since. Without knowsAll, any unknown
-	// process counts as missing.
+	// knowsAll means that this node has seen the pool complete, or has waited long enough for the rest of it, and has watched it
+	// ever since. Without knowsAll, any unknown process counts as missing.
 	knowsAll bool
 }
 
@@ -26,6 +26,12 @@ func (b *holders) isReachable(writer uint64) bool { return slices.Contains(b.rea
 func (b *holders) isMissing(writer uint64) bool {
 	return !b.isReachable(writer) && (!b.knowsAll || slices.Contains(b.missing, writer))
 }
+
+func (b *holders) anyMissing() bool { return !b.knowsAll || len(b.missing) > 0 }
+
+// MissesHolders reports whether this node still waits for an enforcer that is out of reach, and may have usage that it has not
+// sent. See forgetMissing for the end of that wait.
+func (n *Node) MissesHolders() bool { return n.view.Load().holders.anyMissing() }
 
 // mayRun reports whether a process may still have an allowance, or usage that it has not sent.
 func (b *holders) mayRun(writer uint64) bool { return b.isReachable(writer) || b.isMissing(writer) }
@@ -90,19 +96,27 @@ func (n *Node) noteSynced(p *peer) {
 	}
 }
 
-// forgetMissing frees the grants of missing holders once the pool is complete without them. It is not enough that discovery no
-// longer lists them, because a pod that is only frozen soon fails its readiness probe.
+// forgetMissing frees the grants of missing holders: soon if other enforcers have taken their places, and otherwise after
+// replacementTime. It is not enough that discovery no longer lists them, because a pod that is only frozen soon fails its
+// readiness probe.
+//
+// A holder that still runs has no allowance by then, because its view has changed or it was frozen. Only the usage that it could
+// not send may be granted again.
 func (n *Node) forgetMissing(now limit.Instant) {
 	v := n.view.Load()
-	anyMissing := !v.holders.knowsAll || len(v.holders.missing) > 0
-	if !anyMissing || !n.synced || !n.reachesAllEnforcers() {
+	if !v.holders.anyMissing() || !n.synced || v.minority {
 		return
 	}
+	since := n.vanishedAt
 	patience := orphanTime
-	if countOwners(n.peers) < n.awaitedOwners {
+	switch {
+	case !n.reachesAllEnforcers(): // the others may have reached the holder while this node was away
+		since = max(since, n.watchesSince)
+		patience = replacementTime
+	case countOwners(n.peers) < n.awaitedOwners:
 		patience = replacementTime
 	}
-	if now.Sub(n.vanishedAt) > patience {
+	if now.Sub(since) > patience {
 		next := *v
 		next.holders = holders{reachable: v.holders.reachable, knowsAll: true}
 		n.view.Store(&next)
@@ -121,5 +135,5 @@ func countOwners(peers []*peer) (count int) {
 
 func (n *Node) reachesAllEnforcers() bool {
 	isAway := func(m pool.Member) bool { return !m.Guest && !m.Reachable }
-	return !n.pool.Minority && len(n.pool.Peers)+1 >= n.pool.Expected && !slices.ContainsFunc(n.pool.Peers, isAway)
+	return len(n.pool.Peers)+1 >= n.pool.Expected && !slices.ContainsFunc(n.pool.Peers, isAway)
 }
