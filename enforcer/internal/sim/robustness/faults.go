@@ -156,12 +156,10 @@ func (r *runner) scale(e *Event) {
 	r.start(Enforcer, joining...)
 }
 
-// completePool starts the enforcers that a fixed list of peers still names. Until they answer, owners withhold the
-// tokens of leases that ended without a report, because such an enforcer might be cut off and have used them.
-func (r *runner) completePool() {
+// awaitReclaim waits for the tokens that owners withhold while a fixed list of peers names enforcers that do not run.
+func (r *runner) awaitReclaim() {
 	if r.Script.Static && len(r.enforcers) < r.Script.Enforcers {
-		r.scale(&Event{Fault: Fault{Kind: Scale, Count: r.Script.Enforcers}})
-		r.wait(recovery)
+		r.waitUntil(r.Load.To + reclaimTime)
 	}
 }
 

@@ -18,6 +18,9 @@ const (
 	fadeTime = 30 * time.Second          // after that, until it may send only heartbeats
 	listen   = 2 * time.Second           // in which its frames are counted
 
+	// reclaimTime is how long an absent enforcer may withhold the tokens of an Exact quota.
+	reclaimTime = time.Minute
+
 	// maxWait bounds the wait for a node that starts or stops, and for open calls.
 	maxWait = 30 * time.Second
 )
@@ -144,7 +147,7 @@ func Run(s Script, c Cluster) *History {
 	if s.Database {
 		r.readUsage()
 	}
-	r.completePool()
+	r.awaitReclaim()
 	r.audit()
 	for _, s := range c.Stalls() {
 		r.Stalls = append(r.Stalls, stall.Interval(s))
