@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -100,8 +102,10 @@ func TestAQuietClientHasAsMuchLeftAsOneThatCalls(t *testing.T) {
 		{"Month", "Day", 0, 1, 0, 0, 0},
 		{"Month", "Day", 3, 0, 100, 0, 0},
 		{"Month", "Day", 3, 20, 0, 0, 0}, // the last day of the month
+		{"Day", "Month", 0, 0, 90, 90, 90},
 		{"Day", "Month", 0, 5, 90, 90, 90},
-		{"Day", "Month", 3, 5, 0, 90, 0},
+		{"Day", "Month", 1, 0, 0, 0, 0},
+		{"Day", "Month", 3, 5, 0, 0, 0},
 		{"Day", "Month", 0, 24, 0, 0, 0},
 	} {
 		for way, want := range map[string]limit.Amount{byRow: c.row, byHeader: c.header, byEdit: c.edited} {
@@ -116,6 +120,9 @@ func TestAQuietClientHasAsMuchLeftAsOneThatCalls(t *testing.T) {
 						s.call(0) // as at a node that gets the table sooner
 					}
 				})
+				if way == byHeader && c.to == "Month" {
+					s.call(0) // only a request shows this change
+				}
 				s.wait(c.after, calls)
 				if b := s.balance(); b.Used != want || b.Left != b.Quota.Burst-want {
 					t.Errorf("%+v by %s, %s, calls %t: %d tokens are used and %d left, want %d used", c, way, sharing, calls, b.Used, b.Left, want)
@@ -123,6 +130,68 @@ func TestAQuietClientHasAsMuchLeftAsOneThatCalls(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestALongerPlanInAHeaderCountsFromItsFirstRequest(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		for days, want := range []limit.Amount{85, 5, 5, 5} {
+			s := newSubscriber(t, byHeader, sharing, "Day")
+			s.call(80)
+			s.wait(days, false)
+			s.change("Month", nil)
+			s.call(5)
+			for range 10 {
+				if here, stored := s.balance().Used, s.restarted().balance().Used; here != want || stored != want {
+					t.Fatalf("%s, after %d quiet days: %d tokens are used, and %d after a restart; want %d", sharing, days, here, stored, want)
+				}
+				s.wait(1, false)
+			}
+		}
+	}
+}
+
+// restarted returns the subscriber at a new engine, which has the rows that a database still keeps.
+func (s *subscriber) restarted() *subscriber {
+	next := *s
+	next.engine = newEngine(s.t, s.snapshot)
+	for part := range record.Parts {
+		for _, r := range s.engine.Records().Export(nil, part, func(limit.Key) bool { return true }) {
+			if r.Expires <= s.now {
+				continue
+			}
+			if err := next.engine.Records().MergeStored(s.now, record.AppendData(nil, r.Key, r.Data)); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+	}
+	return &next
+}
+
+// A run stays within one month, and is too short for the exception that docs/guarantees.md makes for busy clients.
+func TestAlternatingBetweenPlansExceedsNeither(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		s := newSubscriber(t, byHeader, rapid.SampledFrom([]string{"Gossip", "Exact"}).Draw(r, "sharing"), "Day")
+		used := map[string]limit.Amount{} // by plan and period
+		for range 20 {
+			s.now = s.now.Add(rapid.SampledFrom([]limit.Span{limit.Second, 7 * limit.Hour, limit.Day}).Draw(r, "pause"))
+			s.engine.Tick(s.now, nil)
+			if rapid.IntRange(0, 9).Draw(r, "restart") == 0 {
+				s = s.restarted()
+			}
+			plan := rapid.SampledFrom([]string{"Day", "Month"}).Draw(r, "plan")
+			quota := limit.Amount(planRates[plan].Requests)
+			req := sending("a", "x-plan", plan)
+			req.Cost = quota / rapid.SampledFrom([]limit.Amount{2, 4, 100}).Draw(r, "part")
+			period := plan
+			if plan == "Day" {
+				period += fmt.Sprint(limit.Span(s.now) / limit.Day)
+			}
+			used[period] += req.Cost * limit.Amount(admitted(s.engine, s.now, req, 1))
+			if used[period] > quota {
+				r.Fatalf("%d tokens were admitted in the period %s", used[period], period)
+			}
+		}
+	})
 }
 
 // latestPeriod returns the length in days of the period that a database sees last.

@@ -47,7 +47,6 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	old := e.meters.rules()
 	rules.ChooseBackends(!e.upgrade.mixed)
-	e.records.SetPlans(rules.RecordRules)
 	rules.FindSmall(e.records)
 	e.approvals.SetRules(now, rules.Small)
 	e.index.Clear()

@@ -122,7 +122,7 @@ func (n *Node) leavesToOwner(now limit.Instant, v *view, r *record) bool {
 // the database, or from another node that owns the record and so stores them itself. owner is the node number of the record's
 // owner.
 func (n *Node) appendUnexported(out []Row, sh *shard, r *record, owner int32) []Row {
-	return n.appendRows(out, r, func(c *entry) bool {
+	return r.appendRows(out, func(c *entry) bool {
 		ownerStoresIt := c.from == owner && owner != self
 		return c.stamp > sh.exported && c.from != database && !ownerStoresIt
 	})
@@ -154,7 +154,7 @@ func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	defer sh.mu.Unlock()
 	for slot := range sh.slots {
 		if wanted(sh.slots[slot].key) {
-			out = n.appendRows(out, sh.peek(slot), func(*entry) bool { return true })
+			out = sh.peek(slot).appendRows(out, func(*entry) bool { return true })
 		}
 	}
 	return out
