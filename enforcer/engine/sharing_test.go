@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -120,6 +121,22 @@ func TestUsageSurvivesAChangeOfTheSharing(t *testing.T) {
 	admitted(p.nodes[0], p.Now(), client("c"), 1)
 	p.Run(limit.Second)
 	wantEach(t, "shared again", p.admittedByEach("c"), 0)
+}
+
+func TestOnlyARateWithoutRecordsRestartsWithExactSharing(t *testing.T) {
+	for per, want := range map[string]int{"8760h": 3, "1m": 10} {
+		for _, change := range [][2]string{{"Gossip", "Exact"}, {"Exact", "Gossip"}, {"Local", "Exact"}, {"Exact", "Local"}} {
+			rate := policy.Rate{Requests: 10, Per: per}
+			e := newEngine(t, compile(t, window(policy.FixedWindow, change[0], rate)))
+			now := noon(time.January, 8)
+			admitted(e, now, client("a"), 7)
+			now = now.Add(limit.Second)
+			e.SetPolicy(now, compile(t, window(policy.FixedWindow, change[1], rate)))
+			if got := admitted(e, now, client("a"), 20); got != want {
+				t.Errorf("10 per %s, from %s to %s: %d more requests were admitted, want %d", per, change[0], change[1], got, want)
+			}
+		}
+	}
 }
 
 // Fill resets a client of a local limit on one node only.
