@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -41,6 +42,7 @@ const (
 // after it was deleted, and after the CRDs were deleted and applied again. Without it, nothing limits
 // the policies that name no pool. The manifests cannot contain it, because kubectl cannot apply a
 // CRD and an object of its kind at once, and neither can Helm. So the keeper also applies its settings.
+// A deleted pool returns with its last spec, if this process has seen it.
 type defaultPoolKeeper struct {
 	client    client.Client
 	namespace string
@@ -48,6 +50,7 @@ type defaultPoolKeeper struct {
 	log       logr.Logger
 	spec      map[string]any // see Options.DefaultPoolSpec
 
+	last    lastDefaultPool
 	applied metav1.ObjectMeta // the UID and the generation of a pool that needs no further apply
 
 	restoreEnds time.Time // until when a restore may be under way; zero once the pool has existed
@@ -92,8 +95,48 @@ func (k *defaultPoolKeeper) ensure(ctx context.Context, create bool) (exists boo
 	if !apierrors.IsNotFound(err) || !create {
 		return false, client.IgnoreNotFound(err)
 	}
+	if last := k.last.copy(); last != nil {
+		err = k.recreate(ctx, last)
+	} else {
+		err = k.create(ctx, pool)
+	}
+	err = client.IgnoreAlreadyExists(err)
+	return err == nil, err
+}
+
+// recreate creates a deleted pool again, from the result of lastDefaultPool.copy.
+func (k *defaultPoolKeeper) recreate(ctx context.Context, pool *v1alpha1.EnforcerPool) error {
+	owners := pool.ManagedFields
+	pool.ManagedFields = nil
+	without := ""
+	if bad := pool.Annotations[unreadableAnnotation]; bad != "" {
+		without = ", except for the unreadable " + bad
+		delete(pool.Annotations, unreadableAnnotation)
+	}
+	if err := k.client.Create(ctx, pool, client.FieldOwner(fieldManager)); err != nil {
+		return fmt.Errorf("create the pool with its last spec: %w", err)
+	}
+	k.announce(pool, corev1.EventTypeNormal, "Recreated", "was deleted, so the manager created it again with its last spec"+without)
+	// Create has taken over all fields. Their owners get them back, or Helm and GitOps tools could no longer remove them.
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": pool.UID, "managedFields": owners}})
+	if err == nil {
+		err = k.client.Patch(ctx, pool, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(fieldManager))
+	}
+	if err != nil {
+		return fmt.Errorf("restore metadata.managedFields: %w", err)
+	}
+	return nil
+}
+
+// create creates a pool that this process has never seen.
+func (k *defaultPoolKeeper) create(ctx context.Context, pool *v1alpha1.EnforcerPool) error {
 	if err := k.checkRestore(ctx); err != nil {
-		return false, err
+		return err
+	}
+	var policies v1alpha1.RateLimitPolicyList
+	err := k.client.List(ctx, &policies, client.Limit(1))
+	if err != nil {
+		return err
 	}
 	if len(k.spec) == 0 {
 		err = k.client.Create(ctx, pool, client.FieldOwner(fieldManager))
@@ -102,16 +145,22 @@ func (k *defaultPoolKeeper) ensure(ctx context.Context, create bool) (exists boo
 		k.applied, err = applyDefaultSpec(ctx, k.client, pool, k.spec)
 		pool.UID = k.applied.UID
 	}
-	if apierrors.IsAlreadyExists(err) {
-		return true, nil
-	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	k.log.Info("Created the default pool, because it did not exist")
-	k.events.Eventf(pool, nil, corev1.EventTypeNormal, "Created", "Create",
-		"EnforcerPool %s did not exist, so the manager created it; to run no enforcers, set spec.replicas to 0", pool.Name)
-	return true, nil
+	kind := corev1.EventTypeNormal
+	if len(policies.Items) > 0 { // so this is hardly a new installation
+		kind = corev1.EventTypeWarning
+	}
+	k.announce(pool, kind, "Created", "did not exist, and the manager knows no earlier spec, so it created the pool with the settings of a new installation; "+
+		"if you had others, such as protection or storage, apply them again")
+	return nil
+}
+
+// announce reports a created pool in the log and in an event.
+func (k *defaultPoolKeeper) announce(pool *v1alpha1.EnforcerPool, kind, reason, what string) {
+	k.log.Info("The default pool " + what)
+	k.events.Eventf(pool, nil, kind, reason, "Create", "EnforcerPool %s %s; to run no enforcers, set spec.replicas to 0", pool.Name, what)
 }
 
 // checkRestore returns an error while the pool may be about to come back from a backup. Velero restores ConfigMaps without

@@ -98,6 +98,10 @@ func (a *applier) applyWorkload(ctx context.Context, in workload.Input, wanted c
 			return err
 		}
 	}
+	if current != nil && in.Pool.Spec.Replicas == nil {
+		// The workload may have been deleted since it was read. Without the UID, the apply would create one with a single replica.
+		wanted.SetUID(current.object.GetUID())
+	}
 	err := a.apply(ctx, in.Pool, wanted, applied)
 	if apierrors.IsInvalid(err) && current != nil && current.hasOtherStorage(in.Pool) {
 		return a.recreate(ctx, in, current, applied)

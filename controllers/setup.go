@@ -178,7 +178,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *p
 			client: mgr.GetClient(), namespace: o.Namespace, spec: o.DefaultPoolSpec,
 			events: recorder, log: mgr.GetLogger().WithName("default-pool"),
 		}
-		if err := mgr.Add(keeper); err != nil {
+		if err := errors.Join(keeper.last.watch(ctx, mgr.GetCache(), o.Namespace), mgr.Add(keeper)); err != nil {
 			return err
 		}
 	}

@@ -69,8 +69,8 @@ type Input struct {
 	// change that number.
 	New bool
 
-	// Replaced describes the workload of the other kind that a new one replaces. It is nil
-	// without one.
+	// Replaced describes the workload that a new one replaces: one of the other kind, or that of a
+	// deleted pool. It is nil without one.
 	Replaced *Replaced
 }
 

@@ -30,12 +30,7 @@ func TestADeletedDefaultPoolReturns(t *testing.T) {
 	first := w.awaitDefaultPool("")
 	w.delete(first)
 	second := w.awaitDefaultPool(first.UID)
-	wait.For(w, "the new pool is built", func() error {
-		if o, ok := w.built()["Deployment default-enforcers"]; !ok || !metav1.IsControlledBy(&o, second) {
-			return errors.New("the Deployment does not belong to it")
-		}
-		return nil
-	})
+	w.awaitDeploymentOf(second)
 }
 
 // TestDeletedCRDsReturn deletes the CRDs, and with them all pools and policies. The manager goes
