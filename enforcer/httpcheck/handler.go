@@ -49,7 +49,7 @@ type Options struct {
 
 	// TrustedHops is the number of proxies between a client and this enforcer. The client's
 	// address is that many entries from the end of X-Forwarded-For. With 0, it is the last entry
-	// that is not a trusted proxy.
+	// that is not a trusted proxy, or the last of all if the call has an appended path and TrustedProxies is nil.
 	TrustedHops int
 
 	// Headers is the family of fields in which proxies describe a request. The default is both:

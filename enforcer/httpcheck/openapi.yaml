@@ -214,7 +214,9 @@ paths:
     get:
       operationId: authWithPath
       summary: Decide the request that Envoy's external authorization forwards
-      description: Every method works. The method, host, query and headers of the call are those of the request.
+      description: |
+        Every method works. The method, host, query and headers of the call are those of the request.
+        The client is the last entry of X-Forwarded-For, unless the enforcer has --trusted-hops or --trusted-proxies.
       parameters:
       - $ref: "#/components/parameters/domain"
       - {name: path, in: path, required: true, description: The path of the request. It may contain slashes., schema: {type: string}}

@@ -72,14 +72,6 @@ func (r *recipe) spec(kind string, path ...any) object {
 	return find(find(r.objects[kind], "spec"), path...)
 }
 
-// poolEnv returns the environment variables that the page sets in the EnforcerPool.
-func (r *recipe) poolEnv() (env []string) {
-	for _, variable := range items(find(r.settings, "spec")["env"]) {
-		env = append(env, fmt.Sprint(find(variable)["name"], "=", find(variable)["value"]))
-	}
-	return env
-}
-
 func items(list any) []any {
 	all, _ := list.([]any)
 	return all

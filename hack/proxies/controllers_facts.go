@@ -109,7 +109,7 @@ func (p *pasted) start(r *recipe, envoy, app string) (err error) {
 		return err
 	}
 	p.alone, err = p.StartPool(program.PoolOptions{
-		Name: c.name + "-enforcer", Size: 1, Binary: filepath.Join(p.opts.bin, "enforcer"), Flags: []string{"--policies", policies}, Env: r.poolEnv(),
+		Name: c.name + "-enforcer", Size: 1, Binary: filepath.Join(p.opts.bin, "enforcer"), Flags: []string{"--policies", policies},
 	})
 	if err != nil {
 		return err

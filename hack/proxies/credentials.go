@@ -79,7 +79,7 @@ func (s *stage) startRestricted(r *restricted, apiServer string) (err error) {
 	}
 	r.admin = &http.Client{Transport: &http.Transport{TLSClientConfig: r.authority.Client(serverName)}, Timeout: clientTimeout}
 	r.Enforcer, err = s.NewEnforcer("restricted", filepath.Join(s.opts.bin, "enforcer"),
-		"--policies", filepath.Join(s.Dir, "limits.yaml"), "--trusted-hops", "1", "--kubeconfig", dir+"/kubeconfig",
+		"--policies", filepath.Join(s.Dir, "limits.yaml"), "--kubeconfig", dir+"/kubeconfig",
 		"--protection", "Restricted", "--callers", "certificate:proxy.shop=shop certificate:proxy.bank=bank",
 		"--tls-cert-file", dir+"/tls.crt", "--tls-private-key-file", dir+"/tls.key", "--tls-client-ca-file", dir+"/ca.crt", "--tls-permissive")
 	if err != nil {

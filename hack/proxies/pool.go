@@ -50,7 +50,7 @@ func (s *stage) startPool(name string, n int) (program.Pool, error) {
 		return nil, err
 	}
 	return s.StartPool(program.PoolOptions{
-		Name: name, Size: n, Binary: filepath.Join(s.opts.bin, "enforcer"), Flags: []string{"--policies", policies, "--trusted-hops", "1"},
+		Name: name, Size: n, Binary: filepath.Join(s.opts.bin, "enforcer"), Flags: []string{"--policies", policies},
 	})
 }
 
