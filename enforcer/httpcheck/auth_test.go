@@ -165,6 +165,7 @@ func TestInvalidSettings(t *testing.T) {
 	for query, want := range map[string]string{
 		"headers=forwarded":        "headers=forwarded: use x-forwarded or x-original, or leave it out for both",
 		"hops=-1":                  "hops=-1: write the number of proxies between clients and the enforcer, such as 1",
+		"balancers=::/1,10.0.0.1":  `balancers has \"10.0.0.1\": write networks`,
 		"deny=403&hops=one&hops=1": "hops=one: write the number",
 	} {
 		if seen, _ := ask(httpcheck.Options{}, "GET", "/v1/auth/shop?"+query, proxy, traefik); !strings.HasPrefix(seen, "400 ") || !strings.Contains(seen, want) {
@@ -175,7 +176,7 @@ func TestInvalidSettings(t *testing.T) {
 
 // Caddy forwards the client's query with its call, unless the configured URL has a query.
 func TestAClientCannotChangeTheSettings(t *testing.T) {
-	const doubtful = "headers or hops in the query of this call may come from the client"
+	const doubtful = "headers, hops or balancers in the query of this call may come from the client"
 	for _, c := range []struct {
 		query  string
 		fields header

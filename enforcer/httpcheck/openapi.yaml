@@ -170,6 +170,14 @@ paths:
         in: query
         description: The position of the client in X-Forwarded-For, from the end. With 0, it is the last address that is not a trusted proxy.
         schema: {type: integer, minimum: 0}
+      - &balancers
+        name: balancers
+        in: query
+        description: |
+          The networks of load balancers, with commas between them. The client is then the last address in X-Forwarded-For outside them,
+          whatever hops says. The search ends at an entry that is not an address, and after 8 balancers.
+          If the client's own query has the same value, and that changes the client, the call gets 400.
+        schema: {type: string}
       - &waitParameter
         name: wait
         in: query
@@ -242,6 +250,7 @@ paths:
       - *deny
       - *family
       - *hops
+      - *balancers
       - *waitParameter
       - *forwardedFor
       - *forwardedMethod
