@@ -104,7 +104,7 @@ func (s *stage) checkLayout(g generated, l layout) error {
 			return fmt.Errorf("visitor %d: %w", n+1, err)
 		}
 	}
-	errs := []error{noEscape(s.Context, outer), noForgedAddress(s.Context, outer, target), noForgedAddress(s.Context, inner, target)}
+	errs := []error{noEscape(s.Context, outer), noForgedAddress(s.Context, outer, target), noForgedAddress(s.Context, inner, target), noForgedSettings(s.Context, outer, target), noForgedSettings(s.Context, inner, target)}
 	if len(l.balancers) == 1 && l.header == "" {
 		errs = append(errs, readsPorts(s.Context, inner, g.generator))
 	}
@@ -136,8 +136,7 @@ func readsPorts(ctx context.Context, i instance, p *proxyconfig.Proxy) error {
 	const withPort = "[" + v6 + "]:4711"
 
 	// docs/reference/proxies.md admits these limits.
-	needsPort := p != proxyconfig.HAProxy && p != proxyconfig.Traefik
-	needsOwnLine := p == proxyconfig.Caddy
+	needsPort := p == proxyconfig.Nginx || p == proxyconfig.Envoy
 	countsEntries := p == proxyconfig.Traefik
 
 	for _, c := range []struct {
@@ -150,10 +149,10 @@ func readsPorts(ctx context.Context, i instance, p *proxyconfig.Proxy) error {
 		{v6, []string{withPort}, false},
 		{v6, []string{"[" + v6 + "]"}, needsPort},
 		{v6, []string{forged, withPort}, false},
-		{v6, []string{forged + ", " + withPort}, needsOwnLine},
-		{v6, []string{"[3fff:0:2::9, " + withPort}, needsOwnLine},
-		{v6, []string{`"` + forged + ", " + withPort}, needsOwnLine},
-		{v6, []string{forged + ", " + withPort + ", [2001:db8::7]:80"}, needsOwnLine || countsEntries},
+		{v6, []string{forged + ", " + withPort}, false},
+		{v6, []string{"[3fff:0:2::9, " + withPort}, false},
+		{v6, []string{`"` + forged + ", " + withPort}, false},
+		{v6, []string{forged + ", " + withPort + ", [2001:db8::7]:80"}, countsEntries},
 	} {
 		if c.skip {
 			continue
@@ -201,4 +200,16 @@ func noForgedAddress(ctx context.Context, i instance, target string) error {
 		}
 	}
 	return i.useUp(ctx, ask{target: "/address/" + newID(), from: client, header: map[string]string{"X-Forwarded-For": "unknown, 10.1.2.4:80, 10.1.2.3"}})
+}
+
+// noForgedSettings sends the parameters of forward auth in the query of a client that has used up its quota at target. An
+// application may have parameters with these names, so another client must still get its own quota with them.
+func noForgedSettings(ctx context.Context, i instance, target string) error {
+	forged := map[string]string{"X-Forwarded-For": "203.0.113.9"}
+	for _, query := range []string{"?balancers=127.0.0.0/8", "?balancers=all"} {
+		if _, err := i.expect(ctx, http.StatusTooManyRequests, ask{target: target + query, from: client, header: forged}); err != nil {
+			return err
+		}
+	}
+	return i.useUp(ctx, ask{target: "/address/" + newID() + "?balancers=127.0.0.0/8", from: client, header: forged})
 }

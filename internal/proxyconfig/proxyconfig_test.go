@@ -48,6 +48,8 @@ func TestValuesAreWrittenAsEachProxyReadsThem(t *testing.T) {
 		{Nginx, func(c *Config) { c.Origins = []string{"https://Shop.example:443/", "app://b:80"} }, `^(https://shop\.example|app://b:80)$`},
 		{Nginx, func(c *Config) { c.Hosts = []string{"A.example", "*.b.example"} }, "server_name a.example *.b.example;"},
 		{Caddy, func(c *Config) { c.Hosts = []string{"a", "b"} }, "\nhttp://a:80 http://b:80 {"},
+		{Caddy, func(c *Config) { c.Balancer = []string{"10.1.2.3/8", "::1"} }, "&hops=1&balancers=10.0.0.0/8,::1/128\n"},
+		{Caddy, func(c *Config) { c.Balancer = []string{"::1"} }, `X-Forwarded-For "{header.X-Forwarded-For}, {remote_host}"`},
 		{HAProxy, func(c *Config) { c.Wait = time.Minute }, "timeout server 61s"},
 		{HAProxy, func(*Config) {}, "global\n  .if version_atleast(3.1.2)\n  tune.lua.bool-sample-conversion "}, // it must precede lua-load
 		{Caddy, func(c *Config) { c.Wait = time.Second }, "response_header_timeout 6s"},
