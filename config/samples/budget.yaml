@@ -1,6 +1,6 @@
 # A budget of tokens of a language model for each API key. The cost of a request is known
 # only after the response, so the limit counts it in any case. docs/budgets.md says how
-# Envoy or your application sends the cost.
+# your application sends the cost.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

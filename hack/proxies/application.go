@@ -56,14 +56,10 @@ func startApplication() (*application, error) {
 
 func (a *application) close() { _ = a.server.Close() }
 
-// costField is the header field in which a client says what the application shall charge.
-const costField = "X-Cost"
-
 const exportTime = time.Second
 
-// serve answers 403 below /forbidden, upgrades to an echo, or describes the request. At /spend it
-// works for workTime, and returns the cost in X-Tokens. An export takes longer than the proxy needs to
-// send many requests.
+// serve answers 403 below /forbidden, upgrades to an echo, or describes the request. An export takes
+// longer than the proxy needs to send many requests.
 func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case strings.HasPrefix(r.URL.Path, "/forbidden"):
@@ -74,9 +70,6 @@ func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 		a.count(-1)
 	case strings.HasPrefix(r.URL.Path, "/counted/"):
 		a.counted.Add(1)
-	case r.URL.Path == "/spend":
-		time.Sleep(workTime)
-		w.Header().Set("X-Tokens", r.Header.Get(costField))
 	case r.Header.Get("Upgrade") != "":
 		echo(w, r.Header.Get("Sec-WebSocket-Key"))
 	default:

@@ -56,12 +56,10 @@ func floodedCallers() (all []caller) {
 	}
 	withAuthentication := nginxWith("")
 	withAuthentication.name = "nginx-auth"
-	budget := replacing(envoyWith("Envoy-budget", "envoy-budget.yaml"), "domain: models", "domain: shop")
-	inFlight := replacing(envoyWith("Envoy-in-flight", "envoy-in-flight.yaml"), "domain: exports", "domain: shop", "x-customer", "x-api-key")
+	inFlight := replacing(envoyInFlight(), "domain: exports", "domain: shop", "x-customer", "x-api-key")
 	return append(all,
 		caller{proxy: withAuthentication, start: (*row).startFiles},
 		caller{proxy: proxy{name: "nginx-before-Envoy", program: "envoy", waits: true}, start: (*row).startNginxBeforeEnvoy},
-		caller{proxy: budget, start: (*row).startFiles, limit: budgetLimit},
 		caller{proxy: inFlight, start: (*row).startFiles, limit: slotsLimit},
 		caller{proxy: proxy{name: "drop-in", program: "envoy"}, start: (*row).startDropIn, limit: dropInRules},
 		caller{proxy: proxy{name: "Istio-sidecar", program: "envoy", waits: true}, start: (*row).startSidecar},

@@ -55,7 +55,6 @@ func (a *floodedApplication) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	a.counts[r.URL.Path]++
 	a.mu.Unlock()
-	w.Header().Set("X-Tokens", "1")
 	if r.URL.Path == "/endless" {
 		_ = http.NewResponseController(w).Flush() // the client notices a failure
 		<-r.Context().Done()

@@ -40,8 +40,7 @@ const (
     sharing: Exact
     wait: {upTo: 5s}
 `
-	budgetLimit = quotaLimit + "    charge: Always\n"
-	slotsLimit  = `  - name: slots
+	slotsLimit = `  - name: slots
     key: ["descriptor['customer']"]
     inFlight: {requests: 100, timeout: 10m, slot: "descriptor['request_id']"}
 `

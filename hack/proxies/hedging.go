@@ -40,7 +40,7 @@ func (s *stage) checkHedging() error {
 		{proxyNamed("Envoy-ext_authz"), s.hedges},
 		{proxyNamed("Istio"), s.hedges},
 		{proxyNamed("Envoy-Gateway"), s.hedges},
-		{envoyWith("Envoy-in-flight", "envoy-in-flight.yaml"), s.doesNotHedge},
+		{envoyInFlight(), s.doesNotHedge},
 	} {
 		if err := s.withFrozenEnforcer(c.proxy, path, c.check); err != nil {
 			return fmt.Errorf("hedging at %s: %w; files and logs are in %s", c.proxy.name, err, s.Dir)

@@ -136,7 +136,7 @@ func run(ctx context.Context, opts options) error {
 	if err := s.checkCredentials(lanes, results); err != nil {
 		return err
 	}
-	if err := s.checkSecondCalls(pool); err != nil {
+	if err := s.checkSecondCall(pool); err != nil {
 		return err
 	}
 	if err := s.checkOutages(pool, lanes, results); err != nil {

@@ -153,7 +153,7 @@ func envoyWithSecondCall() proxy {
 		"x-customer, descriptor_key: customer", "x-api-key, descriptor_key: api_key",
 	)
 	p := shipped("Envoy", func(_, text string) (string, error) { return changes.Replace(text), nil })
-	inFlight := envoyWith(p.name, "envoy-in-flight.yaml")
+	inFlight := envoyInFlight()
 	p.files = inFlight.files
 	p.wrapper = inFlight.wrapper
 	return p

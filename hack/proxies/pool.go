@@ -38,14 +38,11 @@ const poolSize = 3
 // startPool starts n enforcers that share their counts.
 func (s *stage) startPool(name string, n int) (program.Pool, error) {
 	policies := filepath.Join(s.Dir, "limits.yaml")
-	text := limits + "---\n" + toDescriptors.Replace(limits)
-	for _, sample := range []string{"budget.yaml", "in-flight.yaml"} {
-		more, err := os.ReadFile(filepath.Join(s.opts.config, "../samples", sample))
-		if err != nil {
-			return nil, err
-		}
-		text += "---\n" + string(more)
+	inFlight, err := os.ReadFile(filepath.Join(s.opts.config, "../samples/in-flight.yaml"))
+	if err != nil {
+		return nil, err
 	}
+	text := limits + "---\n" + toDescriptors.Replace(limits) + "---\n" + string(inFlight)
 	if err := os.WriteFile(policies, []byte(text), 0o644); err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ type realSite struct {
 	with, without proxy
 	caches        bool
 	bareDenials   bool // the site sets its headers in a place that a denial does not reach
-	ownLimits     bool // the file asks about another domain, whose limits checkSecondCalls checks
+	ownLimits     bool // the file asks about another domain, whose limits checkSecondCall checks
 }
 
 // siteApplication is the application of all sites.

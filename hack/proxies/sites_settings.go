@@ -16,9 +16,8 @@ import (
 // realSites returns at least one site for each proxy.
 func realSites() []realSite {
 	all := append(nginxSites(), ingressSite(), haproxySite(), caddySite(), traefikSite())
-	for _, p := range []proxy{envoyWith("Envoy-budget", "envoy-budget.yaml"), envoyWith("Envoy-in-flight", "envoy-in-flight.yaml")} {
-		all = append(all, realSite{name: p.name, with: inEnvoySite(p, true), without: inEnvoySite(p, false), ownLimits: true})
-	}
+	inFlight := envoyInFlight()
+	all = append(all, realSite{name: inFlight.name, with: inEnvoySite(inFlight, true), without: inEnvoySite(inFlight, false), ownLimits: true})
 	modules := []proxy{
 		moduleFrom("istio-module.yaml", "spec", "configPatches", 0, "patch", "value"),
 		moduleFrom("envoy-gateway-module.yaml", "spec", "jsonPatches", 0, "operation", "value"),
