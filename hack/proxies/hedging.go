@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"regexp"
 	"slices"
 	"sync"
 	"syscall"
@@ -18,9 +17,6 @@ import (
 
 // hedgingName selects this check in --only.
 const hedgingName = "hedging"
-
-// tryTimeout matches the header after whose time Envoy asks a second enforcer.
-var tryTimeout = regexp.MustCompile(`(x-envoy-upstream-rq-per-try-timeout-ms, value: )"\d+"`)
 
 // againstHedging would turn hedging off, if a client's headers reached the call.
 var againstHedging = map[string]string{"X-Envoy-Upstream-Rq-Per-Try-Timeout-Ms": "0", "X-Envoy-Hedge-On-Per-Try-Timeout": "false"}
@@ -88,12 +84,12 @@ func (s *stage) hedges(i instance) (miss error) {
 	return miss
 }
 
-// doesNotHedge sends a request for each enforcer at once. One of them must stay unanswered.
+// doesNotHedge sends several requests for each enforcer at once. One of them must stay unanswered.
 func (s *stage) doesNotHedge(i instance) error {
 	const patience = 3 * time.Second // far more than a second try takes
 	ctx, cancel := context.WithTimeout(s.Context, patience)
 	defer cancel()
-	errs := make([]error, poolSize)
+	errs := make([]error, 4*poolSize) // the filter of the site takes turns at the enforcers too
 	var sending sync.WaitGroup
 	for n := range errs {
 		sending.Go(func() {
@@ -106,16 +102,4 @@ func (s *stage) doesNotHedge(i instance) error {
 	}
 	s.Say("%s: a call that takes a slot goes to one enforcer only", i.Name)
 	return nil
-}
-
-// changeOfTryTimeout matches the comment in which a file for a route asks for another tryTimeout in envoy.yaml.
-var changeOfTryTimeout = regexp.MustCompile(`(?m)^# +- \{key: x-envoy-upstream-rq-per-try-timeout-ms, value: ("\d+")\}`)
-
-// withTryTimeoutOf makes that change, if the file has one. So the edit that is checked is the one that readers make.
-func withTryTimeoutOf(part, envoy string) string {
-	change := changeOfTryTimeout.FindStringSubmatch(part)
-	if change == nil {
-		return envoy
-	}
-	return tryTimeout.ReplaceAllString(envoy, "${1}"+change[1])
 }

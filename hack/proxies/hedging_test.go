@@ -1,11 +1,26 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"sigs.k8s.io/yaml"
 )
+
+// tryTimeout matches the header after whose time Envoy asks a second enforcer.
+var tryTimeout = regexp.MustCompile(`x-envoy-upstream-rq-per-try-timeout-ms, value: "\d+"`)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 func readConfig(t *testing.T, file string) string {
 	t.Helper()
@@ -37,9 +52,16 @@ func TestAFileThatHedgesSetsTheTimeoutOfATry(t *testing.T) {
 	}
 }
 
-func TestTheFileForSlotsTurnsHedgingOff(t *testing.T) {
-	changed := withTryTimeoutOf(readConfig(t, "envoy-in-flight.yaml"), readConfig(t, "envoy.yaml"))
-	if header := tryTimeout.FindString(changed); !strings.HasSuffix(header, `"0"`) {
-		t.Errorf("after the change that envoy-in-flight.yaml asks for, envoy.yaml has %q, want a timeout of 0", header)
+func TestTheFilterForSlotsDoesNotHedge(t *testing.T) {
+	var envoy, route object
+	must(t, yaml.Unmarshal([]byte(readConfig(t, "envoy.yaml")), &envoy))
+	must(t, yaml.Unmarshal([]byte(readConfig(t, "envoy-in-flight.yaml")), &route))
+	filters := items(find(envoy, "static_resources", "listeners", 0, "filter_chains", 0, "filters", 0, "typed_config")["http_filters"])
+	at := slices.IndexFunc(filters, func(f any) bool { return find(route, "typed_per_filter_config", find(f)["name"]) != nil })
+	if at < 0 {
+		t.Fatal("envoy-in-flight.yaml names no filter of envoy.yaml")
+	}
+	if filter := fmt.Sprint(filters[at]); strings.Contains(filter, "hedge") || strings.Contains(filter, "per-try-timeout") {
+		t.Errorf("the filter of envoy-in-flight.yaml repeats slow calls, so it leaks slots: %s", filter)
 	}
 }

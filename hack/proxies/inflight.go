@@ -35,8 +35,7 @@ func envoyInFlight() proxy {
 			if !strings.Contains(string(envoy), route) {
 				return "", errors.New("envoy.yaml has no route to the application")
 			}
-			changed := withTryTimeoutOf(string(text), string(envoy))
-			return strings.Replace(changed, route, route+indent[1:]+strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", indent)+"\n", 1), nil
+			return strings.Replace(string(envoy), route, route+indent[1:]+strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", indent)+"\n", 1), nil
 		},
 	}
 }
