@@ -3,6 +3,8 @@
 #   auth/shop          spec.domain of the RateLimitPolicy
 #   shop.example, app  the host and the Service of your application
 #
+# This fails closed: while no enforcer answers, clients get 500. It needs no snippet annotations, so leave them off.
+#
 # WARNING: do not use this file with global-auth-url, or for an Ingress with auth-url, auth-type or
 # "satisfy: any". That can switch authentication off: see docs/proxies.md#nginx-with-authentication.
 apiVersion: v1
@@ -10,11 +12,15 @@ kind: ConfigMap
 metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
 data:
   # These times are for all external authentication; without them a hanging enforcer holds
-  # clients for 60 s. With shorter ones, a burst passes unchecked.
+  # clients for 60 s. With shorter ones, a burst gets 500.
   http-snippet: |
     proxy_connect_timeout 5s;
     proxy_read_timeout 5s;
     error_page 403 = @sluice_limited;  # in a server, it would hide the error pages of http{}
+    # Otherwise a proxy_cache of yours would answer in place of Sluice. The address is that of auth-url.
+    map $proxy_host $sluice_call { volatile; ~^sluice.sluice-system.svc.cluster.local:8080$ 1; }
+    proxy_cache_bypass $sluice_call;
+    proxy_no_cache $sluice_call;
   location-snippet: |
     auth_request_set $sluice_status $upstream_http_x_ratelimit_status;
     auth_request_set $sluice_retry_after $upstream_http_retry_after;
@@ -43,10 +49,6 @@ data:
       add_header RateLimit-Policy $sluice_policy always;
       return 429;
     }
-    location @sluice_unanswered { return 200; }
-  # These two allow the annotation for failing open.
-  allow-snippet-annotations: "true"
-  annotations-risk-level: Critical
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -55,8 +57,6 @@ metadata:
   annotations:
     # The full name: nginx resolves it without the search domains of the pod.
     nginx.ingress.kubernetes.io/auth-url: http://sluice.sluice-system.svc.cluster.local:8080/v1/auth/shop?deny=403&headers=x-original&hops=1
-    # Fail open; without this annotation clients get 500. It also keeps a cache from answering in place of Sluice.
-    nginx.ingress.kubernetes.io/auth-snippet: proxy_cache off; error_page 502 504 = @sluice_unanswered;
 spec:
   ingressClassName: nginx
   rules:

@@ -1,5 +1,5 @@
 # Traefik 3.7 or newer asks Sluice before each request to an Ingress that its provider kubernetesIngressNGINX serves.
-# Add the annotation to each Ingress, and remove the auth-snippet of ingress-nginx.yaml: Traefik answers 404 with it. Replace:
+# Add the annotation to each Ingress, in place of that of ingress-nginx.yaml. Replace:
 #   auth/shop          spec.domain of the RateLimitPolicy
 #   shop.example, app  the host and the Service of your application
 #

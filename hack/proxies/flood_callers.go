@@ -11,7 +11,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/netns"
-	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // caller is a proxy or a server that make flood runs.
@@ -100,7 +99,7 @@ func (r *row) startFiles() error { return r.startProxy(r.caller.proxy, r.at) }
 // roomy raises the bounds that are not those of Sluice's files: nginx's connections, and the time of a response in Envoy.
 var roomy = strings.NewReplacer("worker_connections 1024", "worker_connections 16384", "route: {cluster: app}", "route: {cluster: app, timeout: 0s}")
 
-// startProxy starts a proxy that fails open, with the timeouts of its files.
+// startProxy starts a proxy with the timeouts of its files. It fails open if they do.
 func (r *row) startProxy(p proxy, at site) error {
 	p.hasty = true
 	p.waiting = r.waiting
@@ -160,9 +159,7 @@ func (r *row) withTLS(p proxy) proxy {
 func (r *row) startNginxBeforeEnvoy() error {
 	behind := r.at
 	behind.V4 = r.at.Inner
-	nginx := proxy{
-		program: "nginx", files: []string{"nginx-before-envoy.conf"}, wrapper: proxytest.NginxMain, command: proxytest.NginxCommand,
-		place: func(at site) []string { return append(proxytest.PlaceNginx(at), "envoy:80", at.Inner) },
-	}
-	return errors.Join(r.startProxy(proxyNamed("Envoy-ext_proc"), behind), r.startProxy(nginx, r.at))
+	before := r.at
+	before.App = behind.V4
+	return errors.Join(r.startProxy(proxyNamed("Envoy-ext_proc"), behind), r.startProxy(nginxBeforeEnvoy(), before))
 }

@@ -22,6 +22,9 @@ const (
 // ownPage is the reason why a proxy lacks factProblem.
 const ownPage = "nginx answers with its own HTML page"
 
+// needsSnippets is the reason why ingress-nginx never fails open.
+const needsSnippets = "it would need snippet annotations, with which every author of an Ingress can configure nginx"
+
 // decidesItself is the reason why the module never fails closed after its start.
 const decidesItself = "it goes on deciding, with the last policies and its own counts"
 
@@ -44,11 +47,13 @@ var proxies = []proxy{
 		place: func(at site) []string {
 			return []string{"sluice.sluice-system.svc.cluster.local:8080", at.Enforcers[0].HTTP}
 		},
-		closed:  [2]string{"nginx.ingress.kubernetes.io/auth-snippet", "removed"},
 		wrapper: ingressMain,
 		ownH2:   true,
 		command: proxytest.NginxCommand,
-		lacks:   map[string]string{factProblem: ownPage, factRestart: "the controller knows one address; in a cluster its Service leads to an enforcer that is ready"},
+		lacks: map[string]string{
+			factProblem: ownPage, factHangOpen: needsSnippets, factGoneOpen: needsSnippets,
+			factRestart: "the controller knows one address; in a cluster its Service leads to an enforcer that is ready",
+		},
 	},
 	{
 		name: "HAProxy", program: "haproxy", files: []string{"haproxy.cfg", "haproxy.lua"}, waits: true,

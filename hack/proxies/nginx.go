@@ -34,6 +34,15 @@ func (s *stage) checkRedirects(e *program.Enforcer) error {
 	return nil
 }
 
+// nginxBeforeEnvoy returns an nginx whose application is an Envoy.
+func nginxBeforeEnvoy() proxy {
+	return proxy{
+		program: "nginx", files: []string{"nginx-before-envoy.conf"}, wrapper: proxytest.NginxMain, command: proxytest.NginxCommand,
+		place: func(at site) []string { return append(proxytest.PlaceNginx(at), "envoy:80", at.App) },
+		ownH2: true,
+	}
+}
+
 // ingressMain returns the part of the controller's nginx.conf that concerns authorization, with
 // the snippets of the ConfigMap and the annotations of the Ingress at their places.
 func ingressMain(at site, file string) (string, error) {

@@ -55,7 +55,9 @@ func (s *stage) checkOutages(pool program.Pool, lanes []*lane, t *table) error {
 func (s *stage) checkUnanswered(lanes []*lane, t *table, open, closed string) {
 	var checking sync.WaitGroup
 	for _, l := range lanes {
-		checking.Go(func() { t.set(open, l.name, s.passes(l.open)) })
+		if l.lacks[open] == "" {
+			checking.Go(func() { t.set(open, l.name, s.passes(l.open)) })
+		}
 		if l.lacks[closed] == "" {
 			checking.Go(func() { t.set(closed, l.name, s.refuses(l)) })
 		}

@@ -30,7 +30,7 @@ type proxy struct {
 	generator *proxyconfig.Proxy
 	settings  func(*proxyconfig.Config) // may be nil
 
-	// closed is the change for failing closed, in a file without a generator.
+	// closed is the change for failing closed, in a file without a generator. It is empty if the file always does.
 	closed [2]string
 
 	// waiting lets requests wait for 5 s.

@@ -10,7 +10,10 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-const config = "../../config/proxies"
+const (
+	root   = "../.."
+	config = root + "/config/proxies"
+)
 
 // TestEveryReplacementIsInTheFiles finds names that the program replaces, but no file
 // contains. The proxy would then ask a wrong address.
@@ -96,6 +99,18 @@ func TestEachWaitingProxyDeclaresAWait(t *testing.T) {
 		declares := regexp.MustCompile(`(?m)^[^#\n]*(&wait=|sluice-max-wait, value: )5s`).MatchString(edited)
 		if p.waits && p.name != "Envoy-module" && !declares {
 			t.Errorf("%s declares no wait after its edit", p.name)
+		}
+	}
+}
+
+// With snippet annotations, every author of an Ingress can configure the nginx that all of them share.
+func TestNoFileNeedsSnippetAnnotations(t *testing.T) {
+	files, err := os.ReadDir(config)
+	must(t, err)
+	snippets := regexp.MustCompile(`allow-snippet-annotations|annotations-risk-level|nginx\.ingress\.kubernetes\.io/\w+-snippet`)
+	for _, f := range files {
+		if found := snippets.FindString(readConfig(t, f.Name())); found != "" {
+			t.Errorf("%s has %s: use a snippet of the controller's ConfigMap instead", f.Name(), found)
 		}
 	}
 }

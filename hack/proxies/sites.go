@@ -144,7 +144,7 @@ func (s *stage) checkSite(r realSite, path string) error {
 		errs = append(errs, r.limitsPages(s.Context, both[0], app))
 	}
 	pool[0].Kill()
-	if r.with.program != "envoy" { // failing open must skip only the limit
+	if r.with.program != "envoy" && r.with.lacks[factGoneOpen] == "" { // failing open must skip only the limit
 		for _, v := range visits() {
 			v.name += " without an enforcer"
 			errs = append(errs, v.compare(s.Context, both[0], both[1]))

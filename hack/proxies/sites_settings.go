@@ -96,7 +96,8 @@ func ingressSite() realSite {
 			rewritten(file, `location-snippet: \|\n`, "$0    "+nginxHeaders+"\n")
 	}
 	p := proxyNamed("ingress-nginx")
-	plain := p.rewritten(file, `(-snippet: \|\n)(    .*\n|\n)+`, "$1").rewritten(file, `auth-snippet: .*`, "auth-snippet: return 200;")
+	plain := p.rewritten(file, `(-snippet: \|\n)(    .*\n|\n)+`, "$1").
+		rewritten(file, `(.*/)auth-url: .*`, "$0\n${1}auth-snippet: return 200;") // it admits each request without a call
 	return realSite{name: p.name, with: add(p), without: add(plain), caches: true, bareDenials: true}
 }
 
