@@ -30,7 +30,6 @@ type realSite struct {
 	with, without proxy
 	caches        bool
 	bareDenials   bool // the site sets its headers in a place that a denial does not reach
-	ownLimits     bool // the file asks about another domain, whose limits checkSecondCall checks
 }
 
 // siteApplication is the application of all sites.
@@ -140,9 +139,7 @@ func (s *stage) checkSite(r realSite, path string) error {
 	for _, v := range visits() {
 		errs = append(errs, v.compare(s.Context, both[0], both[1]))
 	}
-	if !r.ownLimits {
-		errs = append(errs, r.limitsPages(s.Context, both[0], app))
-	}
+	errs = append(errs, r.limitsPages(s.Context, both[0], app))
 	pool[0].Kill()
 	if r.with.program != "envoy" && r.with.lacks[factGoneOpen] == "" { // failing open must skip only the limit
 		for _, v := range visits() {

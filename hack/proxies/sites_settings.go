@@ -16,13 +16,11 @@ import (
 // realSites returns at least one site for each proxy.
 func realSites() []realSite {
 	all := append(nginxSites(), ingressSite(), haproxySite(), caddySite(), traefikSite())
-	inFlight := envoyInFlight()
-	all = append(all, realSite{name: inFlight.name, with: inEnvoySite(inFlight, true), without: inEnvoySite(inFlight, false), ownLimits: true})
 	modules := []proxy{
 		moduleFrom("istio-module.yaml", "spec", "configPatches", 0, "patch", "value"),
 		moduleFrom("envoy-gateway-module.yaml", "spec", "jsonPatches", 0, "operation", "value"),
 	}
-	for _, p := range slices.Concat(proxies, modules) {
+	for _, p := range slices.Concat(proxies, modules, []proxy{envoyInFlight()}) {
 		if p.program == "envoy" {
 			all = append(all, realSite{name: p.name, with: inEnvoySite(p, true), without: inEnvoySite(p, false), caches: true})
 		}
