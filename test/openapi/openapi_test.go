@@ -136,6 +136,7 @@ func forwardAuth(c *checker, url string) {
 	c.send(url, 403, call{route: nginx, headers: []string{"X-Api-Key", "banned", "X-Original-Url", "https://shop.example/"}})
 	c.send(url, 403, call{route: nginx, headers: twoKeys})
 	c.send(url, 403, call{route: "GET /v1/auth/paid?deny=403", headers: []string{"X-Forwarded-Uri", "/plain"}})
+	c.send(url, 400, call{route: "GET /v1/auth/storefront?hops=1&balancers=all"})
 	c.send(url, 400, call{route: "GET /v1/auth/storefront?hops=-1", invalid: true})
 	c.send(url, 400, call{route: "GET /v1/auth/storefront?headers=both", invalid: true})
 }
