@@ -143,9 +143,13 @@ func (r *row) restartPool() error {
 	return nil
 }
 
-func (r *row) enforcerFlags() (flags []string, _ error) {
+func (r *row) enforcerFlags() ([]string, error) {
+	flags, err := r.RemoteFlags()
+	if err != nil {
+		return nil, err
+	}
 	if r.tls {
-		flags = []string{"--tls-cert-file", r.Dir + "/tls.crt", "--tls-private-key-file", r.Dir + "/tls.key"}
+		flags = append(flags, "--tls-cert-file", r.Dir+"/tls.crt", "--tls-private-key-file", r.Dir+"/tls.key")
 	}
 	if r.caller.limit == dropInRules {
 		file, err := r.write("rules.yaml", dropInRules)

@@ -83,6 +83,9 @@ func (r *row) setUp() (err error) {
 		return err
 	}
 	r.at = site{Dir: filepath.Join(r.Dir, r.id()), V4: r.pod.IP + ":80", H2: r.pod.IP + ":81", Inner: "127.0.0.1:8079", App: r.app.address}
+	if r.at.GossipKeyFile, err = r.GossipKeyFile(); err != nil {
+		return err
+	}
 	if err := r.startPool(); err != nil {
 		return err
 	}

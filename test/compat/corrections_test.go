@@ -8,4 +8,7 @@ type correction struct {
 
 // corrections has the corrections by the names of their steps. CHANGELOG.md tells users about each one. Empty the list
 // when you add a release.
-var corrections = map[string]correction{}
+var corrections = map[string]correction{
+	"gRPC a descriptor with a refund": {"by default, any caller could refund any quota", []string{"response.0.overall_code", "response.0.statuses.0"}},
+	"gRPC a check with a description": {"the digest covers the new default of refunds", []string{"response.0.decisions.0.description.digest"}},
+}

@@ -25,7 +25,7 @@ func PlaceEnvoy(at Site) []string {
 	}
 	return append(pairs, // of envoy-module.yaml
 		"dns:default-enforcers.sluice-system:7946", strings.Join(gossip, ","),
-		"gossipKeyFile: /etc/sluice/gossip/keys", "gossipListen: "+at.Host()+":0")
+		"gossipKeyFile: /etc/sluice/gossip/keys", fmt.Sprintf("gossipKeyFile: %q\n%18sgossipListen: %s:0", at.GossipKeyFile, "", at.Host()))
 }
 
 // socketAddress writes an address as Envoy does.

@@ -19,6 +19,8 @@ type Site struct {
 	Inner     string // address at which the proxy asks itself
 	App       string
 	Enforcers program.Pool
+
+	GossipKeyFile string // for the module; it needs none on loopback
 }
 
 // Host returns the address of V4, without its port.
