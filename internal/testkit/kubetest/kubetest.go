@@ -157,10 +157,10 @@ func (c *Cluster) AwaitReady(namespace, name string) error {
 	return err
 }
 
-// EnforcerFlags returns the flags with which an enforcer joins the default pool.
+// EnforcerFlags returns the flags with which an enforcer joins the default pool. pool.yaml says why it is open.
 func (c *Cluster) EnforcerFlags() ([]string, error) {
 	config, err := c.serviceAccount("sluice-enforcer")
-	return []string{"--kubeconfig", config, "--pool-namespace", Namespace, "--pool-name", "default"}, err
+	return []string{"--kubeconfig", config, "--pool-namespace", Namespace, "--pool-name", "default", "--protection", "Open"}, err
 }
 
 // ManagerFlags returns the flags with which the manager serves the enforcers of the default pool.

@@ -32,7 +32,7 @@ const (
 )
 
 var (
-	errNoToken = &refusal{http.StatusUnauthorized, "this pool is protected, and the request has no token: use kubectl sluice without --enforcer, " +
+	errNoToken = &refusal{http.StatusUnauthorized, "this pool is protected, and the request has no token: use kubectl sluice, " +
 		"or send a token in the header " + v1alpha1.AdminTokenHeader + ", as docs/security.md shows; spec.protection Open would let everyone read and reset quotas"}
 	errLongLived = &refusal{http.StatusUnauthorized, fmt.Sprintf("the token is valid for too long: create one for at most %.0f minutes", v1alpha1.MaxAdminTokenLifetime.Minutes())}
 	errTooMany   = &refusal{http.StatusTooManyRequests, "your address has sent too many new tokens: try again in a second"}
