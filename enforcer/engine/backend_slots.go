@@ -34,28 +34,41 @@ type slotCharge struct {
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	meter := &s.rules.Snapshot.Meters[m.Meter]
-	a := countAsk(m.Key, meter)
-	tokens := limit.Amount(1)
-	switch {
-	case s.reservesSlots():
+	var a hold.Ask
+	if s.reservesSlots() {
+		a = countAsk(m.Key, meter)
 		a.Op = hold.Take
 		a.Hold.Lo = s.hold.Lo
 		a.Timeout = min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
-	case m.Slot != 0 && m.Cost > 0:
-		a.Op = hold.Take
-		a.Hold.Lo = a.Hold.Lo ^ m.Slot
-	case m.Slot != 0 && m.Cost < 0:
-		a.Op = hold.Settle
-		a.Hold.Lo = a.Hold.Lo ^ m.Slot
+		a.Number = askNumber(a.Op, a.Hold)
+	} else {
+		a = namedSlotAsk(m, meter)
+	}
+	tokens := limit.Amount(1)
+	if a.Op == hold.Settle {
 		tokens = 0
 	}
 	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.reservesSlots() {
 		a.CouldWait(min(s.turn.MaxWait, meter.Shadow.UpTo))
 	}
-	a.Number = askNumber(a.Op, a.Hold)
 	s.results[i].tokens = tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
+}
+
+// namedSlotAsk builds the Ask of a check. If the limit derives the ID of a slot from the request, a positive cost takes that slot,
+// and a negative one returns it.
+func namedSlotAsk(m *match.Charge, meter *policy.Meter) hold.Ask {
+	a := countAsk(m.Key, meter)
+	if m.Slot != 0 && m.Cost != 0 {
+		a.Hold.Lo ^= m.Slot
+		a.Op = hold.Take
+		if m.Cost < 0 {
+			a.Op = hold.Settle
+		}
+	}
+	a.Number = askNumber(a.Op, a.Hold)
+	return a
 }
 
 // countAsk builds the question to the owner whether a client has a free slot. Clients that share a capacity have one counter,

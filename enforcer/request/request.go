@@ -118,7 +118,7 @@ const (
 )
 
 // Caller waits for the answer to a Request. If it also has the method Done of a context.Context, a request that waits
-// its turn frees its place as soon as the caller leaves.
+// ends as soon as the caller leaves.
 type Caller interface {
 	// Err returns an error if the caller has left.
 	Err() error

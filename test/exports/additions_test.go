@@ -17,7 +17,8 @@ import (
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
 var additions = map[string]string{
-	"enforcer/gossipkey.Key.IsPlain": "package seal must tell the line plain of a key file from a secret",
+	"enforcer/engine.Engine.CallerLeft": "package call tells the engine that it has cancelled a check",
+	"enforcer/gossipkey.Key.IsPlain":    "package seal must tell the line plain of a key file from a secret",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.
