@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
@@ -163,6 +164,15 @@ func TestTheSnippetForRequestsInFlight(t *testing.T) {
 		for _, what := range []string{"a client that has left", "a complete response"} {
 			wait.For(t, "the slot of "+what, func() error { return gets(http.StatusOK, of("one", "/")) })
 		}
+	})
+
+	t.Run("a client that leaves during the call keeps no slot", func(t *testing.T) {
+		for n := range 300 {
+			ctx, leave := context.WithTimeout(t.Context(), time.Duration(n)*10*time.Microsecond)
+			_, _ = i.send(ctx, of("one", "/")) // most end with the timeout
+			leave()
+		}
+		wait.For(t, "the slot", func() error { return gets(http.StatusOK, of("one", "/")) })
 	})
 
 	t.Run("a request without a slot refunds nothing", func(t *testing.T) {
