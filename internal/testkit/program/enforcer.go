@@ -3,6 +3,7 @@ package program
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
@@ -66,11 +66,9 @@ func (s *Stage) GossipKeyFile() (string, error) {
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
-	key, err := gossipkey.New(rand.Reader)
-	if err != nil {
-		return "", err
-	}
-	return path, os.WriteFile(path, gossipkey.Format([]gossipkey.Key{key}), 0o600)
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return path, os.WriteFile(path, base64.StdEncoding.AppendEncode(nil, key), 0o600)
 }
 
 func (e *Enforcer) command() *exec.Cmd {
