@@ -40,7 +40,8 @@ func TestACallerThatLeavesKeepsNoNamedSlot(t *testing.T) {
 			c.before(p, node, (node+1)%3)
 			p.Run(limit.Second)
 			next := p.slotCheck(0, "/b", 1)
-			if _ = p.run(next); next.Answer.Outcome != c.want {
+			_ = p.run(next)
+			if next.Answer.Outcome != c.want {
 				t.Errorf("%s, at node %d: the next request is %v, want %v", name, node, next.Answer.Outcome, c.want)
 			}
 		}

@@ -30,10 +30,12 @@ func TestACallWaitsUntilTheBacklogIsParsed(t *testing.T) {
 					wentOn()
 				}()
 				reads := 0
-				for synctest.Wait(); ctx.Err() == nil && reads <= c.want; synctest.Wait() {
+				synctest.Wait()
+				for ctx.Err() == nil && reads <= c.want {
 					reads++
 					b.beforeRead()
 					b.afterRead(time.Now(), read, rest)
+					synctest.Wait()
 				}
 				if reads != c.want {
 					t.Errorf("the call has waited for %d reads, want %d", reads, c.want)
