@@ -3,6 +3,7 @@ package rls
 import (
 	"fmt"
 	"math"
+	"slices"
 	"net/http"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -55,6 +56,9 @@ func (w *scratch) translate(in *rlsv3.RateLimitRequest) error {
 	w.req.Descriptors = descriptors
 	if len(descriptors) == 0 {
 		return first
+	}
+	if !slices.ContainsFunc(descriptors, func(d request.Descriptor) bool { return d.Cost >= 0 }) {
+		w.req.Cost = 0 // the call only gives something back, so limits that read no descriptor must not count it as a request
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -188,6 +189,26 @@ func TestTheSnippetForRequestsInFlight(t *testing.T) {
 		}
 		must(t, gets(http.StatusTooManyRequests, of("daily", "/")))
 	})
+}
+
+func TestTheCallThatReturnsASlotIsNoRequest(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	const forAll = "  - {name: all, rate: {requests: 3, per: 24h}}\n"
+	s, pool := startEnforcer(t, toDescriptors.Replace(limits), exportLimits+forAll)
+	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(app.Close)
+	i := s.startInTest(t, envoyInFlight(), app.Listener.Addr().String(), pool)
+	for _, want := range []int{http.StatusOK, http.StatusOK, http.StatusOK, http.StatusTooManyRequests} {
+		_, err := i.expect(t.Context(), want, ask{target: "/", header: map[string]string{"X-Customer": "one"}})
+		must(t, err)
+		wait.For(t, "the slot to return", func() error {
+			m, err := pool[:1].Metrics()
+			if open := m.Sum("sluice_holds_open"); open > 0 {
+				return fmt.Errorf("%.0f are taken", open)
+			}
+			return err
+		})
+	}
 }
 
 // startEnforcer returns a stage with one enforcer, whose counts are exact at once. The pool repeats it for each line of a file.
