@@ -5,6 +5,9 @@
 #
 # This fails closed: while no enforcer answers, clients get 500. It needs no snippet annotations, so leave them off.
 #
+# With use-forwarded-headers or use-proxy-protocol, also set proxy-real-ip-cidr to the networks of your balancers.
+# By default the controller believes every sender, so clients could choose their address.
+#
 # WARNING: do not use this file with global-auth-url, or for an Ingress with auth-url, auth-type or
 # "satisfy: any". That can switch authentication off: see docs/proxies.md#nginx-with-authentication.
 apiVersion: v1
@@ -17,8 +20,8 @@ data:
     proxy_connect_timeout 5s;
     proxy_read_timeout 5s;
     error_page 403 = @sluice_limited;  # in a server, it would hide the error pages of http{}
-    # Otherwise a proxy_cache of yours would answer in place of Sluice. The address is that of auth-url.
-    map $proxy_host $sluice_call { volatile; ~^sluice.sluice-system.svc.cluster.local:8080$ 1; }
+    # Otherwise a proxy_cache of yours would answer in place of Sluice. This covers all external authentication.
+    map $uri $sluice_call { volatile; ~^/_external-auth 1; }
     proxy_cache_bypass $sluice_call;
     proxy_no_cache $sluice_call;
   location-snippet: |

@@ -112,6 +112,7 @@ server {
     proxy_pass $target;
   }
   location / {
+    set $proxy_host shop-app-8080;
     auth_request /_external-auth;
     proxy_http_version 1.1;
     proxy_connect_timeout 5s;
