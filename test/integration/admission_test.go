@@ -17,42 +17,41 @@ import (
 func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
-	w.openPool()
 	reads := func(version int) {
 		e := w.enforcers[0]
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.maxVersion = version
 	}
-	reads(5)
+	reads(6)
 	w.stop()
 	rival := w.createNamespace("rival")
-	refusing := w.newPolicy(rival, "refusing", "refusing", byKey)
-	refusing.Spec.Limits[0].Refunds = v1alpha1.RefundsDeny
-	w.create(refusing)
+	banning := w.newPolicy(rival, "banning", "banning", byKey)
+	banning.Spec.Limits[0].Ban = "1m"
+	w.create(banning)
 	w.startManager()
 
 	large := w.policy(rival, "large", "large", `request.path.matches(r'^[\pL\pN]{1,200}$') ? 'a' : 'b'`)
 	squatter := w.policy(rival, "squatter", w.shop+".orders", byKey)
 	w.awaitPolicy(large, v1alpha1.ConditionAccepted, isFalse, v1alpha1.ReasonBudgetExceeded)
 	w.awaitPolicy(squatter, v1alpha1.ConditionAccepted, isFalse, "belongs to namespace "+w.shop)
-	w.awaitPolicy(refusing, v1alpha1.ConditionAccepted, isFalse, `has an enforcer of release "v0.9.0" that is only known to read version 5`)
+	w.awaitPolicy(banning, v1alpha1.ConditionAccepted, isFalse, `has an enforcer of release "v0.9.0" that is only known to read version 6`)
 	w.awaitReady(w.policy(w.shop, "orders", "", byKey))
-	if w.enforcers[0].runs(client.ObjectKeyFromObject(refusing)) != nil {
+	if w.enforcers[0].runs(client.ObjectKeyFromObject(banning)) != nil {
 		t.Error("the document has a policy that an enforcer cannot read")
 	}
 
 	reads(0)
-	w.awaitReady(refusing)
+	w.awaitReady(banning)
 
 	// A rollback, and a new manager, leave the policy in force.
 	w.stop()
-	reads(5)
+	reads(6)
 	w.startManager()
 	wait.For(w, "the policy has a warning", func() error {
-		w.read(refusing)
-		c := meta.FindStatusCondition(refusing.Status.Conditions, v1alpha1.ConditionAccepted)
-		if c.Reason != v1alpha1.ReasonAccepted || w.enforcers[1].runs(client.ObjectKeyFromObject(refusing)) == nil {
+		w.read(banning)
+		c := meta.FindStatusCondition(banning.Status.Conditions, v1alpha1.ConditionAccepted)
+		if c.Reason != v1alpha1.ReasonAccepted || w.enforcers[1].runs(client.ObjectKeyFromObject(banning)) == nil {
 			t.Fatalf("the policy is out of force, with the condition %+v", c)
 		}
 		if !strings.Contains(c.Message, "warning") {
