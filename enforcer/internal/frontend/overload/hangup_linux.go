@@ -2,7 +2,6 @@ package overload
 
 import (
 	"net"
-	"sync"
 	"syscall"
 	"time"
 	"unsafe"
@@ -11,14 +10,14 @@ import (
 )
 
 // hangUp finds out whether the caller has closed a connection, even if the process has not read that far.
+// It serves one call at a time.
 type hangUp struct {
-	raw syscall.RawConn
-
-	mu   sync.Mutex // guards info; HTTP/2 has several calls at once
+	raw  syscall.RawConn
 	info unix.TCPInfo
 	ask  func(fd uintptr) // a field, so that a check does not allocate
 }
 
+// newHangUp returns nil if the kernel cannot be asked.
 func newHangUp(c *net.TCPConn) *hangUp {
 	raw, err := c.SyscallConn()
 	if err != nil {
@@ -34,13 +33,8 @@ func newHangUp(c *net.TCPConn) *hangUp {
 	return h
 }
 
-// happened reports whether the caller has given up. It is false for nil.
+// happened reports whether the caller has given up.
 func (h *hangUp) happened() bool {
-	if h == nil {
-		return false
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	if h.raw.Control(h.ask) != nil {
 		return true // the connection is closed
 	}

@@ -12,7 +12,8 @@
 // The calls that have been read must still leave CPU time for sharing counts, see timeslice.go.
 //
 // A call that its proxy has given up while it waited must not be charged, because the proxy has asked another enforcer.
-// With HTTP/1, the proxy has closed the connection: see hangup_linux.go. With HTTP/2, it has sent a cancellation: see backlog.go.
+// With HTTP/1, the proxy has closed the connection: see pauses.go and hangup_linux.go.
+// With HTTP/2, it has sent a cancellation: see backlog.go.
 package overload
 
 import (
@@ -48,6 +49,7 @@ type Throttle struct {
 	now      func() time.Time
 	created  time.Time
 	slice    timeSlice
+	pauses   pauses
 
 	unmeasured atomic.Int64 // bytes read since the last measurement
 	behind     atomic.Bool  // connections wait, or did at the last measurement
@@ -70,6 +72,9 @@ func New() *Throttle {
 	g.slice.front = make(chan struct{}, runtime.GOMAXPROCS(0))
 	return g
 }
+
+// age returns the time since the Throttle was created.
+func (g *Throttle) age() time.Duration { return g.now().Sub(g.created) }
 
 // inProgress returns the number of goroutines that wait for the CPU.
 func (g *Throttle) inProgress() int { return g.runnable() + int(g.slice.waiting.Load()) }

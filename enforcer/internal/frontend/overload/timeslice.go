@@ -51,7 +51,7 @@ func (g *Throttle) Yield() {
 // hasTimeLeft reports whether a call may run now. It begins a new slice if the last probe has run.
 func (g *Throttle) hasTimeLeft() bool {
 	s := &g.slice
-	now := g.now().Sub(g.created)
+	now := g.age()
 	age := now - time.Duration(s.began.Load())
 	if s.probing.Load() {
 		return age < sliceTime
