@@ -115,7 +115,7 @@ func (c *cluster) runOnIPv6(t *testing.T) {
 	if err != nil || len(state.Peers) != poolSize-1 || !netip.MustParseAddrPort(state.Peers[0].Address).Addr().Is6() {
 		t.Errorf("peers %+v (%v), want two with IPv6", state.Peers, err)
 	}
-	if out := shell(t, "kubectl get"+six); strings.Contains(out, v1alpha1.ReasonCountsLost) || !strings.HasSuffix(out, " NoStorage,Open\n") {
+	if out := shell(t, "kubectl get"+six); strings.Contains(out, v1alpha1.ReasonCountsLost) || !strings.HasSuffix(out, " NoStorage\n") {
 		t.Error("want advice, and no warning about the first start")
 	}
 
