@@ -23,9 +23,12 @@ func PlaceEnvoy(at Site) []string {
 			fmt.Sprintf("{address: enforcer-%d, port_value: 8080}", i+1), socketAddress(e.HTTP),
 			fmt.Sprintf("{address: enforcer-%d, port_value: 8081}", i+1), socketAddress(e.RLS))
 	}
-	return append(pairs, // of envoy-module.yaml
-		"dns:default-enforcers.sluice-system:7946", strings.Join(gossip, ","),
-		"gossipKeyFile: /etc/sluice/gossip/keys", fmt.Sprintf("gossipKeyFile: %q\n%18sgossipListen: %s:0", at.GossipKeyFile, "", at.Host()))
+	for _, spaces := range []int{18, 14} { // as in envoy-module.yaml, and as in the module's files for gateways
+		newLine := "\n" + strings.Repeat(" ", spaces)
+		pairs = append(pairs, newLine+"gossipKeyFile: /etc/sluice/gossip/keys",
+			fmt.Sprintf("%sgossipKeyFile: %q%sgossipListen: %s:0", newLine, at.GossipKeyFile, newLine, at.Host()))
+	}
+	return append(pairs, "dns:default-enforcers.sluice-system:7946", strings.Join(gossip, ","))
 }
 
 // socketAddress writes an address as Envoy does.
