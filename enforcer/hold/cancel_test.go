@@ -1,6 +1,10 @@
 package hold
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/lease"
+)
 
 // The owner answers a Take with Full. Another copy of the Take arrives after the Settle, when a slot is free.
 func TestALateTakeAfterFullLeaksNoSlot(t *testing.T) {
@@ -49,5 +53,44 @@ func testLateTake(t *testing.T, repeated bool) {
 	late.deliver(t, now.Add(lateTime), "a", owner)
 	if inUse := owner.InUse(take); inUse != 1 {
 		t.Errorf("%d slots are in use after a caller has repeated its request, want 1", inUse)
+	}
+}
+
+// A refused caller repeats its request at once, when a slot has become free. The owner ignores that Take for lateTime.
+func TestARepeatedTakeIsGrantedBeforeItsCallerGivesUp(t *testing.T) {
+	for tick := interval; tick <= 3*interval/2; tick += interval / 50 { // real ticks come late
+		now := began
+		asker, owner := New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
+		first, take := takeOfClient(0), takeOfClient(0)
+		take.Hold.Lo = 7
+		take.Number = 70
+		owner.Do(now, first, nil)
+		asker.SetView(now, viewOfTwo("a", "b", false))
+		owner.SetView(now, viewOfTwo("b", "a", true))
+		exchange := func() {
+			for range 3 {
+				tickAndDeliver(t, now, asker, "a", owner)
+				tickAndDeliver(t, now, owner, "b", asker)
+			}
+		}
+		ask := func() Result {
+			for asker.Do(now, take, nil); ; now = now.Add(tick) {
+				exchange()
+				if !asker.Unanswered(take.Number) {
+					return asker.Do(now, take, nil)
+				}
+			}
+		}
+		exchange()
+		if got := ask(); got != Full {
+			t.Fatalf("the first Take gets %v, want Full", got)
+		}
+		asker.Cancel(now, take, Full, 74)
+		exchange()
+		owner.Do(now, Ask{Op: Settle, Hold: first.Hold, Number: 78}, nil)
+		repeatedAt := now
+		if got := ask(); got != Done || now.Sub(repeatedAt) >= lease.Patience {
+			t.Errorf("with ticks of %v, the repeated Take gets %v after %v, want Done within %v", tick, got, now.Sub(repeatedAt), lease.Patience)
+		}
 	}
 }
