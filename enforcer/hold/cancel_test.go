@@ -74,12 +74,13 @@ func TestARepeatedTakeIsGrantedBeforeItsCallerGivesUp(t *testing.T) {
 			}
 		}
 		ask := func() Result {
-			for asker.Do(now, take, nil); ; now = now.Add(tick) {
+			asker.Do(now, take, nil)
+			exchange()
+			for asker.Unanswered(take.Number) {
+				now = now.Add(tick)
 				exchange()
-				if !asker.Unanswered(take.Number) {
-					return asker.Do(now, take, nil)
-				}
 			}
+			return asker.Do(now, take, nil)
 		}
 		exchange()
 		if got := ask(); got != Full {
@@ -89,7 +90,8 @@ func TestARepeatedTakeIsGrantedBeforeItsCallerGivesUp(t *testing.T) {
 		exchange()
 		owner.Do(now, Ask{Op: Settle, Hold: first.Hold, Number: 78}, nil)
 		repeatedAt := now
-		if got := ask(); got != Done || now.Sub(repeatedAt) >= lease.Patience {
+		got := ask()
+		if got != Done || now.Sub(repeatedAt) >= lease.Patience {
 			t.Errorf("with ticks of %v, the repeated Take gets %v after %v, want Done within %v", tick, got, now.Sub(repeatedAt), lease.Patience)
 		}
 	}
