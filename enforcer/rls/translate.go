@@ -3,8 +3,8 @@ package rls
 import (
 	"fmt"
 	"math"
-	"slices"
 	"net/http"
+	"slices"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
