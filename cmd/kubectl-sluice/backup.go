@@ -31,7 +31,7 @@ Usage:
 Examples:
   kubectl sluice backup usage.backup
   kubectl sluice backup usage.backup --pool billing
-  kubectl sluice backup usage.backup --enforcer http://127.0.0.1:9091,http://127.0.0.1:9092  # a tunnel to each enforcer
+  kubectl sluice backup usage.backup --enforcer http://127.0.0.1:9091,http://127.0.0.1:9092  # through tunnels
 `,
 	namespace: wholePool,
 	read: func(*pflag.FlagSet) func([]string) (plugin.Command, error) {
@@ -60,7 +60,7 @@ Usage:
 Examples:
   kubectl sluice restore usage.backup
   kubectl sluice restore usage.backup --pool billing --replace
-  kubectl sluice restore usage.backup --enforcer http://127.0.0.1:9091,http://127.0.0.1:9092  # a tunnel to each enforcer
+  kubectl sluice restore usage.backup --enforcer http://127.0.0.1:9091,http://127.0.0.1:9092  # through tunnels
 `,
 	namespace: wholePool,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
