@@ -25,7 +25,7 @@ func openKeyFile(o *Options) (*seal.File, error) {
 }
 
 // gossipKeys returns the keys of the gossip port, or nil for unencrypted messages. An enforcer with neither
-// keys nor peers gets a key that nobody knows, so no other host can send it counts.
+// keys nor peers gets a random key, so no other host can send it counts.
 func (e *Enforcer) gossipKeys() (*seal.Ring, error) {
 	if e.keys == nil && e.peers.Source == nil {
 		return seal.NewPrivateRing()

@@ -98,7 +98,7 @@ func (c customers) checkDoors(t *testing.T) {
 		wantAnswer(t, http.StatusUnauthorized, http.MethodPut, adminURL(&pods[i])+"/v1/keys", reset)
 		wantAnswer(t, http.StatusUnauthorized, http.MethodGet, adminURL(&pods[i])+"/v1/records", "")
 	}
-	const other = customerCount // whose balance check does not read
+	const other = customerCount // an extra customer, so that the checked balances stay the same
 	askFor(t, other, &pods[0], "check")
 	for _, limit := range []string{"default", "exact"} {
 		shell(t, fmt.Sprintf("kubectl sluice keys reset %s %s -n shop --key %d", policy, limit, other))

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Asking the kernel about each call would cost up to a twentieth of its CPU time. So only calls that may have waited are checked:
-// those that follow a gap in which the process has handled none, and those in an overload.
+// Asking the kernel about each call would cost up to a twentieth of its CPU time. So only calls that may have waited are checked.
+// A call may have waited during an overload, or after a gap in which the process has handled no call.
 const (
 	// shortestPause is the shortest such gap. Larger: it misses pauses after which nginx and HAProxy give up, which is at 150 ms.
 	// Smaller: more calls of a quiet enforcer are checked.
