@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // The owner answers a Take with Full. Another copy of the Take arrives after the Settle, when a slot is free.
@@ -14,13 +15,7 @@ func TestALateTakeAfterFullLeaksNoSlot(t *testing.T) {
 
 func testLateTake(t *testing.T, repeated bool) {
 	now := began
-	asker, owner := New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
-	first, take := takeOfClient(0), takeOfClient(0)
-	take.Hold.Lo = 7
-	take.Number = 70
-	owner.Do(now, first, nil)
-	asker.SetView(now, viewOfTwo("a", "b", false))
-	owner.SetView(now, viewOfTwo("b", "a", true))
+	asker, owner, first, take := poolWithoutAFreeSlot(now)
 	for range 3 {
 		tickAndDeliver(t, now, owner, "b", asker)
 		tickAndDeliver(t, now, asker, "a", owner)
@@ -60,13 +55,7 @@ func testLateTake(t *testing.T, repeated bool) {
 func TestARepeatedTakeIsGrantedBeforeItsCallerGivesUp(t *testing.T) {
 	for tick := interval; tick <= 3*interval/2; tick += interval / 50 { // real ticks come late
 		now := began
-		asker, owner := New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
-		first, take := takeOfClient(0), takeOfClient(0)
-		take.Hold.Lo = 7
-		take.Number = 70
-		owner.Do(now, first, nil)
-		asker.SetView(now, viewOfTwo("a", "b", false))
-		owner.SetView(now, viewOfTwo("b", "a", true))
+		asker, owner, first, take := poolWithoutAFreeSlot(now)
 		exchange := func() {
 			for range 3 {
 				tickAndDeliver(t, now, asker, "a", owner)
@@ -95,4 +84,16 @@ func TestARepeatedTakeIsGrantedBeforeItsCallerGivesUp(t *testing.T) {
 			t.Errorf("with ticks of %v, the repeated Take gets %v after %v, want Done within %v", tick, got, now.Sub(repeatedAt), lease.Patience)
 		}
 	}
+}
+
+// poolWithoutAFreeSlot returns two nodes. The Ask first holds a client's only slot at the owner, and take wants another one.
+func poolWithoutAFreeSlot(now limit.Instant) (asker, owner *Node, first, take Ask) {
+	asker, owner = New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
+	first, take = takeOfClient(0), takeOfClient(0)
+	take.Hold.Lo = 7
+	take.Number = 70
+	owner.Do(now, first, nil)
+	asker.SetView(now, viewOfTwo("a", "b", false))
+	owner.SetView(now, viewOfTwo("b", "a", true))
+	return asker, owner, first, take
 }
