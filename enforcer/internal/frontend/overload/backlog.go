@@ -28,6 +28,7 @@ type backlog struct {
 
 	mu     sync.Mutex
 	readAt time.Time     // of the last data
+	hadGap bool          // before the last data
 	unread int           // bytes of the backlog that are still in the socket
 	parsed chan struct{} // closed at its end; nil while no call waits
 }
@@ -50,15 +51,18 @@ func (b *backlog) beforeRead() {
 }
 
 // afterRead notes that n bytes were read. After a gap they begin a backlog, together with the bytes that rest returns.
+// So do those of the next read, because the process may have paused between this read and its look at the clock.
 func (b *backlog) afterRead(now time.Time, n int, rest func() int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unread -= n
-	if !b.exists.Load() && now.Sub(b.readAt) > patience {
+	hasGap := now.Sub(b.readAt) > patience
+	if !b.exists.Load() && (hasGap || b.hadGap) {
 		b.unread = min(rest(), maxBacklog)
 		b.exists.Store(true)
 	}
 	b.readAt = now
+	b.hadGap = hasGap
 }
 
 // await returns when there is no backlog, or when ctx has ended.

@@ -46,6 +46,19 @@ func TestACallWaitsUntilTheBacklogIsParsed(t *testing.T) {
 	}
 }
 
+// The process can pause between a read and the look at the clock. Then the gap shows one read before the backlog.
+func TestABacklogMayBeginOneReadAfterTheGap(t *testing.T) {
+	var b backlog
+	now := time.Now()
+	for read, want := range []bool{true, true, false} {
+		b.beforeRead()
+		b.afterRead(now, 100, func() int { return 0 })
+		if got := b.exists.Load(); got != want {
+			t.Errorf("read %d after the gap begins a backlog: %v, want %v", read+1, got, want)
+		}
+	}
+}
+
 func TestACallGoesOnIfTheServerStopsReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b backlog
