@@ -5,15 +5,16 @@
 #
 # This fails closed: while no enforcer answers, clients get 500. It needs no snippet annotations, so leave them off.
 #
-# With use-forwarded-headers or use-proxy-protocol, also set proxy-real-ip-cidr to the networks of your balancers.
-# By default the controller believes every sender, so clients could choose their address.
-#
 # WARNING: do not use this file with global-auth-url, or for an Ingress with auth-url, auth-type or
 # "satisfy: any". That can switch authentication off: see docs/proxies.md#nginx-with-authentication.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
 data:
+  # Who may report a client's address, with use-forwarded-headers, enable-real-ip or use-proxy-protocol.
+  # The controller's default believes everyone. Replace these private networks by those of your balancers
+  # if they have public addresses, or if your clients have private ones. If you have set it, keep your value.
+  proxy-real-ip-cidr: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
   # These times are for all external authentication; without them a hanging enforcer holds
   # clients for 60 s. With shorter ones, a burst gets 500.
   http-snippet: |

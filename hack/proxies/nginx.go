@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -67,6 +68,7 @@ func ingressMain(at site, file string) (string, error) {
 	rendered := strings.NewReplacer(
 		"AUTH-HEADERS", setHeaders(&headers, ingress.Annotations[prefix+"auth-proxy-set-headers"]),
 		"LISTEN", "listen "+at.V4+"; listen "+at.H2+" http2; "+ifAny("listen %s;", at.V6),
+		"REAL-IP-FROM", strings.ReplaceAll(cmp.Or(config.Data["proxy-real-ip-cidr"], "0.0.0.0/0"), ",", "; set_real_ip_from "),
 		"HTTP-SNIPPET", config.Data["http-snippet"],
 		"SERVER-SNIPPET", config.Data["server-snippet"],
 		"LOCATION-SNIPPET", config.Data["location-snippet"],
@@ -93,6 +95,10 @@ func setHeaders(headers *corev1.ConfigMap, annotation string) string {
 }
 
 const ingressTemplate = `HTTP-SNIPPET
+# As with use-forwarded-headers, which most controllers behind a balancer have.
+real_ip_header X-Forwarded-For;
+real_ip_recursive on;
+set_real_ip_from REAL-IP-FROM;
 map $http_upgrade $connection_upgrade { default upgrade; '' close; }
 server {
   LISTEN
