@@ -18,6 +18,7 @@ const refundedLimit = `  - name: monthly
     algorithm: FixedWindow
     sharing: Exact
     onUnreachable: Deny
+    refunds: Allow
     rate: {requests: 100000, per: Month}
 `
 
@@ -59,6 +60,9 @@ func TestEachConfirmedRefundIsBilledOnce(t *testing.T) {
 		<-time.After(5 * time.Millisecond) // spreads the calls
 	}
 	for round := 0; round < poolSize || confirmed.Load() < refunds; round++ {
+		if round == poolSize && confirmed.Load() == 0 {
+			t.Fatal("no refund is confirmed")
+		}
 		e := p.enforcers[round%poolSize]
 		stopping[round%poolSize].Lock()
 		program.Stop(e.Program)
