@@ -171,6 +171,8 @@ func appendGroups(b []byte, key limit.Key, rs entries, wanted func(*entry) bool)
 type decoder struct {
 	rules map[string]*Rule
 	last  *Rule
+
+	entries entries // memory for eachGroup
 }
 
 // group decodes the next key and its entries from r, and appends the entries to rs. Check r.Failed for malformed input.
