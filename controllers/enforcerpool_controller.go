@@ -86,7 +86,7 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 	}()
 	s.facts.workloadError = r.reconcileWorkload(ctx, s)
 	s.facts.publishError = r.reconcileDocument(ctx, s)
-	return result, errors.Join(s.facts.workloadError, s.facts.publishError)
+	return result, errors.Join(s.facts.workloadError, s.facts.publishError, s.facts.usageSecretsError)
 }
 
 // newScope reads a pool and the last observation of its enforcers. It returns nil if there is
@@ -133,6 +133,7 @@ func (r *poolReconciler) reconcileWorkload(ctx context.Context, s *poolScope) er
 	s.facts.workload, s.keys, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, users)
 	s.facts.rotation = s.keys.rotation
 	keysErr := r.copyKeys(ctx, s)
+	s.facts.usageSecretsError = r.applier.createUsageSecrets(ctx, s.pool) // after the keys, which need a quota on Secrets more
 	certificate, trustErr := r.trustCertificates(ctx, s.pool)
 	s.certificate = certificate
 	s.facts.autoscaler, autoscalerErr = r.applier.autoscaler(ctx, s.pool)

@@ -42,6 +42,8 @@ type poolFacts struct {
 	guests        []enforcer       // outside the pool's pods
 	gateways      *attach.PoolPlan // nil before the first plan; may be of an older generation
 
+	usageSecretsError error // why some Secrets for the checkpoints are missing
+
 	postgresPoolName string // "" without a database, or if it is unknown
 	removed          []v1alpha1.RemovedQuota
 

@@ -82,12 +82,10 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	return c
 }
 
-// lacksStorage reports whether a pool has its counts only in memory. With spec.serviceName, only the enforcers know it.
+// lacksStorage reports whether a pool has its counts only in memory. Failing checkpoints have their own warning.
 func (f *poolFacts) lacksStorage(pool *v1alpha1.EnforcerPool) bool {
-	if pool.BuiltByOperator() {
-		return pool.Spec.Storage == nil
-	}
-	return slices.ContainsFunc(f.enforcers, func(e enforcer) bool { return e.notStored == withoutStorage })
+	inMemory := func(e enforcer) bool { return e.notStored == withoutStorage && !e.checkpoints.saves }
+	return pool.Spec.Storage == nil && slices.ContainsFunc(f.enforcers, inMemory)
 }
 
 // earlierCounts returns an obstacle if the storage has counts of an earlier pool that may yet replace the current ones.

@@ -33,6 +33,9 @@ func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.Enf
 		}
 	}
 	warn(v1alpha1.ReasonCountsLost, f.describeLoss(pool))
+	failed, full := f.describeCheckpoints()
+	warn(v1alpha1.ReasonCheckpointsFailed, failed)
+	warn(v1alpha1.ReasonCheckpointsFull, full)
 	warn(v1alpha1.ReasonQuotaRemoved, describeRemoved(status.RemovedQuotas))
 	warn(v1alpha1.ReasonCrowdedNode, f.crowding)
 	if len(messages) == 0 {

@@ -20,7 +20,7 @@ func TestGuestsOf(t *testing.T) {
 		"c": {},
 	})
 	want := []enforcer{{name: "envoy-1", version: "v1", keys: "k1 k2"}, {name: "envoy-2", digest: "new"}}
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(enforcer{}, databaseState{})); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(enforcer{}, checkpointState{}, databaseState{})); diff != "" {
 		t.Errorf("guests (-want +got):\n%s", diff)
 	}
 }

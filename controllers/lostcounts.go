@@ -30,20 +30,24 @@ type countsOrigin struct {
 	started int64 // of the oldest enforcer
 	crash   int64 // the latest confirmed report.State.DoubleCrash, or 0
 	cutOff  bool  // an enforcer without storage reports report.CutOffWarning
+
+	restored bool // an enforcer has taken these counts from the checkpoints
 }
 
 // originOf returns the origin on which all running enforcers agree.
 func originOf(states map[string]*report.State) (o countsOrigin) {
 	for _, s := range states {
-		if s.CountsID == "" || s.CountsID != cmp.Or(o.id, s.CountsID) || awaitsStoredCounts(s.Storage) {
+		if s.CountsID == "" || s.CountsID != cmp.Or(o.id, s.CountsID) || awaitsStoredCounts(s) {
 			return countsOrigin{}
 		}
 		o.id = s.CountsID
 		o.since = max(o.since, s.CountsSince.Unix())
-		if isConfirmed(s, states) {
+		o.restored = o.restored || s.Checkpoints != nil && s.Checkpoints.Restored
+		hasThirdCopy := s.Storage != nil || checkpointStateOf(s.Checkpoints).isComplete()
+		if !hasThirdCopy && isConfirmed(s, states) {
 			o.crash = max(o.crash, s.DoubleCrash.Unix())
 		}
-		o.cutOff = o.cutOff || s.Storage == nil && slices.Contains(s.Warnings, report.CutOffWarning)
+		o.cutOff = o.cutOff || !hasThirdCopy && slices.Contains(s.Warnings, report.CutOffWarning)
 		o.started = min(cmp.Or(o.started, s.Started.Unix()), s.Started.Unix())
 	}
 	return o
@@ -62,7 +66,11 @@ func isConfirmed(witness *report.State, states map[string]*report.State) bool {
 	return started >= 2
 }
 
-func awaitsStoredCounts(s *report.Storage) bool {
+func awaitsStoredCounts(state *report.State) bool {
+	if c := state.Checkpoints; c != nil && c.Restoring {
+		return true
+	}
+	s := state.Storage
 	return s != nil && (s.EarlierCounts == report.Restoring || s.Database != nil && s.Database.LacksCounts)
 }
 
@@ -71,7 +79,7 @@ func awaitsStoredCounts(s *report.Storage) bool {
 func (o countsOrigin) replaces(known *v1alpha1.CountsStatus) bool {
 	areYounger := min(o.started, o.since) > known.Since.Unix()
 	beganTogether := o.started <= o.since && time.Duration(o.since-o.started)*time.Second <= startSpread
-	return areYounger && (o.id != known.ID || beganTogether)
+	return areYounger && (o.id != known.ID || beganTogether && !o.restored)
 }
 
 // nextCounts returns status.counts after an observation. Known is nil for a new pool.
@@ -193,8 +201,11 @@ func (f *poolFacts) describeLoss(pool *v1alpha1.EnforcerPool) string {
 			"to prevent this, give the enforcers more CPU or a longer drain time", describeCutOff(at), pool.Name)
 	}
 	remedy := "check that the pool still has its volumes, or its database and poolName"
-	if f.lacksStorage(pool) {
+	switch {
+	case f.lacksStorage(pool):
 		remedy = "to prevent this, " + howToStore(pool)
+	case pool.BuiltByOperator() && pool.Spec.Storage == nil:
+		remedy = fmt.Sprintf("check that nothing deletes the Secrets %s-usage-*", pool.Name)
 	}
 	if f.counts.status.LostID == "" {
 		return fmt.Sprintf("two enforcers crashed together at %s, so some quotas may have been reset: "+

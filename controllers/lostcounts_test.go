@@ -25,6 +25,17 @@ func TestLostCounts(t *testing.T) {
 	survivor := counting("a", 0, 0)
 	survivor.DoubleCrash = at(500)
 	crashed := []*report.State{survivor, counting("a", 0, 510), counting("a", 0, 520)}
+	restoring := counting("b", 500, 500)
+	restoring.Checkpoints = &report.Checkpoints{Saves: true, Restoring: true}
+	restored := counting("a", 500, 500)
+	restored.Checkpoints = &report.Checkpoints{Saves: true, Restored: true}
+	staleRestored := *restored
+	staleRestored.CountsID = "b"
+	witness := func(c report.Checkpoints) []*report.State {
+		s := *survivor
+		s.Checkpoints = &c
+		return []*report.State{&s, crashed[1], crashed[2]}
+	}
 	type polls = [][]*report.State
 	restart := polls{{}, {counting("b", 500, 500)}}
 	for name, c := range map[string]struct {
@@ -38,6 +49,10 @@ func TestLostCounts(t *testing.T) {
 		"a rollout":                         {polls: polls{{counting("a", 0, 500)}}},
 		"a rollback to 0.6":                 {polls: polls{{{Started: at(500)}}}},
 		"an enforcer that starts cut off":   {polls: polls{{counting("a", 0, 100), counting("b", 500, 500)}, {counting("a", 0, 100), counting("a", 500, 500)}, {counting("a", 500, 500)}}},
+		"a restart with checkpoints":        {polls: polls{{restoring}, {restored, counting("a", 500, 501)}}},
+		"the same with stale ones":          {polls: polls{{&staleRestored}}, isLost: true},
+		"a double crash with checkpoints":   {polls: polls{witness(report.Checkpoints{Saves: true})}},
+		"the same with full ones":           {polls: polls{witness(report.Checkpoints{Saves: true, Full: true})}, isLost: true},
 		"a restart with storage":            {polls: polls{{}, {counting("a", 1, 500)}}},
 		"the same during an outage":         {polls: polls{{withoutDatabase}}},
 		"the restore of another pool":       {polls: polls{{counting("b", -3600, 100)}}},

@@ -71,6 +71,7 @@ type enforcer struct {
 	versions     policyVersions
 
 	earlierCounts report.EarlierCounts
+	checkpoints   checkpointState
 	sidecarDenies bool
 }
 
@@ -239,6 +240,7 @@ func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.versions = versions
 	e.keys = strings.Join(s.GossipKeys, " ")
 	e.notStored = notStored(s.Storage)
+	e.checkpoints = checkpointStateOf(s.Checkpoints)
 	e.protection = s.Protection
 	e.sidecarDenies = s.SidecarDenies
 	e.database = databaseStateOf(s)
@@ -309,7 +311,8 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 	same := func(a, b enforcer) bool {
 		return a.name == b.name && a.node == b.node && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
-			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies
+			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies &&
+			a.checkpoints == b.checkpoints
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest || o.origin != next.origin
 	arrived := next.traffic.namespacesBeyond(o.traffic)

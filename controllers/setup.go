@@ -261,6 +261,7 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *req
 	return pool.
 		Watches(&v1alpha1.RateLimitPolicy{}, handler.EnqueueRequestsFromMapFunc(toPool), builder.WithPredicates(specChanges)).
 		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "Secret"))).
+		WatchesMetadata(&corev1.Secret{}, handler.Funcs{DeleteFunc: enqueuePoolOfSecret}).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "ConfigMap"))).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podProblemChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsThatRead), builder.WithPredicates(predicate.Or[client.Object](predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).

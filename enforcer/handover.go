@@ -83,6 +83,7 @@ func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
 		return
 	}
 	e.handOver(ctx, drainEnds)
+	e.saveUnlessTaken(ctx, e.engine.Left() && e.othersServe.Load())
 	farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.FarewellTime)
 	defer cancel()
 	if err := e.membership.Stop(farewell); err != nil {

@@ -87,6 +87,7 @@ func (m policyMode) newServers() error {
 	// The admin port requires no client certificate, because probes and the API server's proxy
 	// have none.
 	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Runner: m.runner, Now: m.clock.Now, Log: m.opts.Log, Unsupplied: m.observer.Unsupplied}
+	i.Checkpoints = m.checkpoints
 	admin, err := m.newAdmin(i, m.storage.list(i))
 	if err != nil {
 		return err

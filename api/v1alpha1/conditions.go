@@ -40,13 +40,14 @@ const (
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
-	// with the reason LimitsPaused, CountsLost, DeniedByMesh, QuotaRemoved or
-	// CrowdedNode, or that of GatewaysProgrammed or CountsStored.
+	// with the reason LimitsPaused, CountsLost, CheckpointsFailed, CheckpointsFull,
+	// DeniedByMesh, QuotaRemoved or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
-	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode.
+	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode,
+	// CheckpointsFailed, CheckpointsFull.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -365,6 +366,14 @@ const (
 	// hand-over was cut off. The warning ends after a day, or when a backup of all
 	// the lost counts is restored.
 	ReasonCountsLost = "CountsLost"
+
+	// ReasonCheckpointsFailed: a pool without storage cannot save its usage in
+	// Secrets. The message has the cause.
+	ReasonCheckpointsFailed = "CheckpointsFailed"
+
+	// ReasonCheckpointsFull: those Secrets have no room for all usage, so the pool
+	// needs volumes.
+	ReasonCheckpointsFull = "CheckpointsFull"
 
 	// ReasonCrowdedNode: one node runs more than half of the enforcers, although the
 	// labels and taints of another node allow them. The message names a pod to delete.

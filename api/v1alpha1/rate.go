@@ -21,9 +21,6 @@ type Rate struct {
 	// API). With algorithm FixedWindow it can also be Day, Week, Month or Year of
 	// the calendar.
 	//
-	// Enforcers keep counts in memory. If all of them restart at the same time,
-	// all quotas reset, unless the pool has storage.
-	//
 	// +required
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=32

@@ -153,14 +153,15 @@ func TestTheOperatorsArgumentsAreValid(t *testing.T) {
 	container := objects[i].(*appsv1.StatefulSet).Spec.Template.Spec.Containers[0]
 	env := map[string]string{}
 	for _, e := range container.Env {
-		env[e.Name] = "edge-1"
+		env[e.Name] = e.Value
 	}
+	env["SLUICE_NODE_NAME"] = "edge-1"
 	f, err := parse(container.Args, func(name string) (string, bool) { v, ok := env[name]; return v, ok }, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := f.options
-	if o.PoolNamespace != "limits" || o.PoolName != "edge" || o.Node != "edge-1" || o.MaxKeys != 5000 || len(o.TrustedProxies) != 2 || len(o.TLSClientCAFiles) != 2 || !o.TLSPermissive {
+	if o.PoolNamespace != "limits" || o.PoolName != "edge" || o.Node != "edge-1" || o.MaxKeys != 5000 || len(o.TrustedProxies) != 2 || len(o.TLSClientCAFiles) != 2 || !o.TLSPermissive || !o.Checkpoints {
 		t.Errorf("options %+v", o)
 	}
 	for _, folder := range []string{o.Journal, o.Storage, filepath.Dir(o.GossipKeyFile), filepath.Dir(o.TLSCertFile), filepath.Dir(o.TLSPrivateKeyFile), filepath.Dir(o.TLSClientCAFiles[1])} {

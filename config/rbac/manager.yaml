@@ -111,7 +111,7 @@ rules:
   resourceNames: [sluice-observer]
   verbs: [create]
 - apiGroups: [""]
-  resources: [secrets]  # gossip keys: create and rotate, never delete; spec.tls: read
+  resources: [secrets]  # gossip keys and usage: create and update, never delete; spec.tls: read
   verbs: [get, list, watch, create, update]
 - apiGroups: [coordination.k8s.io]
   resources: [leases]  # leader election; RBAC cannot limit create to a name

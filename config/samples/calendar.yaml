@@ -1,5 +1,4 @@
 # A quota for each day of the UTC calendar, and a small limit that prevents bursts.
-# Unless the pool has storage, all quotas reset if all enforcers restart at the same time.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

@@ -1,6 +1,6 @@
 # A paid quota: a customer gets exactly the calls that it bought. `onUnreachable: Deny`
 # keeps that promise while the enforcer with the customer's count cannot be reached.
-# Give the pool storage, or all quotas reset if all enforcers restart at the same time.
+# Give the pool storage, or a crash of all enforcers loses the last minutes of usage.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

@@ -81,7 +81,7 @@ func (in Input) container() corev1.Container {
 		Args:            in.args(),
 		Env: slices.Concat([]corev1.EnvVar{{
 			Name: variableName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}},
-		}, actualMemoryLimit()}, goRuntime(resources), in.drainVariables(), in.meshVariables(), in.Pool.Spec.Env, in.replacedVariables()),
+		}, actualMemoryLimit(), {Name: variableCheckpoints, Value: "true"}}, goRuntime(resources), in.drainVariables(), in.meshVariables(), in.Pool.Spec.Env, in.replacedVariables()),
 		Ports: []corev1.ContainerPort{
 			{Name: portRLS, ContainerPort: numberRLS, Protocol: corev1.ProtocolTCP},
 			{Name: portHTTP, ContainerPort: numberHTTP, Protocol: corev1.ProtocolTCP},

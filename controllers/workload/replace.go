@@ -53,7 +53,7 @@ type Replaced struct {
 func UserVariables(pod *corev1.PodSpec) (all []corev1.EnvVar) {
 	for _, c := range pod.Containers {
 		for _, v := range c.Env {
-			if c.Name == Container && !slices.Contains([]string{variableName, variableCores, variableMemory, variableLimit, variableDrain, variableSidecar}, v.Name) {
+			if c.Name == Container && !slices.Contains([]string{variableName, variableCores, variableMemory, variableLimit, variableDrain, variableSidecar, variableCheckpoints}, v.Name) {
 				all = append(all, v)
 			}
 		}

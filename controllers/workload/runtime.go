@@ -19,6 +19,9 @@ const (
 	variableLimit   = "SLUICE_MEMORY_LIMIT"
 	variableDrain   = "SLUICE_DRAIN_TIME"
 	variableSidecar = "SLUICE_SIDECAR_ADMIN"
+
+	// variableCheckpoints stands for a flag, because an enforcer of release 0.9 refuses flags that it does not know.
+	variableCheckpoints = "SLUICE_CHECKPOINTS"
 )
 
 // goRuntime returns environment variables that tell Go the resources of the container. By

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -34,7 +35,7 @@ func TestGoRuntime(t *testing.T) {
 			_, _, c := deploymentOf(v1alpha1.EnforcerPoolSpec{Resources: &corev1.ResourceRequirements{Requests: tc.requests, Limits: tc.limits}})
 			var got map[string]string
 			for _, e := range c.Env {
-				if e.ValueFrom != nil {
+				if !strings.HasPrefix(e.Name, "GO") {
 					continue
 				}
 				if got == nil {

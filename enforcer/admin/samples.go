@@ -101,6 +101,11 @@ func (n *Counts) collectNetwork(out samples) {
 
 func (n *Counts) collectStorage(out samples) {
 	out.gauge(storageFail, oneIf(n.StorageFailed))
+	if c := n.Checkpoints; c != nil && c.Saves {
+		out.gauge(savesFail, oneIf(c.Problem != ""))
+		out.gauge(savesFull, oneIf(c.Full))
+		out.gauge(savedBytes, float64(c.Bytes))
+	}
 	out.gauge(stored, float64(n.Stored))
 	if d := n.Database; d != nil {
 		out.gauge(syncAge, d.SyncAge)

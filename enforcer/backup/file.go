@@ -77,17 +77,29 @@ func (w *Writer) Add(copies ...[]byte) error {
 		return fmt.Errorf("%w: use the plugin of the enforcers' release", err)
 	}
 	w.records += records
-	size := 0
-	err = record.Split(rows, func(_ limit.Key, group []byte) {
-		size += len(group)
-		if size >= blockSize || size == len(rows) {
-			_ = w.write(binary.BigEndian.AppendUint32(nil, uint32(size)))
-			_ = w.write(rows[:size])
-			rows = rows[size:]
-			size = 0
+	var groups [][]byte
+	err = record.Split(rows, func(_ limit.Key, group []byte) { groups = append(groups, group) })
+	return errors.Join(err, w.writeBlocks(groups))
+}
+
+// AddRecords writes records that are merged already. Each element has the rows of one.
+func (w *Writer) AddRecords(records [][]byte) error {
+	w.records += len(records)
+	return w.writeBlocks(records)
+}
+
+// writeBlocks writes pieces of rows, and ends a block only between two of them.
+func (w *Writer) writeBlocks(pieces [][]byte) error {
+	var block []byte
+	for i, piece := range pieces {
+		block = append(block, piece...)
+		if len(block) >= blockSize || i == len(pieces)-1 {
+			_ = w.write(binary.BigEndian.AppendUint32(nil, uint32(len(block))))
+			_ = w.write(block)
+			block = block[:0]
 		}
-	})
-	return errors.Join(err, w.write(nil))
+	}
+	return w.write(nil)
 }
 
 // Records returns the number of records so far.

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -144,6 +145,33 @@ func (e *Engine) AwaitVolumes(enforcers int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.AwaitVolumes(enforcers)
+}
+
+// AwaitCheckpoint tells a starting node that its pool may have usage in a checkpoint. Call it before the first SetView, and
+// VolumeLoaded afterwards.
+func (e *Engine) AwaitCheckpoint() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.AwaitCheckpoint()
+}
+
+// AwaitedVolumes reports whether the pool waits for this node's own volume or checkpoint, and whether it waits for any. It does
+// not wait for a node that has found it running.
+func (e *Engine) AwaitedVolumes() (own, some bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.AwaitedVolumes()
+}
+
+// ResumeSeed gives the pool the hash seed of its checkpoint, unless this node has found it running or has usage of its own.
+func (e *Engine) ResumeSeed(now limit.Instant, seed match.Seed) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.records.Len() == 0 {
+		e.gossip.ResumeSeed(now, seed)
+		e.updateViewLocked(now)
+		e.requestTick()
+	}
 }
 
 // VolumeLoaded tells the node that the counts on its own volume are loaded. After AwaitVolumes, it may still wait for those

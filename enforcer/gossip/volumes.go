@@ -20,9 +20,10 @@ const (
 
 // volumes is this node's wait for the volumes of its pool.
 type volumes struct {
-	until     limit.Instant // 0 before the first view
+	until     limit.Instant // 0 before the wait begins
 	enforcers int           // that the pool had before its restart; 0: this node does not miss any
 	loading   bool          // the pool lacks this node's own volume
+	patient   bool          // that volume is a checkpoint, so the wait begins only when it is loaded
 	missing   bool          // it waits, by its own knowledge or by that of a peer
 	unsure    bool          // it has its seed from a node that could not tell whether the pool is running, such as a guest
 }
@@ -58,6 +59,16 @@ func (n *Node) AwaitVolumes(enforcers int) {
 	}
 }
 
+// AwaitCheckpoint tells a node without a view that its pool may have usage in a checkpoint. Unless it finds a running pool, the
+// pool waits as for a volume, until VolumeLoaded.
+func (n *Node) AwaitCheckpoint() {
+	n.volumes = volumes{loading: true, patient: true, missing: true}
+	n.poolView = nil
+}
+
+// AwaitedVolumes reports whether the pool waits for this node's own volume, and whether it waits for any.
+func (n *Node) AwaitedVolumes() (own, some bool) { return n.volumes.loading, n.volumes.missing }
+
 // VolumeLoaded says that the protocols have the content of this node's volume.
 func (n *Node) VolumeLoaded(now limit.Instant) {
 	n.checkVolumes(now, func(v *volumes) { v.loading = false })
@@ -87,7 +98,7 @@ func (n *Node) checkVolumes(now limit.Instant, change func(*volumes)) {
 	if change != nil {
 		change(v)
 	}
-	if v.until == 0 && n.join.viewKnown {
+	if v.until == 0 && n.join.viewKnown && (!v.patient || !v.loading) {
 		v.until = now.Add(volumeWait)
 	}
 	if n.otherOwners+1 >= v.enforcers {

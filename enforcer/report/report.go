@@ -90,6 +90,9 @@ type State struct {
 	// Storage describes the stored counts. It is nil if the enforcer does not store its counts.
 	Storage *Storage `json:"storage,omitempty"`
 
+	// Checkpoints is nil unless the enforcer saves its usage in Secrets, or looks for it there because its storage is new.
+	Checkpoints *Checkpoints `json:"checkpoints,omitempty"`
+
 	// Tables are those that the policies in force read.
 	Tables []Table `json:"tables,omitempty"`
 }

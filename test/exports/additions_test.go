@@ -19,6 +19,26 @@ import (
 var additions = map[string]string{
 	"enforcer/engine.Engine.CallerLeft": "package call tells the engine that it has cancelled a check",
 	"enforcer/gossipkey.Key.IsPlain":    "package seal must tell the line plain of a key file from a secret",
+
+	"enforcer.Options.Checkpoints":           "cmd/enforcer sets it from its flag",
+	"enforcer/admin.Counts.Checkpoints":      "package state passes it to the metrics",
+	"enforcer/backup.Writer.AddRecords":      "package checkpoint has merged its records already, and must save CPU",
+	"enforcer/engine.Engine.AwaitCheckpoint": "package checkpoint restores a pool with it",
+	"enforcer/engine.Engine.AwaitedVolumes":  "package checkpoint restores a pool with it",
+	"enforcer/engine.Engine.ResumeSeed":      "package checkpoint restores a pool with it",
+	"enforcer/gossip.Node.AwaitCheckpoint":   "the engine passes that call on",
+	"enforcer/gossip.Node.AwaitedVolumes":    "the engine passes that call on",
+	"enforcer/gossip.Node.ResumeSeed":        "the engine passes that call on",
+	"enforcer/report.Checkpoints":            "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Bytes":      "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Full":       "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Problem":    "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Restored":   "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Restoring":  "enforcers tell the manager about their checkpoints",
+	"enforcer/report.Checkpoints.Saves":      "enforcers tell the manager about their checkpoints",
+	"enforcer/report.CheckpointsFail":        "enforcers tell the manager about their checkpoints",
+	"enforcer/report.CheckpointsFull":        "enforcers tell the manager about their checkpoints",
+	"enforcer/report.State.Checkpoints":      "enforcers tell the manager about their checkpoints",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

@@ -39,17 +39,17 @@ func TestAdviceIsTheLastColumnAndNoWarning(t *testing.T) {
 			return nil
 		})
 	}
-	p := w.policy(w.createNamespace("shop"), "web", "web", "source.address")
+	p := w.newPolicy(w.createNamespace("shop"), "web", "web", "source.address")
+	p.Spec.Limits[0].Rate.Per = "24h"
+	w.create(p)
 	awaitAdvice("Open,LowCPULimit")
-	w.change(p, func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].Rate.Per = "24h" })
-	awaitAdvice("NoStorage,Open,LowCPULimit")
 	w.read(pool)
 	if c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionWarning); c != nil {
 		t.Errorf("advice has set %+v", c)
 	}
 
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
-		*s = v1alpha1.EnforcerPoolSpec{Resources: cpu("100m"), Storage: &v1alpha1.Storage{}}
+		*s = v1alpha1.EnforcerPoolSpec{Resources: cpu("100m")}
 	})
 	wait.Until(t, "the end of the advice", func() bool {
 		w.read(pool)

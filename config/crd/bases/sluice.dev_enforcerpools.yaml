@@ -1804,11 +1804,13 @@ spec:
                     and resources.limits.memory instead'
                   rule: '!self.exists(v, v.name in [''GOMAXPROCS'', ''GOMEMLIMIT''])'
                 - message: 'the operator controls SLUICE_NODE_NAME, SLUICE_POOL_NAME,
-                    SLUICE_POOL_NAMESPACE, SLUICE_PEERS, SLUICE_JOURNAL, SLUICE_GOSSIP_KEY_FILE,
-                    SLUICE_GOSSIP_LISTEN and SLUICE_ADMIN_LISTEN: remove them'
+                    SLUICE_POOL_NAMESPACE, SLUICE_PEERS, SLUICE_JOURNAL, SLUICE_CHECKPOINTS,
+                    SLUICE_GOSSIP_KEY_FILE, SLUICE_GOSSIP_LISTEN and SLUICE_ADMIN_LISTEN:
+                    remove them'
                   rule: '!self.exists(v, v.name in [''SLUICE_NODE_NAME'', ''SLUICE_POOL_NAME'',
                     ''SLUICE_POOL_NAMESPACE'', ''SLUICE_PEERS'', ''SLUICE_JOURNAL'',
-                    ''SLUICE_GOSSIP_KEY_FILE'', ''SLUICE_GOSSIP_LISTEN'', ''SLUICE_ADMIN_LISTEN''])'
+                    ''SLUICE_CHECKPOINTS'', ''SLUICE_GOSSIP_KEY_FILE'', ''SLUICE_GOSSIP_LISTEN'',
+                    ''SLUICE_ADMIN_LISTEN''])'
                 - message: 'the grace period of the pods must cover SLUICE_DRAIN_TIME:
                     set drainTime instead'
                   rule: '!self.exists(v, v.name == ''SLUICE_DRAIN_TIME'')'
@@ -2616,9 +2618,10 @@ spec:
                   rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               storage:
                 description: |-
-                  Storage keeps the counts on a volume for each enforcer, or in PostgreSQL. So
-                  they survive the loss of all enforcers. Without storage, all quotas reset
-                  after such a loss.
+                  Storage keeps the counts on a volume for each enforcer, or in PostgreSQL. A
+                  crash of all enforcers then loses only the last second. Without storage,
+                  quotas and bans are saved in Secrets: a crash loses the last minutes, and
+                  there is room for at least 150,000 records.
 
                   With volumes, the enforcers run in a StatefulSet NAME-enforcers instead of a
                   Deployment. You can set or remove this field at any time: the enforcers of

@@ -119,6 +119,20 @@ tests:
   - {series: 'sluice_database_sync_age_seconds{pool="outage", pod="c"}', values: 0+60x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceStorageFailed"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceStorageFailed", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceCheckpointsFailed
+  interval: 1m
+  input_series:
+  - {series: 'sluice_checkpoints_failed{pool="bad", pod="a"}', values: 1x20}
+  - {series: 'sluice_checkpoints_failed{pool="good", pod="b"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceCheckpointsFailed"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceCheckpointsFailed", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceCheckpointsFull
+  interval: 1m
+  input_series:
+  - {series: 'sluice_checkpoints_full{pool="bad", pod="a"}', values: 1x20}
+  - {series: 'sluice_checkpoints_full{pool="good", pod="b"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceCheckpointsFull"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceCheckpointsFull", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceDatabaseNotSynced
   interval: 1m
   input_series:

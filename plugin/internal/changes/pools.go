@@ -40,7 +40,7 @@ func (r *report) checkPool(old, next *v1alpha1.EnforcerPool) {
 func (r *report) checkStorage(old, next *v1alpha1.Storage) {
 	if next == nil {
 		if old != nil {
-			r.add(unstored, "spec.storage is removed, so all quotas reset if all enforcers stop at once", "Keep spec.storage.")
+			r.add(unstored, "spec.storage is removed, so the pool saves its usage in Secrets, which have less room and lose more in a crash", "Keep spec.storage.")
 		}
 		return
 	}

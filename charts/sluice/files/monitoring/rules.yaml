@@ -94,6 +94,22 @@ spec:
         summary: "{{ $value }} enforcers of pool {{ $labels.pool }} cannot store their counts"
         description: If all enforcers of the pool stop, clients get back what they have used since.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicestoragefailed
+    - alert: SluiceCheckpointsFailed
+      expr: count by (pool) (sluice_checkpoints_failed == 1)
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $value }} enforcers of pool {{ $labels.pool }} cannot save their usage in Secrets"
+        description: If all enforcers stop, clients get back what they have used since. Remove the cause, or give the pool volumes.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicecheckpointsfailed
+    - alert: SluiceCheckpointsFull
+      expr: max by (pool) (sluice_checkpoints_full) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: The Secrets of pool {{ $labels.pool }} have no room for all its usage
+        description: If all enforcers stop, the clients that have used least get their usage back. Give the pool volumes.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicecheckpointsfull
     - alert: SluiceDatabaseNotSynced
       expr: max by (pool) (sluice_database_sync_age_seconds) > 10
       for: 2m

@@ -2,6 +2,7 @@
 package inspector
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/checkpoint"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -24,6 +26,9 @@ type Inspector struct {
 	Runner *call.Runner
 	Now    func() limit.Instant
 	Log    *slog.Logger
+
+	// Checkpoints gets each reset and restore before it is confirmed. It may be nil.
+	Checkpoints *checkpoint.Store
 
 	// Unsupplied returns the warnings about recent traffic. It may be nil.
 	Unsupplied func() []report.Unsupplied
@@ -146,8 +151,11 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	case charge.Deny || charge.Unlimited:
 		return nil, inspect.ErrNoCounter
 	}
+	unsaved := i.Checkpoints.Save(context.Background(), charge.Key)
 	out, err := i.Look(c)
 	switch {
+	case err == nil:
+		err = notSaved("reset", unsaved)
 	case !errors.As(err, new(inspect.Unavailable)):
 	case charge.Quota.InFlight: // only the owner returns slots
 		err = inspect.Unavailable("the enforcer that owns the slots does not answer: repeat the reset when it is back")

@@ -1,6 +1,8 @@
 package inspector
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -111,6 +113,9 @@ func (i *Inspector) Adopt(a *backup.Adoption) (*backup.Status, error) {
 		return nil, backup.Conflict(err.Error())
 	}
 	i.Log.Warn("an operator gave the pool the hash seed of a backup, which deletes all counts", "records", s.Records)
+	if err := i.Checkpoints.SaveAll(context.Background(), false); err != nil {
+		return nil, notSaved("restore", err)
+	}
 	return i.Status()
 }
 
@@ -130,7 +135,16 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 	if err != nil {
 		return nil, backup.Conflict(err.Error())
 	}
-	return &backup.Restored{Changed: changed}, i.awaitDelivery(keys)
+	unsaved := i.Checkpoints.Save(context.Background(), keys...)
+	return &backup.Restored{Changed: changed}, cmp.Or(i.awaitDelivery(keys), notSaved("restore", unsaved))
+}
+
+// notSaved returns the error for a change that is in force, but not in the checkpoints. It returns nil without a cause.
+func notSaved(change string, cause error) error {
+	if cause == nil {
+		return nil
+	}
+	return inspect.Unavailable(fmt.Sprintf("the %s is in force, but a crash of all enforcers would undo it, because it is not saved yet: repeat it (%v)", change, cause))
 }
 
 // awaitDelivery waits until the other keepers of some records have this node's rows.

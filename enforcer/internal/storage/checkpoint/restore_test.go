@@ -1,0 +1,210 @@
+package checkpoint
+
+import (
+	"errors"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/secrettest"
+)
+
+var errDown = errors.New("connection refused")
+
+func TestEachEnforcerHasAllUsageWhenItIsReady(t *testing.T) {
+	p := newPool(t)
+	p.boot(3)
+	for restart := range limit.Amount(3) {
+		p.spend(100, 7)
+		p.stop()
+		for range 3 {
+			p.launch(secrettest.Copies{}, 0)
+		}
+		for range 100 {
+			p.run(step)
+			for _, n := range p.nodes {
+				if got, want := n.used("a", 99), 7*(restart+1); n.isReady() && got != want {
+					t.Fatalf("%s is ready and counts %d tokens, want %d", n.name, got, want)
+				}
+			}
+		}
+		p.awaitReady()
+		p.wantUsed("after a stop", 100, 7*(restart+1))
+		if r := p.nodes[0].Report(); !r.Restored || r.Restoring || r.Problem != "" {
+			t.Errorf("the report is %+v", r)
+		}
+	}
+}
+
+func TestACrashOfAllEnforcersKeepsWhatIsOlderThanARound(t *testing.T) {
+	p := newPool(t)
+	p.boot(3)
+	p.spend(1000, 7)
+	p.run(round)
+	p.crash(p.nodes...)
+	p.boot(3)
+	p.wantUsed("after the crash", 1000, 7)
+}
+
+func TestANewEnforcerOfARunningPoolDoesNotWaitForTheSecrets(t *testing.T) {
+	p := newPool(t)
+	p.boot(3)
+	p.spend(100, 7)
+	p.secrets.Fail = errDown
+	n := p.launch(secrettest.Copies{}, 0)
+	p.run(limit.Second)
+	if !n.isReady() || n.Report().Restored || p.nodes[0].engine.Minority() {
+		t.Errorf("it is ready: %v, and reports %+v", n.isReady(), n.Report())
+	}
+}
+
+// The pool was rolled back to a release without checkpoints, lost its counts there, and is upgraded again.
+func TestStaleSecretsNeverReplaceLiveUsage(t *testing.T) {
+	for name, isolated := range map[string]limit.Span{"at once": 0, "after a slow start": 5 * limit.Second, "after a partition": limit.Minute} {
+		t.Run(name, func(t *testing.T) {
+			p := newPool(t)
+			p.boot(3)
+			p.spend(100, 500)
+			p.stop()
+			old := []*testNode{p.launch(nil, 0), p.launch(nil, 0), p.launch(nil, 0)}
+			p.run(limit.Minute)
+			p.spend(100, 7)
+
+			n := p.launch(secrettest.Copies{}, 1)
+			p.run(isolated)
+			n.side = 0
+			p.updateViews()
+			p.run(5 * limit.Second)
+			p.wantUsed("beside the first new enforcer", 100, 7)
+			for _, o := range old {
+				p.boot(1)
+				p.run(5 * limit.Second)
+				p.crash(o)
+				p.run(5 * limit.Second)
+			}
+			p.run(2 * round)
+			p.crash(p.nodes...)
+			p.boot(3)
+			p.wantUsed("after the upgrade and a crash", 100, 7)
+		})
+	}
+}
+
+func TestRecordsReturnAfterTwoEnforcersHaveCrashed(t *testing.T) {
+	p := newPool(t)
+	nodes := p.boot(3)
+	for client := range 100 { // the survivor has none of its own
+		nodes[client%2].spend("a", client, 7)
+	}
+	p.run(round)
+	p.crash(nodes[0], nodes[1])
+	p.boot(2)
+	p.run(5 * limit.Second)
+	p.crash(nodes[2])
+	p.wantUsed("at the new enforcers", 100, 7)
+}
+
+func TestOneCrashCausesNoRestore(t *testing.T) {
+	p := newPool(t)
+	nodes := p.boot(3)
+	p.run(round)
+	reads := p.secrets.Reads
+	p.crash(nodes[0])
+	p.run(10 * limit.Second)
+	if p.secrets.Reads != reads {
+		t.Errorf("the pool has read %d Secrets", p.secrets.Reads-reads)
+	}
+}
+
+func TestContainersRestartFromTheirCopiesWhileTheAPIServerIsDown(t *testing.T) {
+	p := newPool(t)
+	nodes := p.boot(3)
+	p.spend(100, 7)
+	p.run(round)
+	p.secrets.Fail = errDown
+	p.spend(100, 10)
+	p.run(round)
+	p.crash(nodes...)
+	for _, n := range nodes {
+		p.launch(n.copies, 0)
+	}
+	p.awaitReady()
+	p.wantUsed("after the restart", 100, 17)
+	if p.nodes[0].Report().Problem == "" {
+		t.Error("the report has no problem")
+	}
+
+	p.spend(100, 3)
+	p.secrets.Fail = nil
+	p.run(round)
+	if r := p.nodes[0].Report(); r.Problem != "" {
+		t.Errorf("the API server is back, and the report is %+v", r)
+	}
+	p.crash(p.nodes...)
+	p.boot(3)
+	p.wantUsed("in new pods", 100, 20)
+}
+
+func TestAnEnforcerWithoutCopiesWaitsForTheSecrets(t *testing.T) {
+	forbidden := apierrors.NewForbidden(corev1.Resource("secrets"), "", nil)
+	for name, c := range map[string]struct {
+		err      error
+		lasts    limit.Span
+		isReady  bool
+		wantUsed limit.Amount
+	}{
+		"a short outage":     {errDown, unreadableTime - 10*limit.Second, false, 7},
+		"a long outage":      {errDown, unreadableTime + 10*limit.Second, true, 0},
+		"a late permission":  {forbidden, forbiddenTime / 2, false, 7},
+		"without permission": {forbidden, 2 * forbiddenTime, true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPool(t)
+			p.boot(1)
+			p.spend(10, 7)
+			p.stop()
+			p.secrets.Fail = c.err
+			n := p.launch(secrettest.Copies{}, 0)
+			p.run(c.lasts)
+			if n.isReady() != c.isReady || n.Report().Problem == "" {
+				t.Errorf("it is ready: %v, and reports %+v", n.isReady(), n.Report())
+			}
+			p.secrets.Fail = nil
+			p.awaitReady()
+			p.wantUsed("afterwards", 10, c.wantUsed)
+		})
+	}
+}
+
+func TestADamagedOrMissingSecretLosesOnlyItsOwnRecords(t *testing.T) {
+	p := newPool(t)
+	p.boot(1)
+	p.spend(1000, 7)
+	p.stop()
+	damaged := p.secrets.ByName["default-usage-3"]
+	damaged.Data[fileKey] = damaged.Data[fileKey][:100]
+	delete(p.secrets.ByName, "default-usage-a")
+	n := p.boot(1)[0]
+	if got := n.engine.Records().Len(); got < 800 || got > 950 {
+		t.Errorf("%d of 1000 records have returned, want about 14 in 16", got)
+	}
+}
+
+func TestAnEnforcerWithStorageRestoresAndNeverWrites(t *testing.T) {
+	p := newPool(t)
+	p.boot(1)
+	p.spend(10, 7)
+	p.stop()
+	writes := p.secrets.Writes
+	p.launch(secrettest.Copies{}, 0).OnlyRestores = true
+	p.awaitReady()
+	p.spend(10, 3)
+	p.wantUsed("after the start", 10, 10)
+	p.run(round)
+	p.stop()
+	if p.secrets.Writes != writes {
+		t.Errorf("it has written %d times", p.secrets.Writes-writes)
+	}
+}
