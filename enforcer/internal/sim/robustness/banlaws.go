@@ -77,10 +77,10 @@ func (a *account) bannedFrom(denial *Call) time.Duration {
 // mayLackBan reports whether the node of a call need not know a ban that all nodes had at some time.
 func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 	return slices.ContainsFunc(a.Events, func(e Event) bool {
-		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
+		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since) || a.mayBeUnsaved(&e, since)
 		lost := e.stopsAll() && (a.losesRecords(&e) && e.effect().To >= since || unstored) && e.From < c.To
 		missed := e.Kind == Pause && e.affects(c.Node) && since > e.From && e.widen(0, unsent).overlaps(c.Interval)
 		return a.excuses(banLostWithAll, lost) || a.excuses(banDuringPause, missed) ||
-			a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval))
+			a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && !e.Orderly && e.effect().overlaps(c.Interval))
 	})
 }

@@ -28,6 +28,8 @@
 // GenerateYear adds milestones to a seed, such as the end of a month or a rename. They run only in virtual time, and
 // yearlaws.go says what they mean for the laws.
 //
+// WithCheckpoints gives a script the Secrets of a default pool. checkpoints.go has their laws.
+//
 // Real runs also have stalls of the machine. stalls.go has what they can explain.
 //
 // To add a kind of limit, give it a Kind, clients in clients.go, and bounds in promises.go.

@@ -23,6 +23,7 @@ var (
 	clocksDiffered    = newExcuse("bound: the clocks disagreed about the window of a call")
 	lostBothCopies    = newExcuse("bound: the owner and the backup were lost together")
 	unstoredUsage     = newExcuse("bound: the storage lacked the last second")
+	unsavedUsage      = newExcuse("bound: the checkpoints lacked the last round")
 	databaseWasDown   = newExcuse("bound: enforcers crashed while the database was down")
 	emptyVolumeFirst  = newExcuse("bound: an enforcer with an empty volume returned first")
 	keepersWereAway   = newExcuse("bound: nodes decided while the keepers of a record were away")

@@ -163,10 +163,15 @@ func (r *runner) awaitReclaim() {
 	}
 }
 
-// crash kills nodes, and starts them again when the event has lasted long enough.
+// crash ends nodes, and starts them again when the event has lasted long enough.
 func (r *runner) crash(e *Event, enforcers, guests []int) {
-	for _, node := range slices.Concat(enforcers, guests) {
-		r.cluster.Kill(node)
+	if e.Orderly {
+		r.stop(guests...)
+		r.stop(enforcers...)
+	} else {
+		for _, node := range slices.Concat(enforcers, guests) {
+			r.cluster.Kill(node)
+		}
 	}
 	e.Fewest = e.Before - len(enforcers)
 	r.wait(millis(e.Millis))

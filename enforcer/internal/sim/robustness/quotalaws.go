@@ -129,6 +129,7 @@ func (h *History) checkCrowd() (all []Violation) {
 				wrong[Doubled]++
 			case m.counted == m.used:
 			case l.hasSlots() && h.mayBeLost(m.call, forever):
+			case h.excuses(unsavedUsage, h.anyEvent(always, func(e *Event) bool { return h.mayBeUnsaved(e, m.call.To) })):
 			case !h.excuses(lostBothCopies, h.anyEvent(always, h.losesRecords)):
 				wrong[Lost]++
 			}

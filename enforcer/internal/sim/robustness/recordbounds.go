@@ -12,7 +12,7 @@ func (h *History) losesRecords(e *Event) bool {
 	if h.Script.Storage {
 		return e.Before == 1 && e.Volume != ""
 	}
-	return e.Kind != Split && e.losesBoth()
+	return !h.Script.Checkpoints && e.Kind != Split && e.losesBoth()
 }
 
 // unrecorded returns the tokens that an event removes from the records for good.
@@ -34,8 +34,10 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 		return e.unstored(), a.excuses(databaseWasDown, true)
 	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact() || a.onUnreachable() == "Admit"): // it takes itself for a new pool
 		return e.widen(stored, 0), a.excuses(emptyVolumeFirst, true)
-	case !e.crashes():
+	case !e.crashes() || e.Orderly:
 		return Interval{}, false
+	case e.losesBoth() && a.Script.Checkpoints:
+		return e.unsaved(), a.excuses(unsavedUsage, true)
 	case e.losesBoth():
 		return e.lastSecond(), a.excuses(unstoredUsage, true)
 	}
@@ -68,6 +70,9 @@ func (a *account) unsettled(e *Event) (tokens float64) {
 	lost := e.lastSecond()
 	if e.missesDatabase() {
 		lost = e.unstored()
+	}
+	if a.Script.Checkpoints {
+		lost = e.unsaved()
 	}
 	for _, c := range a.calls {
 		if a.settlesCosts() && c.Op == Settle && e.losesBoth() && lost.contains(c.To) {

@@ -113,6 +113,10 @@ func Run(s Script, c Cluster) *History {
 		r.problems = []string{"the script has milestones: run it in virtual time, and without a crowd"}
 		return r.History
 	}
+	if s.Checkpoints && r.calendar == nil {
+		r.problems = []string{"the script has checkpoints: run it in virtual time"}
+		return r.History
+	}
 	r.clients = clientsOf(&s, r.rand)
 	c.SetPolicy(policyOf(&s, r.version, 0))
 	r.startPool()

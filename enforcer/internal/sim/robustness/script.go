@@ -16,6 +16,9 @@ type Script struct {
 	// Database stores the counts in PostgreSQL, instead of Storage. Enforcers then start again under new names.
 	Database bool `json:"database,omitempty"`
 
+	// Checkpoints saves the records of a pool without storage in Secrets. It needs virtual time.
+	Checkpoints bool `json:"checkpoints,omitempty"`
+
 	// Static gives the enforcers a fixed list of peers. Otherwise discovery follows them, as in Kubernetes.
 	Static bool `json:"static,omitempty"`
 
@@ -80,6 +83,9 @@ type Fault struct {
 	Millis int    `json:"millis,omitempty"` // how long it lasts; a change of the policy is then reverted
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
 	Gap    int    `json:"gap,omitempty"`    // milliseconds between the starts of two enforcers after a Restart
+
+	// Orderly makes a Restart begin with SIGTERM for all nodes, instead of a crash.
+	Orderly bool `json:"orderly,omitempty"`
 
 	// Avoided makes clients use the other enforcers during a Pause, as after a failed health check.
 	Avoided bool `json:"avoided,omitempty"`

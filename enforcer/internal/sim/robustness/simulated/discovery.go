@@ -38,6 +38,9 @@ func (c *Cluster) list(n *node) {
 func (c *Cluster) unlist(n *node) {
 	if !c.script.Static && !c.script.Storage {
 		c.world.At(c.world.Now().Add(2*listDelay), func() {
+			if n.state != robustness.Down { // a new pod has its address
+				return
+			}
 			delete(c.serving, n.number)
 			c.listChanged()
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/checkpoint"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -30,7 +31,8 @@ type node struct {
 	process *process // nil while Down
 	member  *member  // the same
 
-	store *counts.Store // nil without storage
+	store       *counts.Store     // nil without storage
+	checkpoints *checkpoint.Store // nil without checkpoints
 }
 
 func (n *node) name() limit.NodeID {
@@ -75,6 +77,7 @@ func (n *node) start(role robustness.Role) {
 			return true
 		})
 	}
+	n.startCheckpoints()
 	p.load(c.policy)
 	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
@@ -82,7 +85,7 @@ func (n *node) start(role robustness.Role) {
 	serving := slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return !o.serves() })
 	n.machine.Every(poll, poll, func() bool {
 		copying := join.AwaitsCopy(p.now(), lifecycle.Joining(p.engine, slices.ContainsFunc(serving, (*node).serves)))
-		mayOpen := n.state == robustness.Starting && (p.engine.Joined() || join.IsLate(p.now()))
+		mayOpen := n.state == robustness.Starting && (p.engine.Joined() || join.IsLate(p.now())) && n.checkpoints.Settled()
 		if mayOpen && (n.store == nil || n.store.Start(p.now())) && !copying {
 			n.setState(robustness.Ready)
 		}
@@ -120,6 +123,7 @@ func (n *node) stop() {
 		if leave.Waits(p.now(), handOver) {
 			return true
 		}
+		n.saveUnlessTaken(handOver.Done && handOver.OthersServe)
 		n.member.leave()
 		n.machine.After(farewell, func() {
 			if n.store != nil {

@@ -37,7 +37,7 @@ func TestSeeds(t *testing.T) {
 }
 
 func generate(seed uint64) robustness.Script {
-	s := robustness.Generate(seed)
+	s := robustness.WithCheckpoints(robustness.Generate(seed))
 	if *year {
 		s = robustness.GenerateYear(seed)
 	}
@@ -53,7 +53,7 @@ func TestTheFirstFiftySeeds(t *testing.T) {
 	for seed := uint64(1); seed <= 50; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			check(t, robustness.Generate(seed))
+			check(t, robustness.WithCheckpoints(robustness.Generate(seed)))
 		})
 	}
 }
