@@ -8,15 +8,17 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
-// There are enough customers for each pair of enforcers to keep the counts of some. Each has used customerCost.
+// There are enough customers for each pair of enforcers to keep the counts of some. Each call uses customerCost.
 const (
 	customerCount = 300
 	customerCost  = 60
@@ -38,9 +40,11 @@ spec:
 type customers struct {
 	cluster *cluster
 	pool    string
+	count   int
+	used    int // by each of them
 }
 
-func (c *cluster) newCustomers(t *testing.T, pool string) customers {
+func (c *cluster) newCustomers(t *testing.T, pool string, count int) *customers {
 	t.Helper()
 	c.apply(t, fmt.Sprintf(customerPolicy, pool))
 	shell(t, "kubectl wait --for=condition=Ready --timeout=90s -n shop rlp/customers-"+pool)
@@ -49,18 +53,47 @@ func (c *cluster) newCustomers(t *testing.T, pool string) customers {
 			t.Error(err)
 		}
 	})
-	all := customers{c, pool}
-	pods := all.enforcers(t)
-	for i := range customerCount {
-		askFor(t, i, &pods[i%len(pods)], "check")
-	}
-	if err := sleep(t.Context(), time.Second); err != nil { // a crash may lose the usage of its last second
-		t.Fatal(err)
-	}
+	all := &customers{cluster: c, pool: pool, count: count}
+	all.spend(t)
 	return all
 }
 
-func (c customers) enforcers(t *testing.T) []corev1.Pod {
+// spend makes one call for each customer.
+func (c *customers) spend(t *testing.T) {
+	t.Helper()
+	c.askForAll(t, "check", 0)
+	c.used += customerCost
+	if err := sleep(t.Context(), time.Second); err != nil { // a crash may lose the usage of its last second
+		t.Fatal(err)
+	}
+}
+
+// askForAll makes a call for each customer, and counts the limits in the answers by their usage. Shift selects other enforcers.
+func (c *customers) askForAll(t *testing.T, call string, shift int) map[int]int {
+	t.Helper()
+	pods := c.enforcers(t)
+	var mu sync.Mutex // guards usage
+	usage := map[int]int{}
+	calls, ctx := errgroup.WithContext(t.Context())
+	calls.SetLimit(parallelCalls)
+	for i := range c.count {
+		calls.Go(func() error {
+			answer, err := callFor(ctx, i, &pods[(i+shift)%len(pods)], call)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, l := range answer.Limits {
+				usage[l.Used]++
+			}
+			return err
+		})
+	}
+	if err := calls.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	return usage
+}
+
+func (c *customers) enforcers(t *testing.T) []corev1.Pod {
 	t.Helper()
 	pods, err := c.cluster.pods(t.Context(), v1alpha1.LabelPool+"="+c.pool)
 	if err != nil || len(pods) == 0 {
@@ -70,23 +103,17 @@ func (c customers) enforcers(t *testing.T) []corev1.Pod {
 }
 
 // check compares the balances of all customers with what they have used.
-func (c customers) check(t *testing.T, after string) {
+func (c *customers) check(t *testing.T, after string) {
 	t.Helper()
-	pods := c.enforcers(t)
-	usage := map[int]int{}
-	for i := range customerCount {
-		for _, l := range askFor(t, i, &pods[(i+1)%len(pods)], "balance").Limits {
-			usage[l.Used]++
-		}
-	}
+	usage := c.askForAll(t, "balance", 1)
 	t.Logf("after %s, the quotas by their usage: %v", after, usage)
-	if usage[customerCost] != 2*customerCount {
-		t.Errorf("want a usage of %d in all %d", customerCost, 2*customerCount)
+	if usage[c.used] != 2*c.count {
+		t.Errorf("want a usage of %d in all %d", c.used, 2*c.count)
 	}
 }
 
 // checkDoors tries to reset, refund and back up the quotas without credentials. The plugin of an administrator must still work.
-func (c customers) checkDoors(t *testing.T) {
+func (c *customers) checkDoors(t *testing.T) {
 	t.Helper()
 	expect(t, "Baseline", "get epool "+c.pool+" -n "+system+" -o jsonpath={.status.conditions[?(@.type=='Protected')].reason}")
 	policy := "customers-" + c.pool
@@ -98,7 +125,7 @@ func (c customers) checkDoors(t *testing.T) {
 		wantAnswer(t, http.StatusUnauthorized, http.MethodPut, adminURL(&pods[i])+"/v1/keys", reset)
 		wantAnswer(t, http.StatusUnauthorized, http.MethodGet, adminURL(&pods[i])+"/v1/records", "")
 	}
-	const other = customerCount // an extra customer, so that the checked balances stay the same
+	other := c.count // an extra customer, so that the checked balances stay the same
 	askFor(t, other, &pods[0], "check")
 	for _, limit := range []string{"default", "exact"} {
 		shell(t, fmt.Sprintf("kubectl sluice keys reset %s %s -n shop --key %d", policy, limit, other))
@@ -113,14 +140,25 @@ func (c customers) checkDoors(t *testing.T) {
 
 type balances struct{ Limits []struct{ Used int } }
 
-// askFor repeats a call for a customer until it gets 200.
-func askFor(t *testing.T, customer int, pod *corev1.Pod, call string) (answer balances) {
+const parallelCalls = 8
+
+var customerClient = http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: parallelCalls}}
+
+func askFor(t *testing.T, customer int, pod *corev1.Pod, call string) balances {
 	t.Helper()
+	answer, err := callFor(t.Context(), customer, pod, call)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return answer
+}
+
+// callFor repeats a call for a customer until it gets 200.
+func callFor(ctx context.Context, customer int, pod *corev1.Pod, call string) (answer balances, err error) {
 	url := fmt.Sprintf("http://%s/v1/%s/customers", net.JoinHostPort(pod.Status.PodIP, "8080"), call)
 	body := fmt.Sprintf(`{"headers": {"customer": "%d"}, "cost": %d}`, customer, customerCost)
-	client := http.Client{Timeout: 10 * time.Second}
-	if err := await(t.Context(), url, func() error {
-		resp, err := client.Post(url, "application/json", strings.NewReader(body))
+	err = await(ctx, url, func() error {
+		resp, err := customerClient.Post(url, "application/json", strings.NewReader(body))
 		if err != nil {
 			return err
 		}
@@ -129,8 +167,6 @@ func askFor(t *testing.T, customer int, pod *corev1.Pod, call string) (answer ba
 			return fmt.Errorf("customer %d gets %s", customer, resp.Status)
 		}
 		return json.NewDecoder(resp.Body).Decode(&answer)
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return answer
+	})
+	return answer, err
 }

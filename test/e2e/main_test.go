@@ -12,7 +12,8 @@ import (
 // TestSluiceOnACluster installs Sluice with the commands of the README. The scenarios use this
 // installation; the upgrade removes it and begins with the previous release. `make e2e
 // TEST='-run /kill'` runs only the scenarios whose name contains "kill". At the usual length of the soak it
-// runs the installation with its protection, kubectl sluice, the kill of an enforcer, the scenarios of platforms_test.go, and the upgrade.
+// runs the installation with its protection, kubectl sluice, the kill of an enforcer, the stop of all, the scenarios of
+// platforms_test.go, and the upgrade.
 func TestSluiceOnACluster(t *testing.T) {
 	suite.Only(t, suite.E2E)
 	c := connect(t)
@@ -26,6 +27,7 @@ func TestSluiceOnACluster(t *testing.T) {
 	t.Run(killed.name, func(t *testing.T) { c.run(t, &killed, r) })
 	t.Run("firewall", func(t *testing.T) { c.runBehindAFirewall(t, r) })
 	t.Run("IPv6", c.runOnIPv6)
+	t.Run("all enforcers stop", c.stopAllEnforcers)
 	t.Run("drains and a lost node", c.drainAndLoseNodes)
 	if suite.Length(false, true) {
 		c.runLongScenarios(t, r, current)

@@ -53,7 +53,7 @@ func (c *cluster) runBehindAFirewall(t *testing.T, r *results) {
 // drainAndLoseNodes upgrades the nodes as a cloud does, which leaves two enforcers on one of them. Then that node fails.
 func (c *cluster) drainAndLoseNodes(t *testing.T) {
 	ctx := t.Context()
-	customers := c.newCustomers(t, v1alpha1.DefaultPool)
+	customers := c.newCustomers(t, v1alpha1.DefaultPool, customerCount)
 	for _, node := range []string{"n1", "n2", "n3"} {
 		shell(t, "kubectl drain --delete-emptydir-data --timeout=2m "+node)
 		if err := c.awaitSettled(ctx, poolSize); err != nil {
@@ -102,26 +102,27 @@ metadata: {name: six, namespace: sluice-system}
 `
 
 // runOnIPv6 starts a pool whose pods also have IPv4 with a default route, which leads to no pod on another node. EKS is like that.
-// At the end the pool loses its counts, and gets them back from a backup.
+// At the end the pool loses its counts with its Secrets, and gets them back from a backup.
 func (c *cluster) runOnIPv6(t *testing.T) {
 	const six = " epool/six -n " + system
 	block(t, "ipv4")
 	c.apply(t, poolOnIPv6)
 	defer shell(t, "kubectl delete"+six)
 	shell(t, "kubectl wait --for=condition=Ready --timeout=2m"+six)
-	customers := c.newCustomers(t, "six")
+	customers := c.newCustomers(t, "six", customerCount)
 	customers.check(t, "the start")
 	state, err := stateOf(t.Context(), &customers.enforcers(t)[0])
 	if err != nil || len(state.Peers) != poolSize-1 || !netip.MustParseAddrPort(state.Peers[0].Address).Addr().Is6() {
 		t.Errorf("peers %+v (%v), want two with IPv6", state.Peers, err)
 	}
-	if out := shell(t, "kubectl get"+six); strings.Contains(out, v1alpha1.ReasonCountsLost) || !strings.HasSuffix(out, " NoStorage\n") {
-		t.Error("want advice, and no warning about the first start")
+	if out := shell(t, "kubectl get"+six); strings.Contains(out, v1alpha1.ReasonCountsLost) || strings.Contains(out, "NoStorage") {
+		t.Error("want no advice, and no warning about the first start")
 	}
 
 	backup := filepath.Join(t.TempDir(), "usage.backup")
 	shell(t, "kubectl sluice backup --pool six "+backup)
 	shell(t, "kubectl scale --replicas=0"+six+" && kubectl wait --for=delete pods --timeout=1m -l sluice.dev/pool=six -n "+system)
+	deleteCheckpointsOf(t, "six")
 	shell(t, "kubectl scale --replicas=3"+six+" && kubectl wait --for=condition=Ready --timeout=2m"+six)
 	awaitOutput(t, v1alpha1.ReasonCountsLost, "get"+six)
 	awaitOutput(t, "kubectl sluice restore FILE --replace --pool six", "get events -n "+system)

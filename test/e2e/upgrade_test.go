@@ -50,7 +50,7 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 		t.Fatal(err)
 	}
 	c.applyLimits(t)
-	customers := c.newCustomers(t, v1alpha1.DefaultPool)
+	customers := c.newCustomers(t, v1alpha1.DefaultPool, customerCount)
 	before, err := policies(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -68,9 +68,21 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 			customers.checkDoors(t)
 		}
 		customers.check(t, step.name)
+		if step.manager == current && step.enforcers == current {
+			customers.deletePods(t)
+			customers.check(t, "the deletion of all pods")
+		}
 	}
+	// The old enforcers lose their counts. The Secrets are then stale, and must not replace the new ones.
+	customers.deletePods(t)
+	customers.used = 0
+	customers.spend(t)
+	customers.spend(t)
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })
+	customers.check(t, "the second upgrade")
+	customers.deletePods(t)
+	customers.check(t, "the second upgrade, and the deletion of all pods")
 }
 
 // releases is a combination of manager and enforcers.

@@ -47,7 +47,8 @@ func TestABusyPoolKeepsItsBudget(t *testing.T) {
 					t.Fatalf("%d writes in one second", p.secrets.Writes-writes)
 				}
 			}
-			writes, size := p.secrets.Writes-before.Writes, p.secrets.Bytes-before.Bytes
+			writes := p.secrets.Writes - before.Writes
+			size := p.secrets.Bytes - before.Bytes
 			lastWrites := 3 * size / writes // each enforcer pays for a write after it
 			usesBudget := writes > seconds*3/4 || size > seconds*bytesPerSecond*3/4
 			if size > seconds*bytesPerSecond+lastWrites || !usesBudget {
