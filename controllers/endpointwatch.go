@@ -13,9 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/utils/ptr"
 
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
+	"github.com/sluice-dev/sluice/enforcer/discovery"
 )
 
 // recountInterval is the shortest time between two counts that changes of EndpointSlices cause. Larger: slots follow
@@ -38,9 +38,7 @@ func endpointSliceOf(u *unstructured.Unstructured) (*endpointSlice, error) {
 	}
 	s := &endpointSlice{service: full.Labels[discoveryv1.LabelServiceName], family: full.AddressType}
 	for _, e := range full.Endpoints {
-		// With publishNotReadyAddresses, all endpoints are marked as ready.
-		c := e.Conditions
-		if !ptr.Deref(c.Ready, true) || !ptr.Deref(c.Serving, true) || ptr.Deref(c.Terminating, false) || len(e.Addresses) == 0 {
+		if !discovery.IsReady(e.Conditions) || len(e.Addresses) == 0 {
 			continue
 		}
 		identity := e.Addresses[0]

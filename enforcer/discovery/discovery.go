@@ -29,6 +29,9 @@ func EndpointSlices(client kubernetes.Interface, namespace, service string) Sour
 // FromSlices returns the members in the EndpointSlices of one Service, see [discovery.FromSlices].
 func FromSlices(all []discoveryv1.EndpointSlice) []Endpoint { return discovery.FromSlices(all) }
 
+// IsReady reports whether an endpoint works and is not about to stop, see [discovery.IsReady].
+func IsReady(c discoveryv1.EndpointConditions) bool { return discovery.IsReady(c) }
+
 // DNS returns a Source that looks up a name in DNS. [discovery.DNS] has the forms of the target.
 func DNS(port, target string, resolver Resolver, failed func(error)) (Source, error) {
 	return discovery.DNS(port, target, resolver, failed)

@@ -134,12 +134,12 @@ func TestFromSlices(t *testing.T) {
 				{Name: "stops", Host: "10.0.0.2", Ports: bothPorts, Serving: true},
 			},
 		},
-		"a missing serving is the same as ready": {
+		"a missing serving is true": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4,
 				discoveryv1.Endpoint{Addresses: []string{"10.0.0.1"}, Conditions: discoveryv1.EndpointConditions{Ready: &no}},
 				discoveryv1.Endpoint{Addresses: []string{"10.0.0.2"}, Conditions: discoveryv1.EndpointConditions{Ready: &yes}})},
 			want: []discovery.Endpoint{
-				{Name: "10.0.0.1", Host: "10.0.0.1", Ports: bothPorts},
+				{Name: "10.0.0.1", Host: "10.0.0.1", Ports: bothPorts, Serving: true},
 				{Name: "10.0.0.2", Host: "10.0.0.2", Ports: bothPorts, Ready: true, Serving: true},
 			},
 		},

@@ -17,6 +17,7 @@ import (
 // additions lists each name that the guarded folders have exported since the last release, with the reason why it cannot be
 // unexported or below internal. Once released, a name stays for good. Empty the list when you add a release.
 var additions = map[string]string{
+	"enforcer/discovery.IsReady":        "the manager reads the endpoints of backends by the same rule as those of enforcers",
 	"enforcer/engine.Engine.CallerLeft": "package call tells the engine that it has cancelled a check",
 	"enforcer/gossipkey.Key.IsPlain":    "package seal must tell the line plain of a key file from a secret",
 

@@ -16,9 +16,6 @@ import (
 // pods have different ports. It is then one member, with its IPv4 address if it has one. The
 // ports, the zone and the node can come from any slice with that address. It is ready if it
 // is ready in one of them.
-//
-// The condition Ready of a slice is not enough, because publishNotReadyAddresses sets it for
-// all pods of a Service. So a member is ready only if it is also serving and not terminating.
 func FromSlices(all []discoveryv1.EndpointSlice) []Endpoint {
 	records := map[string][]record{}
 	for i := range all {
@@ -49,16 +46,17 @@ type record struct {
 	slice  string
 }
 
-func newRecord(slice *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint, ports map[string]int) record {
-	// By the API's definition, a missing ready is true, a missing terminating is false, and a
-	// missing serving is the same as ready.
-	ready := e.Conditions.Ready == nil || *e.Conditions.Ready
-	serving := ready
-	if e.Conditions.Serving != nil {
-		serving = *e.Conditions.Serving
-	}
-	terminating := e.Conditions.Terminating != nil && *e.Conditions.Terminating
+// IsReady reports whether an endpoint works and is not about to stop. Its condition Ready is not enough, because
+// publishNotReadyAddresses sets that for all pods of a Service.
+func IsReady(c discoveryv1.EndpointConditions) bool {
+	return ptr.Deref(c.Ready, true) && isServing(c) && !isTerminating(c)
+}
 
+// By the API's definition, a missing serving is true, and a missing terminating is false.
+func isServing(c discoveryv1.EndpointConditions) bool     { return ptr.Deref(c.Serving, true) }
+func isTerminating(c discoveryv1.EndpointConditions) bool { return ptr.Deref(c.Terminating, false) }
+
+func newRecord(slice *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint, ports map[string]int) record {
 	// The addresses of one endpoint are interchangeable; the API says to use the first.
 	host := e.Addresses[0]
 	name := host
@@ -72,8 +70,8 @@ func newRecord(slice *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint, ports 
 			Ports:   ports,
 			Zone:    ptr.Deref(e.Zone, ""),
 			Node:    ptr.Deref(e.NodeName, ""),
-			Ready:   ready && serving && !terminating,
-			Serving: serving,
+			Ready:   IsReady(e.Conditions),
+			Serving: isServing(e.Conditions),
 		},
 		family: familyRank(slice.AddressType),
 		slice:  slice.Name,
