@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
@@ -19,6 +20,8 @@ const (
 	cutOffInterval = 5 * time.Second
 )
 
+var errAwaitsStop = errors.New("waiting until a stopping enforcer has handed its counts over")
+
 // progressLog tells operators that a long hand-over goes on.
 type progressLog struct {
 	e    *Enforcer
@@ -33,8 +36,8 @@ func (l *progressLog) note(now limit.Instant) {
 	}
 }
 
-// awaitCounts opens the front ends once the enforcer has policies, and the counts and tables that it can get. It reports
-// whether it did so before ctx ended.
+// awaitCounts opens the front ends once the enforcer has policies, and the counts and tables that it can get, and no peer is
+// in the middle of a stop. It reports whether it did so before ctx ended.
 func (e *Enforcer) awaitCounts(ctx context.Context) bool {
 	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
@@ -46,10 +49,19 @@ func (e *Enforcer) awaitCounts(ctx context.Context) bool {
 			join = lifecycle.NewJoin(now)
 			progress.last = now
 		}
-		copying := join != nil && join.AwaitsCopy(now, lifecycle.Joining(e.engine, e.peerData.OthersServe()))
-		late := join != nil && join.IsLate(now)
-		e.copying.Store(copying && late)
-		if e.open(late, copying) {
+		var awaitsStop, copying, late bool
+		if join != nil {
+			state := lifecycle.Joining(e.engine, e.peerData.OthersServe())
+			awaitsStop = join.AwaitsStop(now, state, e.peers.Stops(e.othersLeave.Load()))
+			copying = join.AwaitsCopy(now, state)
+			late = join.IsLate(now)
+		}
+		e.copying.Store(awaitsStop || copying && late)
+		if awaitsStop && !e.awaitsStop.Load() {
+			e.opts.Log.Info("not ready yet", "reason", errAwaitsStop)
+		}
+		e.awaitsStop.Store(awaitsStop)
+		if e.open(late, awaitsStop || copying) {
 			e.copying.Store(false)
 			return true
 		}

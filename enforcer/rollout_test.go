@@ -1,14 +1,17 @@
 package enforcer_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
@@ -86,5 +89,29 @@ func (c *newClients) await(more int64) {
 			return fmt.Errorf("%d of %d have called", got, want)
 		}
 		return nil
+	})
+}
+
+// A Deployment stops the next old enforcer as soon as a new one is ready.
+func TestANewEnforcerIsNotReadyDuringTheStopOfAnother(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		options := enforcer.Options{Policies: enforcertest.PolicyFile(t, shortSlots)}
+		pool := startPool(t, 3, options)
+		pool[0].takeSlot("/") // keeps it running
+		pool[0].BeginStop()
+		options.Node = "new"
+		options.Peers = pool[0].Options.Peers
+		began := time.Now()
+		successor := launch(t, options)
+		enforcertest.Soon(t, "the reason", func() error {
+			if err := successor.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "a stopping enforcer") {
+				return errors.Join(errNotYet, err)
+			}
+			return nil
+		})
+		successor.AwaitReady()
+		if took := time.Since(began); took < lifecycle.LeaveTime || took > lifecycle.LeaveTime+time.Second {
+			t.Errorf("it is ready after %v, want %v: a peer that only waits for a long request must not delay it further", took, lifecycle.LeaveTime)
+		}
 	})
 }

@@ -30,11 +30,12 @@ func (in Input) deployment() *appsv1.Deployment {
 		Replicas: in.replicas(),
 		Selector: in.podSelector(),
 		// Replace an enforcer only after a new one is ready, which then has its counters. So a
-		// rollout never has fewer enforcers than desired.
+		// rollout never has fewer enforcers than desired. A new one is not ready while an old one hands
+		// its counts over, so with a surge of 1 there is one hand-over at a time.
 		Strategy: appsv1.DeploymentStrategy{
 			Type: appsv1.RollingUpdateDeploymentStrategyType,
 			RollingUpdate: &appsv1.RollingUpdateDeployment{
-				MaxUnavailable: new(intstr.FromInt32(0)), MaxSurge: new(intstr.FromString("25%")),
+				MaxUnavailable: new(intstr.FromInt32(0)), MaxSurge: new(intstr.FromInt32(1)),
 			},
 		},
 		Template: in.podTemplate(),

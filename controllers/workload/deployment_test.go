@@ -49,6 +49,14 @@ func TestARolloutHasNoFewerEnforcers(t *testing.T) {
 	}
 }
 
+// Each new pod that becomes ready stops an old one.
+func TestARolloutAddsOneEnforcerAtATime(t *testing.T) {
+	d, _, _ := deploymentOf(v1alpha1.EnforcerPoolSpec{})
+	if surge := d.Spec.Strategy.RollingUpdate.MaxSurge; surge.String() != "1" {
+		t.Errorf("maxSurge %v, want 1", surge)
+	}
+}
+
 func TestTheSpecReachesThePods(t *testing.T) {
 	spec := v1alpha1.EnforcerPoolSpec{
 		Image: "mine:2", ImagePullPolicy: corev1.PullNever, ImagePullSecrets: []corev1.LocalObjectReference{{Name: "registry"}},

@@ -112,11 +112,11 @@ func TestFromSlices(t *testing.T) {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4, discoveryv1.Endpoint{
 				Addresses: []string{"10.0.0.1"}, Conditions: discoveryv1.EndpointConditions{Terminating: &yes},
 			})},
-			want: []discovery.Endpoint{{Name: "10.0.0.1", Host: "10.0.0.1", Ports: bothPorts, Serving: true}},
+			want: []discovery.Endpoint{{Name: "10.0.0.1", Host: "10.0.0.1", Ports: bothPorts, Serving: true, Terminating: true}},
 		},
 		"a terminating pod that stopped working": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4, with(pod("p", "10.0.0.1"), false, false, true))},
-			want:   []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", Ports: bothPorts}},
+			want:   []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", Ports: bothPorts, Terminating: true}},
 		},
 		"a pod that is not ready": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4, with(pod("p", "10.0.0.1"), false, false, false))},
@@ -124,14 +124,14 @@ func TestFromSlices(t *testing.T) {
 		},
 		"a terminating pod that still works": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4, with(pod("p", "10.0.0.1"), false, true, true))},
-			want:   []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", Ports: bothPorts, Serving: true}},
+			want:   []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", Ports: bothPorts, Serving: true, Terminating: true}},
 		},
 		"publishNotReadyAddresses does not make a pod ready": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv4,
 				with(pod("starts", "10.0.0.1"), true, false, false), with(pod("stops", "10.0.0.2"), true, true, true))},
 			want: []discovery.Endpoint{
 				{Name: "starts", Host: "10.0.0.1", Ports: bothPorts},
-				{Name: "stops", Host: "10.0.0.2", Ports: bothPorts, Serving: true},
+				{Name: "stops", Host: "10.0.0.2", Ports: bothPorts, Serving: true, Terminating: true},
 			},
 		},
 		"a missing serving is true": {

@@ -36,6 +36,9 @@ type Endpoint struct {
 	// Serving reports whether the endpoint works, even if it is about to stop. Ready implies
 	// Serving.
 	Serving bool
+
+	// Terminating reports whether its pod is being deleted. Only EndpointSlices tell that.
+	Terminating bool
 }
 
 // Address returns the address host:port for the name of a port, with an IPv6 host in brackets.

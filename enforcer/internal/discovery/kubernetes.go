@@ -44,5 +44,5 @@ func (s *endpointSlices) Watch(ctx context.Context, changed func([]Endpoint)) er
 
 func equal(a, b Endpoint) bool {
 	return a.Name == b.Name && a.Host == b.Host && a.OtherHost == b.OtherHost && a.Zone == b.Zone && a.Node == b.Node &&
-		a.Ready == b.Ready && a.Serving == b.Serving && maps.Equal(a.Ports, b.Ports)
+		a.Ready == b.Ready && a.Serving == b.Serving && a.Terminating == b.Terminating && maps.Equal(a.Ports, b.Ports)
 }

@@ -65,13 +65,14 @@ func newRecord(slice *discoveryv1.EndpointSlice, e *discoveryv1.Endpoint, ports 
 	}
 	return record{
 		Endpoint: Endpoint{
-			Name:    name,
-			Host:    host,
-			Ports:   ports,
-			Zone:    ptr.Deref(e.Zone, ""),
-			Node:    ptr.Deref(e.NodeName, ""),
-			Ready:   IsReady(e.Conditions),
-			Serving: isServing(e.Conditions),
+			Name:        name,
+			Host:        host,
+			Ports:       ports,
+			Zone:        ptr.Deref(e.Zone, ""),
+			Node:        ptr.Deref(e.NodeName, ""),
+			Ready:       IsReady(e.Conditions),
+			Serving:     isServing(e.Conditions),
+			Terminating: isTerminating(e.Conditions),
 		},
 		family: familyRank(slice.AddressType),
 		slice:  slice.Name,

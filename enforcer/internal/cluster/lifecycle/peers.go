@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
@@ -24,6 +25,20 @@ type Peers struct {
 	Log    *slog.Logger
 
 	Views ViewGate // released by the first list of Source
+
+	listed atomic.Pointer[[]discovery.Endpoint] // the last list of Source
+}
+
+// Stops says which other enforcers are stopping. Leaving is what membership knows.
+func (p *Peers) Stops(leaving bool) Stops {
+	s := Stops{Leaving: leaving}
+	if listed := p.listed.Load(); listed != nil {
+		for _, e := range *listed {
+			s.Announced = s.Announced || e.Terminating && e.Serving // a pod on a lost node does not serve
+			s.OthersReady = s.OthersReady || e.Ready
+		}
+	}
+	return s
 }
 
 // Watch implements discovery.Source.
@@ -41,6 +56,7 @@ func (p *Peers) Watch(ctx context.Context, changed func([]discovery.Endpoint)) e
 	return p.Source.Watch(ctx, func(members []discovery.Endpoint) {
 		timeout.Stop()
 		p.Log.Info("peers changed", "peers", gossipAddresses(members))
+		p.listed.Store(&members)
 		changed(members)
 		p.Views.Release(members)
 		p.Cache.Save(journal.Peers, []byte(strings.Join(gossipAddresses(members), "\n")+"\n"))

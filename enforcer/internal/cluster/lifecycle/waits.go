@@ -12,14 +12,44 @@ type HandOver struct {
 	OthersServe bool          // another enforcer takes the calls, so waiting causes no outage
 }
 
-// Join decides how long a new enforcer waits for the counts of its peers.
-type Join struct{ began, copiesUntil limit.Instant }
+// Stops is what a new enforcer knows about the peers that are stopping.
+type Stops struct {
+	Announced   bool // the pod of one is being deleted, but may not have got its SIGTERM yet
+	Leaving     bool // one has begun its hand-over, and is still running
+	OthersReady bool // discovery lists an enforcer that gets calls
+}
+
+// Join decides how long a new enforcer waits for the counts of its peers, and for the peers that are stopping.
+type Join struct {
+	began, copiesUntil limit.Instant
+	leavingSince       limit.Instant // the last poll before a peer's hand-over
+	stopAwaitedAt      limit.Instant
+}
 
 // NewJoin begins the wait of an enforcer that has just got its policies.
-func NewJoin(now limit.Instant) *Join { return &Join{began: now} }
+func NewJoin(now limit.Instant) *Join { return &Join{began: now, leavingSince: now} }
 
-// IsLate reports whether JoinTime is over.
-func (j *Join) IsLate(now limit.Instant) bool { return now.Sub(j.began) >= limit.Span(JoinTime) }
+// IsLate reports whether JoinTime is over. It starts again after a peer's stop, which makes all enforcers sync once more.
+func (j *Join) IsLate(now limit.Instant) bool {
+	return now.Sub(max(j.began, j.stopAwaitedAt)) >= limit.Span(JoinTime)
+}
+
+// AwaitsStop reports whether the enforcer stays unready, because a peer has yet to hand its counts over. Call it at every poll.
+//
+// A Deployment ignores terminating pods, and deletes the next old pod as soon as a new one is ready. So does the drain of a node.
+// This wait gives both one hand-over at a time, and needs nothing from the old pods. A peer that is still running when no record has
+// moved for LeaveTime only waits for long requests, or has been killed.
+func (j *Join) AwaitsStop(now limit.Instant, h HandOver, s Stops) bool {
+	if s.Announced || !s.Leaving {
+		j.leavingSince = now
+	}
+	handsOver := s.Leaving && now.Sub(max(j.leavingSince, h.MovedAt)) < limit.Span(LeaveTime)
+	waits := (s.Announced || handsOver) && s.OthersReady && h.OthersServe && now.Sub(j.began) < limit.Span(MaxJoinTime)
+	if waits {
+		j.stopAwaitedAt = now
+	}
+	return waits
+}
 
 // AwaitsCopy reports whether the enforcer stays unready, because its copy makes progress. Call it at every poll.
 func (j *Join) AwaitsCopy(now limit.Instant, h HandOver) bool {

@@ -1,11 +1,14 @@
 package lifecycle
 
 import (
+	"context"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -75,6 +78,66 @@ func TestHowLongAStoppingEnforcerStays(t *testing.T) {
 	} {
 		if got := c.waited(NewLeave(began, began.Add(limit.Span(drainTime))).Waits); got != c.want {
 			t.Errorf("%s: it waits for %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestHowLongANewEnforcerAwaitsAStop(t *testing.T) {
+	const preStop = 5 * time.Second
+	for name, c := range map[string]struct {
+		transfer
+		announced, ends time.Duration // the peer is leaving in between
+		noneReady       bool
+	}{
+		"no peer stops":              {transfer: transfer{othersServe: forever}},
+		"a short hand-over":          {announced: preStop, ends: 7 * time.Second, transfer: transfer{othersServe: forever, want: 7 * time.Second}},
+		"very many records":          {announced: preStop, ends: time.Minute, transfer: transfer{moves: time.Minute, othersServe: forever, want: time.Minute}},
+		"it stays for long requests": {ends: forever, transfer: transfer{moves: time.Minute, othersServe: forever, want: time.Minute + LeaveTime}},
+		"a long preStop sleep":       {announced: time.Minute, ends: forever, transfer: transfer{othersServe: forever, want: time.Minute + LeaveTime - PollInterval}},
+		"the hand-over never ends":   {ends: forever, transfer: transfer{moves: forever, othersServe: forever, want: MaxJoinTime}},
+		"the list is stale":          {announced: forever, transfer: transfer{othersServe: forever, want: MaxJoinTime}},
+		"the others stop too":        {announced: forever, transfer: transfer{othersServe: time.Minute, want: time.Minute}},
+		"all pods are deleted":       {announced: preStop, ends: forever, noneReady: true, transfer: transfer{othersServe: forever}},
+	} {
+		join := NewJoin(began)
+		got := c.waited(func(now limit.Instant, h HandOver) bool {
+			d := now.Sub(began).Duration()
+			return join.AwaitsStop(now, h, Stops{Announced: d < c.announced, Leaving: c.announced <= d && d < c.ends, OthersReady: !c.noneReady})
+		})
+		if got != c.want {
+			t.Errorf("%s: it waits for %v, want %v", name, got, c.want)
+		}
+		if join.IsLate(began.Add(limit.Span(got))) {
+			t.Errorf("%s: no time is left to sync with the remaining peers", name)
+		}
+	}
+}
+
+// listing is a discovery.Source with one list.
+type listing []discovery.Endpoint
+
+func (l listing) Watch(_ context.Context, changed func([]discovery.Endpoint)) error {
+	changed(l)
+	return nil
+}
+
+func TestWhichPodsAnnounceAStop(t *testing.T) {
+	ready := discovery.Endpoint{Ready: true, Serving: true}
+	deleted := discovery.Endpoint{Serving: true, Terminating: true}
+	for name, c := range map[string]struct {
+		listing
+		want Stops
+	}{
+		"a rollout":            {listing{{}, deleted, ready}, Stops{Announced: true, OthersReady: true}},
+		"all pods are deleted": {listing{{}, deleted, deleted}, Stops{Announced: true}},
+		"a lost node":          {listing{{}, {Terminating: true}, ready}, Stops{OthersReady: true}},
+	} {
+		p := Peers{Source: c.listing, Log: slog.New(slog.DiscardHandler)}
+		if err := p.Watch(t.Context(), func([]discovery.Endpoint) {}); err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Stops(false); got != c.want {
+			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
 }
