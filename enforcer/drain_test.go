@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
@@ -160,6 +161,46 @@ func TestADrainGivesOtherCallersNoMoreTime(t *testing.T) {
 		}
 		if took := time.Since(began); took > 7*time.Second {
 			t.Errorf("a call without a slot is cut off after %v, want 6 s", took)
+		}
+	})
+}
+
+// When the kubelet stops a pod, the Service sends it calls until it has ended.
+func TestAnEnforcerAnswersHTTPWhileItWaitsForSlots(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		policies := enforcertest.PolicyFile(t, shortSlots+"\n---\n"+strings.NewReplacer("name: web", "name: paid", "domain: web", "domain: paid").Replace(quotas))
+		pool := startPool(t, 2, enforcer.Options{Policies: policies})
+		pool[0].takeSlot("/")
+		pool[0].BeginStop()
+		for range 60 {
+			time.Sleep(time.Second)
+			if code, _ := pool[0].check("paid", "exact", 1); code != http.StatusOK {
+				t.Fatalf("a call during the drain gets %d", code)
+			}
+		}
+		pool[0].Stop()
+		pool[1].sees("paid", "exact", 40)
+	})
+}
+
+func TestBothPortsAnswerDuringASlowHandOver(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, strings.ReplaceAll(quotas, "== 'month'", "!= ''"))})
+		e := pool[0]
+		for i := range 300 {
+			e.check("web", fmt.Sprint(i), 1)
+		}
+		enforcertest.Network().DropDatagrams(func(from, _ string, size int) bool {
+			hasRecords := 500 < size && size < transport.MaxDatagram // without its larger probes, it would change to TCP
+			return from == e.Gossip && hasRecords
+		})
+		e.BeginStop()
+		pool[1].BeginStop() // so the last enforcer lacks the records that these two keep
+		for range 3 {
+			time.Sleep(time.Second)
+			if rls, code, _ := e.answers(e.connect()); rls != codes.OK || code != http.StatusOK {
+				t.Fatalf("new connections get %v and %d", rls, code)
+			}
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -94,7 +95,7 @@ func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
 	if e.membership == nil {
 		return
 	}
-	e.handOver(ctx, drainEnds)
+	e.beginHandOver(drainEnds).finish(ctx)
 	e.saveUnlessTaken(ctx, e.engine.Left() && e.othersServe.Load())
 	farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.FarewellTime)
 	defer cancel()
@@ -103,19 +104,45 @@ func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
 	}
 }
 
-// handOver waits while the others take this enforcer's counts, and logs why if it has to give up.
-func (e *Enforcer) handOver(ctx context.Context, drainEnds time.Time) {
+// handOver is one wait of a stopping enforcer for the others to take its counts.
+type handOver struct {
+	e         *Enforcer
+	drainEnds time.Time
+	leave     *lifecycle.Leave
+	progress  progressLog
+}
+
+func (e *Enforcer) beginHandOver(drainEnds time.Time) *handOver {
+	now := e.clock.Now()
+	return &handOver{
+		e: e, drainEnds: drainEnds, leave: lifecycle.NewLeave(now, now.Add(limit.Span(time.Until(drainEnds)))),
+		progress: progressLog{e: e, text: "handing the counts over before stopping", last: now},
+	}
+}
+
+// await polls a state until the wait is over, or until interrupted returns true. It returns the last state.
+func (h *handOver) await(ctx context.Context, read func(*engine.Engine, bool) lifecycle.HandOver, interrupted func() bool) lifecycle.HandOver {
+	e := h.e
 	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
-	began := e.clock.Now()
-	leave := lifecycle.NewLeave(began, began.Add(limit.Span(time.Until(drainEnds))))
-	progress := progressLog{e: e, text: "handing the counts over before stopping", last: began}
-	state := lifecycle.Leaving(e.engine, e.othersServe.Load())
-	for ctx.Err() == nil && leave.Waits(e.clock.Now(), state) {
-		progress.note(e.clock.Now())
+	for {
+		state := read(e.engine, e.othersServe.Load())
+		if ctx.Err() != nil || interrupted() || !h.leave.Waits(e.clock.Now(), state) {
+			return state
+		}
+		h.progress.note(e.clock.Now())
 		<-poll.C
-		state = lifecycle.Leaving(e.engine, e.othersServe.Load())
 	}
+}
+
+// awaitRecords waits for the long part of the hand-over, which goes on while the enforcer answers calls.
+func (h *handOver) awaitRecords(ctx context.Context, interrupted func() bool) {
+	h.await(ctx, lifecycle.Draining, func() bool { return interrupted() || !h.e.othersServe.Load() || time.Now().After(h.drainEnds) })
+}
+
+// finish waits for the rest after the last call, and logs why if it has to give up.
+func (h *handOver) finish(ctx context.Context) {
+	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
 	var reason string
 	switch {
 	case state.Done:
@@ -124,12 +151,12 @@ func (e *Enforcer) handOver(ctx context.Context, drainEnds time.Time) {
 		reason = "a server has failed"
 	case !state.OthersServe:
 		reason = "no other enforcer is left to take them: stop one at a time"
-	case time.Now().After(drainEnds):
+	case time.Now().After(h.drainEnds):
 		reason = "the drain time is over: give the enforcers more CPU, or raise --drain-time, or spec.drainTime of the pool"
 	default:
 		reason = "another enforcer has stopped taking them: check its CPU, and the network"
 	}
-	e.opts.Log.Warn("the hand-over is cut off, so the other enforcers may lack some counts", "reason", reason)
+	h.e.opts.Log.Warn("the hand-over is cut off, so the other enforcers may lack some counts", "reason", reason)
 }
 
 // watchCutOffs logs each stopping peer that has vanished in the middle of its hand-over, until ctx ends. A peer that is killed

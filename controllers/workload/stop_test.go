@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheGracePeriodCoversTheDrain(t *testing.T) {
-	const lastCalls, handOver = 8, 11 // seconds, from package lifecycle
+	const lastCalls, handOver = 12, 12 // seconds, from package lifecycle
 	for drainTime, seconds := range map[string]int64{"": 300, "1s": 1, "1m30s": 90, "1h": 3600} {
 		_, pod, c := deploymentOf(v1alpha1.EnforcerPoolSpec{DrainTime: drainTime})
 		needed := c.Lifecycle.PreStop.Sleep.Seconds + seconds + lastCalls + handOver

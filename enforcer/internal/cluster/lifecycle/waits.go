@@ -62,7 +62,7 @@ func (j *Join) AwaitsCopy(now limit.Instant, h HandOver) bool {
 // Leave decides how long a stopping enforcer waits until the others have its counts.
 type Leave struct{ began, drainEnds, givesUpAt limit.Instant }
 
-// NewLeave begins the wait of an enforcer that has finished its calls. Its drain time lasts until drainEnds.
+// NewLeave begins the wait. Its drain time lasts until drainEnds.
 func NewLeave(now, drainEnds limit.Instant) *Leave {
 	return &Leave{began: now, drainEnds: drainEnds, givesUpAt: now.Add(limit.Span(LeaveTime))}
 }
@@ -83,7 +83,12 @@ func Joining(e *engine.Engine, othersServe bool) HandOver {
 	return HandOver{Done: !m.MovingRecords && !m.Minority, MovedAt: e.Records().MovedAt(), OthersServe: othersServe && !m.Self.Guest}
 }
 
-// Leaving describes the hand-over from a stopping enforcer.
+// Draining describes the hand-over from a stopping enforcer that still answers calls. Only that of its records can end then.
+func Draining(e *engine.Engine, othersServe bool) HandOver {
+	return HandOver{Done: !e.Members().MovingRecords, MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
+}
+
+// Leaving describes the hand-over from a stopping enforcer after its last call.
 func Leaving(e *engine.Engine, othersServe bool) HandOver {
 	return HandOver{Done: e.Left(), MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
 }
