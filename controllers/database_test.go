@@ -162,7 +162,7 @@ func TestAnOutageRarelyChangesTheStatus(t *testing.T) {
 func TestEnforcersNeverStartWithAGuessedName(t *testing.T) {
 	pool := postgresPool()
 	a := newPoolReconciler(t, interceptor.Funcs{}, pool).applier // without the namespace kube-system
-	_, _, err := a.applyAll(t.Context(), pool, appliedObjects{}, keyUsers{})
+	_, _, err := a.applyAll(t.Context(), pool, appliedObjects{}, &pace{}, keyUsers{})
 	if err == nil || !strings.Contains(err.Error(), "spec.storage.postgres.poolName: its default needs the UID of namespace kube-system") {
 		t.Errorf("error %v, want one that names the field", err)
 	}

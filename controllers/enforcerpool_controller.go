@@ -49,6 +49,7 @@ type poolMemory struct {
 	records     recordsByVersion                   // of published
 	following   map[types.NamespacedName]following // of published
 	applied     appliedObjects
+	pace        pace
 	expiry      time.Time // of the last certificate with an event CertificateExpires
 	copied      keyCopies
 	removals    removals
@@ -80,7 +81,7 @@ func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (resul
 		err = errors.Join(err, failed)
 		toWarning := r.warnOfExpiry(s)
 		if err == nil {
-			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd)
+			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd, s.memory.pace.recheckIn)
 			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, toNodes, toEndOfLoss(s.facts.counts.status, r.now()), s.toNextCopy()))
 		}
 	}()
@@ -130,7 +131,8 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 func (r *poolReconciler) reconcileWorkload(ctx context.Context, s *poolScope) error {
 	var applyErr, autoscalerErr, podsErr error
 	users := keyUsers{enforcers: s.facts.enforcers, guests: s.facts.guests, now: r.now()}
-	s.facts.workload, s.keys, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, users)
+	s.facts.workload, s.keys, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, &s.memory.pace, users)
+	s.facts.heldBack = s.memory.pace.awaited
 	s.facts.rotation = s.keys.rotation
 	keysErr := r.copyKeys(ctx, s)
 	s.facts.usageSecretsError = r.applier.createUsageSecrets(ctx, s.pool) // after the keys, which need a quota on Secrets more

@@ -28,21 +28,34 @@ func (r *poolReconciler) podProblems(ctx context.Context, pool *v1alpha1.Enforce
 	if !pool.BuiltByOperator() {
 		return nil, 0, nil
 	}
-	var pods corev1.PodList
-	err = r.client.List(ctx, &pods, client.InNamespace(pool.Namespace), client.MatchingLabels{v1alpha1.LabelPool: pool.Name}, client.UnsafeDisableDeepCopy)
+	pods, err := podsOf(ctx, r.client, pool)
 	if err != nil {
-		return nil, 0, fmt.Errorf("list the pods of the pool: %w", err)
+		return nil, 0, err
 	}
-	for i := range pods.Items {
-		if blocksReplacement(&pods.Items[i]) {
+	for i := range pods {
+		if blocksReplacement(&pods[i]) {
 			terminating++
 		}
-		if text := podProblem(&pods.Items[i]); text != "" {
+		if text := podProblem(&pods[i]); text != "" {
 			all = append(all, shorten(text, maxPodProblem))
 		}
 	}
 	slices.Sort(all)
 	return all, terminating, nil
+}
+
+// podsOf returns the pods of a pool from the cache. Do not change them.
+func podsOf(ctx context.Context, c client.Reader, pool *v1alpha1.EnforcerPool) ([]corev1.Pod, error) {
+	var pods corev1.PodList
+	err := c.List(ctx, &pods, client.InNamespace(pool.Namespace), client.MatchingLabels{v1alpha1.LabelPool: pool.Name}, client.UnsafeDisableDeepCopy)
+	if err != nil {
+		return nil, fmt.Errorf("list the pods of the pool: %w", err)
+	}
+	return pods.Items, nil
+}
+
+func hasEnded(p *corev1.Pod) bool {
+	return p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 }
 
 // blocksReplacement reports whether a pod of a StatefulSet is being deleted. The StatefulSet still
@@ -57,8 +70,7 @@ func podProblem(p *corev1.Pod) string {
 	if blocksReplacement(p) {
 		return fmt.Sprintf("%s: Terminating on node %s (if that node is down for good, delete the Node so that the pod is replaced)", p.Name, p.Spec.NodeName)
 	}
-	ended := p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
-	if ended || p.DeletionTimestamp != nil || podCondition(p, corev1.PodReady).Status == corev1.ConditionTrue {
+	if hasEnded(p) || p.DeletionTimestamp != nil || podCondition(p, corev1.PodReady).Status == corev1.ConditionTrue {
 		return ""
 	}
 	if c := podCondition(p, corev1.PodScheduled); c.Status != corev1.ConditionTrue {
@@ -137,13 +149,14 @@ func slimPod(o any) (any, error) {
 	return o, nil
 }
 
-// podProblemChanges selects events that change the problem of a pod.
-var podProblemChanges = predicate.Funcs{
+// podChanges selects events that change the problem of a pod, and the steps of its deletion, which a scale-down waits for.
+var podChanges = predicate.Funcs{
 	CreateFunc: func(e event.CreateEvent) bool { return podProblem(e.Object.(*corev1.Pod)) != "" },
 	UpdateFunc: func(e event.UpdateEvent) bool {
-		return podProblem(e.ObjectOld.(*corev1.Pod)) != podProblem(e.ObjectNew.(*corev1.Pod))
+		before := e.ObjectOld.(*corev1.Pod)
+		now := e.ObjectNew.(*corev1.Pod)
+		return podProblem(before) != podProblem(now) || !before.DeletionTimestamp.Equal(now.DeletionTimestamp) || hasEnded(before) != hasEnded(now)
 	},
-	DeleteFunc: func(e event.DeleteEvent) bool { return podProblem(e.Object.(*corev1.Pod)) != "" },
 }
 
 // poolOfPod returns a request for the pool of a pod.

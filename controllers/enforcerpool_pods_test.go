@@ -72,10 +72,10 @@ func TestPodProblem(t *testing.T) {
 			p.ResourceVersion = "2"
 			p.Status.PodIP = "10.0.0.1"
 		})
-		if podProblemChanges.Update(event.UpdateEvent{ObjectOld: tc.pod, ObjectNew: other}) {
+		if podChanges.Update(event.UpdateEvent{ObjectOld: tc.pod, ObjectNew: other}) {
 			t.Errorf("%s: an unrelated change starts a pass", name)
 		}
-		if got := podProblemChanges.Create(event.CreateEvent{Object: tc.pod}); got != (tc.want != "") {
+		if got := podChanges.Create(event.CreateEvent{Object: tc.pod}); got != (tc.want != "") {
 			t.Errorf("%s: a new pod starts a pass: %v", name, got)
 		}
 	}

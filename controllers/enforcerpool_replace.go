@@ -115,12 +115,12 @@ func (a *applier) applyWorkload(ctx context.Context, in workload.Input, wanted c
 
 // scaleReplaced gives a workload the replicas of the one that replaces it, because its enforcers
 // carry the load until the new ones start. Without spec.replicas or spec.autoscaling it does nothing:
-// a user's autoscaler may still scale the old workload.
-func (a *applier) scaleReplaced(ctx context.Context, pool *v1alpha1.EnforcerPool, current, replaced *workloadState) error {
+// a user's autoscaler may still scale the old workload. Step is that of a scale-down, or nil.
+func (a *applier) scaleReplaced(ctx context.Context, pool *v1alpha1.EnforcerPool, step *int32, current, replaced *workloadState) error {
 	if current == nil || replaced == nil || pool.Spec.Replicas == nil && pool.Spec.Autoscaling == nil {
 		return nil
 	}
-	replicas := *cmp.Or(pool.Spec.Replicas, &current.desired)
+	replicas := *cmp.Or(step, pool.Spec.Replicas, &current.desired)
 	if replicas == replaced.desired {
 		return nil
 	}

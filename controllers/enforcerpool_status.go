@@ -30,6 +30,7 @@ type poolFacts struct {
 	workload      *workloadState                         // nil if it does not exist
 	podProblems   []string                               // of the pods that are not ready
 	terminating   int32                                  // pods of a StatefulSet that are being deleted
+	heldBack      string                                 // see pace.awaited
 	noVolumes     string                                 // why no claim of the pool has a volume, or ""
 	autoscaler    *autoscalingv2.HorizontalPodAutoscaler // nil if it does not exist
 	rotation      string                                 // last complete rotation of the gossip keys

@@ -129,6 +129,9 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 	if awaited := w.moveAwaits(pool, f.enforcers); awaited != "" {
 		c.Message += "; " + awaited
 	}
+	if f.heldBack != "" {
+		c.Message += "; " + f.heldBack
+	}
 	if w.failure != "" {
 		c.Message += "; pods cannot be created: " + w.failure
 	}
@@ -137,7 +140,7 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 		c.Status = metav1.ConditionFalse
 		c.Reason = v1alpha1.ReasonStuck
 		c.Message += "; Deployment " + w.object.GetName() + ": " + w.stuck + f.podProblemSuffix()
-	case w.rolledOut():
+	case w.rolledOut() && f.heldBack == "":
 		c.Reason = v1alpha1.ReasonRolledOut
 	default:
 		c.Message += f.podProblemSuffix()

@@ -234,7 +234,7 @@ var notOnlyStatus = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 //   - its spec, or an object that it owns
 //   - one of its policies, also one that moves to another pool
 //   - a certificate that it uses, or the Secret of its database
-//   - the problem of one of its pods
+//   - the problem of one of its pods, or its deletion
 //   - the labels of a namespace, if it selects namespaces by labels, and the annotations of its own
 //   - the ready endpoints of a Service that one of its policies follows
 //   - the state of its Gateways, or their routes
@@ -263,7 +263,7 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *req
 		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "Secret"))).
 		WatchesMetadata(&corev1.Secret{}, handler.Funcs{DeleteFunc: enqueuePoolOfSecret}).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "ConfigMap"))).
-		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podProblemChanges)).
+		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsThatRead), builder.WithPredicates(predicate.Or[client.Object](predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
 		WatchesRawSource(requests).
 		WithOptions(controller.Options{

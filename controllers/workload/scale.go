@@ -23,7 +23,7 @@ func (in Input) replicas() *int32 {
 	spec := &in.Pool.Spec
 	switch {
 	case spec.Replicas != nil || !in.New:
-		return spec.Replicas
+		return cmp.Or(in.ScaleDownStep, spec.Replicas)
 	case in.Replaced != nil:
 		return new(in.Replaced.Replicas)
 	case spec.Autoscaling != nil:

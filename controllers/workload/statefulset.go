@@ -19,9 +19,9 @@ func (in Input) statefulSet() *appsv1.StatefulSet {
 		Replicas:    in.replicas(),
 		Selector:    in.podSelector(),
 		ServiceName: Name(in.Pool),
-		// Otherwise one pod that does not start holds up all others, and the correction of its
-		// template too.
+		// Otherwise one pod that does not start keeps all later ones from starting.
 		PodManagementPolicy: appsv1.ParallelPodManagement,
+		UpdateStrategy:      in.updateStrategy(),
 		PersistentVolumeClaimRetentionPolicy: &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{
 			WhenDeleted: appsv1.RetainPersistentVolumeClaimRetentionPolicyType,
 			WhenScaled:  appsv1.RetainPersistentVolumeClaimRetentionPolicyType,
@@ -36,6 +36,13 @@ func (in Input) statefulSet() *appsv1.StatefulSet {
 			},
 		}},
 	}}
+}
+
+func (in Input) updateStrategy() (s appsv1.StatefulSetUpdateStrategy) {
+	if in.Partition != nil {
+		s.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: in.Partition}
+	}
+	return s
 }
 
 // storageArgs returns the flag for the folder that storageMounts mounts.

@@ -72,6 +72,12 @@ type Input struct {
 	// Replaced describes the workload that a new one replaces: one of the other kind, or that of a
 	// deleted pool. It is nil without one.
 	Replaced *Replaced
+
+	// ScaleDownStep takes the place of spec.replicas while the pool shrinks to that number. Otherwise it is nil.
+	ScaleDownStep *int32
+
+	// Partition is the lowest ordinal that the rollout of a StatefulSet may replace. With nil, the field is left to others.
+	Partition *int32
 }
 
 // Kinds returns an empty object of each kind that Objects can return.
