@@ -1,12 +1,16 @@
 package enforcer_test
 
 import (
+	"bytes"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -134,5 +138,71 @@ func TestHoldsSurviveTheEndOfAllEnforcers(t *testing.T) {
 			return nil
 		})
 		pool[0].sees("web", "exact", 90)
+	})
+}
+
+// After a rollback to a release without a default folder, all enforcers crash, and the pool begins anew.
+func TestAStaleDefaultFolderLeavesARunningPoolAlone(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, quotas), Storage: t.TempDir(), StorageIsDefault: true})
+		use(pool, "exact", 30)
+		restartAll(t, pool, false)
+		use(pool, "exact", 30)
+		keeps(pool, "exact")
+
+		var upgraded []enforcer.Options
+		for _, e := range pool {
+			upgraded = append(upgraded, e.Options)
+			e.Options.Storage = enforcer.Off
+		}
+		restartAll(t, pool, false)
+		use(pool, "month", 60)
+		for i, o := range upgraded {
+			pool[i].Stop()
+			pool[i] = start(t, o)
+		}
+		keeps(pool, "month")
+		pool[0].hasStorageProblem("another hash seed")
+		restartAll(t, pool, false)
+		keeps(pool, "month")
+	})
+}
+
+func (r *running) hasStorageProblem(want string) {
+	r.t.Helper()
+	enforcertest.Soon(r.t, "the problem in the state", func() error {
+		var state report.State
+		if err := r.get("/v1/state", &state); err != nil {
+			return err
+		}
+		if state.Storage == nil || !strings.Contains(state.Storage.Problem, want) {
+			return fmt.Errorf("it has %+v, want %q", state.Storage, want)
+		}
+		return nil
+	})
+}
+
+func TestAnEnforcerThatCannotStoreServesAndSaysSo(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		policies := enforcertest.PolicyFile(t, quotas)
+		taken := t.TempDir()
+		start(t, enforcer.Options{Policies: policies, Storage: taken})
+		for want, o := range map[string]enforcer.Options{
+			"no home":              {NoStorageReason: "no home"},
+			"not a directory":      {Storage: filepath.Join(policies, "counts"), StorageIsDefault: true},
+			"another process uses": {Storage: taken, StorageIsDefault: true},
+		} {
+			var log bytes.Buffer
+			o.Policies = policies
+			o.Log = slog.New(slog.NewTextHandler(&log, nil))
+			e := start(t, o)
+			use([]*running{e}, "exact", 60)
+			e.sees("web", "exact", 40)
+			e.hasStorageProblem(want)
+			e.Stop()
+			if text := log.String(); !strings.Contains(text, "cannot store the counts") || !strings.Contains(text, want) {
+				t.Errorf("the log lacks %q:\n%s", want, text)
+			}
+		}
 	})
 }

@@ -38,7 +38,7 @@ X
 
 enforcer() {
   ip netns exec "limiter-$1" "$S/bin/enforcer" --kubeconfig "$enforcer_config" --pool-namespace sluice-system --node-name "enforcer-$1" \
-    --gossip-key-file "$S/gossip.key" >"$S/enforcer-$1.log" 2>&1 &
+    --gossip-key-file "$S/gossip.key" --storage off >"$S/enforcer-$1.log" 2>&1 &
   enforcers[$1]=$!
 }
 

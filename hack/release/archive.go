@@ -18,6 +18,7 @@ type entry struct {
 	mode    int64
 	content []byte
 	link    string // target of a symbolic link
+	owner   int    // user ID; the group is root
 }
 
 // readTree returns the files below a folder, sorted by name, with a prefix before each name.
@@ -38,7 +39,7 @@ func tarOf(entries []entry) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	for _, e := range entries {
-		h := &tar.Header{Name: e.name, Mode: e.mode, Size: int64(len(e.content))}
+		h := &tar.Header{Name: e.name, Mode: e.mode, Uid: e.owner, Size: int64(len(e.content))}
 		if e.link != "" {
 			h.Typeflag = tar.TypeSymlink
 			h.Linkname = e.link

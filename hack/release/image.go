@@ -17,7 +17,14 @@ import (
 )
 
 // user is the user and group ID of the programs: the common "nonroot" user, without a name.
-const user = "65532:65532"
+const user = 65532
+
+// The enforcer stores its counts in stateVolume, unless it is told otherwise. The manager mounts the journal at the same path, so
+// the container runtime creates no volume for its pods.
+const (
+	stateHome   = "/var/lib"
+	stateVolume = stateHome + "/sluice"
+)
 
 // An archive names its image twice: for containerd, and for all other tools.
 const (
@@ -67,6 +74,9 @@ func (o *options) imageFiles(ctx context.Context, dir, pkg string, p platform) (
 	switch program {
 	case "enforcer": // Deployments of envoyproxy/ratelimit start /bin/ratelimit
 		files = append(files, entry{name: "bin/", mode: 0o755}, entry{name: "bin/ratelimit", mode: 0o755, link: "../enforcer"})
+		// A new volume inherits the owner and the mode. The group is for platforms that choose another user, with the group root.
+		files = append(files, entry{name: "var/", mode: 0o755}, entry{name: stateHome[1:] + "/", mode: 0o755},
+			entry{name: stateVolume[1:] + "/", mode: 0o770, owner: user})
 	case "envoy-module": // the program only copies the library, so the list describes the library
 		if binary, err = o.compileModule(ctx, p); err != nil {
 			return nil, err
@@ -93,15 +103,17 @@ func (o *options) newImage(program string, p platform, files []entry) (v1.Image,
 		return nil, err
 	}
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	base, err = mutate.ConfigFile(base, &v1.ConfigFile{
-		OS: p.os, Architecture: p.arch, RootFS: v1.RootFS{Type: "layers"},
-		Config: v1.Config{User: user, Entrypoint: []string{"/" + program}, WorkingDir: "/", Labels: map[string]string{
-			"org.opencontainers.image.version":  o.version,
-			"org.opencontainers.image.revision": o.revision,
-			"org.opencontainers.image.source":   o.homepage(),
-			"org.opencontainers.image.licenses": "Apache-2.0",
-		}},
-	})
+	config := v1.Config{User: fmt.Sprintf("%d:%d", user, user), Entrypoint: []string{"/" + program}, WorkingDir: "/", Labels: map[string]string{
+		"org.opencontainers.image.version":  o.version,
+		"org.opencontainers.image.revision": o.revision,
+		"org.opencontainers.image.source":   o.homepage(),
+		"org.opencontainers.image.licenses": "Apache-2.0",
+	}}
+	if program == "enforcer" {
+		config.Env = []string{"XDG_STATE_HOME=" + stateHome}
+		config.Volumes = map[string]struct{}{stateVolume: {}}
+	}
+	base, err = mutate.ConfigFile(base, &v1.ConfigFile{OS: p.os, Architecture: p.arch, RootFS: v1.RootFS{Type: "layers"}, Config: config})
 	if err != nil {
 		return nil, err
 	}

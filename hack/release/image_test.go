@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
@@ -91,6 +94,23 @@ func TestAdditionalFiles(t *testing.T) {
 	_, enforcer := imagesIn(t, "bin/images/enforcer.tar")
 	if got := filesIn(t, enforcer[native])["bin/ratelimit"]; got != "../enforcer" {
 		t.Errorf("/bin/ratelimit links to %q, want the enforcer", got)
+	}
+	c, err := enforcer[native].ConfigFile()
+	check(t, err)
+	if _, ok := c.Config.Volumes["/var/lib/sluice"]; !ok || !slices.Contains(c.Config.Env, "XDG_STATE_HOME=/var/lib") {
+		t.Errorf("config %+v, want the default folder on a volume", c.Config)
+	}
+	content := mutate.Extract(enforcer[native])
+	defer content.Close()
+	for files := tar.NewReader(content); ; {
+		h, err := files.Next()
+		check(t, err)
+		if path.Clean(h.Name) == "var/lib/sluice" {
+			if mode := h.FileInfo().Mode(); h.Uid != 65532 || mode != fs.ModeDir|0o770 {
+				t.Errorf("the volume has the owner %d and the mode %v, want a folder of the image's user", h.Uid, mode)
+			}
+			break
+		}
 	}
 	_, module := imagesIn(t, "bin/images/envoy-module.tar")
 	if files := filesIn(t, module[native]); files["libsluice.so"] == "" || !strings.Contains(files["sbom.cdx.json"], "cmd/library") {

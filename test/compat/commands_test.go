@@ -3,18 +3,22 @@ package compat
 import (
 	"bytes"
 	"errors"
+	"os"
 	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // run runs a program with arguments that are separated by spaces. It returns the exit code and the standard output.
 func (s *side) run(binary, args string) (answer, []byte) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(s.t.Context(), binary, strings.Fields(s.expand(args))...)
+	cmd.Env = append(os.Environ(), program.NoDefaultStorage)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	if err := cmd.Run(); !errors.As(err, new(*exec.ExitError)) {

@@ -20,6 +20,8 @@ var additions = map[string]string{
 	"controllers/workload.Input.Partition":     "package controllers holds a rollout by the state of the pods, which workload does not read",
 	"controllers/workload.Input.ScaleDownStep": "package controllers paces a scale-down by the state of the pods, which workload does not read",
 	"enforcer.Options.Checkpoints":             "cmd/enforcer sets it from its flag",
+	"enforcer.Options.NoStorageReason":         "only cmd/enforcer looks for a default folder, and the state must say why it has found none",
+	"enforcer.Options.StorageIsDefault":        "only cmd/enforcer knows whether a user has named the folder",
 	"enforcer/admin.Counts.Checkpoints":        "package state passes it to the metrics",
 	"enforcer/backup.Writer.AddRecords":        "package checkpoint has merged its records already, and must save CPU",
 	"enforcer/discovery.IsReady":               "the manager reads the endpoints of backends by the same rule as those of enforcers",

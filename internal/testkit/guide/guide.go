@@ -40,7 +40,7 @@ type Reader struct {
 func (r *Reader) Follow(page string, files ...string) {
 	r.dir = r.T.TempDir()
 	path := strings.Join(r.Path, string(filepath.ListSeparator)) + string(filepath.ListSeparator) + os.Getenv("PATH")
-	r.Env = append(r.Env, "PATH="+path)
+	r.Env = append(r.Env, "PATH="+path, program.NoDefaultStorage)
 	for _, file := range files {
 		r.save(filepath.Base(file), r.read(file))
 	}

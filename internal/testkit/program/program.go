@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -18,6 +19,10 @@ import (
 
 // stopTime is the time that programs have to end before they are killed.
 const stopTime = 15 * time.Second
+
+// NoDefaultStorage is the variable that makes an enforcer start fresh, unless it has --storage. All programs of this package
+// get it. The value off would name a folder in release 0.9.
+const NoDefaultStorage = "SLUICE_STORAGE="
 
 // ErrEnded means that a program has ended, so waiting for it is useless.
 var ErrEnded = wait.Final(errors.New("has ended"))
@@ -46,7 +51,7 @@ func newProgram(name, dir string, command func() *exec.Cmd) *Program {
 
 func command(env []string, path string, args []string) *exec.Cmd {
 	cmd := exec.Command(path, args...)
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = slices.Concat(os.Environ(), []string{NoDefaultStorage}, env)
 	return cmd
 }
 

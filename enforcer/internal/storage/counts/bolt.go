@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -38,9 +39,17 @@ func (d folder) open(name string) (file, error) {
 	case errors.Is(err, bbolterrors.ErrTimeout):
 		return nil, fmt.Errorf("another process uses %s: give each enforcer its own folder", f.path)
 	case errors.Is(err, errDamaged) || f.open(true) != nil: // a read-only or full disk still has the counts
-		return nil, err
+		return nil, withAdvice(err)
 	}
-	return f, err
+	return f, withAdvice(err)
+}
+
+// withAdvice adds the remedy to the error of a folder that may not be written.
+func withAdvice(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%w: mount a volume there that this user may write, or name another folder with --storage", err)
+	}
+	return err
 }
 
 func (folder) shared([16]byte, func(file, *meta) error) ([]string, error) { return nil, nil }

@@ -22,6 +22,7 @@ const ChoiceIsDue = "the storage has counts of an earlier pool, with another has
 // earlierCounts is what a Store knows about the files of an earlier pool on its volume.
 type earlierCounts struct {
 	choice       Choice
+	yields       bool // see YieldToRunningPool
 	broughtUsage bool // the files are still those of the start, and had usage then
 	undecided    bool // they were set aside for a younger seed, without a choice
 }

@@ -130,10 +130,13 @@ func (f *logFile) failWrite(now limit.Instant, err error) {
 	}
 }
 
+// CannotStore is the warning of an enforcer whose counts are only in memory, although they should be stored.
+const CannotStore = "cannot store the counts; if all enforcers stop, clients start with full quotas"
+
 // fail records why the file cannot be used, and logs each new reason once.
 func (f *logFile) fail(err error) {
 	if err.Error() != f.problem {
-		f.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "file", f.name, "error", err)
+		f.log.Warn(CannotStore, "file", f.name, "error", err)
 	}
 	f.problem = err.Error()
 	f.retryAt = 0
