@@ -24,6 +24,7 @@ var additions = map[string]string{
 	"enforcer.Options.StorageIsDefault":        "only cmd/enforcer knows whether a user has named the folder",
 	"enforcer/admin.Counts.Checkpoints":        "package state passes it to the metrics",
 	"enforcer/backup.Writer.AddRecords":        "package checkpoint has merged its records already, and must save CPU",
+	"enforcer/discovery.Endpoint.Terminating":  "a new enforcer waits for pods that are being deleted, and Endpoint is an alias of the internal type",
 	"enforcer/discovery.IsReady":               "the manager reads the endpoints of backends by the same rule as those of enforcers",
 	"enforcer/engine.Engine.AwaitCheckpoint":   "package checkpoint restores a pool with it",
 	"enforcer/engine.Engine.AwaitedVolumes":    "package checkpoint restores a pool with it",
