@@ -168,6 +168,23 @@ func TestAStaleDefaultFolderLeavesARunningPoolAlone(t *testing.T) {
 	})
 }
 
+// All machines restart, and the first one to return has a new disk.
+func TestAnEmptyDefaultFolderThatStartsFirstLosesNoUsage(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, quotas), Storage: t.TempDir(), StorageIsDefault: true})
+		use(pool, "month", 60)
+		keeps(pool, "month")
+		for _, e := range pool {
+			e.Stop()
+		}
+		pool[0].Options.Storage = t.TempDir()
+		for i, e := range pool {
+			pool[i] = start(t, e.Options)
+		}
+		keeps(pool, "month")
+	})
+}
+
 func (r *running) hasStorageProblem(want string) {
 	r.t.Helper()
 	enforcertest.Soon(r.t, "the problem in the state", func() error {

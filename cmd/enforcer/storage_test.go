@@ -11,6 +11,7 @@ func TestTheDefaultFolder(t *testing.T) {
 	for name, c := range map[string]struct{ args, env, folder, reason string }{
 		"standalone":                 {args: "--policies p", folder: usual},
 		"a pool with serviceName":    {args: "--pool-namespace n", folder: usual},
+		"a pod of the manager":       {args: "--pool-namespace n", env: "SLUICE_CHECKPOINTS=true"},
 		"XDG_STATE_HOME":             {env: "XDG_STATE_HOME=/var/lib", folder: "/var/lib/sluice/gossip-7946"},
 		"a relative one":             {env: "XDG_STATE_HOME=state", folder: usual},
 		"a second enforcer":          {args: "--gossip-listen 127.0.0.2:7946", folder: "/home/a/.local/state/sluice/gossip-127.0.0.2-7946"},

@@ -3,6 +3,7 @@ package gossip
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -55,6 +56,15 @@ func (s Seed) tag() uint32 { return binary.BigEndian.Uint32(s.Value[:]) ^ uint32
 // even from a running pool, unless that is confirmed or established. Such a pool began with empty volumes, and takes this node's
 // seed once it has joined.
 func (n *Node) KeepSeed() { n.keepsSeed = true }
+
+// YieldToPools makes an exception to KeepSeed for a pool in which at least two nodes run. One lost volume cannot explain that.
+func (n *Node) YieldToPools() { n.yields = true }
+
+// yieldsTo reports whether that exception applies to the sender of a hello frame, which has joined.
+func (n *Node) yieldsTo(p *peer, f *frame) bool {
+	p.runsWith = f.seed.Value
+	return n.yields && slices.ContainsFunc(n.peers, func(q *peer) bool { return q != nil && q != p && q.runsWith == p.runsWith })
+}
 
 // Confirm says that the volumes with usage under this seed are a pool of their own, and not one that was lost. Volumes with an
 // older seed are then left over, and their nodes take this one, unless they are established. The state spreads like that of
@@ -147,7 +157,7 @@ func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 	case n.confirmed && n.seed.succeeds(f.seed) && !f.fromEstablished() && p.Revision >= confirmRevision:
 		p.greetAt = 0
 		return false, false
-	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn():
+	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn() && !n.yieldsTo(p, f):
 		return false, false
 	case f.joined != n.mayOwn():
 		return f.joined, true

@@ -43,14 +43,15 @@ func (s *Store) establish(now limit.Instant) {
 	}
 }
 
-// YieldToRunningPool makes the enforcer take the seed of any pool that runs when it starts. Use it for a folder that no user
-// has chosen, and so none would delete: the pool may have gone on without it, as after a rollback. Call it before Attach.
+// YieldToRunningPool makes the enforcer take the seed of a pool of several that runs when it starts. Use it for a folder that no
+// user has chosen, and so none would delete: the pool may have gone on without it, as after a rollback. Call it before Attach.
 func (s *Store) YieldToRunningPool() { s.earlier.yields = true }
 
 // protectSeed is establish at the start, for a volume with usage.
 func (s *Store) protectSeed(now limit.Instant) {
-	if !s.earlier.yields {
-		s.engine.KeepSeed()
+	s.engine.KeepSeed()
+	if s.earlier.yields {
+		s.engine.YieldToPools()
 	}
 	s.earlier.broughtUsage = true
 	if s.enforcers > 1 || s.Latest().Sub(s.Seed().Born) >= engine.EstablishTime {
