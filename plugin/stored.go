@@ -78,6 +78,8 @@ func (Stored) read(ctx context.Context, o *Options, enforcers []enforcer, states
 // storageProblem returns why an enforcer does not store its counts, or nil if it does.
 func storageProblem(s *report.State) error {
 	switch {
+	case s.Storage == nil && s.Checkpoints != nil:
+		return fmt.Errorf("enforcer %s has checkpoints instead of storage: export its usage with kubectl sluice backup FILE, or set spec.storage of its EnforcerPool", s.Node)
 	case s.Storage == nil:
 		return fmt.Errorf("enforcer %s does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER or --postgres-url URL", s.Node)
 	case s.Storage.Database != nil && !syncs(s.Storage.Database):
