@@ -10,6 +10,9 @@ import (
 // A ban is a second record of its client: a bucket with one token, which refills during the ban. A checkpoint
 // empties it. So several nodes may begin the same ban, and it is stored, handed over and reset like any record.
 // Its rule is never Exact, so all nodes have a copy, and no request waits for it.
+//
+// A node that has missed a reset may find a counter used up by entries that no longer count. So the checkpoint has the origin of
+// the usage that has caused the ban, and the reset that has voided that usage voids the ban too, whichever arrives first.
 
 // Bans has the rule of each ban, by the ID of its limit. It is immutable.
 type Bans map[uint64]*Rule
@@ -140,7 +143,7 @@ func (n *Node) CountBans(now limit.Instant, bans Bans) map[uint64]int {
 func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule, cost limit.Amount) (left limit.Span) {
 	n.with(counter, func(sh *shard, r *record) {
 		if n.usedUp(now, r, rule, cost) {
-			left = n.beginBan(now, sh, counter, rule, ban, now)
+			left = n.beginBan(now, sh, counter, rule, ban, cause{at: now, origin: r.entries.firstUse()})
 		}
 	})
 	return left
@@ -156,7 +159,7 @@ func (n *Node) BanDenied(now limit.Instant, counter limit.Key, rule, ban *Rule) 
 	if r := sh.look(counter); r != nil && n.read(now, r).validUntil != limit.Never {
 		return 0
 	}
-	return n.beginBan(now, sh, counter, rule, ban, now)
+	return n.beginBan(now, sh, counter, rule, ban, cause{at: now, origin: limit.Never}) // the owner has decided, not this copy
 }
 
 // LiftBan ends the ban of a counter's client, at all nodes.
@@ -191,9 +194,9 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries
 	isWholeRecord := in[0].kind != receipt && len(in) >= len(r.entries)
 	switch {
 	case rule.Params.Algorithm() != decide.Bucket:
-		n.beginBan(now, sh, r.key, nil, ban, min(now, r.entries.lastUse()))
+		n.beginBan(now, sh, r.key, nil, ban, cause{at: min(now, r.entries.lastUse()), origin: r.entries.firstUse()})
 	case !isWholeRecord:
-		n.beginBan(now, sh, r.key, nil, ban, now)
+		n.beginBan(now, sh, r.key, nil, ban, cause{at: now, origin: r.entries.firstUse()})
 	}
 }
 
@@ -208,13 +211,30 @@ func (rs entries) lastUse() (last limit.Instant) {
 	return last
 }
 
-// beginBan starts a ban that runs from since, and sends it to all nodes. It does nothing if the client is already banned or
-// pardoned, a ban was just lifted, or the new one would be over by now. current is the rule of the client's request, or nil.
-// It returns how much longer the client is banned, or 0.
-func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, current, ban *Rule, since limit.Instant) limit.Span {
+// firstUse returns the earliest origin of the entries that count for the level, or limit.Never.
+func (rs entries) firstUse() limit.Instant {
+	first := limit.Never
+	for i := range rs {
+		if c := &rs[i]; c.kind != reset && !c.rule.OnlyBills() {
+			first = min(first, c.origin())
+		}
+	}
+	return first
+}
+
+// cause is the usage for which a client is banned.
+type cause struct {
+	at     limit.Instant // the ban runs from here
+	origin limit.Instant // a reset after this time voids the ban
+}
+
+// beginBan starts a ban, and sends it to all nodes. It does nothing if the client is already banned or pardoned, a ban was
+// just lifted, a reset has voided the cause, or the new ban would be over by now. current is the rule of the client's request,
+// or nil. It returns how much longer the client is banned, or 0.
+func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, current, ban *Rule, why cause) limit.Span {
 	r := sh.find(banKey(counter))
-	lifted := r != nil && now.Sub(r.entries.resetAt()) < liftedTime
-	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
+	lifted := r != nil && (now.Sub(r.entries.resetAt()) < liftedTime || why.origin < r.entries.resetAt())
+	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(why.at) >= ban.Params.Per() {
 		return left
 	}
 	if n.isPardoned(now, sh, counter, current, ban) {
@@ -225,7 +245,7 @@ func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, current
 	r.usedAt = now
 	r.tellAll = true
 	after := max(now, r.entries.coveredUntil())
-	empty := &details{state: ban.Params.Debit(decide.State{}, since, 1)}
-	n.merge(now, sh, r, entries{{kind: checkpoint, rule: ban, since: after, time: after, at: now, details: empty}}, self)
+	empty := &details{state: ban.Params.Debit(decide.State{}, why.at, 1)}
+	n.merge(now, sh, r, entries{{kind: checkpoint, rule: ban, since: after, time: min(after, why.origin), at: now, details: empty}}, self)
 	return n.banLeft(now, r, ban)
 }

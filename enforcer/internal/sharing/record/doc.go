@@ -88,6 +88,9 @@
 // sending records. A node deletes a record that it does not keep only after the view has been stable for a while, and the
 // owner has acknowledged all entries. A node that stops waits for such acknowledgements too, so a rollout keeps all usage.
 //
+// An owner also sends each peer that it meets the records that all nodes decide by: bans, much usage, and resets that the peer
+// may have missed. A starting node has them when its Sync is answered.
+//
 // A database is one more copy, see database.go. Pools that share it may have different versions of a limit, see versions.go.
 //
 // # Decisions

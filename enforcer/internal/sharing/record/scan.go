@@ -25,7 +25,7 @@ const (
 // record out of its way.
 type scan struct {
 	wanted  *pool.Partitions // the peer needs all records of these
-	told    *pool.Partitions // and of these, those that their owner has sent to all nodes
+	told    *pool.Partitions // and of these, those that all nodes need
 	fresh   bool             // the peer has just become reachable
 	since   limit.Instant    // when it did
 	running bool
@@ -144,7 +144,7 @@ func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
 	if !wanted && !told {
 		return nil
 	}
-	if r := sh.peek(s.left - 1); len(r.entries) > 0 && (wanted || n.concernsAll(now, r)) {
+	if r := sh.peek(s.left - 1); len(r.entries) > 0 && (wanted || n.concernsAll(now, r) || r.entries.freeClient()) {
 		return r
 	}
 	return nil

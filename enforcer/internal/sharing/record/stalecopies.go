@@ -51,6 +51,22 @@ func (n *Node) refreshCopies(now limit.Instant, sh *shard, r *record) {
 	r.copies = nil
 }
 
+// freeClient reports whether the entries have a reset, or refunds of a large part of the burst. A node that was away then may
+// still have a copy by which it would deny the client, on its volume or in its memory. So the owner sends such a record to each
+// peer that it meets, however little is used now. The entries stay for as long as an older copy could count, see endsAt.
+func (rs entries) freeClient() bool {
+	refunded := limit.Amount(0)
+	for i := range rs {
+		if c := &rs[i]; c.refunded > 0 && !c.rule.OnlyBills() {
+			refunded = refunded.Add(c.refunded)
+			if refunded > c.rule.Params.Burst()/untoldPart {
+				return true
+			}
+		}
+	}
+	return rs.resetAt() != 0
+}
+
 // hasOpenHold reports whether any hold is neither settled nor expired.
 func (rs entries) hasOpenHold(now limit.Instant) bool {
 	for _, h := range rs.unsettled {
