@@ -9,8 +9,9 @@ import (
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
 // AddLeased records tokens that were taken from a lease, as a hold if h is not nil. It briefly delays sending the change, so
-// that package lease can carry it to the owner with its own report.
-func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
+// that package lease can carry it to the owner with its own report. The tokens count as used at usedAt. That is now, unless
+// they are from another window, because the owner's clock differs.
+func (n *Node) AddLeased(now, usedAt limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -19,9 +20,12 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 		r.waitUntil = now.Add(leaseWait)
 	}
 	if h != nil {
-		n.addHold(now, sh, r, rule, tokens, h)
+		n.addHold(usedAt, sh, r, rule, tokens, h)
 	} else {
-		n.add(now, sh, r, rule, tokens)
+		n.add(usedAt, sh, r, rule, tokens)
+	}
+	if usedAt != now {
+		r.cached.rule = nil
 	}
 }
 
