@@ -92,7 +92,7 @@ func (e *Enforcer) announceLeave(ctx context.Context) {
 
 // leave waits until this enforcer has handed all its counts over to the others. Then it leaves the pool.
 func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
-	if e.membership == nil {
+	if e.membership == nil || !e.hasAgreedTime() {
 		return
 	}
 	e.beginHandOver(drainEnds).finish(ctx)

@@ -49,6 +49,7 @@ type Held struct{ exchange *call.Exchange }
 
 // Inline returns the front end for a proxy in this process.
 func (e *Enforcer) Inline() *Inline {
+	e.inline.Store(true)
 	p := &Inline{frontend: e.frontend("envoy"), clock: e.clock, opened: &e.opened, stopping: &e.stopping, status: e.statusOf, logs: e.denials.On}
 	if e.listeners.admin != nil {
 		p.observe = e.observer.Latency.Observer("envoy")

@@ -122,6 +122,7 @@ func (n *Counts) collectHealth(out samples) {
 	out.gauge(journalFail, oneIf(n.JournalFailed))
 	out.gauge(incomplete, oneIf(n.Incomplete))
 	out.gauge(minority, oneIf(n.Minority))
+	out.gauge(wrongClocks, float64(n.WrongClocks))
 	out.gauge(paused, oneIf(n.Paused))
 	out.counter(failures, float64(n.ExpressionErrors))
 	out.gauge(peers, float64(n.Peers))

@@ -49,6 +49,10 @@ type State struct {
 	// onUnreachable decides for Exact and inFlight limits.
 	Minority bool `json:"minority,omitempty"`
 
+	// WrongClocks has the enforcers whose clocks are far from the time of the pool, and by how many seconds each is ahead. They
+	// may include this one, and those that cannot join. Releases up to 0.9 do not report it.
+	WrongClocks map[string]int64 `json:"wrongClocks,omitempty"`
+
 	// RecordsOff means that no limit has usage records, because of a node of release 0.2 or earlier. Release 0.3 does not report it.
 	RecordsOff bool `json:"recordsOff,omitempty"`
 

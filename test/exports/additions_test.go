@@ -23,6 +23,7 @@ var additions = map[string]string{
 	"enforcer.Options.NoStorageReason":         "only cmd/enforcer looks for a default folder, and the state must say why it has found none",
 	"enforcer.Options.StorageIsDefault":        "only cmd/enforcer knows whether a user has named the folder",
 	"enforcer/admin.Counts.Checkpoints":        "package state passes it to the metrics",
+	"enforcer/admin.Counts.WrongClocks":        "package state fills in the metric",
 	"enforcer/backup.Writer.AddRecords":        "package checkpoint has merged its records already, and must save CPU",
 	"enforcer/discovery.Endpoint.Terminating":  "a new enforcer waits for pods that are being deleted, and Endpoint is an alias of the internal type",
 	"enforcer/discovery.IsReady":               "the manager reads the endpoints of backends by the same rule as those of enforcers",
@@ -46,6 +47,7 @@ var additions = map[string]string{
 	"enforcer/report.CheckpointsFail":          "enforcers tell the manager about their checkpoints",
 	"enforcer/report.CheckpointsFull":          "enforcers tell the manager about their checkpoints",
 	"enforcer/report.State.Checkpoints":        "enforcers tell the manager about their checkpoints",
+	"enforcer/report.State.WrongClocks":        "the manager reads it for the status of a pool",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.

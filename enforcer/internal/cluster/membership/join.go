@@ -84,7 +84,7 @@ func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 		if targets, unknown := m.targets(); len(targets) > 0 {
 			m.lookup(ctx, targets)
 			m.lookup(ctx, unknown)
-			join(list, targets)
+			m.join(ctx, list, targets)
 		}
 		select {
 		case <-ctx.Done():
@@ -141,15 +141,17 @@ func (r *roster) targets(selfUnknown bool, intN func(int) int) (targets, unknown
 	return targets, unknown
 }
 
-// join exchanges the whole state of the pool with each target.
-func join(list *memberlist.Memberlist, targets []seed) {
+// join exchanges the whole state of the pool with each target that has about the same time.
+func (m *Membership) join(ctx context.Context, list *memberlist.Memberlist, targets []seed) {
 	var all sync.WaitGroup
 	for _, target := range targets {
-		var addrs []string
-		for _, a := range target.addrs {
-			addrs = append(addrs, a.String())
-		}
-		all.Go(panics.Func(func() { _, _ = list.Join(addrs) })) // memberlist logs the errors
+		all.Go(panics.Func(func() {
+			for _, a := range target.addrs {
+				if m.mayMeet(ctx, a) {
+					_, _ = list.Join([]string{a.String()}) // memberlist logs the errors
+				}
+			}
+		}))
 	}
 	all.Wait()
 }

@@ -61,6 +61,7 @@ type transport interface {
 // adapter implements transport with a Link.
 type adapter[P Packet] struct {
 	link    Link[P]
+	calls   <-chan net.Conn
 	self    netip.AddrPort
 	packets chan *memberlist.Packet
 	streams chan net.Conn
@@ -73,9 +74,9 @@ type adapter[P Packet] struct {
 
 var errStopped = errors.New("membership has stopped")
 
-// adapt returns the transport for a link.
-func adapt[P Packet](link Link[P], self netip.AddrPort) transport {
-	a := &adapter[P]{link: link, self: self, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
+// adapt returns the transport for a link, which gets its incoming streams from calls.
+func adapt[P Packet](link Link[P], calls <-chan net.Conn, self netip.AddrPort) transport {
+	a := &adapter[P]{link: link, calls: calls, self: self, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	return a
 }
@@ -91,7 +92,7 @@ func (a *adapter[P]) startReading() {
 	})
 	a.pumps.Go(func() {
 		defer panics.Recover()
-		pump(a.ctx, a.link.Streams(), a.streams, a.closeOnShutdown)
+		pump(a.ctx, a.calls, a.streams, a.closeOnShutdown)
 	})
 }
 

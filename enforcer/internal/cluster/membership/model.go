@@ -60,6 +60,9 @@ func (r *Roster) View(now time.Time) (v View, changed bool, nextChange time.Time
 	return v, changed, nextChange
 }
 
+// Enforcers returns the addresses of the other enforcers that answer, without guests.
+func (r *Roster) Enforcers() []string { return r.roster.enforcers() }
+
 // Targets returns the addresses with which the enforcer exchanges its state in a round of looking for missing members.
 func (r *Roster) Targets(first bool, intN func(int) int) (addresses []string) {
 	targets, _ := r.roster.targets(first, intN)

@@ -1,7 +1,9 @@
 package membership_test
 
 import (
+	"errors"
 	"net/netip"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,10 +26,11 @@ func TestAnEnforcerReadsNothingUntilItHasRegisteredItself(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer stream.Close()
+		go func() { _, _ = stream.Write([]byte{200}) }() // memberlist closes a stream with this type of message
 		second.run(t)
-		time.Sleep(pause + pause/2) // memberlist listens, and is in its second pause
-		if len(second.side.Streams()) == 0 {
-			t.Error("the enforcer has accepted a stream before it registered itself")
+		_ = stream.SetReadDeadline(time.Now().Add(pause + pause/2)) // memberlist listens, and is in its second pause
+		if _, err := stream.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("memberlist has read a stream before it registered the enforcer: %v", err)
 		}
 		list.set(append(addressesOf(peers), address)...)
 		holdsWithin(t, 10*time.Second, "p01 reports the conflict", func() bool { return len(peers[0].conflicts()) > 0 })

@@ -62,3 +62,17 @@ func TestNowNeverStepsBack(t *testing.T) {
 		last = now
 	}
 }
+
+// Now is on the path of every request. It should cost no more than reading the monotonic clock.
+func BenchmarkNow(b *testing.B) {
+	b.Run("time.Since", func(b *testing.B) {
+		for start := time.Now(); b.Loop(); {
+			_ = time.Since(start)
+		}
+	})
+	b.Run("Clock", func(b *testing.B) {
+		for c := clock.New(); b.Loop(); {
+			c.Now()
+		}
+	})
+}
