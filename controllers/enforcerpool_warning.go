@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.Enf
 		warn(v1alpha1.ReasonDeniedByMesh, "the Istio sidecars of the enforcers deny calls, so requests may fail or pass unchecked: "+
 			"let your AuthorizationPolicies allow all proxies to call the ports 8080 and 8081")
 	}
+	warn(v1alpha1.ReasonWrongClock, f.describeWrongClocks())
 	for _, kind := range []string{v1alpha1.ConditionGatewaysProgrammed, v1alpha1.ConditionCountsStored} {
 		if c := meta.FindStatusCondition(status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse && obstacleIn(*c).outlook != willEnd {
 			warn(c.Reason, "see the condition "+kind)
@@ -44,4 +46,23 @@ func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.Enf
 	}
 	warning.Message = strings.Join(messages, "; ")
 	setConditions(&status.Conditions, status.ObservedGeneration, now, warning)
+}
+
+// describeWrongClocks returns the warning about clocks, or "". It leaves out the differences, so that the status stays the same.
+func (f *poolFacts) describeWrongClocks() string {
+	const maxNames = 5
+	var names []string
+	for _, e := range f.enforcers {
+		names = append(names, e.wrongClocks...)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) > maxNames {
+		names = append(names[:maxNames], "others")
+	}
+	return fmt.Sprintf("the clock of %s is far from the time of the pool, and an enforcer with such a clock cannot join: "+
+		"check NTP on the nodes of all enforcers, because the running ones may have the wrong time", strings.Join(names, ", "))
 }

@@ -147,6 +147,27 @@ func TestAPoolWarnsOfAMissingGateway(t *testing.T) {
 	}
 }
 
+func TestAPoolNamesItsWrongClocks(t *testing.T) {
+	var s v1alpha1.EnforcerPoolStatus
+	last := &observation{enforcers: make([]enforcer, 2)}
+	for _, wrong := range []map[string]int64{{"b": 7200, "a": -60}, nil} {
+		next := &observation{enforcers: make([]enforcer, 2)}
+		for i := range next.enforcers {
+			next.enforcers[i].setState(&report.State{WrongClocks: wrong}, nil)
+		}
+		if _, pool := last.changed(next, nil); !pool {
+			t.Errorf("%v: the pool is not reconciled", wrong)
+		}
+		(&poolFacts{enforcers: next.enforcers}).setWarning(&v1alpha1.EnforcerPool{}, &s, day)
+		c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionWarning)
+		warns := c != nil && c.Reason == v1alpha1.ReasonWrongClock && strings.Contains(c.Message, "the clock of a, b is")
+		if warns != (wrong != nil) {
+			t.Errorf("%v: the pool has %v", wrong, s.Conditions)
+		}
+		last = next
+	}
+}
+
 func TestAPoolWarnsWhileASidecarDeniesCalls(t *testing.T) {
 	var s v1alpha1.EnforcerPoolStatus
 	last := &observation{enforcers: make([]enforcer, 2)}

@@ -41,13 +41,13 @@ const (
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
 	// with the reason LimitsPaused, CountsLost, CheckpointsFailed, CheckpointsFull,
-	// DeniedByMesh, QuotaRemoved or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
+	// WrongClock, DeniedByMesh, QuotaRemoved or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
 	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode,
-	// CheckpointsFailed, CheckpointsFull.
+	// CheckpointsFailed, CheckpointsFull, WrongClock.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -374,6 +374,11 @@ const (
 	// ReasonCheckpointsFull: those Secrets have no room for all usage, so the pool
 	// needs volumes.
 	ReasonCheckpointsFull = "CheckpointsFull"
+
+	// ReasonWrongClock: the clock of an enforcer's node differs from the time of the
+	// pool by more than 30 seconds. The message names the enforcer. It cannot join
+	// until the clocks agree. If it is running already, it keeps the pool's time.
+	ReasonWrongClock = "WrongClock"
 
 	// ReasonCrowdedNode: one node runs more than half of the enforcers, although the
 	// labels and taints of another node allow them. The message names a pod to delete.

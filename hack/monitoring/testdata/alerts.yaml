@@ -292,6 +292,13 @@ tests:
   - {series: 'sluice_minority{pool="good"}', values: 0x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceMinority"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceMinority", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceWrongClock
+  interval: 1m
+  input_series:
+  - {series: 'sluice_wrong_clocks{pool="bad"}', values: 1x20}
+  - {series: 'sluice_wrong_clocks{pool="good"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceWrongClock"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceWrongClock", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceMessagesRejected
   interval: 1m
   input_series:

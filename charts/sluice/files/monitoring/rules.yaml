@@ -272,6 +272,14 @@ spec:
         summary: "{{ $value }} enforcers of pool {{ $labels.pool }} reach at most half of the pool"
         description: They stay ready, but onUnreachable decides for Exact and inFlight limits.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluiceminority
+    - alert: SluiceWrongClock
+      expr: max by (pool) (sluice_wrong_clocks) > 0
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: The clocks of {{ $value }} enforcers differ from the time of pool {{ $labels.pool }}
+        description: An enforcer with such a clock cannot join, so a rollout may be stuck.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicewrongclock
     - alert: SluiceMessagesRejected
       expr: |
         sum by (pool, reason) (rate(
