@@ -20,13 +20,14 @@
 //	yield      a greedy client gets its rate, and no slot stays free while a request waits
 //	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats
+//	timely     each node that gets calls has the true time, although one clock is wrong; an enforcer that is far off stays out
 //	billed     the usage view of the database shows the admitted costs
 //
 // promises.go has the first table of the manual: what a rollout, a crash or a split may add to a bound. Every other exception
 // is an Excuse, which checks its own cause. The checker prints how often each was needed.
 //
 // GenerateYear adds milestones to a seed, such as the end of a month or a rename. They run only in virtual time, and
-// yearlaws.go says what they mean for the laws.
+// yearlaws.go says what they mean for the laws. GenerateClocks adds wrong clocks to the end of a month, see clocks.go.
 //
 // WithCheckpoints gives a script the Secrets of a default pool. checkpoints.go has their laws.
 //

@@ -17,6 +17,9 @@ func (r *runner) inject(f Fault) {
 	case f.Kind.hitsDatabase():
 		r.injectOutage(f)
 		return
+	case f.Kind.hitsClock():
+		r.injectClockFault(f)
+		return
 	case f.Outage != "":
 		r.playInOutage(&e)
 	default:

@@ -58,7 +58,7 @@ func (h *History) checks() []check {
 	if h.accounts == nil {
 		h.openAccounts()
 	}
-	all := []check{h.checkCompletion, h.checkQuiet}
+	all := []check{h.checkCompletion, h.checkQuiet, h.checkClocks}
 	for _, a := range h.byPeriod {
 		for law, find := range a.laws {
 			all = append(all, func() []Violation { return a.violations(law, find()) })

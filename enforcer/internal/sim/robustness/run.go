@@ -46,6 +46,7 @@ type History struct {
 	crowd    []crowdMember
 	changes  []change
 	problems []string // of the run itself, such as a node that does not become ready
+	untimely []string // see Timely
 
 	// The state of the checks.
 	accounts  []*account
@@ -223,6 +224,7 @@ func (r *runner) await(what string, done func() bool) {
 func (r *runner) step() {
 	r.playMilestones()
 	ready := r.ready()
+	r.watchClocks(ready)
 	now := r.cluster.Now()
 	if len(ready) > 0 {
 		r.releases = slices.DeleteFunc(r.releases, func(x release) bool {

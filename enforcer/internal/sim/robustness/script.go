@@ -51,6 +51,9 @@ type Script struct {
 
 	// Milestones are the events of a customer's year. They need virtual time, and a script without a crowd.
 	Milestones []Milestone `json:"milestones,omitempty"`
+
+	// Clocks makes the nodes compare their clocks, and allows faults of clocks. It needs virtual time.
+	Clocks *Clocks `json:"clocks,omitempty"`
 }
 
 // String returns the script as JSON.
@@ -89,6 +92,9 @@ type Fault struct {
 
 	// Avoided makes clients use the other enforcers during a Pause, as after a failed health check.
 	Avoided bool `json:"avoided,omitempty"`
+
+	// Offset is by how many milliseconds the fault of a clock puts it ahead.
+	Offset int `json:"offset,omitempty"`
 
 	// ScalesTo is the size to which the pool scales during a Pause, or 0.
 	ScalesTo int `json:"scalesTo,omitempty"`

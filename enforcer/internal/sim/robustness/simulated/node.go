@@ -22,6 +22,7 @@ type node struct {
 	number  int
 	address string
 	machine *sim.Node
+	clocks
 
 	disk, saved *counts.MemoryDisk
 
@@ -50,7 +51,8 @@ func (n *node) start(role robustness.Role) {
 	n.state = robustness.Starting
 	n.store = nil
 	n.starts++
-	o := engine.Options{Node: n.name(), MaxKeys: n.cluster.maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
+	n.startClock()
+	o := engine.Options{Node: n.name(), MaxKeys: n.cluster.maxKeys, Born: n.now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
 	binary.BigEndian.PutUint64(o.Seed[8:], c.random.Uint64())
 	var store *counts.Store
@@ -67,7 +69,7 @@ func (n *node) start(role robustness.Role) {
 		var sleep limit.Span
 		n.machine.Every(poll, poll, func() bool {
 			sleep -= poll
-			if sleep > 0 {
+			if sleep > 0 || n.member == nil {
 				return true
 			}
 			if n.store.Step(p.now()) {
@@ -79,6 +81,13 @@ func (n *node) start(role robustness.Role) {
 	}
 	n.startCheckpoints()
 	p.load(c.policy)
+	n.withAgreedTime(n.join)
+}
+
+// join makes a starting node a member of the pool, and then ready.
+func (n *node) join() {
+	c := n.cluster
+	p := n.process
 	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
 	join := lifecycle.NewJoin(p.now())

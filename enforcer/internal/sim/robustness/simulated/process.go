@@ -67,8 +67,6 @@ func newProcess(n *node, o engine.Options) *process {
 	return p
 }
 
-func (p *process) now() limit.Instant { return p.machine.Now() }
-
 // load puts policies in force, and ends their overrides on time, as package loader does.
 func (p *process) load(s *policy.Snapshot) {
 	s = s.At(p.now())
