@@ -96,13 +96,16 @@ func TestARefusedEnforcerStoresNoTime(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		o := startOlderPeer(t, -2*time.Hour).newcomer(t)
 		o.Storage = t.TempDir()
+		start(t, enforcer.Options{Node: o.Node, Policies: o.Policies, Storage: o.Storage}).Stop()
+		<-time.After(time.Minute)
+		began := time.Now()
 		e := launch(t, o)
-		e.awaitRefusal(t, `2h0m0s ahead of that of "older"`)
+		e.awaitRefusal(t, `ahead of that of "older"`)
 		e.Stop()
 		store := counts.Open(o.Storage, maxKeys, slog.New(slog.DiscardHandler))
 		defer store.Close()
-		if at := store.Latest(); at != 0 {
-			t.Errorf("the volume has the time %v", at.Time())
+		if at := store.Latest().Time(); !at.Before(began) {
+			t.Errorf("the volume has the time %v, from after the start at %v", at, began)
 		}
 	})
 }

@@ -185,7 +185,7 @@ func (a *Agreement) follow(wall limit.Instant, elapsed limit.Span, member *Sampl
 	off := exactly(wall).ahead(member.accepted(elapsed))
 	a.off = 0
 	if lead > precision {
-		a.clock.steer(elapsed, 0, pool.late, true)
+		a.clock.steer(elapsed, 0, pool.early, true)
 	}
 	switch {
 	case isFar(off) && (!a.guest || lead > Tolerance):
