@@ -56,12 +56,13 @@ func (c counters) SetPool(nodes int) { c.store.SetPool(nodes, gossip.Delay) }
 func (c counters) Leave() { c.store.Leave() }
 
 // Reset switches to the pool's new hash seed, and deletes the counters in the store. If the seed's value has changed, it
-// deletes the records and client names too. Concurrent requests may still charge keys of the old seed. Their counters expire
-// like any other.
+// deletes the records, hit counts and client names too. Concurrent requests may still charge keys of the old seed. Their
+// counters expire like any other.
 func (c counters) Reset(limit.Instant) {
 	next := *c.meters.rules()
 	if next.Seed != c.gossip.Seed().Value { // otherwise the keys stay the same
 		c.records.Clear()
+		c.hitCounts.Clear()
 		c.names.Clear()
 		c.clears++
 	}

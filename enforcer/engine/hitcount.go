@@ -46,6 +46,13 @@ func (t Tallies) Total(id hitcount.ID) uint64 {
 	return t.e.hitCounts.Total(id)
 }
 
+// WithNode gives a storage access to the hit counts. All calls wait for f, so it must be brief, and must not call the Engine.
+func (t Tallies) WithNode(f func(*hitcount.Node)) {
+	t.e.mu.Lock()
+	defer t.e.mu.Unlock()
+	f(t.e.hitCounts)
+}
+
 // wakeForHitsLocked asks the driver for a Tick if calls have just begun to wait for hit counts. hadWaiters says whether any
 // were waiting before.
 func (e *Engine) wakeForHitsLocked(now limit.Instant, hadWaiters bool) {

@@ -22,7 +22,7 @@ func (e *Engine) Seed() gossip.Seed {
 }
 
 // Keys returns the pool's hash seed, and how often its value has changed at this node. Each change gives all counters new
-// keys, and clears the records.
+// keys, and clears the records and hit counts.
 func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -72,9 +72,9 @@ func (e *Engine) ProtectsSeed() bool {
 // before that choice becomes necessary.
 const EstablishTime = limit.Hour
 
-// establishLocked protects the seed once this node has had usage records for EstablishTime.
+// establishLocked protects the seed once this node has had usage records or lasting hit counts for EstablishTime.
 func (e *Engine) establishLocked(now limit.Instant) {
-	if e.records.Len() == 0 || e.usedSince == 0 {
+	if e.records.Len()+e.hitCounts.Lasting() == 0 || e.usedSince == 0 {
 		e.usedSince = now
 	}
 	if now.Sub(e.usedSince) >= EstablishTime {

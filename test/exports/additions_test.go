@@ -32,6 +32,7 @@ var additions = map[string]string{
 	"enforcer/engine.Engine.CallerLeft":        "package call tells the engine that it has cancelled a check",
 	"enforcer/engine.Engine.ResumeSeed":        "package checkpoint restores a pool with it",
 	"enforcer/engine.Engine.YieldToPools":      "package counts calls it for a default folder",
+	"enforcer/engine.Tallies.WithNode":         "package counts stores the hit counts, which the lock of the engine guards",
 	"enforcer/gossip.Node.AwaitCheckpoint":     "the engine passes that call on",
 	"enforcer/gossip.Node.AwaitedVolumes":      "the engine passes that call on",
 	"enforcer/gossip.Node.ResumeSeed":          "the engine passes that call on",

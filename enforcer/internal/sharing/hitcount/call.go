@@ -94,7 +94,12 @@ func (n *Node) sum(total, hits uint64, upto *ID) uint64 {
 
 // publish raises a hit count, and sends it to all peers with the next Tick.
 func (n *Node) publish(id ID, total uint64) {
-	if e := n.table.raise(id, total); e != nil && !e.changed && len(n.peers) > 0 {
+	n.share(id, n.raise(id, total))
+}
+
+// share sends a hit count to all peers with the next Tick. It does nothing for nil.
+func (n *Node) share(id ID, e *entry) {
+	if e != nil && !e.changed && len(n.peers) > 0 {
 		e.changed = true
 		n.changed = append(n.changed, id)
 	}
@@ -110,7 +115,7 @@ func (n *Node) receiveAdd(p *peer, m *message, upto *ID) {
 }
 
 func (n *Node) receiveSum(m *message) {
-	n.table.raise(m.id, m.total)
+	n.raise(m.id, m.total)
 	h := n.waiting[m.number]
 	if h == nil || h.ID != m.id {
 		return

@@ -25,5 +25,10 @@
 // A node never repeats an Add. Without an answer in time, it adds the hits to its copy and sends that to
 // all. Hits that other nodes add at the same moment can then be lost.
 //
+// # Storage
+//
+// A hit count is lasting if its window is longer than a minute. A storage keeps each node's copy of those, and restores it by
+// the same merge. Refunds are hit counts of their own, so an old file undoes none.
+//
 // Like package gossip, this is a state machine without I/O.
 package hitcount

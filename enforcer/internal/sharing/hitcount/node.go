@@ -29,8 +29,9 @@ const (
 
 // Node counts together with the other nodes of a pool. It is not safe for concurrent use. Make one with New.
 type Node struct {
-	table   table
-	changed []ID // the peers need a Copy
+	table    table
+	changed  []ID // the peers need a Copy
+	unstored changes
 
 	peers    []*peer // the reachable ones
 	byNumber map[int32]*peer
@@ -71,14 +72,20 @@ func New(maxCounts int) *Node {
 	return &Node{table: table{max: maxCounts}, waiting: map[uint64]*Hit{}, view: pool.Alone(), header: appendHeader(nil, 0)}
 }
 
-// SetView implements pool.Protocol.
+// Clear deletes all hit counts. Call it when the value of the hash seed changes, because all clients then have other keys.
+func (n *Node) Clear() {
+	n.table.windows = nil
+	n.table.size = 0
+	n.changed = nil
+	n.unstored = changes{}
+}
+
+// SetView implements pool.Protocol. Another seed tag deletes nothing, because the keys stay the same when a pool restarts
+// with stored counts.
 func (n *Node) SetView(_ limit.Instant, v *pool.View) {
 	old := n.byNumber
-	if v.SeedTag != n.view.SeedTag { // all clients have other keys
+	if v.SeedTag != n.view.SeedTag { // frames with the old tag are lost, so fetch everything again
 		n.header = appendHeader(nil, v.SeedTag)
-		n.table.windows = nil
-		n.table.size = 0
-		n.changed = nil
 		old = nil
 	}
 	n.view = v
@@ -185,7 +192,7 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 		case kindSum:
 			n.receiveSum(&m)
 		case kindCopy:
-			n.table.raise(m.id, m.total)
+			n.raise(m.id, m.total)
 		case kindFetch:
 			n.sendPage(p, m.from)
 		case kindPage:

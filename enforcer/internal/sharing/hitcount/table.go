@@ -18,18 +18,23 @@ type table struct {
 	windows   []*window // ordered by their ends
 	size, max int
 	evicted   uint64
+	stored    bool // see Node.KeepChanges
 }
 
 type window struct {
 	ends    uint64
 	entries []entry
 	index   map[limit.Key]int32
+	parts   *[Parts][]int32 // the places in entries, by partOf; nil if the window is not stored
 }
 
 type entry struct {
 	key     limit.Key
 	total   uint64
 	changed bool // it is in Node.changed
+
+	inPart    int32 // its place in window.parts
+	inChanges int32 // its place in changes.counts, if that has its ID there
 }
 
 func (t *table) search(ends uint64) (int, bool) {
@@ -73,10 +78,14 @@ func (t *table) insert(id ID) *entry {
 	i, found := t.search(id.Ends)
 	if !found {
 		t.windows = slices.Insert(t.windows, i, &window{ends: id.Ends, index: map[limit.Key]int32{}})
+		if t.stored && lasts(id.Ends) {
+			t.windows[i].parts = new([Parts][]int32)
+		}
 	}
 	w := t.windows[i]
 	w.index[id.Key] = int32(len(w.entries))
 	w.entries = append(w.entries, entry{key: id.Key})
+	w.addToPart(int32(len(w.entries) - 1))
 	t.size++
 	return &w.entries[len(w.entries)-1]
 }
@@ -93,14 +102,39 @@ func (t *table) evict(by limit.Key) {
 			lowest = at
 		}
 	}
+	w.removeFromPart(int32(lowest))
 	gone := w.entries[lowest].key
 	last := w.entries[n-1]
 	w.index[last.key] = int32(lowest)
 	w.entries[lowest] = last
+	if w.parts != nil && lowest != n-1 {
+		w.parts[partOf(last.key)][last.inPart] = int32(lowest)
+	}
 	w.entries = w.entries[:n-1]
 	delete(w.index, gone)
 	t.size--
 	t.evicted++
+}
+
+func (w *window) addToPart(at int32) {
+	if w.parts == nil {
+		return
+	}
+	part := &w.parts[partOf(w.entries[at].key)]
+	w.entries[at].inPart = int32(len(*part))
+	*part = append(*part, at)
+}
+
+func (w *window) removeFromPart(at int32) {
+	if w.parts == nil {
+		return
+	}
+	e := &w.entries[at]
+	part := w.parts[partOf(e.key)]
+	last := part[len(part)-1]
+	part[e.inPart] = last
+	w.entries[last].inPart = e.inPart
+	w.parts[partOf(e.key)] = part[:len(part)-1]
 }
 
 // expire removes the windows that ended a second ago: the clock of another node may be behind.
