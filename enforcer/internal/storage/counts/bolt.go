@@ -73,7 +73,9 @@ func (d folder) exists(name string) bool {
 // otherVersions returns the paths of the files that belong to a later release.
 func (d folder) otherVersions() []string {
 	paths, _ := filepath.Glob(d.path("counts-*.db")) // the pattern is valid
-	return slices.DeleteFunc(paths, func(path string) bool { return path == d.path(countsFile) || path == d.path(recordsFile) })
+	return slices.DeleteFunc(paths, func(path string) bool {
+		return slices.Contains([]string{countsFile, recordsFile, hitsFile}, filepath.Base(path))
+	})
 }
 
 type boltFile struct {

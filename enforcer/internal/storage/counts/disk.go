@@ -10,7 +10,7 @@ import (
 )
 
 // The names of the files contain the versions of their formats. Earlier releases ignore buckets that they do not know.
-const countsFile, recordsFile = "counts-1.db", "counts-2.db"
+const countsFile, recordsFile, hitsFile = "counts-1.db", "counts-2.db", "counts-3.db"
 
 // The buckets of a file, and the keys in metaBucket. The package comment describes them.
 const (

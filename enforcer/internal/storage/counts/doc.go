@@ -5,13 +5,15 @@
 //	usage record        see package record         the versions of its rows
 //	record.Level        a counter without one      the lower level
 //	hold                slots and reservations     its revision
+//	hit count           see package hitcount       the higher total
 //
 // The only tokens that are added are Level.Unshared, which no other enforcer knows. They are added once for each start of the
 // whole pool, which the hash seed tells, see gossip.Seed.AfterRestart. import.go reads the counts of earlier releases.
 //
 // # Files
 //
-// counts-2.db has the records, and counts-1.db the levels and holds. Each is a bbolt database with these buckets:
+// counts-2.db has the records, and counts-1.db the levels and holds. In place of envoyproxy/ratelimit, counts-3.db has the hit
+// counts, in the same buckets as records. Each is a bbolt database with these buckets:
 //
 //	meta          seed                  the pool's hash seed
 //	              origin                the time of the last write, and what was imported

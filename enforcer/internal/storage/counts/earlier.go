@@ -61,7 +61,7 @@ func (s *Store) lastSetAside() (seed gossip.Seed) {
 	defer s.diskMu.Unlock()
 	d := s.counts.disk
 	latest := limit.Instant(0)
-	for _, place := range slices.Concat(d.placesWith(recordsFile+seedInfix), d.placesWith(countsFile+seedInfix)) {
+	for _, place := range slices.Concat(d.placesWith(recordsFile+seedInfix), d.placesWith(countsFile+seedInfix), d.placesWith(hitsFile+seedInfix)) {
 		f := logFile{disk: d, name: place}
 		err := f.openOnce()
 		_ = f.close() // it was only read

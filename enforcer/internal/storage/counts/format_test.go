@@ -31,6 +31,23 @@ func TestFilesOfRealEnforcers(t *testing.T) {
 	}
 }
 
+// A real enforcer wrote this file in place of envoyproxy/ratelimit. The entry y=alice of the domain web had 123 hits in a year.
+func TestAFileWithHitCounts(t *testing.T) {
+	p := newHitPool(t)
+	dir := t.TempDir()
+	p.now = limit.InstantOf(time.Date(2027, time.January, 6, 0, 0, 0, 0, time.UTC))
+	if err := os.CopyFS(dir, os.DirFS("testdata/hits")); err != nil {
+		t.Fatal(err)
+	}
+	n := p.boot("a", folder(dir))
+	if got := n.Engine.Tallies().Total(n.hitID("web", "y", "alice")); got != 123 {
+		t.Errorf("%d hits, want 123", got)
+	}
+	if got := n.Store.Report().Counters; got != 1 {
+		t.Errorf("%d hit counts, want 1, because the day of the other has ended", got)
+	}
+}
+
 // The file of the first release with storage has three counts of three limits: a calendar window, a bucket and a
 // sliding window.
 func TestFilesOfEarlierReleases(t *testing.T) {

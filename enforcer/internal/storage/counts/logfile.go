@@ -33,7 +33,7 @@ const (
 	retryDelay = 5 * limit.Second
 )
 
-// content is the data of a logFile in memory: the levels, or the records.
+// content is the data of a logFile in memory: the levels, the records, or the hit counts.
 type content interface {
 	// read merges a file. After errDamaged, it has all that was readable.
 	read(now limit.Instant, f file, m *meta) (position, error)
@@ -64,6 +64,7 @@ type logFile struct {
 	in      logBuckets
 	log     *slog.Logger
 	content content
+	all     []*logFile // of its Store
 
 	retryDelay limit.Span
 
@@ -133,9 +134,11 @@ func (f *logFile) failWrite(now limit.Instant, err error) {
 // CannotStore is the warning of an enforcer whose counts are only in memory, although they should be stored.
 const CannotStore = "cannot store the counts; if all enforcers stop, clients start with full quotas"
 
-// fail records why the file cannot be used, and logs each new reason once.
+// fail records why the file cannot be used, and logs each new reason once. The files of a folder usually fail together, so
+// only the first one warns.
 func (f *logFile) fail(err error) {
-	if err.Error() != f.problem {
+	warned := f.problem == "" && slices.ContainsFunc(f.all, func(other *logFile) bool { return other.problem != "" })
+	if err.Error() != f.problem && !warned {
 		f.log.Warn(CannotStore, "file", f.name, "error", err)
 	}
 	f.problem = err.Error()

@@ -35,6 +35,8 @@ type testPool struct {
 	revision uint8      // that the nodes see of each other
 	frames   []func()
 	choice   Choice
+	tallies  bool          // the enforcers count hits, as in place of envoyproxy/ratelimit
+	yields   bool          // see YieldToRunningPool
 	db       *testDatabase // nil: its disks are not in PostgreSQL
 }
 
@@ -70,7 +72,10 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.now = p.now.Add(limit.Millisecond)
 	store := openDisk(d, 100)
 	store.Choose(p.choice)
-	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: p.maxKeys, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
+	if p.yields {
+		store.YieldToRunningPool()
+	}
+	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: p.maxKeys, Seed: match.Seed{byte(p.starts)}, Born: p.now, Tallies: p.tallies}, p.starts*0x9e3779b97f4a7c15)
 	n := &testNode{Store: store, Engine: e, pool: p, name: name, side: side}
 	store.ExpectPeers()
 	p.t.Cleanup(func() { _ = store.Close() })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -28,6 +29,9 @@ type Store struct {
 	// database is the disk, or nil for other disks. With it, records is never open.
 	database *database
 
+	// hasHits means that the engine has hit counts. Otherwise hits is never open.
+	hasHits bool
+
 	// overflowed means that the engine had no room for all of recordsFile, see rereadRecords.
 	overflowed atomic.Bool
 
@@ -35,12 +39,12 @@ type Store struct {
 	progress progress
 	hasPeers bool
 
-	diskMu          sync.Mutex // held while the disk is in use, and guards the next fields
-	counts, records logFile
-	keys            [16]byte    // value of the hash seed that both files are for
-	followed        gossip.Seed // the engine's seed when keys was set
-	running, closed bool        // after Attach, and after Close
-	earlier         earlierCounts
+	diskMu                sync.Mutex // held while the disk is in use, and guards the next fields
+	counts, records, hits logFile
+	keys                  [16]byte    // value of the hash seed that all files are for
+	followed              gossip.Seed // the engine's seed when keys was set
+	running, closed       bool        // after Attach, and after Close
+	earlier               earlierCounts
 
 	mu            sync.Mutex
 	table         *table
@@ -81,6 +85,11 @@ func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
 	s := &Store{log: log, table: newTable(maxCounts), holds: newHolds()}
 	s.counts = logFile{disk: d, name: countsFile, in: levelLog, log: log, content: levelContent{s}, retryDelay: retryDelay}
 	s.records = logFile{disk: d, name: recordsFile, in: plainLog, log: log, content: recordContent{s}, retryDelay: retryDelay}
+	s.hits = logFile{disk: d, name: hitsFile, in: plainLog, log: log, content: hitContent{s}, retryDelay: retryDelay}
+	all := []*logFile{&s.counts, &s.records, &s.hits}
+	for _, f := range all {
+		f.all = all
+	}
 	return s
 }
 
@@ -117,6 +126,8 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 	o.NoRecordFile = s.database != nil
 	if o.NoRecordFile {
 		s.database.node = string(o.Node)
+	} else if o.Tallies {
+		s.openHits()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +139,7 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 	}
 }
 
-// Attach loads the records into an engine that has the options of Configure, and neither policies nor a view yet.
+// Attach loads the records and hit counts into an engine that has the options of Configure, and neither policies nor a view yet.
 func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
@@ -141,6 +152,12 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	if s.records.file != nil {
 		s.attachRecords(now)
 		s.overflowed.Store(e.Records().Stats().Evicted > 0)
+	}
+	if s.hasHits {
+		e.Tallies().WithNode((*hitcount.Node).KeepChanges)
+	}
+	if s.hits.file != nil {
+		s.hits.attach(now, s.keys)
 	}
 	s.running = true
 	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.
@@ -164,9 +181,12 @@ func (s *Store) attachRecords(now limit.Instant) {
 	s.origin.imported = decodeOrigin(s.records.origin).imported
 }
 
-// hasUsage reports whether any count or record has not ended.
+// hasUsage reports whether any count, hit count or record has not ended.
 func (s *Store) hasUsage(now limit.Instant) bool {
 	for range s.engine.Records().All(now) {
+		return true
+	}
+	if s.hits.content.len() > 0 {
 		return true
 	}
 	s.mu.Lock()
@@ -197,10 +217,12 @@ func (s *Store) follow(now limit.Instant) {
 		s.noteNewSeed(seed)
 		s.counts.leave(s.keys, requested)
 		s.records.leave(s.keys, requested)
+		s.hits.leave(s.keys, requested)
 		s.keys = seed.Value
 		s.followed = seed
 		s.counts.loaded = false
 		s.records.loaded = false
+		s.hits.loaded = false
 		s.mu.Lock()
 		parts := s.table.memory
 		s.table = newTable(s.table.max)
@@ -216,6 +238,9 @@ func (s *Store) follow(now limit.Instant) {
 		s.mu.Unlock()
 		if s.database == nil {
 			s.attachRecords(now)
+		}
+		if s.hasHits {
+			s.hits.attach(now, s.keys)
 		}
 	}
 }
@@ -305,6 +330,9 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 		if s.database == nil {
 			s.records.write(now, s.keys)
 		}
+		if s.hasHits {
+			s.hits.write(now, s.keys)
+		}
 	}
 	s.counts.write(now, s.keys)
 	s.updateReport()
@@ -312,8 +340,11 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 }
 
 func (s *Store) updateReport() {
-	r := report.Storage{Bytes: s.counts.size() + s.records.size(), Problem: cmp.Or(s.records.problem, s.counts.problem)}
-	if losses := slices.Concat(s.records.losses, s.counts.losses); r.Problem == "" && len(losses) > 0 {
+	r := report.Storage{
+		Bytes:   s.counts.size() + s.records.size() + s.hits.size(),
+		Problem: cmp.Or(s.hits.problem, s.records.problem, s.counts.problem),
+	}
+	if losses := slices.Concat(s.hits.losses, s.records.losses, s.counts.losses); r.Problem == "" && len(losses) > 0 {
 		r.Problem = losses[0].text
 		r.Lost = true
 	}
@@ -336,7 +367,7 @@ func (s *Store) Report() *report.Storage {
 		}
 	}
 	if s.engine != nil {
-		r.Counters += s.engine.Records().Len()
+		r.Counters += s.engine.Records().Len() + s.hits.content.len()
 	}
 	return &r
 }
@@ -364,5 +395,5 @@ func (s *Store) Close() error {
 	if s.database != nil {
 		defer s.database.disconnect()
 	}
-	return errors.Join(s.counts.close(), s.records.close())
+	return errors.Join(s.counts.close(), s.records.close(), s.hits.close())
 }
