@@ -62,7 +62,7 @@ func (o *Options) validatePostgres(wrong func(format string, args ...any)) {
 	case o.PoliciesFromPeers:
 		wrong("a guest stores no counts, its pool does: remove the --postgres flags, or --policies-from-peers")
 	case o.Ratelimit.on():
-		wrong("PostgreSQL does not keep the counts of envoyproxy/ratelimit's rules: remove the --postgres flags, and run several replicas")
+		wrong("PostgreSQL does not keep the counts of envoyproxy/ratelimit's rules: remove the --postgres flags, and use --storage")
 	case p.URL != "" && p.URLFile != "":
 		wrong("--postgres-url and --postgres-url-file exclude each other: remove one of them")
 	case postgres.IsURL(p.URLFile):

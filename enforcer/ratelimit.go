@@ -102,8 +102,6 @@ func (o *Options) validateRatelimit(wrong func(format string, args ...any)) {
 		wrong("certificates for the control plane need --ratelimit-xds-tls: add it")
 	case r.on() && (r.Config != "" && r.XDS != "" || o.Policies+o.PoolNamespace != "" || o.PoliciesFromPeers):
 		wrong("--ratelimit-config and --ratelimit-xds exclude all other sources of limits: keep one")
-	case r.on() && o.Storage != "":
-		wrong("--storage does not keep the counts of envoyproxy/ratelimit's rules: remove it, and run several replicas")
 	default:
 		r.Metrics.validate(wrong)
 	}

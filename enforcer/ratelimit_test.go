@@ -101,3 +101,19 @@ func TestPoliciesAnswerInJSON(t *testing.T) {
 		e.serves(e.HTTP+"/json", `{"domain": "web", "hitsAddend": 3, "descriptors": [{"entries": [{"key": "tenant", "value": "a"}]}]}`, 429, "per-tenant")
 	})
 }
+
+func TestHitCountsAndRefundsSurviveTheEndOfAllReplicas(t *testing.T) {
+	const call = `{"domain": "web", "descriptors": [{"entries": [{"key": "user", "value": "alice"}], "hitsAddend": %d, "isNegativeHits": %t}]}`
+	enforcertest.InMemory(t, func(t *testing.T) {
+		config := t.TempDir()
+		writePolicy(t, filepath.Join(config, "web.yaml"), "domain: web\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: 100}}]")
+		pool := startPool(t, 3, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: config}, Storage: t.TempDir(), StorageIsDefault: true})
+		pool[0].serves(pool[0].HTTP+"/json", fmt.Sprintf(call, 50, false), 200, `"limitRemaining":50,`)
+		pool[0].Stop() // its folder misses the refund
+		pool[1].serves(pool[1].HTTP+"/json", fmt.Sprintf(call, 23, true), 200, `"limitRemaining":73,`)
+		restartAll(t, pool, false)
+		for _, e := range pool {
+			e.serves(e.HTTP+"/json", fmt.Sprintf(call, 0, false), 200, `"limitRemaining":73,`)
+		}
+	})
+}

@@ -24,7 +24,7 @@ func TestTheDefaultFolder(t *testing.T) {
 		"off, as 0.9 understands it": {env: "SLUICE_STORAGE=", folder: "off"},
 		"a database":                 {args: "--postgres-url-file f"},
 		"a guest":                    {args: "--policies-from-peers"},
-		"the drop-in":                {args: "--ratelimit-config c"},
+		"the drop-in":                {args: "--ratelimit-config c", folder: usual},
 	} {
 		variables := map[string]string{"HOME": "/home/a"}
 		key, value, _ := strings.Cut(c.env, "=")

@@ -7,7 +7,7 @@ limiter() {
   local address=198.18.0.$1 set
   pod "limiter-$1" envoy-rate-limit ratelimit "$S/bin/enforcer"
   mapfile -t set < <(k -n $ns get deployment envoy-ratelimit -o json | jq -r '.spec.template.spec.containers[0].env[] | .name + "=" + .value')
-  ip netns exec "limiter-$1" env -i "${set[@]}" SLUICE_NODE_NAME="limiter-$1" \
+  ip netns exec "limiter-$1" env -i "${set[@]}" SLUICE_NODE_NAME="limiter-$1" SLUICE_STORAGE=off \
     /usr/sbin/chroot --userspec=65534:65534 "$S/pods/limiter-$1" /bin/ratelimit >>"$S/limiter-$1.log" 2>&1 &
   limiters[$1]=$!
   until_ok 60 curl -fs "$address:8080/healthcheck"
