@@ -114,7 +114,7 @@ func TestAFolderWithHitCountsMeetsARunningPool(t *testing.T) {
 			}
 			p.nodes[0].hit(tc.used, "alice")
 			p.skip(tc.age)
-			r := p.boot("older", older).Store.Report()
+			r := p.boot("older", older).Report()
 			p.wantHits("after they have met", "alice", tc.want)
 			if r.Counters != 1 || strings.Contains(r.Problem, hitsFile+seedInfix) != (tc.want == tc.used) {
 				t.Errorf("the enforcer with the older folder reports %+v", r)
@@ -209,10 +209,16 @@ func TestAWriteOfHitCountsFollowsTheChanges(t *testing.T) {
 func TestHitCountsAreStoredAfterMoreChangesThanFit(t *testing.T) {
 	p := newHitPool(t)
 	d := &MemoryDisk{}
-	p.boot("a", d).hit(1, append(manyClients(2*p.maxKeys), "alice")...)
-	p.crash(p.nodes...)
-	p.boot("a", d)
-	p.wantHits("after a restart", "alice", 1)
+	n := p.boot("a", d)
+	n.hit(1, manyClients(2*p.maxKeys)...)
+	p.crash(n)
+	again := p.boot("a", d).Engine.Tallies()
+	for _, client := range manyClients(2 * p.maxKeys) {
+		id := n.hitID(client)
+		if got, want := again.Total(id), n.Engine.Tallies().Total(id); got != want {
+			t.Fatalf("client %s has %d hits after a restart, want %d", client, got, want)
+		}
+	}
 }
 
 func TestAFolderThatCannotBeWrittenWarnsOnce(t *testing.T) {
