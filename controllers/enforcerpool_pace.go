@@ -32,7 +32,7 @@ const copyTime = 30 * time.Second
 type pace struct {
 	replicas  *int32 // the present step of a scale-down; nil: none is under way
 	partition *int32 // of the StatefulSet; nil: the manager does not set it
-	awaited   string // what is held back and why, or ""
+	awaited   string // the reason for the hold, or ""
 	recheckIn time.Duration
 
 	podHistory
@@ -72,7 +72,7 @@ func (a *applier) planPace(ctx context.Context, p *pace, in workload.Input, w *w
 }
 
 // runs reports whether a pod's enforcer may be running. After its grace period it is killed, or its node is lost. No event
-// tells of the second case, so the pool is checked again then.
+// reports the second case, so the pool is checked again then.
 func (p *pace) runs(pod *corev1.Pod, now time.Time) bool {
 	if hasEnded(pod) || pod.DeletionTimestamp == nil {
 		return !hasEnded(pod)

@@ -22,7 +22,7 @@ const (
 	quotaClients, yearlyQuota = 100_000, 1000
 	quotaDomain               = "storefront"
 
-	// A probe is a new client with one call. Those that a crash loses show how old the lost usage is.
+	// A probe is a new client with one call. The probes that a crash loses show how old the lost usage is.
 	probeGap = 100 * time.Millisecond
 )
 

@@ -19,7 +19,7 @@ const (
 	// version for up to ten minutes, and all who watch Secrets get it.
 	turn, bytesPerSecond = limit.Second, 64 << 10
 
-	// checkTime is how often an enforcer reads a Secret although its own records are unchanged. Somebody may have emptied it.
+	// checkTime is how often an enforcer reads a Secret although its own records are unchanged. A user may have emptied it.
 	checkTime = 5 * limit.Minute
 
 	// A save that cannot wait for its turn is repeated after conflicts, and after other errors.

@@ -67,7 +67,7 @@ func TestACrashUndoesNoSavedReset(t *testing.T) {
 	if err := nodes[0].Save(t.Context(), charge.Key); err != nil {
 		t.Fatal(err)
 	}
-	if err := nodes[1].SaveAll(t.Context(), true); err != nil { // it has not heard of the reset
+	if err := nodes[1].SaveAll(t.Context(), true); err != nil { // it has not received the reset
 		t.Fatal(err)
 	}
 	p.crash(nodes...)
