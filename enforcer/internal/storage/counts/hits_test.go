@@ -97,7 +97,8 @@ func TestAFolderWithHitCountsMeetsARunningPool(t *testing.T) {
 		age        limit.Span
 		used, want uint64
 	}{
-		"a default folder":                 {enforcers: 1, isDefault: true, used: 70, want: 70},
+		"a default folder":                 {enforcers: 2, isDefault: true, used: 70, want: 70},
+		"one empty folder has begun early": {enforcers: 1, isDefault: true, used: 70, want: 600},
 		"a named folder":                   {enforcers: 2, used: 70, want: 70},
 		"one enforcer after an hour":       {enforcers: 1, age: 70 * limit.Minute, used: 70, want: 70},
 		"one empty volume has begun early": {enforcers: 1, used: 70, want: 600},
