@@ -18,5 +18,5 @@
 // # Copies
 //
 // An enforcer also keeps each file that it has merged in its journal. It continues these copies while the API server is down, and
-// restores them if its container restarts then.
+// restores them too if its container restarts.
 package checkpoint

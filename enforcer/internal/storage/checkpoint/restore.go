@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -69,7 +70,7 @@ func (s *Store) finishLoading() {
 	s.update(func(st *status) { st.loaded = true })
 }
 
-// restoreWhenJoined restores the Secrets or their copies, once the enforcer has looked for a running pool.
+// restoreWhenJoined restores the Secrets and their copies, once the enforcer has looked for a running pool.
 func (s *Store) restoreWhenJoined(ctx context.Context, m *engine.Members) {
 	p := &s.start
 	now := s.Now()
@@ -84,22 +85,22 @@ func (s *Store) restoreWhenJoined(ctx context.Context, m *engine.Members) {
 		return
 	}
 	all, err := s.readAll(ctx)
+	copies := s.readCopies() // they may have newer usage, but only the Secrets have each confirmed restore
+	seed := cmp.Or(latestSeed(all), latestSeed(copies))
 	if err != nil {
-		all = s.readCopies()
 		givesUp := waited > unreadableTime || apierrors.IsForbidden(err) && waited > forbiddenTime
-		if latestSeed(all) == (backup.Seed{}) && !givesUp {
+		if seed == (backup.Seed{}) && !givesUp {
 			p.retryAt = s.Now().Add(retryTime)
 			return
 		}
 		s.Log.Warn("starting without the Secrets; quotas and bans continue from the copies in the journal, if it has any")
 		s.crashes.restoreSoon(now)
 	}
-	seed := latestSeed(all)
 	if seed != (backup.Seed{}) {
 		s.Engine.ResumeSeed(s.Now(), match.Seed(seed))
 	}
 	s.update(func(st *status) { st.restored = seed })
-	p.undelivered = s.merge(all)
+	p.undelivered = s.merge(append(all, copies...))
 	p.stamps = s.Engine.Records().Stamps()
 	p.restoredAt = s.Now()
 }
@@ -178,7 +179,7 @@ func (s *Store) merge(all []content) (keys []limit.Key) {
 		if errors.Is(merged, engine.ErrOtherSeed) {
 			keys = keys[:before]
 		} else if err = errors.Join(err, merged); err != nil {
-			s.Log.Warn("cannot restore all usage of a Secret", "secret", s.name(number), "error", err)
+			s.Log.Warn("cannot restore all usage of a Secret", "secret", s.name(number%secretCount), "error", err)
 		}
 	}
 	if len(keys) > 0 {

@@ -147,6 +147,28 @@ func TestContainersRestartFromTheirCopiesWhileTheAPIServerIsDown(t *testing.T) {
 	p.wantUsed("in new pods", 100, 20)
 }
 
+// A cluster of one node shuts down, and its API server is the first to stop and to start.
+func TestCopiesAlsoCountIfTheAPIServerIsBack(t *testing.T) {
+	p := newPool(t)
+	nodes := p.boot(3)
+	p.spend(100, 7)
+	p.run(round)
+	p.secrets.Fail = errDown
+	p.spend(100, 10)
+	for _, n := range nodes {
+		if n.SaveAll(t.Context(), true) == nil {
+			t.Fatal("the save has succeeded")
+		}
+	}
+	p.crash(nodes...)
+	p.secrets.Fail = nil
+	for _, n := range nodes {
+		p.launch(n.copies, 0)
+	}
+	p.awaitReady()
+	p.wantUsed("after the restart", 100, 17)
+}
+
 func TestAnEnforcerWithoutCopiesWaitsForTheSecrets(t *testing.T) {
 	forbidden := apierrors.NewForbidden(corev1.Resource("secrets"), "", nil)
 	for name, c := range map[string]struct {

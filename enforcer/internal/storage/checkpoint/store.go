@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -187,5 +186,11 @@ func (s *Store) readCopy(number int) content {
 
 // latestSeed returns the hash seed of the file that was saved last, or zero. Files differ while a pool replaces its seed.
 func latestSeed(all []content) backup.Seed {
-	return slices.MaxFunc(all, func(a, b content) int { return a.savedAt.Compare(b.savedAt) }).seed
+	var latest content
+	for _, c := range all {
+		if c.savedAt.After(latest.savedAt) {
+			latest = c
+		}
+	}
+	return latest.seed
 }
