@@ -81,6 +81,7 @@ func (n *Node) checkJoined(now limit.Instant) {
 		return
 	}
 	j.joined = true
+	n.awaitCheckpointAgain()
 	n.stats.Incomplete = incomplete
 	n.stats.Founded = !slices.ContainsFunc(n.peers, func(p *peer) bool { return p != nil && p.joined && !p.Guest })
 	n.rebuildRing(now)

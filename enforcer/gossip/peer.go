@@ -23,7 +23,7 @@ type peer struct {
 	joined          bool          // before that it owns no counters
 	leaving         bool          // it has sent a leave frame; membership reports that up to 100 ms later
 	awaits          bool          // it waits for volumes
-	awaitsNone      bool          // it has said that it does not
+	awaitsNone      bool          // it has said that it does not, after it had joined
 	runsWith        [16]byte      // the seed of its last hello that KeepSeed has refused
 	reachableAt     limit.Instant // when it entered the view, or became reachable again
 	treatedAs       treatment

@@ -124,7 +124,7 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 			return false
 		}
 		n.takeSeed(now, f.seed, f.joined)
-		n.checkVolumes(now, func(v *volumes) { v.reseed(f) })
+		n.checkVolumes(now, func(*volumes) { n.reseed(p, f) })
 	}
 	if f.fromEstablished() {
 		n.Establish(now)

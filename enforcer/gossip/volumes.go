@@ -32,22 +32,37 @@ type volumes struct {
 func (v *volumes) awaits() bool { return v.enforcers > 0 || v.loading }
 
 // reseed notes that the node has taken the seed of a hello frame. Unless the pool is running, the node loads its volume again.
-func (v *volumes) reseed(f *frame) {
-	v.loading = v.awaits()
-	v.unsure = true
-	v.notePool(f)
+func (n *Node) reseed(p *peer, f *frame) {
+	n.volumes.loading = n.volumes.awaits()
+	n.volumes.unsure = true
+	n.notePool(p, f)
 }
 
 // notePool learns whether the pool with this node's new seed is running, from the first hello frame that tells. A running
 // pool needs no volume.
-func (v *volumes) notePool(f *frame) {
-	if !v.unsure {
+func (n *Node) notePool(p *peer, f *frame) {
+	v := &n.volumes
+	if !v.unsure || v.patient && n.join.joined && p.isLeaving() { // see endsWait
 		return
 	}
 	v.unsure = !f.joined && !f.awaits
 	if f.joined && !f.awaits {
 		v.enforcers = 0
 		v.loading = false
+	}
+}
+
+// endsWait reports whether a peer can spare this node the loading of its checkpoint. One that is leaving may not hand its
+// records over, because it does not wait for nodes that are still joining.
+func (p *peer) endsWait() bool {
+	return p != nil && p.joined && !p.Guest && !p.awaits && !p.isLeaving() && p.State != Unreachable
+}
+
+// awaitCheckpointAgain is for a node that joins now. The running pool that it has found may have stopped meanwhile.
+func (n *Node) awaitCheckpointAgain() {
+	if n.volumes.patient && !n.volumes.loading && !slices.ContainsFunc(n.peers, (*peer).endsWait) {
+		n.AwaitCheckpoint()
+		n.volumes.unsure = true
 	}
 }
 
@@ -79,13 +94,13 @@ func (n *Node) mayYieldTo(f *frame) bool {
 	return f.awaits && !n.established && !n.confirmed && f.seed.Value != n.seed.Value && f.seed.before(n.seed)
 }
 
-// noteAwaits applies the flag of a hello frame. A peer stops waiting only once, so a late frame changes nothing.
+// noteAwaits applies the flag of a hello frame. A joined peer stops waiting only once, so a late frame changes nothing.
 func (n *Node) noteAwaits(now limit.Instant, p *peer, f *frame) {
 	stopped := p.awaits && !f.awaits
-	p.awaitsNone = p.awaitsNone || !f.awaits
-	p.awaits = !p.awaitsNone
+	p.awaitsNone = p.awaitsNone || f.joined && !f.awaits
+	p.awaits = f.awaits && !p.awaitsNone
 	n.checkVolumes(now, func(v *volumes) {
-		v.notePool(f)
+		n.notePool(p, f)
 		if stopped { // it has seen all enforcers, or has given up
 			v.enforcers = 0
 		}
@@ -106,7 +121,7 @@ func (n *Node) checkVolumes(now limit.Instant, change func(*volumes)) {
 	}
 	peerAwaits := func(p *peer) bool { return p != nil && p.awaits && p.State != Unreachable }
 	if v.until != 0 && now >= v.until {
-		*v = volumes{until: v.until}
+		*v = volumes{until: v.until, patient: v.patient}
 	} else {
 		v.missing = v.awaits() || slices.ContainsFunc(n.peers, peerAwaits)
 	}

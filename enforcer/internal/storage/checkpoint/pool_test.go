@@ -43,7 +43,8 @@ type testNode struct {
 	engine *engine.Engine
 	name   string
 	copies secrettest.Copies
-	side   int // nodes reach only those of the same side
+	side   int  // nodes reach only those of the same side
+	leaves bool // the next views say so
 	stepAt limit.Instant
 }
 
@@ -133,10 +134,14 @@ func (p *testPool) stop() {
 
 func (p *testPool) updateViews() {
 	for _, n := range p.nodes {
-		v := gossip.View{Expected: len(p.nodes)}
+		v := gossip.View{Expected: len(p.nodes), Leaving: n.leaves}
 		for _, o := range p.nodes {
 			if o != n && o.side == n.side {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: gossip.NewestRevision()})
+				m := gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: gossip.NewestRevision()}
+				if o.leaves {
+					m.State = gossip.Leaving
+				}
+				v.Members = append(v.Members, m)
 			}
 		}
 		n.engine.SetView(p.now, v)

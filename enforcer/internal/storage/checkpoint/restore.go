@@ -55,7 +55,7 @@ func (s *Store) begin(ctx context.Context, m *engine.Members) {
 			s.finishLoading()
 		}
 		return
-	case !own: // a running pool has given this enforcer its seed
+	case !own && m.Self.Owns: // it has joined a running pool
 		s.finishLoading()
 	default:
 		s.restoreWhenJoined(ctx, m)

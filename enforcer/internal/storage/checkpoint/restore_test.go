@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -57,6 +58,34 @@ func TestANewEnforcerOfARunningPoolDoesNotWaitForTheSecrets(t *testing.T) {
 	p.run(limit.Second)
 	if !n.isReady() || n.Report().Restored || p.nodes[0].engine.Minority() {
 		t.Errorf("it is ready: %v, and reports %+v", n.isReady(), n.Report())
+	}
+}
+
+// All pods are deleted, and the new ones start while the last old one still runs.
+func TestAPoolThatIsStoppingIsNoRunningPool(t *testing.T) {
+	for name, leavesFirst := range map[string]bool{"it is leaving": true, "it leaves just after its hello": false} {
+		for pause := range limit.Span(5) {
+			t.Run(fmt.Sprint(name, "/", pause), func(t *testing.T) {
+				p := newPool(t)
+				old := p.boot(3)
+				p.spend(100, 7)
+				p.run(round)
+				p.crash(old[:2]...)
+				old[2].leaves = leavesFirst
+				started := []*testNode{p.launch(secrettest.Copies{}, 0), p.launch(secrettest.Copies{}, 0)}
+				p.run(pause * step)
+				hasJoined := started[0].engine.Joined()
+				if !leavesFirst && hasJoined {
+					return // an enforcer that stops from now on hands its records over
+				}
+				p.crash(old[2])
+				p.awaitReady()
+				p.wantUsed("at the new enforcers", 100, 7)
+				if !started[0].Report().Restored && !started[1].Report().Restored {
+					t.Error("no enforcer reports a restore")
+				}
+			})
+		}
 	}
 }
 
