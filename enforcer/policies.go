@@ -88,6 +88,7 @@ func (m policyMode) newServers() error {
 	// have none.
 	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Runner: m.runner, Now: m.clock.Now, Log: m.opts.Log, Unsupplied: m.observer.Unsupplied}
 	i.Checkpoints = m.checkpoints
+	i.FlushFolder = m.storage.flush
 	admin, err := m.newAdmin(i, m.storage.list(i))
 	if err != nil {
 		return err

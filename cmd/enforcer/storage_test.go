@@ -14,6 +14,7 @@ func TestTheDefaultFolder(t *testing.T) {
 		"a pod of the manager":       {args: "--pool-namespace n", env: "SLUICE_CHECKPOINTS=true"},
 		"XDG_STATE_HOME":             {env: "XDG_STATE_HOME=/var/lib", folder: "/var/lib/sluice/gossip-7946"},
 		"a relative one":             {env: "XDG_STATE_HOME=state", folder: usual},
+		"the first of two":           {args: "--gossip-listen 127.0.0.1:7946", folder: usual},
 		"a second enforcer":          {args: "--gossip-listen 127.0.0.2:7946", folder: "/home/a/.local/state/sluice/gossip-127.0.0.2-7946"},
 		"IPv6":                       {args: "--gossip-listen [::1]:7946", folder: "/home/a/.local/state/sluice/gossip-__1-7946"},
 		"a random port":              {args: "--gossip-listen 127.0.0.1:0", reason: "whose port is random"},

@@ -30,6 +30,9 @@ type Inspector struct {
 	// Checkpoints gets each reset and restore before it is confirmed. It may be nil.
 	Checkpoints *checkpoint.Store
 
+	// FlushFolder does the same for the enforcer's folder. It may be nil.
+	FlushFolder func(limit.Instant)
+
 	// Unsupplied returns the warnings about recent traffic. It may be nil.
 	Unsupplied func() []report.Unsupplied
 }
@@ -151,6 +154,7 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	case charge.Deny || charge.Unlimited:
 		return nil, inspect.ErrNoCounter
 	}
+	i.flushFolder()
 	unsaved := i.Checkpoints.Save(context.Background(), charge.Key)
 	out, err := i.Look(c)
 	switch {

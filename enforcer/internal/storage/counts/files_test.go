@@ -217,6 +217,32 @@ func TestDamageAtRunTimeLosesNothing(t *testing.T) {
 	})
 }
 
+func TestAFolderThatIsDeletedAtRunTimeIsWrittenAgain(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		dir := t.TempDir()
+		n := p.boot("a", folder(dir))
+		n.spend(10)
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+		p.run(limit.Second)
+		p.crash(n)
+		p.boot("a", folder(dir)).wantUsed("after a restart", 10)
+	})
+}
+
+func TestFlushWritesWhatIsNotDueYet(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		disk := &MemoryDisk{}
+		n := p.boot("a", disk)
+		n.spend(10)
+		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
+		n.Flush(p.now)
+		p.crash(n)
+		p.boot("a", disk).wantUsed("after a restart", 30)
+	})
+}
+
 // zeroPages overwrites a file, apart from the two pages with which bbolt begins.
 func zeroPages(t *testing.T, path string) {
 	t.Helper()

@@ -91,6 +91,10 @@ type logFile struct {
 // write stores the changes of the content. Keys is the value of their hash seed.
 func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	f.expireLosses(now)
+	if d, ok := f.disk.(folder); ok && f.file != nil && !d.exists(f.name) {
+		f.log.Warn("a file with counts was deleted; the enforcer writes a new one", "file", d.path(f.name))
+		_ = f.close() // the content is in memory
+	}
 	if f.problem != "" && f.retryAt == 0 {
 		f.retryAt = now.Add(f.retryDelay)
 	}

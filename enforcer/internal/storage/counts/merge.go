@@ -117,12 +117,25 @@ func (s *Store) NextStep(now limit.Instant, poll limit.Span) limit.Span {
 func (s *Store) Stop(now limit.Instant) error {
 	s.stepMu.Lock()
 	defer s.stepMu.Unlock()
+	s.writeAll(now)
+	return s.Close()
+}
+
+// Flush writes all changes so far to a folder, so that a crash does not undo them. A database gets them in its own time.
+func (s *Store) Flush(now limit.Instant) {
+	if s.database == nil {
+		s.stepMu.Lock()
+		defer s.stepMu.Unlock()
+		s.writeAll(now)
+	}
+}
+
+func (s *Store) writeAll(now limit.Instant) {
 	if s.progress.started && s.follows() {
 		s.drain(now)
 	}
 	s.makeHoldsDue()
 	s.write(now)
-	return s.Close()
 }
 
 // merge gives the engine the stored rows if it has another seed than at the last time, or if the Store has read more.
