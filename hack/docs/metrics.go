@@ -110,11 +110,12 @@ func enforcerMetrics(ctx context.Context, policyFile string) ([]metric, error) {
 	return all, errors.Join(err, <-done)
 }
 
-// optionalMetrics returns the metrics of the collector of an enforcer with a database, a queue, slots and a table. It needs no PostgreSQL.
+// optionalMetrics returns the metrics of the collector of an enforcer with a database, checkpoints, a queue, slots and a table. It needs no PostgreSQL.
 func optionalMetrics() ([]metric, error) {
 	registry := prometheus.NewRegistry()
 	counts := admin.Counts{
 		Database: &report.Database{}, Queues: []admin.Queue{{}}, Slots: []admin.Slots{{Shared: true}}, Tables: []report.Table{{LastWrite: time.Now()}},
+		Checkpoints: &report.Checkpoints{Saves: true},
 	}
 	registry.MustRegister(admin.NewCollector(func() admin.Counts { return counts }))
 	families, err := registry.Gather()

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -61,7 +62,7 @@ func (w *world) buildPool(spec v1alpha1.EnforcerPoolSpec) *v1alpha1.EnforcerPool
 }
 
 // built returns the metadata of all objects that the operator created for the pool "default",
-// by kind and name.
+// by kind and name. It leaves out the Secrets with usage, which outlive their pool.
 func (w *world) built() map[string]metav1.ObjectMeta {
 	w.Helper()
 	all := map[string]metav1.ObjectMeta{}
@@ -72,7 +73,9 @@ func (w *world) built() map[string]metav1.ObjectMeta {
 			w.Fatal(err)
 		}
 		for _, o := range list.Items {
-			all[kind.Kind+" "+o.Name] = o.ObjectMeta
+			if !strings.HasPrefix(o.Name, "default-usage-") {
+				all[kind.Kind+" "+o.Name] = o.ObjectMeta
+			}
 		}
 	}
 	return all
