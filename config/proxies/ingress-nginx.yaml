@@ -59,6 +59,7 @@ kind: Ingress
 metadata:
   name: app
   annotations:
+    # With compute-full-forwarded-for, write hops=2, or all clients of a balancer share one counter.
     # The full name: nginx resolves it without the search domains of the pod.
     nginx.ingress.kubernetes.io/auth-url: http://sluice.sluice-system.svc.cluster.local:8080/v1/auth/shop?deny=403&headers=x-original&hops=1
 spec:
