@@ -52,8 +52,8 @@ func (n *Node) notePool(p *peer, f *frame) {
 	}
 }
 
-// endsWait reports whether a peer can spare this node the loading of its checkpoint. One that is leaving may not hand its
-// records over, because it does not wait for nodes that are still joining.
+// endsWait reports whether a peer can spare this node the loading of its checkpoint. A leaving peer cannot, because it
+// hands its records over only to nodes that have already joined.
 func (p *peer) endsWait() bool {
 	return p != nil && p.joined && !p.Guest && !p.awaits && !p.isLeaving() && p.State != Unreachable
 }

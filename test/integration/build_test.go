@@ -40,7 +40,8 @@ func TestThePoolOwnsWhatIsBuilt(t *testing.T) {
 		}
 	}
 	usage := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-usage-0"}}
-	if w.read(usage); len(usage.OwnerReferences) > 0 {
+	w.read(usage)
+	if len(usage.OwnerReferences) > 0 {
 		t.Errorf("%s has owners %v: the usage would end with its pool", usage.Name, usage.OwnerReferences)
 	}
 	if d := w.deployment(); *d.Spec.Replicas != 3 || d.Spec.Template.Spec.Containers[0].Image != "enforcer:test" {

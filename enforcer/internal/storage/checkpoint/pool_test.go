@@ -44,7 +44,7 @@ type testNode struct {
 	name   string
 	copies secrettest.Copies
 	side   int  // nodes reach only those of the same side
-	leaves bool // the next views say so
+	leaves bool // from the next view on
 	stepAt limit.Instant
 }
 
