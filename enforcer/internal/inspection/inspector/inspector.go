@@ -2,6 +2,7 @@
 package inspector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -30,8 +31,8 @@ type Inspector struct {
 	// Checkpoints gets each reset and restore before it is confirmed. It may be nil.
 	Checkpoints *checkpoint.Store
 
-	// FlushFolder does the same for the enforcer's folder. It may be nil.
-	FlushFolder func(limit.Instant)
+	// FlushFolder does the same for the enforcer's folder, and is called until it is done. It may be nil.
+	FlushFolder func(limit.Instant) (done bool)
 
 	// Unsupplied returns the warnings about recent traffic. It may be nil.
 	Unsupplied func() []report.Unsupplied
@@ -154,8 +155,7 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	case charge.Deny || charge.Unlimited:
 		return nil, inspect.ErrNoCounter
 	}
-	i.flushFolder()
-	unsaved := i.Checkpoints.Save(context.Background(), charge.Key)
+	unsaved := cmp.Or(i.flushFolder(), i.Checkpoints.Save(context.Background(), charge.Key))
 	out, err := i.Look(c)
 	switch {
 	case err == nil:

@@ -113,8 +113,7 @@ func (i *Inspector) Adopt(a *backup.Adoption) (*backup.Status, error) {
 		return nil, backup.Conflict(err.Error())
 	}
 	i.Log.Warn("an operator gave the pool the hash seed of a backup, which deletes all counts", "records", s.Records)
-	i.flushFolder()
-	if err := i.Checkpoints.SaveAll(context.Background(), false); err != nil {
+	if err := cmp.Or(i.flushFolder(), i.Checkpoints.SaveAll(context.Background(), false)); err != nil {
 		return nil, notSaved("restore", err)
 	}
 	return i.Status()
@@ -136,15 +135,20 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 	if err != nil {
 		return nil, backup.Conflict(err.Error())
 	}
-	i.flushFolder()
-	unsaved := i.Checkpoints.Save(context.Background(), keys...)
+	unsaved := cmp.Or(i.flushFolder(), i.Checkpoints.Save(context.Background(), keys...))
 	return &backup.Restored{Changed: changed}, cmp.Or(i.awaitDelivery(keys), notSaved("restore", unsaved))
 }
 
-func (i *Inspector) flushFolder() {
-	if i.FlushFolder != nil {
-		i.FlushFolder(i.Now())
+// flushFolder waits until the enforcer's folder has all changes so far.
+func (i *Inspector) flushFolder() error {
+	deadline := time.Now().Add(deliveryTimeout)
+	for i.FlushFolder != nil && !i.FlushFolder(i.Now()) {
+		if time.Now().After(deadline) {
+			return errors.New("the storage waits until the enforcers of the pool stop changing")
+		}
+		time.Sleep(deliveryPoll)
 	}
+	return nil
 }
 
 // notSaved returns the error for a change that is in force, but not in the checkpoints. It returns nil without a cause.

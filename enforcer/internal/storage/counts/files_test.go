@@ -237,9 +237,29 @@ func TestFlushWritesWhatIsNotDueYet(t *testing.T) {
 		n := p.boot("a", disk)
 		n.spend(10)
 		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
-		n.Flush(p.now)
+		if !n.Flush(p.now) {
+			t.Error("the flush is not done")
+		}
 		p.crash(n)
 		p.boot("a", disk).wantUsed("after a restart", 30)
+	})
+}
+
+func TestFlushIsNotDoneUntilARestartWouldResumeAnAdoptedSeed(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		disk := &MemoryDisk{}
+		n := p.boot("a", disk)
+		seed := [16]byte{7}
+		if err := n.Engine.AdoptSeed(p.now, seed); err != nil {
+			t.Fatal(err)
+		}
+		for end := p.now.Add(maxWait); !n.Flush(p.now) && p.now < end; {
+			p.run(10 * limit.Millisecond)
+		}
+		p.crash(n)
+		if got := p.boot("a", disk).Engine.Seed().Value; got != seed {
+			t.Errorf("after a restart the seed is %x, want %x", got, seed)
+		}
 	})
 }
 

@@ -122,12 +122,15 @@ func (s *Store) Stop(now limit.Instant) error {
 }
 
 // Flush writes all changes so far to a folder, so that a crash does not undo them. A database gets them in its own time.
-func (s *Store) Flush(now limit.Instant) {
-	if s.database == nil {
-		s.stepMu.Lock()
-		defer s.stepMu.Unlock()
-		s.writeAll(now)
+// It returns false while the Store waits for the pool to keep a new hash seed, because a restart would not resume that seed yet.
+func (s *Store) Flush(now limit.Instant) (done bool) {
+	if s.database != nil {
+		return true
 	}
+	s.stepMu.Lock()
+	defer s.stepMu.Unlock()
+	s.writeAll(now)
+	return s.Seed().Value == s.engine.Seed().Value
 }
 
 func (s *Store) writeAll(now limit.Instant) {
