@@ -33,14 +33,15 @@ type savingPool struct {
 func newSavingPool(t *testing.T) savingPool {
 	w := newEmptyWorld(t)
 	p := savingPool{epool: w.createPool("default"), pool: newPool(w, 3)}
+	p.stopAll() // before the manager sees them, or it reports their counts as lost
+	for _, m := range p.members {
+		m.options.Checkpoints = true
+	}
 	w.startManagerAs(w.managerUser(), false, controllers.Options{Discover: func(string, string) discovery.Source { return p.admins() }})
 	p.policy = w.newPolicy(w.shop, "storefront", "storefront", byKey)
 	p.policy.Spec.Limits[0].Rate = v1alpha1.Rate{Requests: 100, Per: "8760h"}
 	w.create(p.policy)
-	p.stopAll()
-	for _, m := range p.members {
-		m.options.Checkpoints = true
-	}
+	p.awaitSecrets()
 	p.startAll()
 	w.awaitReady(p.policy)
 	return p
@@ -77,6 +78,16 @@ func (p savingPool) secrets() []corev1.Secret {
 	var list corev1.SecretList
 	p.w.must(p.w.client.List(p.w.Context(), &list, client.InNamespace(p.w.operator), client.MatchingFields{"type": "sluice.dev/usage"}))
 	return list.Items
+}
+
+func (p savingPool) awaitSecrets() {
+	p.w.Helper()
+	wait.For(p.w, "all Secrets for the usage", func() error {
+		if got := len(p.secrets()); got != v1alpha1.UsageSecrets {
+			return fmt.Errorf("there are %d", got)
+		}
+		return nil
+	})
 }
 
 // crashAll restarts all enforcers with the Secrets of this moment, and so without their last save.
@@ -140,6 +151,7 @@ func TestUsageOutlivesAllEnforcers(t *testing.T) {
 	}
 	p.startAll()
 	p.w.awaitPoolWarning(p.epool, v1alpha1.ReasonCountsLost, "check that nothing deletes the Secrets default-usage-*")
+	p.awaitSecrets()
 	p.check(0, "bob", 100)
 	p.run(plugin.Restore{File: file, Replace: true})
 	p.crashAll()
