@@ -120,9 +120,12 @@ func (n *Node) checkVolumes(now limit.Instant, change func(*volumes)) {
 		v.enforcers = 0
 	}
 	peerAwaits := func(p *peer) bool { return p != nil && p.awaits && p.State != Unreachable }
-	if v.until != 0 && now >= v.until {
+	inRunningPool := v.patient && n.join.joined || n.guest && slices.ContainsFunc(n.peers, (*peer).endsWait)
+	switch {
+	case v.until != 0 && now >= v.until:
 		*v = volumes{until: v.until, patient: v.patient}
-	} else {
+	case inRunningPool && !v.missing: // a running pool needs no checkpoint of a new enforcer that has only met a guest
+	default:
 		v.missing = v.awaits() || slices.ContainsFunc(n.peers, peerAwaits)
 	}
 	if v.awaits() != before.awaits() {
