@@ -151,7 +151,7 @@ func (i *Inspector) flushFolder() error {
 	return nil
 }
 
-// notSaved returns the error for a change that is in force, but not in the checkpoints. It returns nil without a cause.
+// notSaved returns the error for a change that is in force, but not saved yet. It returns nil without a cause.
 func notSaved(change string, cause error) error {
 	if cause == nil {
 		return nil

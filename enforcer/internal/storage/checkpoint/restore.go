@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// aloneTime is how long an enforcer that reaches at most half of the listed ones waits for them. They may be a running pool,
-	// whose short limits would reset once. Larger: a pool returns later while dead pods are still listed.
+	// aloneTime is how long an enforcer that reaches at most half of the listed ones waits for them. If they are a running pool,
+	// a restore resets their short limits once. Larger: a pool returns later while dead pods are still listed.
 	aloneTime = 10 * limit.Second
 
 	// An enforcer without copies stays unready while it cannot read the Secrets. If it serves instead, the stored usage is lost.
