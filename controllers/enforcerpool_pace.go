@@ -20,12 +20,14 @@ import (
 // This file keeps Kubernetes from stopping two enforcers of a pool at once, in a scale-down and in the rollout of a StatefulSet.
 // The new enforcers of a Deployment pace its rollout themselves, by their readiness.
 
-// holdTime is how long a rollout with volumes waits for an enforcer that is down. It equals the progress deadline of a Deployment.
-// Larger: a new spec that would repair the enforcer reaches it later. Smaller: a second one stops while the first still starts.
+// holdTime is how long a rollout with volumes waits for an enforcer that is down, and a scale-down for a copy of records. It equals
+// the progress deadline of a Deployment.
+// Larger: a new spec that would repair the enforcer reaches it later. Smaller: a second one stops while the first is still needed.
 const holdTime = 10 * time.Minute
 
-// copyTime is the pause of a scale-down after a pod has ended. The remaining enforcers need it to make a second copy of that pod's
-// counts, and do not report when they are done. Larger: a pool shrinks more slowly. Smaller: the next pod may have the only copy.
+// copyTime is the shortest pause of a scale-down after a pod has ended. In it, the remaining enforcers notice the end, and make a
+// second copy of that pod's counts. They report only a copy of records, which can take longer.
+// Larger: a pool shrinks more slowly. Smaller: the next pod may have the only copy.
 const copyTime = 30 * time.Second
 
 // pace is what the manager holds back of a pool's spec in one pass.
@@ -44,10 +46,11 @@ type podHistory struct {
 	stopping   bool                 // a pod was stopping in the last pass
 	generation int64                // of the pool, see holdRollout
 	copiedAt   time.Time            // copyTime after the last stop
+	copyBegan  time.Time            // since when enforcers have been copying records with no pod stopping, or zero
 }
 
 // planPace sets the pace of this pass. W is the workload of the pool or nil, and last is its last apply.
-func (a *applier) planPace(ctx context.Context, p *pace, in workload.Input, w *workloadState, last appliedVersion, now time.Time) error {
+func (a *applier) planPace(ctx context.Context, p *pace, in workload.Input, w *workloadState, last appliedVersion, enforcers []enforcer, now time.Time) error {
 	*p = pace{podHistory: p.podHistory}
 	if w == nil {
 		return nil
@@ -64,7 +67,7 @@ func (a *applier) planPace(ctx context.Context, p *pace, in workload.Input, w *w
 	if err != nil {
 		return err
 	}
-	p.scaleDown(in.Pool.Spec.Replicas, w, pods, now)
+	p.scaleDown(in.Pool.Spec.Replicas, w, pods, enforcers, now)
 	if set, ok := w.object.(*appsv1.StatefulSet); ok {
 		p.holdRollout(set, pods, in.Pool.Generation, now)
 	}
@@ -83,7 +86,7 @@ func (p *pace) runs(pod *corev1.Pod, now time.Time) bool {
 }
 
 // scaleDown removes one enforcer at a time. A pool goes to 0 at once, because no enforcer stays to take the counts.
-func (p *pace) scaleDown(target *int32, w *workloadState, pods []corev1.Pod, now time.Time) {
+func (p *pace) scaleDown(target *int32, w *workloadState, pods []corev1.Pod, enforcers []enforcer, now time.Time) {
 	owner := workload.KindStatefulSet
 	allowed := w.desired
 	if _, ok := w.object.(*appsv1.Deployment); ok {
@@ -108,6 +111,11 @@ func (p *pace) scaleDown(target *int32, w *workloadState, pods []corev1.Pod, now
 		p.copiedAt = now.Add(copyTime)
 	}
 	p.stopping = stopping
+	if stopping || !slices.ContainsFunc(enforcers, func(e enforcer) bool { return e.handingOver || e.problem != "" }) {
+		p.copyBegan = time.Time{}
+	} else if p.copyBegan.IsZero() { // an enforcer may be too busy with the copy to answer
+		p.copyBegan = now
+	}
 	if target == nil || *target == 0 || *target >= w.desired {
 		return
 	}
@@ -116,6 +124,8 @@ func (p *pace) scaleDown(target *int32, w *workloadState, pods []corev1.Pod, now
 	case stopping, staying > allowed: // with too many, Kubernetes has yet to carry out the last step
 	case now.Before(p.copiedAt):
 		p.recheckIn = soonest(p.recheckIn, p.copiedAt.Sub(now))
+	case now.Sub(p.copyBegan) < holdTime:
+		p.recheckIn = soonest(p.recheckIn, holdTime-now.Sub(p.copyBegan))
 	default:
 		*p.replicas--
 		p.stopping = staying > *p.replicas // that pod may end before the next pass

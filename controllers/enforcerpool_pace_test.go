@@ -11,6 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
+
+	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // podsIn returns the pods e-0, e-1 and so on of a kind of owner. Each word has the state of one, and a "+" if it has the new spec.
@@ -63,7 +66,7 @@ func TestTheStepsOfAScaleDown(t *testing.T) {
 			w = deployment(4, 1, 3)
 		}
 		var p pace
-		p.scaleDown(&c.target, w, podsIn("ReplicaSet", c.pods), day)
+		p.scaleDown(&c.target, w, podsIn("ReplicaSet", c.pods), nil, day)
 		if got := ptr.Deref(p.replicas, none); got != c.want || p.recheckIn != c.recheckIn {
 			t.Errorf("%s: %d replicas and a check in %v, want %d and %v", name, got, p.recheckIn, c.want, c.recheckIn)
 		}
@@ -71,20 +74,36 @@ func TestTheStepsOfAScaleDown(t *testing.T) {
 }
 
 func TestAScaleDownPausesAfterEachPod(t *testing.T) {
-	var p pace
-	for _, step := range []struct {
+	type pass struct {
 		at, recheckIn time.Duration
-		pods          string
+		enforcer      response // one of those that stay
 		want          int32
-	}{
-		{0, time.Minute, "ready ready ready stopping", 3},
-		{time.Minute, copyTime, "ready ready ready", 3},
-		{time.Minute + copyTime, 0, "ready ready ready", 2},
+	}
+	const ended = time.Minute
+	idle := response{state: &report.State{}}
+	copies := response{state: &report.State{HandingOver: true}}
+	silent := response{problem: "does not answer: timeout"}
+	for name, passes := range map[string][]pass{
+		"a short copy":       {{ended, copyTime, copies, 3}, {ended + time.Second, copyTime - time.Second, idle, 3}, {ended + copyTime, 0, idle, 2}},
+		"a long copy":        {{ended, copyTime, copies, 3}, {ended + copyTime, holdTime - copyTime, copies, 3}, {ended + 2*copyTime, 0, idle, 2}},
+		"an endless copy":    {{ended, copyTime, copies, 3}, {ended + holdTime, 0, copies, 2}},
+		"too busy to answer": {{ended, copyTime, copies, 3}, {ended + copyTime, holdTime - copyTime, silent, 3}},
 	} {
-		p = pace{podHistory: p.podHistory}
-		p.scaleDown(new(int32(1)), deployment(3, 3, 3), podsIn("ReplicaSet", step.pods), day.Add(step.at))
-		if *p.replicas != step.want || p.recheckIn != step.recheckIn {
-			t.Errorf("after %v: %d replicas and a check in %v, want %d and %v", step.at, *p.replicas, p.recheckIn, step.want, step.recheckIn)
+		var p pace
+		p.scaleDown(new(int32(1)), deployment(3, 3, 3), podsIn("ReplicaSet", "ready ready ready stopping"), nil, day)
+		last := &observation{}
+		for i, step := range passes {
+			members := []discovery.Endpoint{{Name: "e-0"}}
+			o, _ := newTracker().observe(day.Add(step.at), members, map[string]response{"e-0": step.enforcer})
+			if _, isReconciled := last.changed(o, nil); !isReconciled && step.enforcer != passes[i-1].enforcer {
+				t.Errorf("%s: the news after %v starts no pass", name, step.at)
+			}
+			last = o
+			p = pace{podHistory: p.podHistory}
+			p.scaleDown(new(int32(1)), deployment(3, 3, 3), podsIn("ReplicaSet", "ready ready ready"), o.enforcers, day.Add(step.at))
+			if *p.replicas != step.want || p.recheckIn != step.recheckIn {
+				t.Errorf("%s, after %v: %d replicas and a check in %v, want %d and %v", name, step.at, *p.replicas, p.recheckIn, step.want, step.recheckIn)
+			}
 		}
 	}
 }

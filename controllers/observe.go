@@ -73,6 +73,7 @@ type enforcer struct {
 	earlierCounts report.EarlierCounts
 	checkpoints   checkpointState
 	sidecarDenies bool
+	handingOver   bool
 	wrongClocks   []string // the sorted names in report.State.WrongClocks
 }
 
@@ -244,6 +245,7 @@ func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.checkpoints = checkpointStateOf(s.Checkpoints)
 	e.protection = s.Protection
 	e.sidecarDenies = s.SidecarDenies
+	e.handingOver = s.HandingOver
 	e.wrongClocks = slices.Sorted(maps.Keys(s.WrongClocks))
 	e.database = databaseStateOf(s)
 	if s.Storage != nil {
@@ -314,7 +316,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		return a.name == b.name && a.node == b.node && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
 			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies &&
-			a.checkpoints == b.checkpoints && slices.Equal(a.wrongClocks, b.wrongClocks)
+			a.checkpoints == b.checkpoints && a.handingOver == b.handingOver && slices.Equal(a.wrongClocks, b.wrongClocks)
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest || o.origin != next.origin
 	arrived := next.traffic.namespacesBeyond(o.traffic)

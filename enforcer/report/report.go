@@ -49,6 +49,10 @@ type State struct {
 	// onUnreachable decides for Exact and inFlight limits.
 	Minority bool `json:"minority,omitempty"`
 
+	// HandingOver means that records are still on their way to or from this enforcer, because the pool has changed. Some may
+	// have only one copy. Releases up to 0.9 do not report it.
+	HandingOver bool `json:"handingOver,omitempty"`
+
 	// WrongClocks has the enforcers whose clocks are far from the time of the pool, and by how many seconds each is ahead. They
 	// may include this one, and those that cannot join. Releases up to 0.9 do not report it.
 	WrongClocks map[string]int64 `json:"wrongClocks,omitempty"`

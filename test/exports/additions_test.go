@@ -48,6 +48,7 @@ var additions = map[string]string{
 	"enforcer/report.CheckpointsFail":          "enforcers tell the manager about their checkpoints",
 	"enforcer/report.CheckpointsFull":          "enforcers tell the manager about their checkpoints",
 	"enforcer/report.State.Checkpoints":        "enforcers tell the manager about their checkpoints",
+	"enforcer/report.State.HandingOver":        "the manager reads it to pace a scale-down",
 	"enforcer/report.State.WrongClocks":        "the manager reads it for the status of a pool",
 }
 

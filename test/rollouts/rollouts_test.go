@@ -3,6 +3,7 @@ package rollouts
 import (
 	"context"
 	"flag"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -220,6 +221,7 @@ func TestAHandOverThatIsCutOffIsReported(t *testing.T) {
 	stopping := p.all[0]
 	p.must(p.beginDeletion(stopping)())
 	p.limitCPU(0)
+	p.awaitHandingOver(true)
 	if log := p.logOf(stopping); !strings.Contains(log, gaveUp) || !strings.Contains(log, "the drain time is over") {
 		t.Errorf("%s does not say why it has given up", stopping.Name)
 	}
@@ -232,4 +234,16 @@ func TestAHandOverThatIsCutOffIsReported(t *testing.T) {
 			return err
 		}))
 	}
+	p.awaitHandingOver(false)
+}
+
+// awaitHandingOver waits until an enforcer says whether it copies records. The manager paces a scale-down by that.
+func (p *pool) awaitHandingOver(want bool) {
+	p.must(p.stage.Eventually(fmt.Sprint("handingOver to be ", want), func() error {
+		state, err := p.serving()[0].State()
+		if err == nil && state.HandingOver != want {
+			err = errors.New("it is not")
+		}
+		return err
+	}))
 }
