@@ -2,6 +2,8 @@
 package podspec
 
 import (
+	"strings"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
@@ -24,7 +26,7 @@ func DefaultsFor(maxKeys int32, storage bool) Defaults {
 	c := container(pool)
 	d := Defaults{MemoryLimit: c.Resources.Limits.Memory().AsApproximateFloat64()}
 	for _, variable := range c.Env {
-		if variable.Value != "" { // the others come from the pod
+		if strings.HasPrefix(variable.Name, "GO") { // the others need a pod
 			d.Env = append(d.Env, variable.Name+"="+variable.Value)
 		}
 	}
