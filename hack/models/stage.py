@@ -109,7 +109,8 @@ class Stage:
         policies.write_text(self.policies)
         for i, ports in enumerate(self.enforcers):
             flags = [f"--{use}-listen=127.0.0.1:{port}" for use, port in ports.items()]
-            flags += [f"--node-name=enforcer-{i}", f"--peers={self.peers}", f"--policies={policies}", "--storage=off"]
+            flags += [f"--node-name=enforcer-{i}", f"--peers={self.peers}", f"--policies={policies}"]
+            flags.append("--storage=off")
             self.start(f"enforcer-{i}", ROOT / "bin" / "enforcer", *flags)
         eventually(lambda: self.check_connected([e["admin"] for e in self.enforcers]))
 
