@@ -51,9 +51,18 @@ func (slotBackend) add(s *scratch, i int) int32 {
 	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.reservesSlots() {
 		a.CouldWait(min(s.turn.MaxWait, meter.Shadow.UpTo))
 	}
+	s.awaitReturn(&a, m, meter)
 	s.results[i].tokens = tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
+}
+
+// awaitReturn lets an Ask wait briefly for a slot that is on its way back. A limit with a queue does not need that, and a shadow
+// limit must delay no request.
+func (s *scratch) awaitReturn(a *hold.Ask, m *match.Charge, meter *policy.Meter) {
+	if a.Op != hold.Settle && !meter.Waits && !m.Quota.Shadow {
+		a.AwaitReturn(s.callerTimeout)
+	}
 }
 
 // namedSlotAsk builds the Ask of a check. If the limit derives the ID of a slot from the request, a positive cost takes that slot,
@@ -132,7 +141,10 @@ func (b *backendSet) probeSlots(now limit.Instant, s *scratch, w lease.Waiter) (
 		if c.shadow || canQueue {
 			continue
 		}
-		result := b.probeSlot(now, countAsk(s.matched[c.match].Key, c.meter), w)
+		m := &s.matched[c.match]
+		a := countAsk(m.Key, c.meter)
+		s.awaitReturn(&a, m, c.meter)
+		result := b.probeSlot(now, a, w)
 		s.results[c.match].admits = result != hold.Full || c.ask.Op == hold.Settle
 		waits = waits || result == hold.Waiting
 	}

@@ -100,6 +100,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	if conflicts.exist() && refuseConflict(domain, conflicts, ans) {
 		return false
 	}
+	s.callerTimeout = req.Patience
 	s.names.Table = e.Names()
 	s.matcher.Now = now
 	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])

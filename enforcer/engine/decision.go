@@ -29,6 +29,8 @@ type decision struct {
 	// work is account.Reserved if the request reserves tokens.
 	work account.Work
 
+	callerTimeout limit.Span // see request.Request.Patience
+
 	firsts firsts
 	groups []int32 // those that the request matched, see numberOf
 

@@ -44,7 +44,9 @@ func arriveInTurn(t *testing.T, e *engine.Engine, clients ...string) (results []
 	for i, name := range clients {
 		var ans request.Answer
 		r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: uint64(i + 1)}, SlotsOnly: true, Turn: &queueing.Turn{Began: start, MaxWait: limit.Second}}
-		switch waits, err := e.Reserve(start, client(name), &ans, &r, idleWaiter{}); {
+		req := client(name)
+		req.Patience = limit.Millisecond // too short to wait for the return of a slot
+		switch waits, err := e.Reserve(start, req, &ans, &r, idleWaiter{}); {
 		case err != nil:
 			t.Fatal(err)
 		case waits:

@@ -45,6 +45,9 @@
 // ended it. The owner grants a hold when the backup has confirmed it. So a crash neither loses a hold, nor leads to more
 // requests in flight than a limit allows.
 //
+// A request may overtake the return of the slot that it is going to reuse. So a node can repeat an Ask that has got Full for a
+// few milliseconds, see overtaken.go.
+//
 // A request may have the ID of an earlier one, so a Take for a slot that has returned is either new or late. The owner answers
 // it with Settled, and grants it only if the asker replies that it is still wanted. The owner cannot tell two kinds of late
 // duplicate from new Asks, so they can keep a slot taken for longer:

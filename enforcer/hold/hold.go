@@ -113,6 +113,7 @@ type Node struct {
 	searches  searches
 	asks      asks
 	idle      bool          // the last Tick returned idle
+	hurries   bool          // or doubtInterval
 	tickAt    limit.Instant // when the next Tick is due
 	lastAsk   limit.Instant // when an Ask began here, or arrived
 	corrected []Correction
@@ -310,9 +311,14 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	}
 	n.Flush(now, out)
 	n.idle = !n.busy()
-	next = interval
-	if n.idle {
+	n.hurries = n.asks.doubts.open > 0
+	switch {
+	case n.hurries:
+		next = doubtInterval
+	case n.idle:
 		next = idle
+	default:
+		next = interval
 	}
 	n.tickAt = min(now.Add(next), n.nextRefill())
 	return n.tickAt.Sub(now)
@@ -327,11 +333,13 @@ func (n *Node) busy() bool {
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a
 // longer time.
 func (n *Node) NeedsTick() bool {
-	hasNewWork := n.idle && n.busy()
+	hasNewDoubt := !n.hurries && n.asks.doubts.open > 0
+	hasNewWork := n.idle && n.busy() || hasNewDoubt
 	refillsBeforeTick := n.nextRefill() < n.tickAt
 	needs := hasNewWork || refillsBeforeTick
 	if needs {
 		n.idle = false
+		n.hurries = n.hurries || hasNewDoubt
 		n.tickAt = 0
 	}
 	return needs

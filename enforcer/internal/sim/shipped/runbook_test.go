@@ -93,7 +93,11 @@ func (in *incident) override(o policy.Override) (warnings []string) {
 // call sends one request. It keeps its slot, but any cost is settled.
 func (in *incident) call() *request.Answer {
 	r := in.reservation(in.node)
-	in.node.run(r, func() {})
+	decided := false
+	in.node.run(r, func() { decided = true })
+	for !decided { // a request waits briefly for a slot
+		in.world.Run(ms)
+	}
 	if !in.meter.InFlight {
 		in.respond(in.node, r.Holds())
 	}
