@@ -49,6 +49,10 @@
 // If the owner had charged the 80 tokens when it granted them, 10 would be refilled by now, and
 // 110 could be admitted.
 //
+// A tight bucket, whose burst is below one token plus 15 ms of its rate, would lose much of its refill that way. So its owner
+// leases only the tokens that requests are waiting for, and charges them as of the Grant once they are reported. A single
+// limiter could have decided these requests at that moment.
+//
 // A lease ends after Term (one second), or with the window of the limit. Tokens that are still leased then count as used.
 // For a counter with a record, these lapsed tokens count only until the record shows the real usage, see forgiveLapsed.
 // The lease ends first at the node that holds it: that node counts from when it sent the Ask, the owner from when it

@@ -42,10 +42,6 @@ func (c *comparison) bounds() bounds {
 
 func (c *comparison) exactBounds() bounds {
 	burst := float64(c.burst())
-	if burst == 1 { // a known miss: while the only token is leased to one node, the others deny a greedy client
-		lost := margin{float64(c.one.admitted)/4 + poolSize, edge}
-		return bounds{admitted: lost, remaining: margin{edge, edge}}
-	}
 	if !c.hasRecords { // a busy client's whole burst can be leased, and leased tokens count as used
 		return bounds{admitted: margin{c.tenth() + poolSize, edge}, remaining: margin{burst, burst/2 + edge}}
 	}
