@@ -18,7 +18,7 @@ func TestChargeAlways(t *testing.T) {
 	}{
 		"bucket":         {bucket(10, limit.Second, 10), 1600 * limit.Millisecond},
 		"fixed window":   {fixed(10, limit.Second), 2 * limit.Second},
-		"sliding window": {sliding(10, limit.Second), limit.Second + 213333334},
+		"sliding window": {sliding(10, limit.Second), limit.Second + 162761},
 		"month":          {calendar(10, decide.Month), date(2025, 12, 1, 0, 0, 0).Sub(start)},
 	} {
 		t.Run(name, func(t *testing.T) {

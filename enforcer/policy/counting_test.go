@@ -30,11 +30,6 @@ func TestWhichLimitsAskTheirOwner(t *testing.T) {
 		"firstBurst":               {func(l *policy.Limit) { l.FirstBurst = policy.Share }, false, "firstBurst"},
 		"charge":                   {func(l *policy.Limit) { l.Charge = policy.Always }, false, "charge Always"},
 		"a large override":         {func(l *policy.Limit) { l.Overrides = override(50) }, true, "but overrides[0] approximately"},
-		"a small Gossip window": {func(l *policy.Limit) {
-			l.Algorithm = policy.SlidingWindow
-			l.Rate.Requests = 5
-			l.Sharing = "Gossip"
-		}, false, "write strict: true"},
 		"a small override": {func(l *policy.Limit) {
 			l.Rate.Requests = 50
 			l.Overrides = override(5)

@@ -34,7 +34,9 @@ const module = "github.com/sluice-dev/sluice"
 // releases lists each release with all incompatible changes since then, as the test prints them, and
 // their reasons. CHANGELOG.md lists the same changes for users.
 var releases = map[string]map[string]string{
-	"c2c3f4bc": {},
+	"c2c3f4bc": {
+		"enforcer/decide.Params.Estimated: removed": "all small sliding windows keep their times, so it has nothing to switch off",
+	},
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {

@@ -368,12 +368,17 @@ func (v *visitor) triples() {
 func (v *visitor) floods() {
 	v.triples()
 	v.after(100*ms, func() { v.firstExcess = v.excess() })
-	end := v.world.Now().Add(max(3*v.meter.Quota.Per, 6*limit.Second))
+	v.sendsAtRandom(5, max(3*v.meter.Quota.Per, 6*limit.Second))
+}
+
+// sendsAtRandom sends a multiple of the rate for some time, with random pauses.
+func (v *visitor) sendsAtRandom(multiple float64, d limit.Span) {
+	end := v.world.Now().Add(d)
 	var next func()
 	next = func() {
 		v.send(ignore)
 		if v.world.Now() < end {
-			v.after(limit.Span(v.random.ExpFloat64()*float64(v.interval())/5), next)
+			v.after(limit.Span(v.random.ExpFloat64()*float64(v.interval())/multiple), next)
 		}
 	}
 	next()
