@@ -5,51 +5,78 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
 
-// This file asks the owners of small limits before a request is admitted, see package approval.
+// This file asks the owners of default limits before a request is admitted: for each request of a small limit, and during a sudden
+// burst at a large one. See package approval.
 
-// smallRule returns the rule of a match whose limit asks its owner, or nil.
-func (s *decision) smallRule(m *match.Charge) *approval.Rule {
-	if s.rules.Small == nil || s.meterOf(m) == nil {
+// approvalRule returns the rule of a match whose limit may ask its owner, or nil.
+func (s *decision) approvalRule(m *match.Charge) *approval.Rule {
+	if s.rules.Approvals == nil || !usesPolicyMeter(m) {
 		return nil
 	}
-	return s.rules.Small[m.Meter]
+	return s.rules.Approvals[m.Meter]
 }
 
-// asksOwner reports whether a match needs an approval. A cost that is already incurred needs none, because it counts anyway.
-func (s *decision) asksOwner(m *match.Charge) bool {
-	if m.Cost <= 0 || s.smallRule(m) == nil {
+// mayAskOwner reports whether an owner can reject a match. It cannot if the cost is already incurred, because that counts anyway.
+func (s *decision) mayAskOwner(m *match.Charge) bool {
+	if m.Cost <= 0 || s.approvalRule(m) == nil {
 		return false
 	}
 	return s.reservesFor(m) || !s.meterOf(m).Params.ChargesAlways()
 }
 
-// needsApproval reports whether a request charges a small limit that other nodes count too.
-func (b *backendSet) needsApproval(s *scratch) bool {
-	if s.rules.Small == nil {
+// asksOwner reports whether a match needs an approval now.
+func (b *backendSet) asksOwner(now limit.Instant, s *scratch, m *match.Charge) bool {
+	return s.mayAskOwner(m) && (!s.approvalRule(m).IsLarge() || b.approvals.IsSudden(now, s.approvalRule(m), useOf(m)))
+}
+
+func useOf(m *match.Charge) approval.Use {
+	return approval.Use{Key: m.Key, Tokens: m.Cost, Burst: m.Quota.Burst}
+}
+
+// needsApproval reports whether a request has to ask an owner, or has begun to.
+func (b *backendSet) needsApproval(now limit.Instant, s *scratch) bool {
+	if s.rules.Approvals == nil || s.questions == nil || !b.approvals.HasPeers() {
 		return false
 	}
 	for i := range s.matched {
-		if s.asksOwner(&s.matched[i]) {
-			return b.approvals.HasPeers()
+		if b.asksOwner(now, s, &s.matched[i]) {
+			return true
 		}
 	}
-	return false
+	return s.questions.HasBegun()
 }
 
-// awaitApproval asks the owners of a request's small limits, and passes their verdicts to the backends. It returns true while an
+// countUses notes how fast the clients of a request use their large limits. Call it once, if this node's copies admit the request.
+func (b *backendSet) countUses(now limit.Instant, s *scratch) {
+	if s.rules.Approvals == nil || !b.approvals.HasPeers() {
+		return
+	}
+	for i := range s.matched {
+		if m := &s.matched[i]; s.approvalRule(m).IsLarge() && s.mayAskOwner(m) {
+			b.approvals.CountUse(now, s.approvalRule(m), useOf(m))
+		}
+	}
+}
+
+// awaitApproval asks the owners of a request's limits, and passes their verdicts to the backends. It returns true while an
 // answer is missing; w is then woken later.
 func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
-	if !s.questions.HasBegun() && b.planQuestions(now, s, w) {
+	isNew := !s.questions.HasBegun()
+	if isNew && b.planQuestions(now, s, w) {
 		return true
 	}
 	if s.questions == &s.localQuestions && s.questions.NeedsPeer() {
 		s.questions.Cancel(now)
 		return true
+	}
+	if isNew && s.questions.HasBegun() { // parallel requests must see it while it waits
+		b.countUses(now, s)
 	}
 	if s.questions.Ask(now, holdWaiter(w)) {
 		return true
@@ -58,14 +85,15 @@ func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter
 	return false
 }
 
-// setVerdicts tells the backends what the owner of each small limit says.
+// setVerdicts tells the backends what the owner of each limit says. For a large limit, only a rejection matters.
 func (s *scratch) setVerdicts(about func(limit.Key) (approval.Verdict, decide.Reading)) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if s.smallRule(m) == nil {
+		rule := s.approvalRule(m)
+		verdict, owned := about(m.Key)
+		if rule == nil || rule.IsLarge() && verdict != approval.Rejected {
 			continue
 		}
-		verdict, owned := about(m.Key)
 		s.rejected = s.rejected || verdict == approval.Rejected
 		switch r.kind {
 		case ruleset.InStore:
@@ -105,28 +133,38 @@ func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter
 	}
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if s.asksOwner(m) {
-			known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst, NextAfter: r.reading.RetryAfter}
-			if r.kind == ruleset.InStore {
-				known.Expected = s.charges[r.index].Expected(now)
-			}
-			s.questions.Add(now, s.smallRule(m), m.Key, m.Cost, known)
+		if !b.asksOwner(now, s, m) {
+			continue
 		}
+		rule := s.approvalRule(m)
+		known := approval.Copy{Left: r.reading.Remaining + m.Cost, Expected: m.Quota.Burst, NextAfter: r.reading.RetryAfter}
+		switch {
+		case r.kind == ruleset.InStore:
+			known.Expected = s.charges[r.index].Expected(now)
+		case r.kind == ruleset.Recorded && rule.IsLarge():
+			p := &r.rule.Params
+			known.Expected = p.Describe(b.records.Look(now, m.Key, r.rule), now.Add(approval.Horizon(p))).Remaining
+		}
+		s.questions.Add(now, rule, m.Key, m.Cost, known)
 	}
 	return false
 }
 
 // endQuestions corrects the readings of a decided request by those of the owners, and withdraws what it has not used.
-func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
+func (b *backendSet) endQuestions(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		switch verdict, owned := s.questions.About(m.Key); {
-		case s.smallRule(m) == nil:
+		case s.approvalRule(m) == nil:
 		case verdict == approval.Rejected:
 			r.admits = false
 			r.rejected = true
 			r.reading = owned
+			if s.approvalRule(m).IsLarge() {
+				r.reading = b.rejectedReading(now, s, i, owned.Remaining)
+			}
 			showBan(r)
+		case s.approvalRule(m).IsLarge(): // its owner knows only a part of the usage
 		case verdict == approval.Approved && admitted:
 			r.reading = betterReading(r.reading, owned, &s.meterOf(m).Params)
 			s.questions.Lower(now, m.Key, m.Cost)
@@ -135,6 +173,25 @@ func (s *scratch) endQuestions(now limit.Instant, admitted bool) {
 		}
 	}
 	s.questions.End(now, admitted)
+}
+
+// rejectedReading returns the reading of match i, whose owner has rejected a burst and has some tokens left. Only this node's
+// copy knows when the earlier tokens return, and the period of the client.
+func (b *backendSet) rejectedReading(now limit.Instant, s *scratch, i int, left limit.Amount) decide.Reading {
+	m := &s.matched[i]
+	r := &s.results[i]
+	p := s.rules.ParamsFor(m)
+	var state decide.State
+	switch r.kind {
+	case ruleset.InStore:
+		state = s.charges[r.index].State()
+	case ruleset.Recorded:
+		state = b.records.Look(now, m.Key, r.rule)
+	}
+	state = p.Debit(state, now, max(0, p.Describe(state, now).Remaining-left))
+	reading := p.Describe(state, now)
+	reading.RetryAfter = max(1, p.RetryAfter(state, now, m.Cost))
+	return reading
 }
 
 // betterReading chooses between this node's reading of a counter and the owner's. It prefers the owner's, because this node's
@@ -148,9 +205,16 @@ func betterReading(local, owned decide.Reading, p *decide.Params) decide.Reading
 	return owned
 }
 
-// refundApproved tells the owner of a counter that tokens no longer count, if its limit is small.
-func (b *backendSet) refundApproved(now limit.Instant, id estimate.ID, tokens limit.Amount) {
-	if rule := b.meters.rules().SmallRuleOf(id.Limit, id.Variant); rule != nil {
-		b.approvals.Refund(now, rule, id.Key, tokens)
+// refundApproved tells the owner of a counter that tokens no longer count, if its limit asks for approval. Recorded has the rate of
+// the client, and is nil without a record.
+func (b *backendSet) refundApproved(now limit.Instant, id estimate.ID, tokens limit.Amount, recorded *record.Rule) {
+	rule := b.meters.rules().ApprovalOf(id.Limit, id.Variant)
+	if rule == nil {
+		return
 	}
+	use := approval.Use{Key: id.Key, Tokens: tokens, Burst: rule.Burst()}
+	if recorded != nil {
+		use.Burst = recorded.Params.Burst()
+	}
+	b.approvals.Refund(now, rule, use)
 }

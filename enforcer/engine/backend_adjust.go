@@ -48,7 +48,7 @@ func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account
 	if why == causeReset {
 		b.approvals.Reset(id.Key)
 	} else if tokens < 0 {
-		b.refundApproved(now, id, -tokens)
+		b.refundApproved(now, id, -tokens, c.rule)
 	}
 }
 

@@ -67,7 +67,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		if x.incurred() {
 			continue
 		}
-		// The owner of a small limit has rejected the request, so lease no tokens for it. The requests that were approved would
+		// The owner of a default limit has rejected the request, so lease no tokens for it. The requests that were approved would
 		// then lack those tokens.
 		if s.rejected && !x.shadow {
 			x.Cost = 0

@@ -16,7 +16,7 @@ type recordedCharge struct {
 	record.Charge
 	match    int // in decision.matched
 	shadow   bool
-	rejected bool // by the owner of a small limit
+	rejected bool // by the owner, see package approval
 }
 
 func (recordBackend) add(s *scratch, i int) int32 {

@@ -94,7 +94,7 @@ func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchRes
 	return decide.Reading{RetryAfter: wait, ResetAfter: wait}
 }
 
-// announceBans adds the ban to the wait of a client that the owner of a small limit has rejected. The request that took the last
+// announceBans adds the ban to the wait of a client that the owner of a default limit has rejected. The request that took the last
 // token has begun that ban, but this node does not know of it yet.
 func (e *Engine) announceBans(now limit.Instant, s *decision) {
 	for i, r := range s.counters {

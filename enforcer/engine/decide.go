@@ -52,7 +52,7 @@ func (e *Engine) DecideAtOnce(now limit.Instant, req *request.Request, ans *requ
 	return !waits
 }
 
-// DecideAsking is DecideInTurn for a request that also waits for the owners of its small limits. Pass the same questions in
+// DecideAsking is DecideInTurn for a request that also waits for the approval of owners. Pass the same questions in
 // each attempt, and cancel them after the last one.
 func (e *Engine) DecideAsking(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, questions *approval.Request, w lease.Waiter) (waits bool) {
 	ans.Reset(len(req.Descriptors))
@@ -138,11 +138,14 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 // The two fast paths are for requests whose counters are all in the store, and need no approval. All other requests first
 // wait their turn, if they have to, and then ask each backend.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
-	if !e.backends.needsApproval(s) {
+	if !e.backends.needsApproval(now, s) {
 		s.questions = nil
 	}
 	mayTakeFastPath := planner == nil && s.questions == nil
 	if mayTakeFastPath && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
+		if ans.Outcome != request.Denied {
+			e.backends.countUses(now, s)
+		}
 		return false
 	}
 	allowed := e.gather(now, s)
@@ -185,8 +188,10 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		e.backends.reread(now, s)
 	}
 	if s.questions != nil {
-		s.endQuestions(now, allowed)
+		e.backends.endQuestions(now, s, allowed)
 		e.announceBans(now, &s.decision)
+	} else if allowed {
+		e.backends.countUses(now, s)
 	}
 	if !allowed {
 		e.shortenRetries(now, s)

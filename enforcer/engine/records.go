@@ -34,7 +34,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 		return q
 	}
 	if cost < t.Estimate() {
-		e.backends.refundApproved(now, e.meters.counterOf(t.Key, rule), t.Estimate()-cost)
+		e.backends.refundApproved(now, e.meters.counterOf(t.Key, rule), t.Estimate()-cost, rule)
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)

@@ -35,7 +35,7 @@ type Report struct {
 	Holds   HoldStats
 	Joined  bool
 
-	// Approvals counts the questions to the owners of small limits.
+	// Approvals counts the questions to the owners of default limits.
 	Approvals approval.Stats
 
 	// Minority means that this node reaches at most half of the enforcers. It then owns nothing, and

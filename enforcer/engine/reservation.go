@@ -38,7 +38,7 @@ type Reservation struct {
 	// request waits, Reserve may change Hold.
 	Turn *queueing.Turn
 
-	// Questions lets the request ask the owners of small limits, see Engine.DecideAsking. With nil it does not.
+	// Questions lets the request ask owners for approval, see Engine.DecideAsking. With nil it does not.
 	Questions *approval.Request
 
 	// Stage is nil unless the caller sees bodies.

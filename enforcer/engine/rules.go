@@ -47,8 +47,8 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	old := e.meters.rules()
 	rules.ChooseBackends(!e.upgrade.mixed)
-	rules.FindSmall(e.records)
-	e.approvals.SetRules(now, rules.Small)
+	rules.FindApprovals(e.records)
+	e.approvals.SetRules(now, rules.Approvals)
 	e.index.Clear()
 	e.costs.SetLimits(rules.Snapshot)
 	e.setNamedLimitsLocked(now, rules)

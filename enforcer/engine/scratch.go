@@ -22,7 +22,7 @@ type scratch struct {
 	exact        []exactCharge
 	slots        []slotCharge
 
-	questions      *approval.Request // nil unless the request may ask the owners of small limits
+	questions      *approval.Request // nil unless the request may ask owners for approval
 	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
 	rejected       bool              // by the owner of a limit that applies in this attempt
 

@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -20,8 +21,8 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		m := &s.matched[i]
 		if m.Cost < 0 {
 			e.countRefund(m, r, admitted)
-			if rule := s.smallRule(m); rule != nil && admitted {
-				e.approvals.Refund(now, rule, m.Key, -m.Cost)
+			if rule := s.approvalRule(m); rule != nil && admitted {
+				e.approvals.Refund(now, rule, approval.Use{Key: m.Key, Tokens: -m.Cost, Burst: m.Quota.Burst})
 			}
 		}
 		if r.bill != nil {

@@ -58,7 +58,7 @@ func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 	m := &s.matched[i]
 	r := &s.results[i]
 	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
-	if s.questions != nil && s.asksOwner(m) {
+	if s.questions != nil && s.mayAskOwner(m) {
 		b.Yield, b.Early = takeTurns(s, i)
 	}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)

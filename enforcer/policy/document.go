@@ -125,7 +125,7 @@ type Limit struct {
 	// Refunds is Deny, or empty for Allow.
 	Refunds string `json:"refunds,omitempty"`
 
-	// Sharing is Gossip, Exact or Local. Empty means Gossip too, but a small limit then asks its owner, see Meter.AsksOwner.
+	// Sharing is Gossip, Exact or Local. Empty means Gossip too, but the limit may then ask its owner, see Meter.AsksOwner and AsksInBursts.
 	Sharing string `json:"sharing,omitempty"`
 
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a count:

@@ -45,7 +45,7 @@ type Rules struct {
 	Bans         record.Bans             // nil without any
 	HoldsMovedAt limit.Instant           // when a limit last lost its records, and its holds moved
 
-	Small []*approval.Rule // by position in Snapshot.Meters, for those that ask their owner; nil without any
+	Approvals []*approval.Rule // by position in Snapshot.Meters, for those that ask their owner; nil without any
 
 	Capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
@@ -89,7 +89,7 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 	return InStore
 }
 
-// New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindSmall before they are in force.
+// New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindApprovals before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Paused: s.Document.Paused}
 	for i := range s.Meters {

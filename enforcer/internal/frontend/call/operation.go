@@ -50,7 +50,7 @@ type Operation interface {
 	Cancel(now limit.Instant)
 }
 
-// AsksOwner reports whether a pending operation waits for the owner of a small limit. Its Timeout ends only that wait, and its
+// AsksOwner reports whether a pending operation waits for the approval of an owner. Its Timeout ends only that wait, and its
 // other limits still get their usual time.
 func AsksOwner(op Operation) bool {
 	c, ok := op.(interface{ asksOwner() bool })

@@ -32,8 +32,8 @@ type counter struct {
 // burst has the questions about a counter since a recent moment.
 type burst struct {
 	endsAt   limit.Instant
-	approved int16 // tokens, less those that were given back
-	expected uint8 // the highest Copy.Expected
+	approved limit.Amount // tokens, less those that were given back
+	expected limit.Amount // the highest Copy.Expected
 }
 
 // take decides a question.
@@ -47,7 +47,7 @@ func (cs *counters) take(now limit.Instant, r *Rule, key limit.Key, tokens limit
 	if now >= c.burst.endsAt {
 		c.burst = burst{endsAt: now.Add(burstTime)}
 	}
-	c.burst.expected = max(c.burst.expected, uint8(min(known.Expected, MaxBurst)))
+	c.burst.expected = max(c.burst.expected, known.Expected)
 	p := r.params
 	needed := tokens
 	if p.ChargesAlways() { // the tokens are an estimate, and any token that is left admits the request
@@ -71,6 +71,12 @@ func (cs *counters) giveBack(now limit.Instant, r *Rule, key limit.Key, tokens l
 	sh.Lock()
 	defer sh.Unlock()
 	place := sh.placeOf(key)
+	if r.large {
+		if place.key == key && r.covers(place) {
+			place.move(now, r, -tokens)
+		}
+		return
+	}
 	*place = cs.current(now, r, key, place)
 	place.burst = burst{endsAt: now.Add(recordTime), expected: MaxBurst} // the copies may still count these tokens
 	place.move(now, r, -tokens)
@@ -80,7 +86,7 @@ func (cs *counters) giveBack(now limit.Instant, r *Rule, key limit.Key, tokens l
 // the bucket of a client that stays at its limit never does.
 func (c *counter) catchUp(now limit.Instant, r *Rule, nextAfter limit.Span) {
 	p := r.params
-	trustsCopy := p.Algorithm() == decide.Bucket && r.record == nil && limit.Amount(c.burst.expected) < p.Burst()
+	trustsCopy := p.Algorithm() == decide.Bucket && r.record == nil && !r.large && c.burst.expected < p.Burst()
 	nextAfter -= Lag(p) / 2 // the copies differ a little, and each must be from 0 to Lag behind the owner
 	if !trustsCopy || nextAfter <= p.RetryAfter(c.state, now, 1) {
 		return
@@ -93,23 +99,27 @@ func (c *counter) catchUp(now limit.Instant, r *Rule, nextAfter limit.Span) {
 
 func (c *counter) move(now limit.Instant, r *Rule, tokens limit.Amount) {
 	c.state = r.params.Move(c.state, now, tokens)
-	c.burst.approved = int16(max(-MaxBurst, limit.Amount(c.burst.approved).Add(tokens)))
+	c.burst.approved = c.burst.approved.Add(tokens)
 	c.changedAt = now
-	c.until = max(r.params.IdleAt(c.state), c.burst.endsAt)
-	if r.record != nil {
+	switch {
+	case r.large:
+		c.until = c.burst.endsAt
+	case r.record != nil:
 		c.until = now.Add(recordTime)
+	default:
+		c.until = max(r.params.IdleAt(c.state), c.burst.endsAt)
 	}
 }
 
 // forgotten returns how many tokens the asking nodes know to be used, although the counter lacks them.
 func (cs *counters) forgotten(now limit.Instant, r *Rule, c *counter) limit.Amount {
 	p := r.params
-	isComplete := r.record != nil || now.Sub(cs.knownSince(r)) > p.Period()
-	if isComplete || limit.Amount(c.burst.expected) >= p.Burst() {
+	isComplete := r.record != nil || !r.large && now.Sub(cs.knownSince(r)) > p.Period()
+	if isComplete || c.burst.expected >= p.Burst() {
 		return 0
 	}
-	left := limit.Amount(c.burst.expected) - limit.Amount(c.burst.approved)
-	return max(0, p.Burst()-p.Used(c.state, now)-left)
+	left := c.burst.expected.Sub(c.burst.approved)
+	return max(0, p.Burst().Sub(p.Used(c.state, now)).Sub(left))
 }
 
 // knownSince returns since when the owner has seen all questions about a rule.

@@ -1,9 +1,12 @@
-// Package approval is the step of approximate sharing that makes small limits precise. Usage takes some milliseconds to
+// Package approval is the step of approximate sharing that makes small limits precise, and stops sudden bursts. Usage takes some milliseconds to
 // reach the other nodes, so 20 parallel requests could pass a limit of 5 at each node. Therefore a node that would admit
 // such a request first asks the key's owner, which decides all these questions on one counter.
 //
 // That counter is only a cache. Usage is still charged, shared, stored and billed by packages gossip and record. The owner can
 // reject a request, correct its reading, and excuse a small [Lag] of the node's copy. Without an answer, that copy decides.
+//
+// A large limit asks only while a client is faster than gossip, see sudden.go. For burstTime, its owner then lets all nodes together
+// take no more than the best of their copies had left. That owner sees only a part of the usage, so it can only reject.
 //
 // # Messages
 //
@@ -15,7 +18,7 @@
 //
 // # Promises
 //
-//   - While all questions are answered, the owner approves what a single limiter would admit.
+//   - While all questions are answered, the owner of a small limit approves what a single limiter would admit.
 //   - A request waits at most [MaxWait] for all its owners together, and not at all for one that has been silent.
 //   - The owner's counter has no tokens that the client has not used, apart from messages on their way. A node withdraws a
 //     question whose request is denied or canceled, or whose answer is late.

@@ -93,7 +93,7 @@ func decode(all []message, frame []byte) ([]message, error) {
 		case answerKind:
 			m.verdict = Verdict(r.Byte())
 			r.Require(m.verdict == Approved || m.verdict == Rejected || m.verdict == NoOwner)
-			m.reading.Remaining = limit.Amount(r.Uvarint(MaxBurst))
+			m.reading.Remaining = limit.Amount(r.Uvarint(math.MaxInt64))
 			m.reading.ResetAfter = limit.Span(r.Uvarint(math.MaxInt64))
 			m.reading.RetryAfter = limit.Span(r.Uvarint(math.MaxInt64))
 		default:

@@ -18,6 +18,8 @@ type Node struct {
 	rules    atomic.Pointer[map[uint64]*Rule] // by their id
 	counters counters
 
+	charges, refunds paces // of large limits
+
 	number      atomic.Uint64 // of the last question or refund
 	open        atomic.Int64  // questions at all peers
 	hasOutgoing atomic.Bool
@@ -50,7 +52,7 @@ func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
 	before := *n.rules.Load()
 	ratesOf := map[uint64]*replacedRate{}
 	for _, old := range before {
-		if old.record == nil {
+		if old.record == nil && !old.large {
 			params := *old.params // a replaced rate must not keep all its policies in memory
 			ratesOf[old.limit] = &replacedRate{rate{id: old.id, params: &params, since: old.since}, ratesOf[old.limit]}
 		}
@@ -61,7 +63,9 @@ func (n *Node) SetRules(now limit.Instant, rules []*Rule) {
 			continue
 		}
 		r.since = now
-		r.replaced = ratesOf[r.limit]
+		if !r.large {
+			r.replaced = ratesOf[r.limit]
+		}
 		if old := before[r.id]; old != nil {
 			r.replaced = old.replaced
 			r.since = old.since
@@ -85,14 +89,15 @@ func (n *Node) ownerOf(key limit.Key) (owner *peer, ok bool) {
 	return v.peers[number], number >= pool.Self
 }
 
-// Refund tells the owner of a key that some tokens no longer count.
-func (n *Node) Refund(now limit.Instant, r *Rule, key limit.Key, tokens limit.Amount) {
-	switch owner, ok := n.ownerOf(key); {
-	case !ok || tokens <= 0:
+// Refund tells the owner of a key that some tokens no longer count. For a large limit, it does so only during a burst of refunds.
+func (n *Node) Refund(now limit.Instant, r *Rule, u Use) {
+	switch owner, ok := n.ownerOf(u.Key); {
+	case !ok || u.Tokens <= 0:
+	case r.large && !n.isSuddenRefund(now, r, u):
 	case owner == nil:
-		n.counters.giveBack(now, r, key, tokens)
+		n.counters.giveBack(now, r, u.Key, u.Tokens)
 	default:
-		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: key, rule: r.id, tokens: tokens})
+		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: u.Key, rule: r.id, tokens: u.Tokens})
 	}
 }
 

@@ -138,7 +138,7 @@ func TestARepeatedMessageCountsOnce(t *testing.T) {
 	r.Cancel(p.now)
 	twice()
 	p.wantLeft(2)
-	p.node.Refund(p.now, p.rule, alice, 1)
+	p.node.Refund(p.now, p.rule, Use{Key: alice, Tokens: 1})
 	twice()
 	p.wantLeft(3)
 }
@@ -162,7 +162,7 @@ func TestUnusedTokensReturnDespiteLostFrames(t *testing.T) {
 		"refunded": func(p *pair, r *Request) {
 			p.wantVerdict(r, Approved)
 			r.End(p.now, true)
-			p.node.Refund(p.now, p.rule, alice, 2)
+			p.node.Refund(p.now, p.rule, Use{Key: alice, Tokens: 2})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -200,7 +200,7 @@ func TestQuestionsAndRepetitionsHaveBounds(t *testing.T) {
 	}
 	p.wantVerdict(p.ask(1), Flood)
 	for range 2 * maxReturns {
-		p.node.Refund(p.now, p.rule, alice, 1)
+		p.node.Refund(p.now, p.rule, Use{Key: alice, Tokens: 1})
 	}
 	p.cut(5 * limit.Second)
 	if kept := len(p.node.view.Load().peers[1].returns); kept > maxReturns {
@@ -218,7 +218,7 @@ func TestARejectionAnswersEqualQuestionsForAMoment(t *testing.T) {
 	p.wantLeft(1)
 	p.wantVerdict(p.ask(2), Rejected)
 	p.use(1)
-	p.node.Refund(p.now, p.rule, alice, 2)
+	p.node.Refund(p.now, p.rule, Use{Key: alice, Tokens: 2})
 	p.use(2)
 }
 

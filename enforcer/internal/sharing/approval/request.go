@@ -171,7 +171,7 @@ func (r *Request) About(key limit.Key) (Verdict, decide.Reading) {
 func (r *Request) Lower(now limit.Instant, key limit.Key, taken limit.Amount) {
 	for i := range r.questions {
 		if q := &r.questions[i]; q.key == key && q.tokens > taken {
-			r.node.Refund(now, q.rule, key, q.tokens-taken)
+			r.node.Refund(now, q.rule, Use{Key: key, Tokens: q.tokens - taken})
 		}
 	}
 }

@@ -2,6 +2,7 @@ package approval
 
 import (
 	"fmt"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -9,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// IsSmall reports whether a rate is small enough to ask its owner. That does not depend on the size of the pool.
+// IsSmall reports whether a rate is small enough to ask its owner for each request. That does not depend on the size of the pool.
 func IsSmall(p *decide.Params) bool {
 	return p.Burst() <= MaxBurst && float64(p.Requests())*float64(limit.Second) <= MaxRate*float64(p.Per())
 }
@@ -27,10 +28,11 @@ func Lag(p *decide.Params) limit.Span {
 // Record returns the state of a counter by this node's copy of its record.
 type Record func(now limit.Instant, key limit.Key) decide.State
 
-// Rule is one small rate of a limit. Make one with NewRule, and pass it to Node.SetRules before you use it.
+// Rule is one rate of a limit. Make one with NewRule or NewLargeRule, and pass it to Node.SetRules before you use it.
 type Rule struct {
 	rate
 	limit    uint64
+	large    bool
 	record   Record
 	replaced *replacedRate // the first of those that the edit to this rate has replaced; their counters carry over
 
@@ -52,12 +54,28 @@ type replacedRate struct {
 
 func (r *rate) covers(c *counter) bool { return c.rule == r.id && c.changedAt >= r.since }
 
-// NewRule returns the Rule for a rate of a limit. The record is nil if the limit has none.
+// NewRule returns the Rule for a small rate of a limit. The record is nil if the limit has none.
 func NewRule(limitID uint64, p *decide.Params, record Record) *Rule {
-	const anyTime = 1 << 60 // the end of its window tells time zones and start days apart
-	text := fmt.Sprintf("%d %d %d %d %d %d %t", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), record != nil)
-	return &Rule{rate: rate{id: ring.Hash(limit.NodeID(text)), params: p}, limit: limitID, record: record}
+	return &Rule{rate: newRate(limitID, p, strconv.FormatBool(record != nil)), limit: limitID, record: record}
 }
+
+// NewLargeRule returns the Rule for a rate that asks only during a sudden burst. If its clients have quotas of their own, pass
+// the highest possible one: the questions say what is left.
+func NewLargeRule(limitID uint64, p *decide.Params) *Rule {
+	return &Rule{rate: newRate(limitID, p, "large"), limit: limitID, large: true}
+}
+
+func newRate(limitID uint64, p *decide.Params, kind string) rate {
+	const anyTime = 1 << 60 // the end of its window tells time zones and start days apart
+	text := fmt.Sprintf("%d %d %d %d %d %d %s", limitID, p.Algorithm(), p.Requests(), p.Per(), p.Burst(), p.WindowEnd(anyTime), kind)
+	return rate{id: ring.Hash(limit.NodeID(text)), params: p}
+}
+
+// Burst returns that of the rule's rate.
+func (r *Rule) Burst() limit.Amount { return r.params.Burst() }
+
+// IsLarge reports whether the rule asks only during a sudden burst. It is false for nil.
+func (r *Rule) IsLarge() bool { return r != nil && r.large }
 
 // mayAsk reports whether the budget has room for another approval. A client with a full counter may use only half of what
 // is saved, so that a flood of new clients leaves the budget to those that are nearer to their limit.

@@ -6,7 +6,8 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // limits. Smaller: with 5 ms, a busy machine let 1 burst in 13 exceed its limit.
 const MaxWait = 10 * limit.Millisecond
 
-// The bounds of a small limit. Above them, a few requests too many hardly matter, and one client would cause many questions.
+// The bounds of a small limit. Above them, a few requests too many hardly matter, and one client would cause many questions. So a
+// larger limit asks only during a sudden burst.
 const (
 	MaxBurst = 100
 	MaxRate  = 20 // tokens per second
@@ -56,6 +57,16 @@ const (
 	// burstTime is for how long an owner takes questions for one burst. After that, the nodes' copies should have its tokens.
 	burstTime = 100 * limit.Millisecond
 
-	// The owner's table has 65,536 counters in 5 MiB, which is a minute of approvals for one rate.
+	// All nodes together admit 1/freePart of a large burst within suddenTime without asking. A larger part or a shorter time:
+	// a burst gets that much more. The opposite: more requests wait for the owner.
+	freePart, suddenTime = 10, 20 * limit.Millisecond
+
+	// leastBurstTime is the refill that counts as the burst for that, if it is more. It frees twice a node's part of the rate.
+	leastBurstTime = 2 * freePart * suddenTime
+
+	// pacePlaces is how many clients a node watches at once. Larger: more memory. Smaller: other clients hide a burst.
+	pacePlaces = 4096
+
+	// The owner's table has 65,536 counters in 6 MiB, which is a minute of approvals for one rate.
 	shards, setsPerShard, countersPerSet = 64, 256, 4
 )

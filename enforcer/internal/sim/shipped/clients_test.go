@@ -22,6 +22,9 @@ func (s *subject) loopPause() limit.Span {
 // sequential sends one request after another, until it is well over its limit.
 func (c *comparison) sequential() {
 	c.pace(c.burst()*5/4+10, c.loopPause())
+	for c.one.admitted == c.sent && c.sent < 4*c.burst() { // waits for the owner have given the limit time to refill
+		c.pace(c.burst()/4+1, c.loopPause())
+	}
 	if c.one.admitted == c.sent && !c.charge.Unlimited {
 		c.fail("the client has not reached the limit, so the test shows nothing")
 	}
