@@ -27,6 +27,9 @@ type Meter struct {
 
 	// AsksOwner means that the owner of a counter approves its requests, as for a small limit.
 	AsksOwner bool
+
+	// ByKnownUsage means that no forecast denies a client that is within its limit, even at a fast rate.
+	ByKnownUsage bool
 }
 
 // Ref identifies a Meter of a Store. After SetMeters has removed the Meter, the Ref stays valid
@@ -54,6 +57,7 @@ type meterRow struct {
 	perNode   bool
 	cautious  bool
 	asksOwner bool
+	known     bool // see Meter.ByKnownUsage
 	kept      bool // see Own
 	rule      estimate.Rule
 	price     float64       // see SetPrices
@@ -64,7 +68,8 @@ type meterRow struct {
 
 // is reports whether the row has the settings of m.
 func (row *meterRow) is(m *Meter) bool {
-	return *row.params == m.Params && row.perNode == m.Local && row.cautious == m.Cautious && row.asksOwner == m.AsksOwner
+	sharesAlike := row.perNode == m.Local && row.cautious == m.Cautious && row.asksOwner == m.AsksOwner && row.known == m.ByKnownUsage
+	return *row.params == m.Params && sharesAlike
 }
 
 // usageBase keeps the usage of removed meters whose limit still has other meters. Its mutex also
@@ -87,6 +92,9 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 	r := estimate.NewPricedRule(row.params, b.nodes, b.delay, row.cautious, row.price)
 	if row.asksOwner && !r.Alone() {
 		r = estimate.Approved(r)
+	}
+	if row.known && !r.Alone() {
+		r = estimate.ByKnownUsage(r)
 	}
 	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
 		r = r.Leaving()
@@ -134,7 +142,7 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 		row := &next.rows[free]
 		*row = meterRow{
 			id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, asksOwner: meters[i].AsksOwner,
-			kept: s.keepsOwn && estimate.IsStored(&params),
+			known: meters[i].ByKnownUsage, kept: s.keepsOwn && estimate.IsStored(&params),
 		}
 		row.rule = s.base.rule(row)
 		row.counters, row.estimates = s.counters.Of(id.limit, id.variant), s.estimates.Of(id.limit, id.variant)

@@ -134,7 +134,7 @@ func (rules *Rules) Meters() []account.Meter {
 		m := &rules.Snapshot.Meters[i]
 		all[i] = account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params,
-			Local: m.Sharing == policy.Local, Cautious: m.Cautious, AsksOwner: m.AsksOwner(),
+			Local: m.Sharing == policy.Local, Cautious: m.Cautious, AsksOwner: m.AsksOwner(), ByKnownUsage: m.HasDefaultSharing(),
 		}
 	}
 	return all

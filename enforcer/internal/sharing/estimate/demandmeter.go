@@ -124,3 +124,8 @@ func (d *demandMeter) isReliable() bool {
 
 // isSteady reports whether the rate has not changed for at least one period.
 func (d *demandMeter) isSteady() bool { return d.previousTime > 0 }
+
+// outlastsBurst reports whether requests have arrived at the present rate for at least burstTime.
+func (d *demandMeter) outlastsBurst(now limit.Instant) bool {
+	return d.rate(now) > 0 && (d.isSteady() || since(d.began, d.last) >= burstTime)
+}

@@ -60,7 +60,7 @@
 //   - Leeway: a node may use some tokens without a report. A counter that no node uses more than
 //     that has neither Estimates nor a Ledger, and causes no messages.
 //   - Slow limits, up to 100 requests per second: nodes report their usage without a forecast, until
-//     the client is denied. See view.predicts.
+//     the client is denied. So does a faster default limit, unless it is a bucket with a steady client. See view.predicts.
 //   - Low-rate limits, below 10 tokens per second: a single token matters, so nodes report each one
 //     near the limit. All forecasts are constant rates.
 //   - A node with more than half of the demand: its p is higher, because it may use what the others

@@ -34,7 +34,12 @@ func (c *Counter) Due(now limit.Instant) bool {
 	if !v.predicts() {
 		return v.isForecastWrong() || v.hasObsoleteForecast()
 	}
-	return v.isForecastWrong() || v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
+	return v.isForecastWrong() || v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted() || v.lacksForecast()
+}
+
+// lacksForecast reports whether a demand has outlasted a burst, and the node should send its first forecast before it falls silent.
+func (v *view) lacksForecast() bool {
+	return v.rule.known && !v.isSlow() && !v.reported.active() && v.used > v.reported.Used && since(v.reported.At, v.now) >= fastRateTime
 }
 
 // exceedsLeeway reports whether the leeway no longer covers the unreported tokens. A low

@@ -35,6 +35,7 @@ type Rule struct {
 
 	lowRate   bool // less than one token of refill in correctionTime
 	approved  bool // see Approved
+	known     bool // see ByKnownUsage
 	heartbeat limit.Span
 
 	price float64 // see NewPricedRule
@@ -132,6 +133,13 @@ func (r Rule) Leaving() Rule {
 // need not measure the pace of the nodes. It is not a method, because package share would export it.
 func Approved(r Rule) Rule {
 	r.approved = true
+	return r
+}
+
+// ByKnownUsage returns the Rule of a limit that denies only for usage that nodes know of, however fast it is. See view.predicts.
+// It is not a method, because package share would export it.
+func ByKnownUsage(r Rule) Rule {
+	r.known = true
 	return r
 }
 

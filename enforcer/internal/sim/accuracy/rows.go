@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/accuracy/scenario"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -54,13 +55,7 @@ func sizes(load scenario.Load, spreads ...scenario.Spread) []scenario.Scenario {
 	return all
 }
 
-func join(lists ...[]scenario.Scenario) []scenario.Scenario {
-	var all []scenario.Scenario
-	for _, l := range lists {
-		all = append(all, l...)
-	}
-	return all
-}
+func join(lists ...[]scenario.Scenario) []scenario.Scenario { return slices.Concat(lists...) }
 
 // These functions return figures of a result, for measure.of. Differences to one exact limiter are
 // at least 0 here.
@@ -125,7 +120,7 @@ func goals() []row {
 		costRow(),
 		farRow(),
 		lossRow(),
-	}, failures()...)
+	}, slices.Concat(defaults(), failures())...)
 }
 
 // noisy reports whether the results of a case vary too much for the mean of three seeds. Such a case

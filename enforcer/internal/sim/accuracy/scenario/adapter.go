@@ -17,24 +17,34 @@ import (
 // This file connects the simulation to the engine.
 
 // Engine returns the project's engine with approximate sharing.
-func Engine(s *Scenario) (System, error) { return newEngines(s, policy.Gossip) }
+func Engine(s *Scenario) (System, error) {
+	if !s.Limit.DefaultSharing {
+		return newEngines(s, policy.Gossip.String())
+	}
+	e, err := newEngines(s, "")
+	if err != nil {
+		return nil, err
+	}
+	e.revision = gossip.NewestRevision()
+	return askingEngines{e}, nil
+}
 
 // Exact returns the project's engine with exact sharing.
 func Exact(s *Scenario) (System, error) {
-	e, err := newEngines(s, policy.Exact)
+	e, err := newEngines(s, policy.Exact.String())
 	if err != nil {
 		return nil, err
 	}
 	return exactEngines{e}, nil
 }
 
-func newEngines(s *Scenario, sharing policy.Sharing) (*engines, error) {
+func newEngines(s *Scenario, sharing string) (*engines, error) {
 	p := policy.Policy{
 		Namespace: "sim", Name: "sim", Domain: "sim", Generation: 1,
 		Limits: []policy.Limit{{
 			Name: "limit", Key: []string{"request.headers['x-api-key']"}, Algorithm: s.Limit.algorithm(),
 			Rate: policy.Rate{Requests: s.Limit.Requests, Per: per(s.Limit.Per)}, Burst: s.Limit.Burst,
-			Sharing: sharing.String(),
+			Sharing: sharing,
 		}},
 	}
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "sim", Policies: []policy.Policy{p}})
@@ -54,6 +64,9 @@ type engines struct {
 	snapshot *policy.Snapshot
 	requests []*request.Request // by key
 	queries  []*request.Request // the same without a cost
+
+	// revision is that of the peers' protocols. With 0, no limit has records, so scripts can show package gossip with slow limits.
+	revision uint8
 }
 
 // newRequest returns a request of a client.
@@ -139,8 +152,7 @@ func (n *engineNode) SetView(now limit.Instant, v View) {
 			view.Leaving = m.State == Leaving
 			continue
 		}
-		// Without a revision no limit has records, so scripts can show package gossip with slow limits.
-		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State]})
+		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State], Revision: n.revision})
 	}
 	n.engine.SetView(now, view)
 }

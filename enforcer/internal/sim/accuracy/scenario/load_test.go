@@ -233,7 +233,7 @@ func TestInvalidScenariosAreRejected(t *testing.T) {
 		`scenario "x": 0 nodes: use at least 1`:                     func(s *Scenario) { s.Nodes = 0 },
 		`scenario "x": 2 of 2 nodes start later: use fewer`:         func(s *Scenario) { s.Later = 2 },
 		`scenario "x": limit of 0 per 1s: use at least 1 per 1ms`:   func(s *Scenario) { s.Limit.Requests = 0 },
-		`scenario "x": only a token bucket can have a burst`:        func(s *Scenario) { s.Limit = Limit{"FixedWindow", 1, s1, 1} },
+		`scenario "x": only a token bucket can have a burst`:        func(s *Scenario) { s.Limit = Limit{Algorithm: "FixedWindow", Requests: 1, Per: s1, Burst: 1} },
 		`scenario "x": no load: use Constant, Step, OnOff or Flash`: func(s *Scenario) { s.Load = Load{} },
 		`scenario "x": no spread: use Uniform, Zipf, One or Hop`:    func(s *Scenario) { s.Spread = Spread{} },
 		`scenario "x": duration of 1ms: use at least 1s`:            func(s *Scenario) { s.Duration = limit.Millisecond },

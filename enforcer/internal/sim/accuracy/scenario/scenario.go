@@ -79,6 +79,9 @@ type Limit struct {
 
 	// Burst is the size of a token bucket; 0 means Requests. It must be 0 for windows.
 	Burst int64
+
+	// DefaultSharing makes Engine leave sharing out, instead of writing Gossip.
+	DefaultSharing bool
 }
 
 // PerSecond returns a token bucket with a rate of n tokens per second and a burst of n.
