@@ -165,8 +165,11 @@ func (a *account) leavesFewerThan(tokens float64, call *Call) bool {
 // followsBurst reports whether several calls of a client have just arrived together, after they queued at a node that did not
 // run. For a limit, that client is not evenly paced, but exceeds its rate.
 func (a *account) followsBurst(call *Call) bool {
-	const queued = 4 // as in package estimate
-	if !call.client.paced && !a.isFair() {
+	queued := time.Duration(4) // as in package estimate
+	switch {
+	case a.isFair(): // the backlog of all clients has used up the capacity
+		queued = 1
+	case !call.client.paced:
 		return false
 	}
 	return slices.ContainsFunc(call.client.calls, func(c *Call) bool {
