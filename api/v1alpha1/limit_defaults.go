@@ -15,7 +15,7 @@ type LimitDefaults struct {
 	Mode Mode `json:"mode,omitempty"`
 
 	// Sharing of limits without sharing and firstBurst. Usually leave it out:
-	// with Gossip, small limits no longer ask the key's owner.
+	// with Gossip, limits no longer ask the key's owner.
 	// Local does not apply to limits with scope Global.
 	//
 	// +optional
@@ -29,8 +29,7 @@ type LimitDefaults struct {
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`
 
 	// FirstBurst of limits without firstBurst, unless their sharing is Exact or
-	// Local. The default is Full. With Share, small limits no longer ask the key's
-	// owner.
+	// Local. The default is Full. With Share, limits no longer ask the key's owner.
 	//
 	// +optional
 	FirstBurst FirstBurst `json:"firstBurst,omitempty"`
