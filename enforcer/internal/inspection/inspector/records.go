@@ -141,14 +141,20 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 
 // flushFolder waits until the enforcer's folder has all changes so far.
 func (i *Inspector) flushFolder() error {
-	deadline := time.Now().Add(deliveryTimeout)
-	for i.FlushFolder != nil && !i.FlushFolder(i.Now()) {
-		if time.Now().After(deadline) {
-			return errors.New("the storage waits until the enforcers of the pool stop changing")
-		}
-		time.Sleep(deliveryPoll)
+	if i.FlushFolder != nil && !comesInTime(func() bool { return i.FlushFolder(i.Now()) }) {
+		return errors.New("the storage waits until the enforcers of the pool stop changing")
 	}
 	return nil
+}
+
+// comesInTime polls a condition, and reports whether it has become true within deliveryTimeout.
+func comesInTime(done func() bool) bool {
+	for deadline := time.Now().Add(deliveryTimeout); !done(); time.Sleep(deliveryPoll) {
+		if time.Now().After(deadline) {
+			return false
+		}
+	}
+	return true
 }
 
 // notSaved returns the error for a change that is in force, but not saved yet. It returns nil without a cause.
@@ -162,14 +168,13 @@ func notSaved(change string, cause error) error {
 // awaitDelivery waits until the other keepers of some records have this node's rows.
 func (i *Inspector) awaitDelivery(keys []limit.Key) error {
 	records := i.Engine.Records()
-	deadline := time.Now().Add(deliveryTimeout)
-	for stamps := records.Stamps(); ; time.Sleep(deliveryPoll) {
+	stamps := records.Stamps()
+	delivered := comesInTime(func() bool {
 		keys = records.Undelivered(keys, stamps)
-		if len(keys) == 0 {
-			return i.majority() // deliveries also end when their peer is gone
-		}
-		if time.Now().After(deadline) {
-			return inspect.Unavailable("another enforcer has not confirmed the records in time: try again")
-		}
+		return len(keys) == 0
+	})
+	if !delivered {
+		return inspect.Unavailable("another enforcer has not confirmed the records in time: try again")
 	}
+	return i.majority() // deliveries also end when their peer is gone
 }
