@@ -1,7 +1,6 @@
 package record
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -13,6 +12,10 @@ import (
 type progress struct {
 	movedAt, cutOffAt atomic.Int64
 	cutOff            uint64 // the writer that has vanished at cutOffAt
+
+	// The last stopping peer that has vanished during its hand-over. An overloaded one comes and goes, and its visits add up.
+	vanished uint64
+	arrived  arrival
 }
 
 // arrival says when the first and the latest records of a peer's hand-over came. It is zero once the peer has answered Sync.
@@ -49,12 +52,23 @@ func (p *peer) isHandingOver(now limit.Instant) bool { return now.Sub(p.arrival.
 
 // noteCutOffs compares the peers of a new view with those of the last one.
 func (n *Node) noteCutOffs(now limit.Instant, oldPeers []*peer) {
-	if slices.ContainsFunc(n.peers, func(p *peer) bool { return p.writer == n.progress.cutOff }) { // it had only seemed to stop
-		n.progress.cutOffAt.Store(0)
+	for _, p := range n.peers { // some had only seemed to stop
+		if p.writer == n.progress.cutOff {
+			n.progress.cutOffAt.Store(0)
+		}
+		if p.writer == n.progress.vanished {
+			p.arrival = n.progress.arrived
+			n.progress.vanished = 0
+		}
 	}
 	for _, p := range oldPeers {
 		wasStopping := !p.Owns && !p.Guest
-		if wasStopping && n.peer(p.Number) != p && p.arrival.lastAt.Sub(p.arrival.firstAt) > briefHandOver {
+		if !wasStopping || n.peer(p.Number) == p || p.arrival.firstAt == 0 {
+			continue
+		}
+		n.progress.vanished = p.writer
+		n.progress.arrived = p.arrival
+		if p.arrival.lastAt.Sub(p.arrival.firstAt) > briefHandOver {
 			n.progress.cutOff = p.writer
 			n.progress.cutOffAt.Store(int64(now))
 		}

@@ -92,6 +92,7 @@ func TestOnlyAHandOverCountsAsProgress(t *testing.T) {
 func TestAHandOverThatIsCutOffIsNoticed(t *testing.T) {
 	for name, test := range map[string]struct {
 		stops, returns bool
+		endsAfterwards bool // soon after its return
 		after          limit.Span
 		isCutOff       bool
 	}{
@@ -100,6 +101,7 @@ func TestAHandOverThatIsCutOffIsNoticed(t *testing.T) {
 		"right after its start":   {stops: true, after: briefHandOver / 2},
 		"by a crash":              {after: sec}, // the other keeper takes over, as after any crash
 		"by a pause of some time": {stops: true, returns: true, after: sec},
+		"after a short return":    {stops: true, returns: true, endsAfterwards: true, after: sec, isCutOff: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, old, added := newFloodedPair(t)
@@ -109,6 +111,10 @@ func TestAHandOverThatIsCutOffIsNoticed(t *testing.T) {
 			if test.returns {
 				old.isolate(returnTime / 2)
 			} else {
+				old.crash()
+			}
+			if test.endsAfterwards {
+				c.Run(briefHandOver / 2)
 				old.crash()
 			}
 			c.Run(detection + returnTime + ms)
