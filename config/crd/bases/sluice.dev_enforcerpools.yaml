@@ -1515,8 +1515,7 @@ spec:
                   firstBurst:
                     description: |-
                       FirstBurst of limits without firstBurst, unless their sharing is Exact or
-                      Local. The default is Full. With Share, small limits no longer ask the key's
-                      owner.
+                      Local. The default is Full. With Share, limits no longer ask the key's owner.
                     enum:
                     - Full
                     - Share
@@ -1542,7 +1541,7 @@ spec:
                   sharing:
                     description: |-
                       Sharing of limits without sharing and firstBurst. Usually leave it out:
-                      with Gossip, small limits no longer ask the key's owner.
+                      with Gossip, limits no longer ask the key's owner.
                       Local does not apply to limits with scope Global.
                     enum:
                     - Gossip

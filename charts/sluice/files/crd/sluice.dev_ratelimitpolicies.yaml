@@ -223,8 +223,8 @@ spec:
 
                         Share: 1/N of the burst, and at least one token. The total stays close to
                         the burst, but one enforcer denies the rest of a larger burst until the
-                        others have answered. Use it where a sudden burst must not pass a large
-                        limit. Leave it out of a small limit, which would stop asking the key's owner.
+                        others have answered. Use it only with sharing Gossip: a limit without
+                        sharing would stop asking the key's owner, which is more precise.
 
                         A limit with firstBurst ignores a pool's default of Exact or Local.
                       enum:
@@ -949,11 +949,11 @@ spec:
                         Local. Use Exact for paid quotas and hard maximums. Otherwise leave it out,
                         so that spec.defaults of the pool applies.
 
-                        If neither the limit nor its pool has this field, a large limit counts as
-                        with Gossip. But a small limit asks
-                        the key's owner before it admits a request, and waits at most 10 ms for the
+                        If neither the limit nor its pool has this field, a small limit asks the
+                        key's owner before it admits a request, and waits at most 10 ms for the
                         answer. So a healthy pool counts it like a single limiter. Small means at
-                        most 100 at once and 20 a second. Write Gossip if no request may wait.
+                        most 100 at once and 20 a second. A large limit asks only during a sudden
+                        burst. Write Gossip if no request may wait.
 
                         Gossip: each enforcer decides at once, by the counts that the others
                         reported. No request waits. In steady state the total is within a percent
@@ -966,9 +966,8 @@ spec:
                         keeps the count of each client, and lends tokens to the others in batches.
                         A client's first request at another enforcer waits for one call to the
                         owner; a busy client rarely waits. If the owner crashes, a backup takes
-                        over, and its copy can lack the last milliseconds. A token bucket needs a
-                        burst of at least the refill of 20 ms; a smaller one loses a part of the
-                        rate.
+                        over, and its copy can lack the last milliseconds. A fast token bucket
+                        whose burst is below the refill of 20 ms can lose a part of the rate.
 
                         Local: each enforcer counts for itself. A pool of N enforcers admits up to
                         N times the rate, and a new enforcer starts with full buckets. Use it with
