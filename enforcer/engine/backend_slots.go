@@ -118,6 +118,7 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 		if so.allowed || c.shadow { // otherwise another limit denies, so this one is not asked
 			c.result = b.askLocked(now, c, holdWaiter(w))
 			waits = waits || c.result == hold.Waiting
+			s.waitedForSlot = max(s.waitedForSlot, b.holds.Doubted(c.ask.Number))
 			free = c.result == hold.Done || c.ask.Op == hold.Settle
 		}
 		c.write(s, free, b.holds.InUse(c.ask))

@@ -165,6 +165,7 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 // true if the request must wait and try again. Pass allowed=false if the request is already denied, for example by a ban.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
 	outcome := e.backends.takeAll(now, s, &e.queues, allowed, w)
+	ans.WaitedForSlot = s.waitedForSlot
 	if outcome == outcomePending {
 		return true
 	}

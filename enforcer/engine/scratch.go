@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -24,6 +25,7 @@ type scratch struct {
 
 	questions      *approval.Request // nil unless the request may ask owners for approval
 	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
+	waitedForSlot  limit.Span        // see request.Answer
 	rejected       bool              // by the owner of a limit that applies in this attempt
 
 	failed int         // expressions that have failed in this attempt
@@ -49,6 +51,7 @@ func (s *scratch) reset() {
 	s.slots = s.slots[:0]
 	s.recorded = s.recorded[:0]
 	s.rejected = false
+	s.waitedForSlot = 0
 }
 
 // usedOnce marks, in Answer.Work, an Answer that has served one request. Only an Answer that is reused gets its own scratch.

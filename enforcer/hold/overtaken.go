@@ -70,6 +70,14 @@ func (n *Node) answer(now limit.Instant, a *pendingAsk, r Result, inUse int) {
 	a.leaveWindow()
 }
 
+// Doubted returns how long a finished Ask has waited for the return of a slot.
+func (n *Node) Doubted(number uint64) limit.Span {
+	if a := n.asks.byNumber[number]; a != nil && a.doubted && a.result != Waiting {
+		return min(a.doneAt.Sub(a.began), a.doubtsFor)
+	}
+	return 0
+}
+
 // doubtsInVain reports whether the time for a doubt has ended while the owner owes its next answer.
 func (a *pendingAsk) doubtsInVain(now limit.Instant) bool {
 	return a.doubted && a.sentTo != nil && now.Sub(a.began) >= a.doubtsFor

@@ -69,6 +69,10 @@ type Answer struct {
 	// Waited is how long the request has waited its turn, see Request.MaxWait.
 	Waited limit.Span
 
+	// WaitedForSlot is how long it has waited for a slot that might have been on its way back. It is also set in an attempt that
+	// leaves the request waiting.
+	WaitedForSlot limit.Span
+
 	// Verdict is the verdict of the limit that decided. If limits denied the request, it is the
 	// one with the longest wait. Otherwise it is the one with the smallest fraction of its quota
 	// left. Its Quota is nil if Outcome is NotLimited.
@@ -98,6 +102,7 @@ func (a *Answer) Reset(n int) {
 	a.AwaitsResponse = false
 	a.Conflict = ""
 	a.Waited = 0
+	a.WaitedForSlot = 0
 	a.Refusal = nil
 	a.CallID = ""
 	a.Reserves = false

@@ -41,7 +41,8 @@ var additions = map[string]string{
 	"enforcer/gossip.Node.YieldToPools":          "the engine passes that call on",
 	"enforcer/gossipkey.Key.IsPlain":             "package seal must tell the line plain of a key file from a secret",
 	"enforcer/hold.(*Ask).AwaitReturn":           "package engine knows the caller's timeout",
-	"enforcer/hold.ReturnTime":                   "package call must not take that wait for a slow owner",
+	"enforcer/hold.(*Node).Doubted":              "package engine passes it to the answer",
+	"enforcer/hold.ReturnTime":                   "the tests of other packages wait that long",
 	"enforcer/policy.(*Meter).AsksInBursts":      "package ruleset makes the rules of approvals",
 	"enforcer/policy.(*Meter).HasDefaultSharing": "package ruleset tells the store",
 	"enforcer/report.Checkpoints":                "enforcers tell the manager about their checkpoints",
@@ -56,6 +57,7 @@ var additions = map[string]string{
 	"enforcer/report.State.Checkpoints":          "enforcers tell the manager about their checkpoints",
 	"enforcer/report.State.HandingOver":          "the manager reads it to pace a scale-down",
 	"enforcer/report.State.WrongClocks":          "the manager reads it for the status of a pool",
+	"enforcer/request.Answer.WaitedForSlot":      "package call does not count that wait against the time for other owners",
 }
 
 // guarded has the folders whose packages are public only because they were released that way.
