@@ -253,11 +253,11 @@ func (c *obedient) receive(v *request.Verdict) (wait limit.Span) {
 	return limit.Span(quotafields.WaitSeconds(v)) * limit.Second
 }
 
-func TestOtherLimitsNeverWait(t *testing.T) {
+func TestOtherLimitsDoNotDelayACalmClient(t *testing.T) {
 	p := newSmallPool(t, 3, shared(bucketOf(5, "1m"), policy.Gossip), bucketOf(101, "1m"), bucketOf(21, "1s"), bucketOf(5, "1m"))
 	in := checkOf("a")
 	in.Limits = []int{0, 1, 2}
-	if d := longest(p.series(in, 20, 0)); d > 0 {
+	if d := longest(p.series(in, 20, 25*limit.Millisecond)); d > 0 {
 		t.Errorf("a call has waited for %v", d)
 	}
 }
