@@ -29,6 +29,7 @@ var (
 	keepersWereAway   = newExcuse("bound: nodes decided while the keepers of a record were away")
 	guestCrashed      = newExcuse("bound: a guest crashed with unreported usage")
 	enforcerPaused    = newExcuse("bound: an enforcer was paused")
+	tokensReturned    = newExcuse("bound: the tokens of a small, fast Gossip window returned at all nodes at once")
 	linkBroke         = newExcuse("bound: a link was broken")
 	recordsChanged    = newExcuse("bound: a limit gained or lost its records")
 	localCountEnded   = newExcuse("bound: a new enforcer had no Local counts")

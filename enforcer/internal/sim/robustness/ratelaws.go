@@ -196,6 +196,8 @@ func (a *account) rateBound(in Interval, lastSize float64) float64 {
 		return burst + refill
 	case a.Kind == FairRate:
 		return burst + refill*(1+gossipError)
+	case a.Algorithm == policy.SlidingWindow && !a.Strict && !a.Asks && a.PerMinute == 0 && !a.Large: // tokens return at all nodes at once
+		refill += a.tolerates(tokensReturned, (a.nodesIn(in)-1)*float64(a.periods(in)-1))
 	}
 	return burst + refill*(1+gossipError) + a.nodesIn(in)*a.clients[0].highestCost()
 }
