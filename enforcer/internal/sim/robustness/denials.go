@@ -56,6 +56,9 @@ func (a *account) mayDeny(c *Call) bool {
 	if a.isShortGossip() && a.excuses(aboveShare, a.exceedsShareOfMinority(c)) {
 		return true
 	}
+	if a.Kind == Always && a.isExact() { // its cost counts, so it cannot get the 503 of other calls without an owner
+		return a.excuses(aboveShare, a.anyEvent(c.Interval, func(e *Event) bool { return e.isolates(c) }))
+	}
 	return a.excuses(nearLimit, a.Kind == Rate && c.client.paced && a.isNearLimit(c))
 }
 
