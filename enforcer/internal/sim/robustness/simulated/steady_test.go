@@ -39,12 +39,14 @@ func TestAPauseDeniesNoClientOfAShortBucket(t *testing.T) {
 	check(t, s)
 }
 
+// A hand-over loses the times of a window, which costs up to one token. In the shortest window, a token whose report is on its way
+// during a hand-over costs a second one, because its lease lasts for the whole period.
 func TestARolloutDeniesNoClientOfASmallWindow(t *testing.T) {
 	suite.Only(t, suite.Checker)
-	for _, seconds := range []int{1, 2, 5} {
+	for seconds, pace := range map[int]int{1: 79, 2: 86, 5: 86} {
 		t.Run(fmt.Sprint(seconds), func(t *testing.T) {
 			t.Parallel()
-			window := robustness.Limit{Kind: robustness.Rate, Sharing: "Exact", Algorithm: policy.SlidingWindow, PerMinute: 10, Seconds: seconds, Pace: 86}
+			window := robustness.Limit{Kind: robustness.Rate, Sharing: "Exact", Algorithm: policy.SlidingWindow, PerMinute: 10, Seconds: seconds, Pace: pace}
 			check(t, robustness.Script{
 				Seed: 1, Enforcers: 3, Static: true, OnlyPaced: true, Limits: slices.Repeat([]robustness.Limit{window}, 20),
 				Faults: []robustness.Fault{{Kind: robustness.Rollout}, {Kind: robustness.Rollout}},
