@@ -28,7 +28,7 @@ var firstTable = []struct {
 	cells [4]cell
 }{
 	{"rate, by default", Limit{Kind: Rate, Algorithm: policy.FixedWindow}, Bound, allAtOnce, [4]cell{
-		{"At most 2 % too much, plus one request for each enforcer. A sudden burst may pass once at each enforcer.", 20 + 3},
+		{"At most 2 % too much, plus one request for each enforcer. A [sudden burst](#special-cases) gets about a tenth more, once.", 20 + 3},
 		{"Up to 0.5 s of the rate too much.", 23 + 10},
 		{"Up to one burst and 2 s of the rate too much.", 23 + 20 + 40},
 		{"Each side may admit the whole limit.", 2 * 23},
@@ -46,7 +46,7 @@ var firstTable = []struct {
 		{"Up to 0.5 s of usage may be forgotten.", 11 + 3 + 4},
 	}},
 	{"quota or budget, by default", Limit{Kind: Quota}, Bound, withElevenLeft, [4]cell{
-		{"Too much by two requests, or by those of a few milliseconds.", 11 + 2},
+		{"Too much by two requests, or by those of a few milliseconds. In a [sudden burst](#special-cases), by about a tenth of the quota at most.", 11 + 2},
 		{"As when healthy.", 13},
 		{"Up to 1 s of the client's traffic too much, plus the calls that have queued at a paused enforcer.", 13 + 3 + 4},
 		{"Each side may admit what was left 0.5 s before it.", 13 + 17 + 3},
