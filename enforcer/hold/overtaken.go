@@ -7,7 +7,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // itself, and asks again in each Tick, every doubtInterval, for a short time. A caller that gives up meanwhile gets the Full.
 
 // AwaitReturn lets a Take or Count wait for a slot whose return it may have overtaken. The wait ends after ReturnTime, or at
-// half of the caller's timeout, which is 0 if there is none. Use it only for a limit without a queue, and set Parts first.
+// half of the caller's timeout; pass 0 for a caller without one. Use it only for a limit without a queue, and set Parts first.
 func (a *Ask) AwaitReturn(timeout limit.Span) {
 	a.doubtsFor = ReturnTime
 	if timeout > 0 {

@@ -2,8 +2,8 @@ package rollouts
 
 import (
 	"context"
-	"flag"
 	"errors"
+	"flag"
 	"fmt"
 	"net/http"
 	"slices"
