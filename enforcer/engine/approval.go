@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
@@ -9,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file asks the owners of default limits before a request is admitted: for each request of a small limit, and during a sudden
@@ -158,10 +161,13 @@ func (b *backendSet) endQuestions(now limit.Instant, s *scratch, admitted bool) 
 		case s.approvalRule(m) == nil:
 		case verdict == approval.Rejected:
 			r.admits = false
-			r.rejected = true
 			r.reading = owned
 			if s.approvalRule(m).IsLarge() {
 				r.reading = b.rejectedReading(now, s, i, owned.Remaining)
+			}
+			r.rejected = !s.approvalsMayReturn(m)
+			if !r.rejected {
+				r.reading.RetryAfter = min(r.reading.RetryAfter, retryWhileHeld)
 			}
 			showBan(r)
 		case s.approvalRule(m).IsLarge(): // its owner knows only a part of the usage
@@ -173,6 +179,18 @@ func (b *backendSet) endQuestions(now limit.Instant, s *scratch, admitted bool) 
 		}
 	}
 	s.questions.End(now, admitted)
+}
+
+// approvalsMayReturn reports whether the tokens that the owner lacks for a match may be back in a moment. An Exact limit decides
+// after the owners, so it can deny the requests that they have approved. A large limit also expects that of other kinds of
+// request. A small one does not, because its usual rejection is final, and its Retry-After must then be that of a single limiter.
+func (s *scratch) approvalsMayReturn(m *match.Charge) bool {
+	if !s.approvalRule(m).IsLarge() {
+		return slices.ContainsFunc(s.exact, func(x exactCharge) bool { return !x.shadow })
+	}
+	return slices.ContainsFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool {
+		return s.rules.Kinds[l.Meter] == ruleset.Exact && !l.Quota.Shadow
+	})
 }
 
 // rejectedReading returns the reading of match i, whose owner has rejected a burst and has some tokens left. Only this node's

@@ -88,7 +88,7 @@ type matchResult struct {
 	excess      bool // see noteExcess
 	admits      bool // the limit has room for the request
 	unavailable bool // it does not admit, because it could not be checked
-	rejected    bool // it does not admit, because the owner knows more usage than this node
+	rejected    bool // it does not admit, because the owner knows more usage than this node, and that usage will stay
 	forgiven    bool // see lease.Charge.Forgiven
 	incurred    bool // the cost counts even if the request is denied
 	tokens      limit.Amount

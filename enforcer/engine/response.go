@@ -121,7 +121,7 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 	}
 }
 
-// retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.
+// retryWhileHeld is when a client should try again if open holds or approvals have its last tokens. Their requests may cost less, or be denied.
 const retryWhileHeld = limit.Second
 
 // shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free

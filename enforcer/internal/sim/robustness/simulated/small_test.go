@@ -385,6 +385,30 @@ func TestAClientOverItsOwnLimitKeepsNoTokensFromOthers(t *testing.T) {
 	}
 }
 
+// The owner of the quota approves calls that the Exact rate then denies, so for a moment it has no tokens for the others.
+func TestAQuotaThatIsNotUsedUpSendsNoClientAwayForLong(t *testing.T) {
+	for _, cost := range []int64{2, 2000} {
+		quota := rateOf(policy.FixedWindow, 5*cost, "24h")
+		quota.Ban = "2h"
+		p := newSmallPool(t, 3, quota, shared(bucketOf(2*cost, "1s"), policy.Exact))
+		for client := range 10 {
+			in := checkOf(client)
+			in.Limits = []int{0, 1}
+			in.Cost = int(cost)
+			calls := p.series(in, 12, 0)
+			for _, c := range calls {
+				if c.RetryAfter > time.Second {
+					t.Fatalf("cost %d: a call is to be repeated after %v, but only %d have passed", cost, c.RetryAfter, admitted(calls))
+				}
+			}
+			p.world.Run(limit.Second)
+			if admitted(p.series(in, 1, 0)) == 0 {
+				t.Errorf("cost %d: a call is denied a second after the burst", cost)
+			}
+		}
+	}
+}
+
 func TestASilentOwnerLeavesAnExactLimitItsTime(t *testing.T) {
 	p := newSmallPool(t, 3, bucketOf(5, "1m"), shared(bucketOf(5, "1m"), policy.Exact))
 	p.world.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == approval.Version })
