@@ -148,7 +148,7 @@ func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter
 			p := &r.rule.Params
 			known.Expected = p.Describe(b.records.Look(now, m.Key, r.rule), now.Add(approval.Horizon(p))).Remaining
 		}
-		s.questions.Add(now, rule, m.Key, m.Cost, known)
+		s.questions.Add(now, rule, useOf(m), known)
 	}
 	return false
 }

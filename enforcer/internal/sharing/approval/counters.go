@@ -146,24 +146,32 @@ func (cs *counters) current(now limit.Instant, r *Rule, key limit.Key, place *co
 	return c
 }
 
+// forget deletes the counters of a client, see Rule.counterKey.
 func (cs *counters) forget(key limit.Key) {
 	sh := &cs.shards[key.Lo%shards]
 	sh.Lock()
 	defer sh.Unlock()
-	if c := sh.placeOf(key); c.key == key {
-		*c = counter{}
+	set := sh.setOf(key)
+	for i := range set {
+		if set[i].key.Lo == key.Lo {
+			set[i] = counter{}
+		}
 	}
 }
 
 func (cs *counters) forgetAll(now limit.Instant) { cs.since.Store(int64(now)) }
 
-// placeOf returns the counter of a key, or else the one to replace. That is the one that ends first, so an empty bucket
-// outlasts a flood of new clients.
-func (sh *shard) placeOf(key limit.Key) *counter {
+func (sh *shard) setOf(key limit.Key) *[countersPerSet]counter {
 	if sh.sets == nil {
 		sh.sets = new([setsPerShard][countersPerSet]counter)
 	}
-	set := &sh.sets[key.Lo/shards%setsPerShard]
+	return &sh.sets[key.Lo/shards%setsPerShard]
+}
+
+// placeOf returns the counter of a key, or else the one to replace. That is the one that ends first, so an empty bucket
+// outlasts a flood of new clients.
+func (sh *shard) placeOf(key limit.Key) *counter {
+	set := sh.setOf(key)
 	first := &set[0]
 	for i := range set {
 		c := &set[i]

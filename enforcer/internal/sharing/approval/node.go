@@ -95,9 +95,9 @@ func (n *Node) Refund(now limit.Instant, r *Rule, u Use) {
 	case !ok || u.Tokens <= 0:
 	case r.large && !n.isSuddenRefund(now, r, u):
 	case owner == nil:
-		n.counters.giveBack(now, r, u.Key, u.Tokens)
+		n.counters.giveBack(now, r, r.counterKey(u), u.Tokens)
 	default:
-		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: u.Key, rule: r.id, tokens: u.Tokens})
+		owner.giveBack(now, message{kind: refundKind, number: n.number.Add(1), key: r.counterKey(u), rule: r.id, tokens: u.Tokens})
 	}
 }
 

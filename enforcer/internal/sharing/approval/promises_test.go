@@ -92,7 +92,7 @@ func (noWaiter) Wake() {}
 func (p *pair) ask(tokens limit.Amount) *Request {
 	r := &Request{MaxWait: MaxWait}
 	r.Begin(p.now, p.node)
-	r.Add(p.now, p.rule, alice, tokens, Copy{Expected: 5})
+	r.Add(p.now, p.rule, Use{Key: alice, Tokens: tokens}, Copy{Expected: 5})
 	r.Ask(p.now, noWaiter{})
 	return r
 }
@@ -308,7 +308,7 @@ func TestAQuestionAllocatesNothing(t *testing.T) {
 	r := &Request{MaxWait: MaxWait}
 	allocations := testing.AllocsPerRun(100, func() {
 		r.Begin(p.now, p.node)
-		r.Add(p.now, p.rule, alice, 1, Copy{Expected: 5})
+		r.Add(p.now, p.rule, Use{Key: alice, Tokens: 1}, Copy{Expected: 5})
 		for r.Ask(p.now, noWaiter{}) {
 			p.node.Flush(p.now, there)
 			p.owner.Flush(p.now, back)

@@ -29,7 +29,8 @@ type question struct {
 	reading decide.Reading // of the owner's counter, if it is Approved or Rejected
 
 	rule   *Rule
-	key    limit.Key
+	client limit.Key
+	key    limit.Key // see Rule.counterKey
 	tokens limit.Amount
 	known  Copy
 	owner  *peer  // nil for this node
@@ -77,9 +78,9 @@ type Copy struct {
 func Horizon(p *decide.Params) limit.Span { return MaxWait + burstTime + Lag(p) }
 
 // Add plans a question.
-func (r *Request) Add(now limit.Instant, rule *Rule, key limit.Key, tokens limit.Amount, known Copy) {
-	owner, ok := r.node.ownerOf(key)
-	q := question{rule: rule, key: key, tokens: tokens, known: known, owner: owner}
+func (r *Request) Add(now limit.Instant, rule *Rule, u Use, known Copy) {
+	owner, ok := r.node.ownerOf(u.Key)
+	q := question{rule: rule, client: u.Key, key: rule.counterKey(u), tokens: u.Tokens, known: known, owner: owner}
 	switch {
 	case !ok:
 		q.verdict = NoOwner
@@ -159,7 +160,7 @@ func (r *Request) Timeout(now limit.Instant) limit.Span { return max(0, r.deadli
 // About returns the verdict on a counter, and the owner's reading. The verdict is Undecided if no owner was asked.
 func (r *Request) About(key limit.Key) (Verdict, decide.Reading) {
 	for i := range r.questions {
-		if q := &r.questions[i]; q.key == key {
+		if q := &r.questions[i]; q.client == key {
 			return q.verdict, q.reading
 		}
 	}
@@ -170,7 +171,7 @@ func (r *Request) About(key limit.Key) (Verdict, decide.Reading) {
 // while its request waits.
 func (r *Request) Lower(now limit.Instant, key limit.Key, taken limit.Amount) {
 	for i := range r.questions {
-		if q := &r.questions[i]; q.key == key && q.tokens > taken {
+		if q := &r.questions[i]; q.client == key && q.tokens > taken {
 			r.node.Refund(now, q.rule, Use{Key: key, Tokens: q.tokens - taken})
 		}
 	}

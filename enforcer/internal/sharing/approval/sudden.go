@@ -17,6 +17,15 @@ type Use struct {
 	Burst  limit.Amount // of that client; only large limits need it
 }
 
+// counterKey returns the key of the owner's counter for a use. A large limit has one for each quota of a client, because the
+// tokens that were approved before a top-up would otherwise count against what is left after it. Their keys differ only in Hi.
+func (r *Rule) counterKey(u Use) limit.Key {
+	if r.large {
+		u.Key.Hi ^= uint64(u.Burst)
+	}
+	return u.Key
+}
+
 // pace is a bucket for the free part of one client. A client takes the place of another one that has the same position. Parallel
 // requests may overwrite each other's update, which frees only one more request for each core.
 type pace struct {

@@ -164,6 +164,14 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 	}
 }
 
+// A client uses its whole quota at once, so the owner is asked, and then gets a higher quota.
+func TestATopUpCountsDuringASuddenBurst(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	t.Parallel()
+	quota := robustness.Limit{Kind: robustness.Quota, Algorithm: policy.FixedWindow, Asks: true, Zoned: true, Plans: "from"}
+	check(t, robustness.Script{Seed: 124, Enforcers: 3, Static: true, Limits: []robustness.Limit{quota}})
+}
+
 func TestVisitorsOverrunACapacity(t *testing.T) {
 	suite.Only(t, suite.Checker)
 	t.Parallel()

@@ -398,7 +398,7 @@ func TestAQuotaThatIsNotUsedUpSendsNoClientAwayForLong(t *testing.T) {
 			calls := p.series(in, 12, 0)
 			for _, c := range calls {
 				if c.RetryAfter > time.Second {
-					t.Fatalf("cost %d: a call is to be repeated after %v, but only %d have passed", cost, c.RetryAfter, admitted(calls))
+					t.Fatalf("cost %d: a call must wait for %v, but only %d have passed", cost, c.RetryAfter, admitted(calls))
 				}
 			}
 			p.world.Run(limit.Second)
