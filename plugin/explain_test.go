@@ -89,7 +89,7 @@ shop/plans/per-month applies
   rate           1000000 per Month
   scope          Global
   keyVisibility  Plain
-  counted        approximately, because it allows more than 100 at once or 20 a second; the key's owner stops a sudden burst
+  counted        approximately, because it allows more than 100 at once or 20 a second
   records        yes, because it takes more than a minute to refill
 
 shop/plans/per-second applies
@@ -97,7 +97,7 @@ shop/plans/per-second applies
   key      request.headers['x-customer']    "acme"
   cost     1
   rate     100 per 1s
-  counted  approximately, because it allows more than 100 at once or 20 a second; the key's owner stops a sudden burst
+  counted  approximately, because it allows more than 100 at once or 20 a second
   records  no, because it refills within a minute
 
 2 of 2 limits of domain plans apply.

@@ -51,7 +51,7 @@ edge/flood/per-route applies
   cost     1
   rate     100 per 1s
   strict   true
-  counted  approximately, because it allows more than 100 at once or 20 a second; the key's owner stops a sudden burst
+  counted  approximately, because it allows more than 100 at once or 20 a second
   records  yes, because it is strict
 
 shop/cart/per-user applies
