@@ -280,10 +280,14 @@ func (c *check) updateInactive() {
 	}
 	u := c.newUpdate(0, 0)
 	*sent = c.newSent(&u, 0)
-	c.unconfirmed = c.unconfirmed[:0]
+	// Only an update of its own tells a node that its tokens were refunded, so this one cannot replace that.
+	c.unconfirmed = slices.DeleteFunc(c.unconfirmed, func(node int32) bool {
+		_, known := c.find(node)
+		return !known
+	})
 	c.to.SendOthers(&u, func(node int32) bool {
 		i, known := c.find(node)
-		return known && c.getsOwnUpdates(&c.records[i])
+		return known && (c.getsOwnUpdates(&c.records[i]) || slices.Contains(c.unconfirmed, node))
 	})
 }
 
