@@ -44,7 +44,7 @@ func newEngines(s *Scenario, sharing string) (*engines, error) {
 		Limits: []policy.Limit{{
 			Name: "limit", Key: []string{"request.headers['x-api-key']"}, Algorithm: s.Limit.algorithm(),
 			Rate: policy.Rate{Requests: s.Limit.Requests, Per: per(s.Limit.Per)}, Burst: s.Limit.Burst,
-			Sharing: sharing,
+			Sharing: sharing, Refunds: policy.RefundsDeny, // as in a pool with the default protection
 		}},
 	}
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "sim", Policies: []policy.Policy{p}})
@@ -165,6 +165,12 @@ func (n *engineNode) Ready() bool { return n.engine.Joined() }
 func (n *engineNode) Stop(now limit.Instant) { n.Tick(now) }
 
 func (n *engineNode) Entries() uint64 { return n.engine.Report().Gossip.Entries }
+
+// Clears implements hashingLimiter.
+func (n *engineNode) Clears() uint64 {
+	_, clears := n.engine.Keys()
+	return clears
+}
 
 // IsOwner ignores the key: scenarios that use it have only one.
 func (n *engineNode) IsOwner(int) bool { return n.engine.Report().Gossip.Homes > 0 }

@@ -65,6 +65,13 @@ type Limiter interface {
 	IsOwner(key int) bool
 }
 
+// hashingLimiter is a Limiter that keeps only hashes of its keys. If it has started alone in a partition, it must take the pool's
+// hash seed afterwards, and cannot convert its counters.
+type hashingLimiter interface {
+	// Clears returns how often the node has dropped its counters for that reason.
+	Clears() uint64
+}
+
 // AsyncLimiter is a Limiter that may need an answer from another node to decide.
 type AsyncLimiter interface {
 	Limiter

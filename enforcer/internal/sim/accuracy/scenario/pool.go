@@ -42,6 +42,7 @@ type member struct {
 	view        []memberView // by number of the member
 
 	alone              referee // the whole limit, by the node's clock; see System.KeepsLimit
+	clears             uint64  // when alone began, see hashingLimiter
 	entries            uint64  // received in previous incarnations
 	requests, admitted int64   // of all incarnations and keys
 }
@@ -122,6 +123,7 @@ func (p *Pool) start(m *member) {
 	}
 	m.limiter = limiter
 	m.alone = newReferee(p.scenario.Limit, m.node.Now())
+	m.clears = 0
 	p.Attach(m.address, func(from string, frame []byte) {
 		if err := limiter.Receive(m.node.Now(), from, frame); err != nil {
 			p.fail(m, "frame from "+from, err)
@@ -279,6 +281,10 @@ func (p *Pool) decided(m *member, key int, arrival limit.Instant, admitted bool)
 	cost := int64(p.scenario.Cost)
 	p.record.request(m.index, arrival, p.Now(), cost, admitted)
 	if admitted && p.system.KeepsLimit() {
+		if h, ok := m.limiter.(hashingLimiter); ok && h.Clears() != m.clears {
+			m.clears = h.Clears()
+			m.alone = newReferee(p.scenario.Limit, m.node.Now())
+		}
 		if over := m.alone.excess(m.node.Now(), cost); over > tolerance {
 			p.fail(m, "decide", fmt.Errorf("admitted %.3f tokens more than the whole limit", over))
 		}
