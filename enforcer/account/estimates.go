@@ -93,6 +93,9 @@ func (s *Store) startSharing(sh *shard, now limit.Instant, slot uint32, e *entry
 	sh.generation++
 	unreported := float64(r.DecayUnreported(e.unreported, e.sinceDecay(now)))
 	l.Start(r, now, e.state, used, min(unreported, float64(used)), uint16(sh.generation))
+	if p := paramsOf(s.meters.Load().rows, e.ref()); p != nil && used != 0 && int64(p.Used(e.state, now)) > used {
+		estimate.ExpectReturn(&l.Estimate) // the older tokens count as its own usage too, and may be from reservations
+	}
 	e.setPlace(place)
 	e.unreported = 0
 	if sh.estimates.used == 1 {
@@ -159,6 +162,9 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		if c.Work != 0 { // another node may correct this charge, even if this one has crashed
 			l.ReportAgain()
 		}
+	}
+	if c.Work != 0 && c.takes() {
+		estimate.ExpectReturn(&l.Estimate)
 	}
 	if c.Work == Reserved && c.Cost > 1 && c.takes() { // a settlement would refund the estimate, even if a crash had lost it
 		estimate.Replicate(&l.Estimate)

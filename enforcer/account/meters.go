@@ -30,6 +30,9 @@ type Meter struct {
 
 	// ByKnownUsage means that no forecast denies a client that is within its limit, even at a fast rate.
 	ByKnownUsage bool
+
+	// RefusesRefunds means that only the tokens of reservations can return early.
+	RefusesRefunds bool
 }
 
 // Ref identifies a Meter of a Store. After SetMeters has removed the Meter, the Ref stays valid
@@ -58,6 +61,7 @@ type meterRow struct {
 	cautious  bool
 	asksOwner bool
 	known     bool // see Meter.ByKnownUsage
+	noRefunds bool // see Meter.RefusesRefunds
 	kept      bool // see Own
 	rule      estimate.Rule
 	price     float64       // see SetPrices
@@ -69,7 +73,7 @@ type meterRow struct {
 // is reports whether the row has the settings of m.
 func (row *meterRow) is(m *Meter) bool {
 	sharesAlike := row.perNode == m.Local && row.cautious == m.Cautious && row.asksOwner == m.AsksOwner && row.known == m.ByKnownUsage
-	return *row.params == m.Params && sharesAlike
+	return *row.params == m.Params && sharesAlike && row.noRefunds == m.RefusesRefunds
 }
 
 // usageBase keeps the usage of removed meters whose limit still has other meters. Its mutex also
@@ -95,6 +99,9 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 	}
 	if row.known && !r.Alone() {
 		r = estimate.ByKnownUsage(r)
+	}
+	if row.noRefunds && !r.Alone() {
+		r = estimate.WithoutRefunds(r)
 	}
 	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
 		r = r.Leaving()
@@ -142,7 +149,7 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 		row := &next.rows[free]
 		*row = meterRow{
 			id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, asksOwner: meters[i].AsksOwner,
-			known: meters[i].ByKnownUsage, kept: s.keepsOwn && estimate.IsStored(&params),
+			known: meters[i].ByKnownUsage, noRefunds: meters[i].RefusesRefunds, kept: s.keepsOwn && estimate.IsStored(&params),
 		}
 		row.rule = s.base.rule(row)
 		row.counters, row.estimates = s.counters.Of(id.limit, id.variant), s.estimates.Of(id.limit, id.variant)

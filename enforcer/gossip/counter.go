@@ -57,7 +57,7 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		}
 		n.report(now, c, l.Owner.Node, &rep, wait, out)
 	}
-	return !l.Idle(now)
+	return !l.Idle(now) || !n.leaving && estimate.OwnerHasForgotten(c, now)
 }
 
 // scheduleCheck sets the next check of a counter, and keeps the node alert if that is soon.

@@ -135,6 +135,7 @@ func (rules *Rules) Meters() []account.Meter {
 		all[i] = account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params,
 			Local: m.Sharing == policy.Local, Cautious: m.Cautious, AsksOwner: m.AsksOwner(), ByKnownUsage: m.HasDefaultSharing(),
+			RefusesRefunds: m.RefusesRefunds && m.Fair == nil, // FairShare corrects the prices of its tokens
 		}
 	}
 	return all

@@ -51,7 +51,8 @@
 // the limit allows.
 //
 // Invariants:
-//   - No node alone admits more than the limit, whatever the messages say.
+//   - No node alone admits more than the limit, whatever the messages say. But if the limit allows refunds, or the client has
+//     reserved tokens, a node must believe an owner that says they have returned. See noteRefunds.
 //   - The usage in a report is exact. Only levels, rates and predictions are estimates.
 //   - A prediction ends [Hold] after the message that it is based on.
 //

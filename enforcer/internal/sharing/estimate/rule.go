@@ -36,6 +36,7 @@ type Rule struct {
 	lowRate   bool // less than one token of refill in correctionTime
 	approved  bool // see Approved
 	known     bool // see ByKnownUsage
+	noRefunds bool // see WithoutRefunds
 	heartbeat limit.Span
 
 	price float64 // see NewPricedRule
@@ -140,6 +141,12 @@ func Approved(r Rule) Rule {
 // It is not a method, because package share would export it.
 func ByKnownUsage(r Rule) Rule {
 	r.known = true
+	return r
+}
+
+// WithoutRefunds returns the Rule of a limit that refuses refunds, so that only the tokens of reservations can return early.
+func WithoutRefunds(r Rule) Rule {
+	r.noRefunds = true
 	return r
 }
 

@@ -67,7 +67,8 @@ func chaos(seed uint64) Scenario {
 // Run returns an error if a node admits more than the whole limit, or rejects the frame of another
 // node.
 func TestRunWithRandomFailures(t *testing.T) {
-	for seed := range uint64(6) {
+	forgetfulOwners := []uint64{38, 125, 257, 350} // in these runs, an owner tells a node that its tokens have returned
+	for _, seed := range append([]uint64{0, 1, 2, 3, 4, 5}, forgetfulOwners...) {
 		if _, err := Run(chaos(seed), Engine, seed); err != nil {
 			t.Error(err)
 		}
