@@ -42,13 +42,13 @@ func useOf(m *match.Charge) approval.Use {
 	return approval.Use{Key: m.Key, Tokens: m.Cost, Burst: m.Quota.Burst}
 }
 
-// needsApproval reports whether a request has to ask an owner, or has begun to.
+// needsApproval reports whether a request has to ask an owner, has begun to, or may wait for returned tokens.
 func (b *backendSet) needsApproval(now limit.Instant, s *scratch) bool {
 	if s.rules.Approvals == nil || s.questions == nil || !b.approvals.HasPeers() {
 		return false
 	}
 	for i := range s.matched {
-		if b.asksOwner(now, s, &s.matched[i]) {
+		if m := &s.matched[i]; b.asksOwner(now, s, m) || s.needsReturnedTokens(m) {
 			return true
 		}
 	}

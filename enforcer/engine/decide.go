@@ -149,6 +149,9 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 		return false
 	}
 	allowed := e.gather(now, s)
+	if allowed && s.questions != nil && e.backends.awaitReturn(now, s, w) {
+		return true
+	}
 	if allowed && (s.rules.Queues || s.turn != nil) {
 		allowed, waits = e.passQueues(now, s, w)
 		if waits {

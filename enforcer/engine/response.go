@@ -121,7 +121,8 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 	}
 }
 
-// retryWhileHeld is when a client should try again if open holds or approvals have its last tokens. Their requests may cost less, or be denied.
+// retryWhileHeld is when a client should try again if other requests hold its last tokens. Those requests may be settled for less,
+// or an Exact limit may still deny them.
 const retryWhileHeld = limit.Second
 
 // shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free
@@ -136,16 +137,11 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 			continue
 		}
 		b := e.records.Balance(now, m.Key, r.rule)
-		needed := max(1, m.Cost)
-		if m.Awaited {
-			needed = 1
-		}
-		deniesWithoutHolds := b.Used.Add(needed) > m.Quota.Burst
 		// After a short ban, the tokens may simply not be back yet. A client that retried too early would be banned again.
 		ban := s.rules.Bans[m.Limit]
 		mayFollowBan := ban != nil && ban.Params.Per() <= r.rule.Params.Period()
 		mayHaveHolds := b.Held != 0 || r.rejected || r.kind == ruleset.Exact && !mayFollowBan
-		if deniesWithoutHolds || !mayHaveHolds {
+		if deniesWithoutHolds(m, b) || !mayHaveHolds {
 			continue
 		}
 		r.reading.RetryAfter = retryWhileHeld
@@ -153,6 +149,15 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.rule})
 		}
 	}
+}
+
+// deniesWithoutHolds reports whether a match would lack tokens even if all open holds were settled for nothing.
+func deniesWithoutHolds(m *match.Charge, b record.Balance) bool {
+	needed := max(1, m.Cost)
+	if m.Awaited {
+		needed = 1
+	}
+	return b.Used.Add(needed) > m.Quota.Burst
 }
 
 // noteResponseHold adds a ResponseHold to r for a match with a response cost. The hold uses the ticket's ID, or a new ID if

@@ -8,6 +8,8 @@
 // A large limit asks only while a client is faster than gossip, see sudden.go. For burstTime, its owner then lets all nodes together
 // take no more than the best of their copies had left. That owner sees only a part of the usage, so it can only reject.
 //
+// A request that a node's copy denies can wait a moment for tokens that its client has just returned, see doubt.go.
+//
 // # Messages
 //
 //	question     node to owner   may this request take these tokens? It is sent once.

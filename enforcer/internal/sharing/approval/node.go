@@ -19,6 +19,7 @@ type Node struct {
 	counters counters
 
 	charges, refunds paces // of large limits
+	doubts           doubts
 
 	number      atomic.Uint64 // of the last question or refund
 	open        atomic.Int64  // questions at all peers

@@ -47,12 +47,18 @@ type Request struct {
 	// MaxWait is how long the request can wait for its owners, from Begin on.
 	MaxWait limit.Span
 
-	// Waited is how long it has waited for them.
+	// MaxDoubt is how long it can wait for returned tokens before that, see AwaitReturn.
+	MaxDoubt limit.Span
+
+	// Waited is how long it has waited for both.
 	Waited limit.Span
 
 	node      *Node // nil before Begin
 	deadline  limit.Instant
 	waitsFrom limit.Instant // the last attempt, or 0 unless it has left the request waiting
+
+	doubtsUntil limit.Instant // 0 unless it has waited for returned tokens
+
 	questions []question
 	buffer    [2]question
 }
@@ -151,10 +157,10 @@ func (r *Request) Resume(now limit.Instant) {
 	}
 }
 
-// Waits reports whether the last attempt has left the request waiting for an owner.
+// Waits reports whether the last attempt has left the request waiting for an owner, or for returned tokens.
 func (r *Request) Waits() bool { return r.waitsFrom != 0 }
 
-// Timeout returns how much longer the request waits for its owners.
+// Timeout returns the time until the next attempt of a waiting request, unless an answer wakes it.
 func (r *Request) Timeout(now limit.Instant) limit.Span { return max(0, r.deadline.Sub(now)) }
 
 // About returns the verdict on a counter, and the owner's reading. The verdict is Undecided if no owner was asked.

@@ -88,9 +88,12 @@ func (r *Rule) mayAsk(now limit.Instant, isFull bool) bool {
 }
 
 // spend counts an approval. Rejections are free, so that no single client can use up the budget.
-func (r *Rule) spend(now limit.Instant) {
-	if until := r.spentUntil.Load(); until < int64(now) {
-		r.spentUntil.CompareAndSwap(until, int64(now))
+func (r *Rule) spend(now limit.Instant) { postpone(&r.spentUntil, now, approvalEvery) }
+
+// postpone spends a part of a budget, which is the Instant at which it is whole again.
+func postpone(spentUntil *atomic.Int64, now limit.Instant, by limit.Span) {
+	if until := spentUntil.Load(); until < int64(now) {
+		spentUntil.CompareAndSwap(until, int64(now))
 	}
-	r.spentUntil.Add(int64(approvalEvery))
+	spentUntil.Add(int64(by))
 }

@@ -6,6 +6,10 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // limits. Smaller: with 5 ms, a busy machine let 1 burst in 13 exceed its limit.
 const MaxWait = 10 * limit.Millisecond
 
+// MaxDoubt is the longest wait for returned tokens. Larger: some true denials come later. Smaller than two routine delays of
+// package gossip: a client that needs those tokens is denied.
+const MaxDoubt = 35 * limit.Millisecond
+
 // The bounds of a small limit. Above them, a few requests too many hardly matter, and one client would cause many questions. So a
 // larger limit asks only during a sudden burst.
 const (
@@ -66,6 +70,18 @@ const (
 
 	// pacePlaces is how many clients a node watches at once. Larger: more memory. Smaller: other clients hide a burst.
 	pacePlaces = 4096
+
+	// doubtInterval is the time between two attempts of a request that waits for returned tokens. Larger: it is admitted later.
+	// Smaller: more CPU.
+	doubtInterval = 3 * limit.Millisecond
+
+	// A node begins one such wait in each doubtEvery, and can save savedDoubts of them. With more, a flood of clients takes more
+	// CPU. With fewer, honest clients are denied beside it.
+	doubtEvery, savedDoubts = 2 * limit.Millisecond, 128
+
+	// refusedTime is how long a client that has waited in vain is denied at once. Larger: more false denials after a true one.
+	// Smaller: more requests of a flood wait.
+	refusedTime = limit.Second
 
 	// The owner's table has 65,536 counters in 6 MiB, which is a minute of approvals for one rate.
 	shards, setsPerShard, countersPerSet = 64, 256, 4

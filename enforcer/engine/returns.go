@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// This file lets a request at a default limit wait for tokens that a settlement or a refund has just returned at another node.
+// Package approval bounds those waits, see its doubt.go.
+
+// mayGetTokensBack reports whether a match is for a default limit to which the client may have returned tokens. Refunds of single
+// tokens are not worth a wait without a ban: a client can lose only its last request by them.
+func (s *decision) mayGetTokensBack(m *match.Charge) bool {
+	if !s.mayAskOwner(m) {
+		return false
+	}
+	return s.reservesFor(m) || !s.refusesRefunds(m) && (m.Cost > 1 || s.rules.Bans[m.Limit] != nil)
+}
+
+// needsReturnedTokens reports whether returned tokens matter for a match even outside of a sudden burst. A reservation may need all
+// that its client has left, and a ban would outlast the mistake. Other calm clients can lose only their last few requests.
+func (s *decision) needsReturnedTokens(m *match.Charge) bool {
+	return s.mayGetTokensBack(m) && (s.reservesFor(m) || s.rules.Bans[m.Limit] != nil)
+}
+
+// awaitReturn reports whether a gathered request has to wait for returned tokens. It does so before it takes any slot.
+func (b *backendSet) awaitReturn(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	isAtOnce := s.questions == &s.localQuestions
+	if s.questions.HasBegun() || !isAtOnce && holdWaiter(w) == nil {
+		return false
+	}
+	client, isInDoubt := b.counterInDoubt(now, s)
+	switch {
+	case !isInDoubt:
+		return false
+	case isAtOnce:
+		return b.approvals.MayDoubt(now, client)
+	}
+	return s.questions.AwaitReturn(now, b.approvals, client)
+}
+
+// counterInDoubt returns a counter whose copy would deny or ban a request, although tokens may be on their way back to it. It returns
+// false if there is none, or if another limit denies the request anyway.
+func (b *backendSet) counterInDoubt(now limit.Instant, s *scratch) (client limit.Key, isInDoubt bool) {
+	mayReturn := false
+	for i := range s.matched {
+		mayReturn = mayReturn || s.mayGetTokensBack(&s.matched[i])
+	}
+	if !mayReturn {
+		return client, false
+	}
+	s.setVerdicts(ifApproved)
+	peekWith(now, s, true, b.all[ruleset.Recorded:])
+	s.setVerdicts(s.questions.About)
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if r.kind != ruleset.Recorded && r.kind != ruleset.InStore || m.Quota.Shadow {
+			continue
+		}
+		takesLastToken := r.reading.Remaining == 0 && !s.reservesFor(m)
+		switch {
+		case r.admits && (!takesLastToken || s.rules.Bans[m.Limit] == nil):
+		case s.mayGetTokensBack(m) && m.Cost <= m.Quota.Burst && !b.isUsedUpForGood(now, s, m, r):
+			client, isInDoubt = m.Key, true
+		case !r.admits:
+			return client, false
+		}
+	}
+	return client, isInDoubt
+}
+
+// isUsedUpForGood reports whether the record of a match shows that no settlement or refund can make room for it.
+func (b *backendSet) isUsedUpForGood(now limit.Instant, s *scratch, m *match.Charge, r *matchResult) bool {
+	return r.rule != nil && s.refusesRefunds(m) && deniesWithoutHolds(m, b.records.Balance(now, m.Key, r.rule))
+}

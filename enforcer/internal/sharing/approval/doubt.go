@@ -1,0 +1,54 @@
+package approval
+
+import (
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A settlement or a refund is confirmed before all nodes have heard of it. So the client's next request can overtake its returned
+// tokens, and a copy that lacks tokens proves nothing. The request then doubts that copy: it looks again for a short time. That
+// needs no message. This file bounds the doubts, so that a flood is denied at once.
+
+// doubts is what a node knows of its recent doubts. The zero value is ready, and it is safe for concurrent use.
+type doubts struct {
+	spentUntil atomic.Int64 // an Instant; each doubt moves it by doubtEvery
+
+	// refusals has the latest clients that have doubted in vain. A client takes the place of another one with the same position.
+	refusals [pacePlaces]struct {
+		client atomic.Uint64 // the other half of its key
+		until  atomic.Int64  // an Instant
+	}
+}
+
+// MayDoubt reports whether a request of a client can begin to wait for returned tokens.
+func (n *Node) MayDoubt(now limit.Instant, client limit.Key) bool {
+	refusal := &n.doubts.refusals[client.Lo%pacePlaces]
+	isRefused := refusal.client.Load() == client.Hi && int64(now) < refusal.until.Load()
+	return !isRefused && limit.Instant(n.doubts.spentUntil.Load()).Sub(now) < savedDoubts*doubtEvery
+}
+
+func (d *doubts) noteRefusal(now limit.Instant, client limit.Key) {
+	refusal := &d.refusals[client.Lo%pacePlaces]
+	refusal.until.Store(int64(now.Add(refusedTime)))
+	refusal.client.Store(client.Hi)
+}
+
+// AwaitReturn reports whether a request should wait, because this node's copy of a client's counter lacks tokens that may be on
+// their way back. Then try again after the Timeout. Call it before Begin.
+func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (waits bool) {
+	if r.doubtsUntil == 0 {
+		if r.MaxDoubt <= 0 || !n.MayDoubt(now, client) {
+			return false
+		}
+		postpone(&n.doubts.spentUntil, now, doubtEvery)
+		r.doubtsUntil = now.Add(r.MaxDoubt)
+	}
+	if now >= r.doubtsUntil {
+		n.doubts.noteRefusal(now, client)
+		return false
+	}
+	r.deadline = min(now.Add(doubtInterval), r.doubtsUntil)
+	r.waitsFrom = now
+	return true
+}

@@ -1,0 +1,145 @@
+package shipped
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+)
+
+// This file checks what docs/reference/sharing.md says about returned tokens.
+
+// spendAndReturn takes some tokens at a random node, and gives nearly all of them back. It calls done when that is confirmed.
+type spendAndReturn func(v *visitor, tokens limit.Amount, done func())
+
+func (v *visitor) anyNode() *node { return v.nodes[v.random.IntN(len(v.nodes))] }
+
+// checkOf returns a call with the visitor's key and another cost.
+func (v *visitor) checkOf(n *node, cost limit.Amount) call.Check {
+	req := v.request
+	req.Cost = cost
+	return call.Check{Engine: n.engine, Request: &req, Answer: new(request.Answer)}
+}
+
+// call runs an operation, and calls next when its answer has reached the client and that has called again.
+func (v *visitor) call(n *node, op call.Operation, next func()) {
+	v.open++
+	n.run(op, func() {
+		v.open--
+		v.after(2*v.delay, next)
+	})
+}
+
+func reserveAndSettle(v *visitor, tokens limit.Amount, done func()) {
+	n := v.anyNode()
+	began := v.world.Now()
+	op := &call.Reserve{
+		Check:       v.checkOf(n, tokens),
+		Reservation: engine.Reservation{Hold: hold.ID{Hi: v.random.Uint64(), Lo: v.random.Uint64()}, Timeout: limit.Minute},
+	}
+	v.call(n, op, func() {
+		v.count(began, op.Answer)
+		v.after(v.between(ms, 100*ms), func() {
+			settler := v.anyNode()
+			v.call(settler, call.NewEnd(settler.engine, op.Holds(), 0, nil, nil, v.random.Uint64()), done)
+		})
+	})
+}
+
+func chargeAndRefund(v *visitor, tokens limit.Amount, done func()) {
+	n := v.anyNode()
+	began := v.world.Now()
+	charge := v.checkOf(n, tokens)
+	v.call(n, &charge, func() {
+		v.count(began, charge.Answer)
+		if charge.Answer.Outcome != request.Admitted {
+			done()
+			return
+		}
+		v.after(v.between(ms, 100*ms), func() {
+			refunder := v.anyNode()
+			refund := v.checkOf(refunder, -tokens)
+			v.call(refunder, &refund, done)
+		})
+	})
+}
+
+func (v *visitor) repeat(times int, spend spendAndReturn, tokens limit.Amount) {
+	if times > 0 {
+		spend(v, tokens, func() { v.repeat(times-1, spend, tokens) })
+	}
+}
+
+func TestAWorkerThatReusesItsReturnedTokensIsNotDenied(t *testing.T) {
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
+	const allowsRefunds, refusesRefunds = ", refunds: Allow", ", refunds: Deny"
+	limits := []setting{
+		{rate: rate(10_000, "1m")},
+		{rate: rate(10_000, "1m") + sliding},
+		{rate: rate(10_000, "Month") + fixed},
+		{rate: rate(100, "1m")},
+		{rate: rate(100, "1h")},
+		{rate: rate(10_000, "1h") + ", ban: 2h"},
+		{rate: rate(10_000, "1m"), sharing: "Exact"},
+		{rate: rate(10_000, "1h") + ", ban: 2h", sharing: "Exact"},
+	}
+	for _, s := range limits {
+		for refunds, spend := range map[string]spendAndReturn{refusesRefunds: reserveAndSettle, allowsRefunds: chargeAndRefund} {
+			// The owner of a large limit can reject one of several parallel requests by the copies from a moment ago.
+			for workers, deniedPercent := range map[int]int{1: 0, 4: 1} {
+				a := newArena(t, 1, setting{sharing: s.sharing, rate: s.rate + refunds, nodes: 3, delay: ms / 5})
+				all := a.start(2, func(v *visitor) {
+					for range workers {
+						v.repeat(20, spend, limit.Amount(a.burst()*8/10/workers))
+					}
+				})
+				a.finish()
+				if got := tallyOf(all); got.denied*100 > got.sent*deniedPercent {
+					t.Errorf("%v: %d of %d requests of %d workers were denied", a.setting, got.denied, got.sent, workers)
+				}
+			}
+		}
+	}
+}
+
+func TestAFloodDoesNotWaitForReturnedTokens(t *testing.T) {
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
+	const requests, fitting, seconds, nodes = 3000, 10, 3, 3
+	const inEachWait = requests / seconds * int(approval.MaxDoubt) / int(limit.Second)
+	for fields, mostWaiting := range map[string]int{
+		rate(20, "1h") + `, cost: "2", refunds: Allow`: 2 * seconds * (inEachWait + nodes),
+		rate(20, "1h") + `, cost: "2", refunds: Deny`:  0,
+		rate(10, "1h") + ", refunds: Allow":            0,
+	} {
+		for _, timeout := range []limit.Span{limit.Second, envoyTimeout} {
+			a := newArena(t, 1, setting{rate: fields, nodes: nodes, delay: ms / 5, patience: timeout})
+			waited := map[*visitor]int{}
+			all := a.start(1, func(v *visitor) {
+				for _, offset := range v.spread(requests, seconds*limit.Second) {
+					v.after(offset, func() {
+						began := a.world.Now()
+						v.send(func(*request.Verdict) {
+							if a.world.Now().Sub(began) > 2*ms {
+								waited[v]++
+							}
+						})
+					})
+				}
+			})
+			a.finish()
+			for _, v := range all {
+				if got := v.sent - v.denied; got != fitting || waited[v] > mostWaiting {
+					t.Errorf("%v: %d requests passed and %d waited, want %d and at most %d", a.setting, got, waited[v], fitting, mostWaiting)
+				}
+			}
+			if got, most := tallyOf(all).longestWait, min(approval.MaxDoubt+ms, timeout/2); got > most {
+				t.Errorf("%v: a request waited %v, want at most %v", a.setting, got.Duration(), most.Duration())
+			}
+		}
+	}
+}
