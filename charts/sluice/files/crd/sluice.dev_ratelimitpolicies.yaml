@@ -966,8 +966,9 @@ spec:
                         keeps the count of each client, and lends tokens to the others in batches.
                         A client's first request at another enforcer waits for one call to the
                         owner; a busy client rarely waits. If the owner crashes, a backup takes
-                        over, and its copy can lack the last milliseconds. A fast token bucket
-                        whose burst is below the refill of 20 ms can lose a part of the rate.
+                        over, and its copy can lack the last milliseconds. From 50 requests a
+                        second, give a token bucket a burst of at least one token plus 20 ms of its
+                        rate, or it can lose a part of that rate.
 
                         Local: each enforcer counts for itself. A pool of N enforcers admits up to
                         N times the rate, and a new enforcer starts with full buckets. Use it with
