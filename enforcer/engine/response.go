@@ -126,11 +126,11 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 const retryWhileHeld = limit.Second
 
 // shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free
-// tokens long before the refill does. It applies to response costs, and to reservations whose caller is willing to wait.
+// tokens long before the refill does. It applies to response costs and reservations.
 func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if !m.ResponseCost && (s.turn == nil || !s.reservesFor(m)) {
+		if !s.reservesFor(m) {
 			continue
 		}
 		if r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
