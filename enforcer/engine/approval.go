@@ -85,7 +85,7 @@ func (b *backendSet) awaitApproval(now limit.Instant, s *scratch, w lease.Waiter
 		return true
 	}
 	s.setVerdicts(s.questions.About)
-	return false
+	return s.rejected && b.doubtsRejection(now, s, w)
 }
 
 // setVerdicts tells the backends what the owner of each limit says. For a large limit, only a rejection matters.

@@ -28,7 +28,8 @@ func (recordBackend) add(s *scratch, i int) int32 {
 }
 
 func (b recordBackend) take(now limit.Instant, s *scratch, so standing, _ lease.Waiter) outcome {
-	return s.decideRecorded(now, so.allowed, b.records.Take)
+	// After a rejection, a charge would be undone at once. Until then it could deny or ban a parallel request.
+	return s.decideRecorded(now, so.allowed && !s.rejected, b.records.Take)
 }
 
 func (b recordBackend) peek(now limit.Instant, s *scratch, so standing) outcome {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -25,20 +26,35 @@ func (s *decision) needsReturnedTokens(m *match.Charge) bool {
 	return s.mayGetTokensBack(m) && (s.reservesFor(m) || s.rules.Bans[m.Limit] != nil)
 }
 
-// awaitReturn reports whether a gathered request has to wait for returned tokens. It does so before it takes any slot.
+// awaitReturn reports whether a gathered request has to wait for returned tokens. That usually happens before it takes a slot.
 func (b *backendSet) awaitReturn(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
-	isAtOnce := s.questions == &s.localQuestions
-	if s.questions.HasBegun() || !isAtOnce && holdWaiter(w) == nil {
-		return false
-	}
 	client, isInDoubt := b.counterInDoubt(now, s)
-	switch {
-	case !isInDoubt:
-		return false
-	case isAtOnce:
-		return b.approvals.MayDoubt(now, client)
+	return isInDoubt && b.doubt(now, s, client, w)
+}
+
+// doubtsRejection reports whether a request has to ask an owner again. The owner of a large limit judges by the copies of
+// the asking nodes, which may have lacked returned tokens too. And any owner may count requests that an Exact limit is about to deny.
+func (b *backendSet) doubtsRejection(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	for i := range s.counters {
+		m := &s.matched[i]
+		if verdict, _ := s.questions.About(m.Key); verdict == approval.Rejected {
+			mayReturn := s.approvalRule(m).IsLarge() && s.mayGetTokensBack(m) || s.approvalsMayReturn(m)
+			return mayReturn && b.doubt(now, s, m.Key, w)
+		}
 	}
-	return s.questions.AwaitReturn(now, b.approvals, client)
+	return false
+}
+
+// doubt reports whether a request waits for the returned tokens of a client. Its next attempt then begins without questions.
+func (b *backendSet) doubt(now limit.Instant, s *scratch, client limit.Key, w lease.Waiter) (waits bool) {
+	if s.questions != &s.localQuestions {
+		return holdWaiter(w) != nil && s.questions.AwaitReturn(now, b.approvals, client)
+	}
+	waits = b.approvals.MayDoubt(now, client)
+	if waits {
+		s.questions.Cancel(now)
+	}
+	return waits
 }
 
 // counterInDoubt returns a counter whose copy would deny or ban a request, although tokens may be on their way back to it. It returns

@@ -34,8 +34,8 @@ func (d *doubts) noteRefusal(now limit.Instant, client limit.Key) {
 	refusal.client.Store(client.Hi)
 }
 
-// AwaitReturn reports whether a request should wait, because this node's copy of a client's counter lacks tokens that may be on
-// their way back. Then try again after the Timeout. Call it before Begin.
+// AwaitReturn reports whether a request should wait, because a client's counter lacks tokens that may be on their way back.
+// It then withdraws the request's questions. Try again after the Timeout.
 func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (waits bool) {
 	if r.doubtsUntil == 0 {
 		if r.MaxDoubt <= 0 || !n.MayDoubt(now, client) {
@@ -48,6 +48,7 @@ func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (wai
 		n.doubts.noteRefusal(now, client)
 		return false
 	}
+	r.Cancel(now)
 	r.deadline = min(now.Add(doubtInterval), r.doubtsUntil)
 	r.waitsFrom = now
 	return true

@@ -90,8 +90,7 @@ func TestAWorkerThatReusesItsReturnedTokensIsNotDenied(t *testing.T) {
 	}
 	for _, s := range limits {
 		for refunds, spend := range map[string]spendAndReturn{refusesRefunds: reserveAndSettle, allowsRefunds: chargeAndRefund} {
-			// The owner of a large limit can reject one of several parallel requests by the copies from a moment ago.
-			for workers, deniedPercent := range map[int]int{1: 0, 4: 1} {
+			for _, workers := range []int{1, 4} {
 				a := newArena(t, 1, setting{sharing: s.sharing, rate: s.rate + refunds, nodes: 3, delay: ms / 5})
 				all := a.start(2, func(v *visitor) {
 					for range workers {
@@ -99,7 +98,7 @@ func TestAWorkerThatReusesItsReturnedTokensIsNotDenied(t *testing.T) {
 					}
 				})
 				a.finish()
-				if got := tallyOf(all); got.denied*100 > got.sent*deniedPercent {
+				if got := tallyOf(all); got.denied > 0 {
 					t.Errorf("%v: %d of %d requests of %d workers were denied", a.setting, got.denied, got.sent, workers)
 				}
 			}

@@ -409,6 +409,28 @@ func TestAQuotaThatIsNotUsedUpSendsNoClientAwayForLong(t *testing.T) {
 	}
 }
 
+func TestALargeQuotaDeniesNoCallForThoseThatAnExactRateDenies(t *testing.T) {
+	const cost = 2000
+	quota := rateOf(policy.FixedWindow, 5*cost, "24h")
+	quota.Refunds = policy.RefundsDeny
+	p := newSmallPool(t, 3, quota, shared(bucketOf(2*cost, "1m"), policy.Exact))
+	for client := range 10 {
+		in := checkOf(client)
+		in.Limits = []int{0, 1}
+		in.Cost = cost
+		in.Deadline = time.Second
+		for i := range 12 {
+			p.sendTo(i%3, in)
+		}
+		in.Limits = []int{0}
+		calls := p.series(in, 3, 0)
+		p.world.Run(limit.Second)
+		if got := admitted(calls); got != 3 {
+			t.Errorf("%d calls get the rest of the quota, want 3", got)
+		}
+	}
+}
+
 func TestASilentOwnerLeavesAnExactLimitItsTime(t *testing.T) {
 	p := newSmallPool(t, 3, bucketOf(5, "1m"), shared(bucketOf(5, "1m"), policy.Exact))
 	p.world.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == approval.Version })
