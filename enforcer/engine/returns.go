@@ -79,7 +79,8 @@ func (b *backendSet) counterInDoubt(now limit.Instant, s *scratch) (client limit
 		switch {
 		case r.admits && (!takesLastToken || s.rules.Bans[m.Limit] == nil):
 		case s.mayGetTokensBack(m) && m.Cost <= m.Quota.Burst && !b.isUsedUpForGood(now, s, m, r):
-			client, isInDoubt = m.Key, true
+			client = m.Key
+			isInDoubt = true
 		case !r.admits:
 			return client, false
 		}

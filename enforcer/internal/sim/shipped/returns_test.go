@@ -136,7 +136,8 @@ func TestAFloodDoesNotWaitForReturnedTokens(t *testing.T) {
 					t.Errorf("%v: %d requests passed and %d waited, want %d and at most %d", a.setting, got, waited[v], fitting, mostWaiting)
 				}
 			}
-			if got, most := tallyOf(all).longestWait, min(approval.MaxDoubt+ms, timeout/2); got > most {
+			most := min(approval.MaxDoubt+ms, timeout/2)
+			if got := tallyOf(all).longestWait; got > most {
 				t.Errorf("%v: a request waited %v, want at most %v", a.setting, got.Duration(), most.Duration())
 			}
 		}
