@@ -89,7 +89,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		waits = waits || x.Outcome == lease.Pending
 		admits = admits && (x.shadow || x.Outcome != lease.Denied)
 	}
-	if waits && admits {
+	if waits && admits || !admits && so.allowed && b.doubtsDenial(now, s, w) {
 		b.refund(now, s, true)
 		b.keepForRetry(now, s)
 		return outcomePending

@@ -86,6 +86,7 @@ func (e *Engine) endAttempt(s *scratch, ans *request.Answer, waits bool) {
 	}
 	s.failed = 0
 	s.questions = nil
+	s.waiting = nil
 }
 
 // match finds the limits that apply to a request, stores them in s.matched, and reports whether there are any. If the request
@@ -138,6 +139,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 // The two fast paths are for requests whose counters are all in the store, and need no approval. All other requests first
 // wait their turn, if they have to, and then ask each backend.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
+	s.waiting = s.questions
 	if !e.backends.needsApproval(now, s) {
 		s.questions = nil
 	}

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -8,16 +10,18 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
 
-// This file lets a request at a default limit wait for tokens that a settlement or a refund has just returned at another node.
+// This file lets a request at a default or an Exact limit wait for tokens that a settlement or a refund has just returned at another node.
 // Package approval bounds those waits, see its doubt.go.
 
-// mayGetTokensBack reports whether a match is for a default limit to which the client may have returned tokens. Refunds of single
-// tokens are not worth a wait without a ban: a client can lose only its last request by them.
-func (s *decision) mayGetTokensBack(m *match.Charge) bool {
-	if !s.mayAskOwner(m) {
-		return false
-	}
+// returnsTokens reports whether the client of a match may have returned tokens that are worth a wait. Refunds of single tokens are
+// not, except with a ban: a client can lose only its last request by them.
+func (s *decision) returnsTokens(m *match.Charge) bool {
 	return s.reservesFor(m) || !s.refusesRefunds(m) && (m.Cost > 1 || s.rules.Bans[m.Limit] != nil)
+}
+
+// mayGetTokensBack is returnsTokens for a default limit, and false for all others.
+func (s *decision) mayGetTokensBack(m *match.Charge) bool {
+	return s.mayAskOwner(m) && s.returnsTokens(m)
 }
 
 // needsReturnedTokens reports whether returned tokens matter for a match even outside of a sudden burst. A reservation may need all
@@ -45,20 +49,38 @@ func (b *backendSet) doubtsRejection(now limit.Instant, s *scratch, w lease.Wait
 	return false
 }
 
+// doubtsDenial reports whether a request has to ask the owner of an Exact limit again, because returned tokens may not have reached
+// that owner yet.
+func (b *backendSet) doubtsDenial(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	at := slices.IndexFunc(s.exact, func(x exactCharge) bool { return x.Outcome == lease.Denied && !x.shadow })
+	x := &s.exact[at]
+	m := &s.matched[x.match]
+	meter := s.meterOf(m)
+	lacksTokens := !x.Unavailable && m.Cost > 0 && m.Cost <= m.Quota.Burst
+	if !lacksTokens || meter.HasQueue() || meter.Fair != nil || !s.returnsTokens(m) || !b.lease.HasPeers() {
+		return false
+	}
+	waits = !b.isUsedUpForGood(now, s, m, &s.results[x.match]) && b.doubt(now, s, m.Key, w)
+	if waits {
+		b.lease.Refresh(x.ID.Key)
+	}
+	return waits
+}
+
 // doubt reports whether a request waits for the returned tokens of a client. Its next attempt then begins without questions.
 func (b *backendSet) doubt(now limit.Instant, s *scratch, client limit.Key, w lease.Waiter) (waits bool) {
-	if s.questions != &s.localQuestions {
-		return holdWaiter(w) != nil && s.questions.AwaitReturn(now, b.approvals, client)
+	if s.waiting != &s.localQuestions {
+		return s.waiting != nil && holdWaiter(w) != nil && s.waiting.AwaitReturn(now, b.approvals, client)
 	}
 	waits = b.approvals.MayDoubt(now, client)
 	if waits {
-		s.questions.Cancel(now)
+		s.waiting.Cancel(now)
 	}
 	return waits
 }
 
 // counterInDoubt returns a counter whose copy would deny or ban a request, although tokens may be on their way back to it. It returns
-// false if there is none, or if another limit denies the request anyway.
+// false without such a counter, or if another limit denies the request anyway.
 func (b *backendSet) counterInDoubt(now limit.Instant, s *scratch) (client limit.Key, isInDoubt bool) {
 	mayReturn := false
 	for i := range s.matched {

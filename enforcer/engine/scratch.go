@@ -24,6 +24,7 @@ type scratch struct {
 	slots        []slotCharge
 
 	questions      *approval.Request // nil unless the request may ask owners for approval
+	waiting        *approval.Request // the same, but also set if no limit needs an approval; see returns.go
 	localQuestions approval.Request  // for DecideAtOnce, which asks no other node
 	waitedForSlot  limit.Span        // see request.Answer
 	rejected       bool              // by the owner of a limit that applies in this attempt

@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A settlement or a refund is confirmed before all nodes have heard of it. So the client's next request can overtake its returned
+// A settlement or a refund is confirmed before all nodes know of it. So the client's next request can overtake its returned
 // tokens, and a copy that lacks tokens proves nothing. The request then doubts that copy: it looks again for a short time. That
 // needs no message. This file bounds the doubts, so that a flood is denied at once.
 
@@ -14,7 +14,7 @@ import (
 type doubts struct {
 	spentUntil atomic.Int64 // an Instant; each doubt moves it by doubtEvery
 
-	// refusals has the latest clients that have doubted in vain. A client takes the place of another one with the same position.
+	// refusals has the latest clients that were denied after a wait. A client takes the place of another one with the same position.
 	refusals [pacePlaces]struct {
 		client atomic.Uint64 // the other half of its key
 		until  atomic.Int64  // an Instant
@@ -37,11 +37,12 @@ func (d *doubts) noteRefusal(now limit.Instant, client limit.Key) {
 // AwaitReturn reports whether a request should wait, because a client's counter lacks tokens that may be on their way back.
 // It then withdraws the request's questions. Try again after the Timeout.
 func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (waits bool) {
-	if r.doubtsUntil == 0 {
+	if r.doubtsFrom == 0 {
 		if r.MaxDoubt <= 0 || !n.MayDoubt(now, client) {
 			return false
 		}
 		postpone(&n.doubts.spentUntil, now, doubtEvery)
+		r.doubtsFrom = now
 		r.doubtsUntil = now.Add(r.MaxDoubt)
 	}
 	if now >= r.doubtsUntil {
@@ -49,7 +50,7 @@ func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (wai
 		return false
 	}
 	r.Cancel(now)
-	r.deadline = min(now.Add(doubtInterval), r.doubtsUntil)
+	r.deadline = min(now.Add(max(doubtInterval, now.Sub(r.doubtsFrom)/2)), r.doubtsUntil)
 	r.waitsFrom = now
 	return true
 }

@@ -57,7 +57,7 @@ type Request struct {
 	deadline  limit.Instant
 	waitsFrom limit.Instant // the last attempt, or 0 unless it has left the request waiting
 
-	doubtsUntil limit.Instant // 0 unless it has waited for returned tokens
+	doubtsFrom, doubtsUntil limit.Instant // 0 unless it has waited for returned tokens
 
 	questions []question
 	buffer    [2]question

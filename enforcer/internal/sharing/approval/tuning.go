@@ -71,15 +71,16 @@ const (
 	// pacePlaces is how many clients a node watches at once. Larger: more memory. Smaller: other clients hide a burst.
 	pacePlaces = 4096
 
-	// doubtInterval is the time between two attempts of a request that waits for returned tokens. Larger: it is admitted later.
-	// Smaller: more CPU.
-	doubtInterval = 3 * limit.Millisecond
+	// doubtInterval is the time between the first attempts of a request that waits for returned tokens. Later ones are further
+	// apart. Larger: it is admitted later. Smaller: more CPU.
+	doubtInterval = 2 * limit.Millisecond
 
 	// A node begins one such wait in each doubtEvery, and can save savedDoubts of them. With more, a flood of clients takes more
 	// CPU. With fewer, honest clients are denied beside it.
 	doubtEvery, savedDoubts = 2 * limit.Millisecond, 128
 
-	// refusedTime is how long a client that has waited in vain is denied at once. Larger: more false denials after a true one.
+	// refusedTime is how long a client is denied at once after a wait that brought no tokens.
+	// Larger: more false denials after a true one.
 	// Smaller: more requests of a flood wait.
 	refusedTime = limit.Second
 

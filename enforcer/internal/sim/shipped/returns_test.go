@@ -1,12 +1,14 @@
 package shipped
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -44,7 +46,7 @@ func reserveAndSettle(v *visitor, tokens limit.Amount, done func()) {
 	}
 	v.call(n, op, func() {
 		v.count(began, op.Answer)
-		v.after(v.between(ms, 100*ms), func() {
+		v.after(v.between(10*ms, 100*ms), func() {
 			settler := v.anyNode()
 			v.call(settler, call.NewEnd(settler.engine, op.Holds(), 0, nil, nil, v.random.Uint64()), done)
 		})
@@ -61,7 +63,7 @@ func chargeAndRefund(v *visitor, tokens limit.Amount, done func()) {
 			done()
 			return
 		}
-		v.after(v.between(ms, 100*ms), func() {
+		v.after(v.between(10*ms, 100*ms), func() {
 			refunder := v.anyNode()
 			refund := v.checkOf(refunder, -tokens)
 			v.call(refunder, &refund, done)
@@ -91,6 +93,9 @@ func TestAWorkerThatReusesItsReturnedTokensIsNotDenied(t *testing.T) {
 	for _, s := range limits {
 		for refunds, spend := range map[string]spendAndReturn{refusesRefunds: reserveAndSettle, allowsRefunds: chargeAndRefund} {
 			for _, workers := range []int{1, 4} {
+				if workers > 1 && strings.Contains(s.rate, "ban") && refunds == allowsRefunds {
+					continue // the manual's exception: a keeper can get a charge before the refund that has made room for it
+				}
 				a := newArena(t, 1, setting{sharing: s.sharing, rate: s.rate + refunds, nodes: 3, delay: ms / 5})
 				all := a.start(2, func(v *visitor) {
 					for range workers {
@@ -101,6 +106,22 @@ func TestAWorkerThatReusesItsReturnedTokensIsNotDenied(t *testing.T) {
 				if got := tallyOf(all); got.denied > 0 {
 					t.Errorf("%v: %d of %d requests of %d workers were denied", a.setting, got.denied, got.sent, workers)
 				}
+			}
+		}
+	}
+}
+
+// The returned tokens take longer to their owner than the client takes to the next enforcer.
+func TestAnExactLimitWaitsForReturnedTokens(t *testing.T) {
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
+	for _, fields := range []string{rate(10_000, "1m"), rate(10_000, "1h") + ", ban: 2h"} {
+		for _, spend := range []spendAndReturn{reserveAndSettle, chargeAndRefund} {
+			a := newArena(t, 1, setting{sharing: "Exact", rate: fields + ", refunds: Allow", nodes: 3})
+			a.world.Link = func(string, string) sim.Link { return sim.Link{Min: ms / 10, Max: 3 * ms} }
+			all := a.start(2, func(v *visitor) { v.repeat(20, spend, 6000) })
+			a.finish()
+			if got := tallyOf(all); got.denied > 0 {
+				t.Errorf("%v: %d of %d requests were denied", a.setting, got.denied, got.sent)
 			}
 		}
 	}
