@@ -84,7 +84,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		if s.matched[x.match].Quota.Paused && x.Rule != nil && x.Rule.IsLong() {
 			waiter = b.countWithoutOwner(now, x, waiter)
 		}
-		b.lease.Take(now, &x.Charge, waiter)
+		b.takeOrKeepDenial(now, s, x, waiter)
 		x.Cost = cost
 		waits = waits || x.Outcome == lease.Pending
 		admits = admits && (x.shadow || x.Outcome != lease.Denied)

@@ -57,14 +57,30 @@ func (b *backendSet) doubtsDenial(now limit.Instant, s *scratch, w lease.Waiter)
 	m := &s.matched[x.match]
 	meter := s.meterOf(m)
 	lacksTokens := !x.Unavailable && m.Cost > 0 && m.Cost <= m.Quota.Burst
-	if !lacksTokens || meter.HasQueue() || meter.Fair != nil || !s.returnsTokens(m) || !b.lease.HasPeers() {
+	refillsMeanwhile := x.Reading.RetryAfter <= approval.MaxDoubt // the wait would pace a greedy client, and put off its ban
+	if !lacksTokens || refillsMeanwhile || meter.HasQueue() || meter.Fair != nil || !s.returnsTokens(m) || !b.lease.HasPeers() {
 		return false
 	}
 	waits = !b.isUsedUpForGood(now, s, m, &s.results[x.match]) && b.doubt(now, s, m.Key, w)
 	if waits {
-		b.lease.Refresh(x.ID.Key)
+		s.waiting.Doubted = &approval.Denial{Client: m.Key, At: now, Reading: x.Reading}
 	}
 	return waits
+}
+
+// takeOrKeepDenial takes the tokens of an Exact charge. If the request has doubted a denial, and the owner does not answer again,
+// that denial stands. Otherwise a doubt would let onUnreachable admit a client that is known to be over its limit.
+func (b *backendSet) takeOrKeepDenial(now limit.Instant, s *scratch, x *exactCharge, w lease.Waiter) {
+	isDoubted := s.waiting != nil && s.waiting.Doubted != nil && s.waiting.Doubted.Client == s.matched[x.match].Key
+	if isDoubted {
+		x.DeniedAt = s.waiting.Doubted.At
+		x.OnUnreachable = lease.Deny
+	}
+	b.lease.Take(now, &x.Charge, w)
+	if isDoubted && x.Outcome == lease.Denied && x.Unavailable {
+		x.Unavailable = false
+		x.Reading = s.waiting.Doubted.Reading
+	}
 }
 
 // doubt reports whether a request waits for the returned tokens of a client. Its next attempt then begins without questions.

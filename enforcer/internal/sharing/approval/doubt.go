@@ -3,6 +3,7 @@ package approval
 import (
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -38,7 +39,7 @@ func (d *doubts) noteRefusal(now limit.Instant, client limit.Key) {
 // It then withdraws the request's questions. Try again after the Timeout.
 func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (waits bool) {
 	if r.doubtsFrom == 0 {
-		if r.MaxDoubt <= 0 || !n.MayDoubt(now, client) {
+		if r.MaxDoubt < minDoubt || !n.MayDoubt(now, client) {
 			return false
 		}
 		postpone(&n.doubts.spentUntil, now, doubtEvery)
@@ -53,4 +54,11 @@ func (r *Request) AwaitReturn(now limit.Instant, n *Node, client limit.Key) (wai
 	r.deadline = min(now.Add(max(doubtInterval, now.Sub(r.doubtsFrom)/2)), r.doubtsUntil)
 	r.waitsFrom = now
 	return true
+}
+
+// Denial is the answer of an Exact counter's owner that a request has doubted. It stands unless that owner answers again.
+type Denial struct {
+	Client  limit.Key
+	At      limit.Instant
+	Reading decide.Reading
 }

@@ -50,6 +50,9 @@ type Request struct {
 	// MaxDoubt is how long it can wait for returned tokens before that, see AwaitReturn.
 	MaxDoubt limit.Span
 
+	// Doubted is nil unless the request has waited for returned tokens after a denial by an Exact limit.
+	Doubted *Denial
+
 	// Waited is how long it has waited for both.
 	Waited limit.Span
 

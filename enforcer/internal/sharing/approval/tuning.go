@@ -71,6 +71,9 @@ const (
 	// pacePlaces is how many clients a node watches at once. Larger: more memory. Smaller: other clients hide a burst.
 	pacePlaces = 4096
 
+	// minDoubt is the shortest time that is worth such a wait. Smaller: on a busy machine, more calls miss a short deadline.
+	minDoubt = 5 * limit.Millisecond
+
 	// doubtInterval is the time between the first attempts of a request that waits for returned tokens. Later ones are further
 	// apart. Larger: it is admitted later. Smaller: more CPU.
 	doubtInterval = 2 * limit.Millisecond

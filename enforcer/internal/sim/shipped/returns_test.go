@@ -127,6 +127,27 @@ func TestAnExactLimitWaitsForReturnedTokens(t *testing.T) {
 	}
 }
 
+func TestADoubtedDenialStandsIfTheOwnerFallsSilent(t *testing.T) {
+	for _, timeout := range []limit.Span{envoyTimeout, limit.Second} {
+		for node := range 3 {
+			a := newArena(t, 1, setting{sharing: "Exact", rate: rate(10_000, "1m") + ", refunds: Allow, onUnreachable: Admit", nodes: 3, delay: ms / 5, patience: timeout})
+			v := a.start(1, func(*visitor) {})[0]
+			a.finish()
+			first := v.checkOf(a.nodes[0], 6000)
+			v.call(a.nodes[0], &first, func() {})
+			a.finish()
+			second := v.checkOf(a.nodes[node], 6000)
+			v.call(a.nodes[node], &second, func() {})
+			a.world.Run(ms)
+			a.world.Link = func(string, string) sim.Link { return sim.Link{Loss: 1} }
+			a.finish()
+			if got := second.Answer.Verdict; !got.Denied || got.Unavailable || got.RetryAfter < limit.Second {
+				t.Errorf("%v: node %d answers %+v, want the owner's denial", a.setting, node, got)
+			}
+		}
+	}
+}
+
 func TestAFloodDoesNotWaitForReturnedTokens(t *testing.T) {
 	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	const requests, fitting, seconds, nodes = 3000, 10, 3, 3
