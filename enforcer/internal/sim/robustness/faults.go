@@ -190,6 +190,9 @@ func (r *runner) crash(e *Event, enforcers, guests []int) {
 	}
 	r.awaitState(Ready, "to be ready", enforcers)
 	r.start(Guest, guests...)
+	if e.Volume == OldVolume && e.Before == 1 && r.Script.Enforcers > 1 { // its volume names enforcers that will not return
+		r.wait(volumeWait)
+	}
 }
 
 func (r *runner) cut(lasts time.Duration, between func(a, b int) bool) {
