@@ -223,20 +223,6 @@ func (a *account) localExcess(e *Event) float64 {
 	return a.tolerates(localCountEnded, a.sizeIn(e.effect())*a.nodesIn(e.Interval))
 }
 
-// overcharge returns how many tokens Gossip may have predicted because of an event, although no client used them.
-func (a *account) overcharge(e *Event) float64 {
-	predicted := prediction
-	switch {
-	case a.Sharing == "Local" || a.isExact():
-		return 0
-	case e.Kind == Overrides: // nodes with the old policy predict the usage of those with records
-		predicted = policyDelay
-	case e.planned():
-		return 0
-	}
-	return a.tolerates(usagePredicted, a.busiest(time.Second, e.effect())*predicted.Seconds())
-}
-
 // total adds up a bound over the events that may affect an interval.
 func (a *account) total(in Interval, bound func(*Event) float64) (sum float64) {
 	for i := range a.Events {

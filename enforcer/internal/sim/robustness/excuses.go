@@ -87,7 +87,6 @@ var (
 
 // Excuses for unused tokens and slots, and for long waits.
 var (
-	usagePredicted   = newExcuse("yield: predicted usage stayed charged")
 	idleInTakeover   = newExcuse("yield: slots were free while their owner changed")
 	idleWithoutOwner = newExcuse("yield: nodes without an owner could not return slots")
 	waitedAtPaused   = newExcuse("inTime: the call waited at a paused node")

@@ -219,7 +219,7 @@ func (a *account) checkYield() string {
 	if a.isFair() && !a.Wait { // the promise is about its rate; greedy clients have no claim to a burst that an outage has saved
 		want = min(want, int(a.sizeAt(calm.To)*calmTime.Seconds()/a.period().Seconds()))
 	}
-	if bound := minYield*float64(want) - a.margin() - a.total(calm.widen(a.period()-time.Second, 0), a.overcharge); float64(got) < bound {
+	if bound := minYield*float64(want) - a.margin(); float64(got) < bound {
 		miss := fmt.Sprintf("got only %d tokens from %v to %v; a single counter admits %d", got, calm.From, calm.To, want)
 		if !a.voids(Yield, calm, miss) {
 			return miss
