@@ -119,6 +119,23 @@ func TestEnforcersThatHaveStartedApartMeetOnlyWithTheSameTime(t *testing.T) {
 	}
 }
 
+// Members keep their streams for the time. Those break in a network partition.
+func TestMembersCompareTheirClocksAgainAfterASplit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, list, a, first := startFirst(t)
+		second := newMachine(0)
+		b := join(t, n, list, "b", addressB, second.runs)
+		awaitOthers(t, 5*time.Second, map[*peer]string{a: "b of 2", b: "a of 2"})
+		<-time.After(time.Minute)
+		n.Split(func(address string) bool { return address == addressA })
+		<-time.After(20 * time.Second)
+		n.Sever(nil)
+		awaitOthers(t, 20*time.Second, map[*peer]string{a: "b of 2", b: "a of 2"})
+		second.offset.Store(int64(time.Hour))
+		holdsWithin(t, 4*time.Second, "a warning", func() bool { return len(first.clocks.Wrong()) > 0 })
+	})
+}
+
 func TestAPeerOfAReleaseWithoutTimesIsMet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New(t, 1)
