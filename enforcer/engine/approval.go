@@ -35,7 +35,9 @@ func (s *decision) mayAskOwner(m *match.Charge) bool {
 
 // asksOwner reports whether a match needs an approval now.
 func (b *backendSet) asksOwner(now limit.Instant, s *scratch, m *match.Charge) bool {
-	return s.mayAskOwner(m) && (!s.approvalRule(m).IsLarge() || b.approvals.IsSudden(now, s.approvalRule(m), useOf(m)))
+	rule := s.approvalRule(m)
+	isCalm := rule.IsLarge() && !b.approvals.IsSudden(now, rule, useOf(m)) // most requests end here
+	return !isCalm && s.mayAskOwner(m)
 }
 
 func useOf(m *match.Charge) approval.Use {

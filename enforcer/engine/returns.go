@@ -27,7 +27,7 @@ func (s *decision) mayGetTokensBack(m *match.Charge) bool {
 // needsReturnedTokens reports whether returned tokens matter for a match even outside of a sudden burst. A reservation may need all
 // that its client has left, and a ban would outlast the mistake. Other calm clients can lose only their last few requests.
 func (s *decision) needsReturnedTokens(m *match.Charge) bool {
-	return s.mayGetTokensBack(m) && (s.reservesFor(m) || s.rules.Bans[m.Limit] != nil)
+	return (s.reservesFor(m) || s.rules.Bans[m.Limit] != nil) && s.mayGetTokensBack(m)
 }
 
 // awaitReturn reports whether a gathered request has to wait for returned tokens. That usually happens before it takes a slot.
