@@ -265,6 +265,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 	for _, m := range f.Missing {
 		all = append(all, []string{"reads", m, "which the request does not have"})
 	}
+	if f.Method != "" {
+		all = append(all, []string{"method", fmt.Sprintf("%.200q", f.Method), "as some servers read it"})
+	}
 	if f.Path != "" {
 		all = append(all, []string{"path", fmt.Sprintf("%.200q", f.Path), "as some servers read it"})
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // inNetworkFunction is text.inNetwork('10.0.0.0/8') and text.inNetwork(['10.0.0.0/8', 'fc00::/7']).
@@ -20,10 +22,10 @@ var errNoAddress = errors.New("inNetwork needs an IP address, and the request ha
 
 // ParseNetwork reads a network in CIDR notation. An IPv4 network that is written as IPv6 is IPv4.
 func ParseNetwork(text string) (_ netip.Prefix, ok bool) {
-	const mapped = 96 // bits before an IPv4 address that is written as IPv6
+	const wrapper = 96 // bits before an IPv4 address that is written as IPv6
 	n, err := netip.ParsePrefix(text)
-	if err == nil && n.Addr().Is4In6() && n.Bits() >= mapped {
-		n = netip.PrefixFrom(n.Addr().Unmap(), n.Bits()-mapped)
+	if inner := canonical.Unwrap(n.Addr()); inner.Is4() && n.Bits() >= wrapper {
+		n = netip.PrefixFrom(inner, n.Bits()-wrapper)
 	}
 	return n, err == nil
 }
@@ -47,7 +49,7 @@ func checkInNetwork(tree *ast.AST, e ast.Expr) error {
 		if _, ok := ParseNetwork(text); ok {
 			continue
 		}
-		if address, ok := Address(text); ok {
+		if address, ok := canonical.Address(text); ok {
 			return errorAt(tree, arg, "%s is an address: write '%s/%d'", quote(text), address, address.BitLen())
 		}
 		return errorAt(tree, arg, "%s is no network: write an address and its bits, such as '10.0.0.0/8' or '2001:db8::/32'", quote(text))
@@ -64,7 +66,7 @@ func parseNetworks(texts []string) []netip.Prefix {
 }
 
 func inNetworks(text string, networks []netip.Prefix) (bool, error) {
-	address, ok := Address(text)
+	address, ok := canonical.Address(text)
 	if !ok {
 		return false, errNoAddress
 	}

@@ -34,7 +34,7 @@ func (s *String) Spell(typed string) (key string, ok bool) {
 func (s *String) NetworkOf(address string) (_ string, ok bool) {
 	keys := slices.DeleteFunc(s.form.keysOf(address), func(key string) bool {
 		_, isNetwork := ParseNetwork(key)
-		_, isAddress := Address(key)
+		_, isAddress := canonical.Address(key)
 		return key == address || !isNetwork && !isAddress
 	})
 	if len(keys) != 1 {
@@ -226,7 +226,7 @@ func (f *keyForm) apply(value string) (key string, ok bool) {
 	case prefixedForm:
 		return f.text + value, true
 	case addressForm:
-		address, ok := Address(value)
+		address, ok := canonical.Address(value)
 		return address.String(), ok
 	case hostForm:
 		var h request.HTTP

@@ -8,6 +8,7 @@ import (
 	"github.com/google/cel-go/common/types"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 var errNoPeriod = errors.New("period.start is unknown here")
@@ -48,7 +49,7 @@ func (l Lookup) Get(in *Input) string {
 	}
 	switch l.From {
 	case Method:
-		return in.HTTP.Method
+		return in.method()
 	case Path:
 		return in.HTTP.Path
 	case RawPath:
@@ -66,7 +67,7 @@ func (l Lookup) Get(in *Input) string {
 		_, account := in.HTTP.Principal.Workload()
 		return account
 	case Header:
-		return request.Find(in.HTTP.Headers, l.Name)
+		return header(in.HTTP, l.Name)
 	case Query, JSON:
 		return in.parameter(l, true)
 	case Cookie:
@@ -79,6 +80,16 @@ func (l Lookup) Get(in *Input) string {
 		return l.ofRoute(in.HTTP.Route)
 	}
 	return ""
+}
+
+const authorizationHeader = "authorization"
+
+func header(h *request.HTTP, name string) string {
+	value := request.Find(h.Headers, name)
+	if name == authorizationHeader {
+		return canonical.Authorization(value)
+	}
+	return value
 }
 
 func (l Lookup) ofRoute(r *request.Route) string {
@@ -131,7 +142,7 @@ func (l Lookup) reader() func(*Input) string {
 			if in.HTTP == nil {
 				return ""
 			}
-			return request.Find(in.HTTP.Headers, l.Name)
+			return header(in.HTTP, l.Name)
 		}
 	case Path:
 		return func(in *Input) string {

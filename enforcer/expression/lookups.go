@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/google/cel-go/common/ast"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // Lookups is the sorted set of values that some expressions can read. If an expression computes the name of a header,
@@ -32,6 +34,19 @@ func (s Lookups) Has(l Lookup) bool {
 func (s Lookups) Uses(p Place) bool {
 	i, _ := slices.BinarySearchFunc(s, Lookup{From: p}, compareLookups)
 	return i < len(s) && s[i].From == p
+}
+
+// WithMethodHeaders adds the headers that can replace the method, if the set has that. Callers must send them, and they must
+// not conflict, although no expression names them.
+func (s Lookups) WithMethodHeaders() Lookups {
+	if !s.Uses(Method) {
+		return s
+	}
+	all := slices.Clone(s)
+	for _, name := range canonical.MethodHeaders {
+		all = append(all, Lookup{From: Header, Name: name})
+	}
+	return NewLookups(all)
 }
 
 // Names returns the sorted names that are read at a place, such as Header. All means that any other name can be read too.

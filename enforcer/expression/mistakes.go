@@ -38,6 +38,10 @@ func mistakeInCall(call ast.CallExpr) string {
 		}
 	case overloads.StartsWith, overloads.EndsWith, overloads.Contains:
 		return neverMatches(call.Target(), call.FunctionName(), args[0])
+	case overloads.Matches:
+		if call.IsMemberFunction() {
+			return routerNotation(call.Target(), args[0])
+		}
 	case operators.LogicalAnd:
 		if text := Contradiction(conjuncts(args[0]), conjuncts(args[1])); text != "" {
 			return text + ": write || to accept either"

@@ -24,6 +24,12 @@ func TestMistakes(t *testing.T) {
 		"request.path == '/api/*'":                                                         "startsWith('/api/')",
 		"request.rawPath == '/users/{id}'":                                                 "request.rawPath.matches('^/users/[^/]+$')",
 		"request.path.startsWith('/v1.0/{org}/items/')":                                    `matches('^/v1\\.0/[^/]+/items/')`,
+		"request.path == '/users/:id'":                                                     "matches('^/users/[^/]+$')",
+		"request.path.matches('^/users/:id$')":                                             "':id' stands for a segment only in a router",
+		"request.path.matches('/users/{id}/orders')":                                       "'{id}' stands for",
+		"request.rawPath.matches('/users/<int:id>')":                                       "'<int:id>' stands for",
+		"request.path.matches('/users/*/orders')":                                          "'*' stands for",
+		"request.headers['authorization'].startsWith('bearer ')":                           "write 'Bearer '",
 		"request.path.endsWith('*.png')":                                                   "plain text",
 		"request.path == '/a?b=c'":                                                         "request.query['name']",
 		"request.path == '/a%20b'":                                                         "write '/a b'",
@@ -47,6 +53,9 @@ func TestMistakes(t *testing.T) {
 		"request.path == '/100%' || request.rawPath == '/a%20b'":                    "",
 		"request.path.startsWith('/a') && request.path == '/a/b'":                   "",
 		"request.path in ['/a', '/b'] && request.path in ['/b', '/c']":              "",
+		"request.path.matches('^/a/*$|/[^/:]+:get$|/x{2}/.*/(?:b)|[/:a-z]|^/{2}')":  "",
+		"request.path == '/models/a:get' || request.host.matches('/:id')":           "",
+		"request.headers['authorization'].startsWith('Bearer sk-')":                 "",
 		"request.path != '/a' && request.path != '/b'":                              "",
 		"request.headers['a'] == 'x' && request.headers['b'] == 'y*'":               "",
 		"source.principal.startsWith('spiffe://a/')":                                "",
@@ -70,7 +79,7 @@ func TestInNetwork(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for address, want := range map[string]bool{"10.1.2.3": true, "11.0.0.1": false, "[2001:db8::1]:443": true, "2001:db9::1": false, "::ffff:10.0.0.1": true, "192.0.2.9": true} {
+		for address, want := range map[string]bool{"10.1.2.3": true, "11.0.0.1": false, "[2001:db8::1]:443": true, "2001:db9::1": false, "::ffff:10.0.0.1": true, "192.0.2.9": true, "64:ff9b::192.0.2.9": true} {
 			if got, err := e.Eval(&expression.Input{HTTP: &request.HTTP{Source: address}}); got != want || err != nil {
 				t.Errorf("%s is %t for %s, with the error %v", source, got, address, err)
 			}

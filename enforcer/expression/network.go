@@ -1,14 +1,14 @@
 package expression
 
 import (
-	"net/netip"
-	"strings"
 	"unsafe"
 
 	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // networkFunction is text.network(bits6) and text.network(bits4, bits6). It returns the network
@@ -56,23 +56,10 @@ func checkNetwork(tree *ast.AST, e ast.Expr) error {
 	return nil
 }
 
-// Address returns the address in a text that may also have a port or a zone. An IPv4 address
-// that is written as IPv6 is IPv4.
-func Address(text string) (_ netip.Addr, ok bool) {
-	if text == "" {
-		return netip.Addr{}, false // ParseAddr would allocate an error
-	}
-	if colon := strings.IndexByte(text, ':'); colon >= 0 {
-		text, _, _ = strings.Cut(withoutPort(text, colon), "%") // remove the zone
-	}
-	address, err := netip.ParseAddr(text)
-	return address.Unmap(), err == nil
-}
-
 // appendTo appends the network of an address to out. If the text is not an address, it returns
 // false and appends nothing.
 func (n network) appendTo(out []byte, text string) (_ []byte, ok bool) {
-	address, ok := Address(text)
+	address, ok := canonical.Address(text)
 	if !ok {
 		return out, false
 	}
@@ -85,20 +72,6 @@ func (n network) appendTo(out []byte, text string) (_ []byte, ok bool) {
 	}
 	prefix, err := address.Prefix(bits)
 	return prefix.AppendTo(out), err == nil
-}
-
-// withoutPort removes the port from an address, because it differs for each connection of a
-// client. Colon is the position of the first colon.
-func withoutPort(text string, colon int) string {
-	switch {
-	case text[0] == '[':
-		if inner, _, ok := strings.Cut(text[1:], "]"); ok {
-			return inner
-		}
-	case strings.IndexByte(text[colon+1:], ':') < 0: // IPv6 without brackets has no port
-		return text[:colon]
-	}
-	return text
 }
 
 // network returns the network of an address. The text is valid until Input.Reuse.

@@ -3,12 +3,11 @@ package expression_test
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // networkOf returns the value of source.address.network(arguments) for an address.
@@ -99,9 +98,6 @@ func TestNetworksDoNotAllocate(t *testing.T) {
 	}
 }
 
-// port matches the port and the brackets of an address. Its group is the address.
-var port = regexp.MustCompile(`(?s)^(?:\[([^\]]*)\].*|([^:]*):[^:]*)$`)
-
 // FuzzNetwork compares the network of any text with package netip.
 func FuzzNetwork(f *testing.F) {
 	for _, address := range []string{"203.0.113.9", "2001:db8:1:2:3:4:5:6", "::ffff:10.1.2.3", "fe80::1%eth0", "::1%", "", "a:b", "1.2.3.4%x", "[::1]:80", "1.2.3.4:80"} {
@@ -119,13 +115,8 @@ func FuzzNetwork(f *testing.F) {
 		if err != nil || network != network.Masked() || network.String() != got {
 			t.Fatalf("the network of %q is %q, which is not canonical: %v", text, got, err)
 		}
-		if m := port.FindStringSubmatch(text); m != nil {
-			text = m[1] + m[2]
-		}
-		withoutZone, _, _ := strings.Cut(text, "%")
-		address, err := netip.ParseAddr(withoutZone)
-		if err != nil || !network.Contains(address.Unmap()) {
-			t.Fatalf("the network %s does not contain %q: %v", network, text, err)
+		if address, _ := canonical.Address(text); !network.Contains(address) {
+			t.Fatalf("the network %s does not contain %q", network, text)
 		}
 	})
 }

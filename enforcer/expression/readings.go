@@ -7,8 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
-// Readings goes through the ways in which servers may read a request. A parameter or a field can have several values,
-// as in n=1&n=50, and a reading chooses one value for each.
+// Readings goes through the ways in which servers may read a request. A parameter, a field or the method can have several
+// values, as in n=1&n=50, and a reading chooses one value for each.
 //
 // Evaluate some expressions, and repeat that while Next returns true. Only what they read has a choice, so a list that a
 // condition skips adds no readings. The zero value is ready.
@@ -25,16 +25,17 @@ type Readings struct {
 	repeats bool // this is not the first reading
 }
 
-// source identifies a parameter or a field.
+// source identifies a parameter, a field or the method.
 type source struct {
 	name     string
 	spelling canonical.Spelling
 	query    canonical.Query // from a descriptor; "" for the query and the body of the request
+	isMethod bool
 }
 
 type parameter struct {
 	source
-	first, end int // of its values in Readings.texts, which are sorted and distinct
+	first, end int // of its values in Readings.texts, which are distinct and, after a sent method, sorted
 	chosen     int // the same kind of position
 
 	mayLack   bool // its first value is "" only because of looselyMatched
@@ -151,9 +152,13 @@ func (r *Readings) add(from ambiguous, s source) int {
 	if mayLack {
 		r.texts = append(r.texts, "")
 	}
-	if found := r.texts[first:]; len(found) > 1 {
+	unsorted := first
+	if s.isMethod { // the first reading is the request as it was sent
+		unsorted++
+	}
+	if found := r.texts[unsorted:]; len(found) > 1 {
 		slices.Sort(found)
-		r.texts = r.texts[:first+len(slices.Compact(found))]
+		r.texts = r.texts[:unsorted+len(slices.Compact(found))]
 	}
 	r.known = append(r.known, parameter{source: s, first: first, end: len(r.texts), chosen: first, mayLack: mayLack})
 	return len(r.known) - 1
@@ -169,6 +174,18 @@ func (in *Input) parameter(l Lookup, inspects bool) string {
 	}
 	in.noBody = in.noBody || in.HTTP.JSON == nil
 	return in.choose(in.HTTP.JSON, source{name: l.Name, spelling: canonical.AnySpelling}, inspects)
+}
+
+// method returns the method in the current reading.
+func (in *Input) method() string { return in.choose(methods{in.HTTP}, source{isMethod: true}, true) }
+
+// methods has the readings of a request's method, whatever name is asked for.
+type methods struct{ *request.HTTP }
+
+func (m methods) Get(string) string { return m.Method }
+
+func (m methods) AppendValues(to []string, _ string, _ canonical.Spelling) []string {
+	return canonical.AppendOtherMethods(append(to, m.Method), m.HTTP)
 }
 
 // hasReadings reports whether a name can have several values at a place.

@@ -43,6 +43,8 @@ func neverMatches(value ast.Expr, how string, other ast.Expr) string {
 		remedy = cmp.Or(c.forTarget("request.path"), c.forPath())
 	case lookup.From == RawPath:
 		remedy = c.forTarget("request.rawPath")
+	case lookup == Lookup{From: Header, Name: authorizationHeader} && c.isStart():
+		remedy = c.forAuthorization()
 	case lookup.From == SourceAddress:
 		remedy = c.forAddress()
 	case lookup.From == SourcePrincipal && c.isStart() && strings.Contains(literal, "/") && !request.Principal(literal).IsURI():
@@ -85,6 +87,14 @@ func (c comparison) forMethod() string {
 		return "a request has one method: write request.method in ['GET', 'POST']"
 	}
 	return c.unless(strings.ToUpper(c.literal), "request.method is in upper case")
+}
+
+func (c comparison) forAuthorization() string {
+	scheme, token, found := strings.Cut(c.literal, " ")
+	if !found {
+		return ""
+	}
+	return c.unless(canonical.Scheme(scheme)+" "+strings.TrimLeft(token, " "), "the scheme of this header has its usual case, and one space follows it")
 }
 
 func (c comparison) forHost() string {
@@ -130,8 +140,23 @@ func (c comparison) forTarget(variable string) string {
 	return ""
 }
 
-// pathParameter matches a placeholder of a router, as in /users/{id}.
-var pathParameter = regexp.MustCompile(`\{[^/{}]*\}`)
+// pathParameter matches a placeholder of a router, as in /users/{id}, /users/<id> and /users/:id.
+var pathParameter = regexp.MustCompile(`\{[^/{}]*\}|<[^/<>]*>|\B:[A-Za-z_]\w*`)
+
+// routerSegment matches a segment of a regular expression that is a router's placeholder or wildcard. A final /* is left out,
+// because it also stands for any number of slashes.
+var routerSegment = regexp.MustCompile(`/(?:(:[A-Za-z_]\w*|\{[A-Za-z_][^/]*\}|<[A-Za-z_][\w:]*>)(?:[/$(]|\\\.|$)|(\*)/)`)
+
+// routerNotation says why a pattern for the path does not match what its author meant, or returns "".
+func routerNotation(value, pattern ast.Expr) string {
+	lookup, _ := lookupOf(value)
+	text, _ := literalString(pattern)
+	found := routerSegment.FindStringSubmatch(text)
+	if found == nil || lookup.From != Path && lookup.From != RawPath {
+		return ""
+	}
+	return quote(cmp.Or(found[1], found[2])) + " stands for a segment only in a router, but matches takes a regular expression: write [^/]+ instead"
+}
 
 // asPattern returns a literal with a regular expression for a path with placeholders.
 func (c comparison) asPattern() string {
@@ -167,7 +192,7 @@ func (c comparison) forAddress() string {
 	if strings.Contains(c.literal, "*") {
 		return "* is no wildcard here: write source.address.inNetwork('10.0.0.0/8')"
 	}
-	if address, ok := Address(c.literal); ok && c.isWhole() {
+	if address, ok := canonical.Address(c.literal); ok && c.isWhole() {
 		return c.unless(address.String(), "source.address has the shortest form of an address, without a port")
 	}
 	return ""

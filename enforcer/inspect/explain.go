@@ -49,8 +49,9 @@ type Finding struct {
 	Missing []string    `json:"missing,omitempty"`
 	When    []Condition `json:"when,omitempty"`
 
-	// Path is the reading of the path for which When and Key have their values, or "" for the usual one.
-	Path string `json:"path,omitempty"`
+	// Method and Path are the readings for which When and Key have their values. Each is "" for the usual one.
+	Method string `json:"method,omitempty"`
+	Path   string `json:"path,omitempty"`
 
 	// Row is nil unless the limit reads one.
 	Row *Row `json:"row,omitempty"`
@@ -210,7 +211,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 }
 
 func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
-	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Path: f.Path, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings()}
+	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Method: f.Method, Path: f.Path, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings()}
 	out.Advice = s.Meters[f.Limit.Meter].Advice()
 	out.Needs = f.Limit.Features().Names()
 	if f.Descriptor != match.AllDescriptors {

@@ -22,8 +22,8 @@ type Finding struct {
 	// expressions. If it is not empty, the limit does not apply, and When and Key are empty.
 	Missing []string
 
-	// Path is the reading of the path for which When and Key have their values, or "" for the usual one.
-	Path string
+	// Method and Path are the readings for which When and Key have their values. Each is "" for the usual one.
+	Method, Path string
 
 	// When has the value of every condition. If the limit applies, Key has the value of every
 	// part of the key.
@@ -206,6 +206,11 @@ func (m *Matcher) describe(f Finding) Finding {
 	}
 	if f.Charge == nil {
 		return f
+	}
+	if in.HTTP != nil {
+		if method := (expression.Lookup{From: expression.Method}).Get(in); method != in.HTTP.Method {
+			f.Method = method
+		}
 	}
 	f.Key = m.keyOf(l)
 	f.Charge.Key = limit.Key{}

@@ -28,7 +28,7 @@ func TestALimitAppliesToEachReadingOfThePath(t *testing.T) {
 	type answers = map[string]string
 	logins := answers{
 		"/login": "1", "/login%0A": "1", "/;/login": "1", "/x/..;/login": "1", "/login;%2F..%2Fx": "1", "/login;/../x": "1", "/%5Clogin": "1",
-		"/x%2Fy/../login": "1", "//u@x/login#": "1", "/log%ffin": "1", "/%u006cogin": "1", "//cart/login": "", "/x%2Flogin": "",
+		"/x%2Fy/../login": "1", "//u@x/login#": "1", "/log%ffin": "1", "/%u006cogin": "1", "//x/login": "1", "/cart//login": "", "/x%2Flogin": "",
 		`/x\..\login`: "1", "/;x/%5Clogin%0A": "1", "/cart;login": "", "/users/CORP%5Clogin": "", "/login%0Ax": "", "/%3B/login": "",
 	}
 	isAdmin := []string{"request.path.startsWith('/admin')"}

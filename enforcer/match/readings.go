@@ -191,7 +191,8 @@ func chargeHighest(charges []Charge) {
 func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) {
 	first, err := tokensAfterResponse(l, in)
 	hasOtherPaths := in.HTTP != nil && in.HTTP.AmbiguousPath && l.ReadsPath()
-	if !hasOtherPaths && !l.Reads.JSON && !l.Reads.Descriptor && !l.ResponseCost.Lookups().Uses(expression.Query) {
+	lookups := l.ResponseCost.Lookups()
+	if !hasOtherPaths && !l.Reads.JSON && !l.Reads.Descriptor && !lookups.Uses(expression.Query) && !lookups.Uses(expression.Method) {
 		return first, err
 	}
 	in.Readings = new(expression.Readings)
@@ -211,7 +212,7 @@ func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) 
 	return highest, nil
 }
 
-// highestResponseCost tries the readings of the query and the body. It returns -1 if none meets the conditions and has a cost.
+// highestResponseCost tries the readings of the method, the query and the body. It returns -1 if none meets the conditions and has a cost.
 func highestResponseCost(l *policy.CompiledLimit, in *expression.Input) int64 {
 	highest := int64(-1)
 	for range maxReadings + 1 { // Match has refused a request with more

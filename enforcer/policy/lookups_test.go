@@ -64,7 +64,7 @@ func TestAComputedNameCanBeAnyHeader(t *testing.T) {
 	if !d.Lookups().Has(expression.Lookup{From: expression.Header, Name: "x-other"}) || d.HeaderReader("x-other") == nil {
 		t.Error("no limit reads x-other")
 	}
-	if domainWith(t, policy.Limit{Key: []string{"request.query[request.method]"}}).EnforcesHeaders() {
+	if domainWith(t, policy.Limit{Key: []string{"request.query[request.host]"}}).EnforcesHeaders() {
 		t.Error("a computed name of a parameter counts as a header")
 	}
 }

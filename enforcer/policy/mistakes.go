@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/clientname"
 )
 
@@ -57,6 +58,7 @@ func (c *compiler) mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit
 		}
 	}
 	checkConditions(out.When, add)
+	checkMethodParameter(out.When, add)
 	if len(out.Key) > 0 && len(out.KeyLookups()) == 0 && out.Key[0].Mistake() == nil {
 		add(".key", "the key is constant, so all clients share one counter: read a value such as source.address, or remove key")
 	}
@@ -167,6 +169,21 @@ func checkConditions(when []*expression.Bool, add warner) {
 	}
 }
 
+// checkMethodParameter finds a condition that a POST avoids by naming its method in the parameter _method. That is no reading
+// of the method, because most front ends do not see a form.
+func checkMethodParameter(when []*expression.Bool, add warner) {
+	isOverridden := func(method string) bool { return method == "PUT" || method == "PATCH" || method == "DELETE" }
+	for i, e := range when {
+		for _, r := range e.Requires() {
+			at := slices.IndexFunc(r.Values, isOverridden)
+			if r.Lookup.From == expression.Method && at >= 0 && !slices.Contains(r.Values, "POST") {
+				add(fmt.Sprintf(".when[%d]", i), "a POST with _method=%s avoids this condition, and servers such as Rails and Laravel take it for that method: "+
+					"select POST too, or add || '_method' in request.query if your server does not read _method from forms", r.Values[at])
+			}
+		}
+	}
+}
+
 // checkCalendar finds the rate of an override whose periods differ from those of the limit's own rate only by omission.
 // Inheriting the fields would move the periods of existing policies.
 func checkCalendar(field string, rate, own *Rate, add warner) {
@@ -192,7 +209,11 @@ func (o *overrides) checkReach(add warner) {
 		if at := slices.IndexFunc(o.all[i].parts, pattern.isBadNetwork); at >= 0 {
 			add(field, "%q is no network, so it matches only its own text: write an address and its bits, such as 10.0.0.0/8", o.all[i].parts[at].text)
 		}
-		checkConditions(o.all[i].conditions(), func(when, format string, args ...any) { add(field+when, format, args...) })
+		addToOverride := func(when, format string, args ...any) { add(field+when, format, args...) }
+		checkConditions(o.all[i].conditions(), addToOverride)
+		if blocks(o.all[i]) {
+			checkMethodParameter(o.all[i].conditions(), addToOverride)
+		}
 		if first := slices.IndexFunc(o.all[:i], func(earlier override) bool { return earlier.covers(&o.all[i]) }); first >= 0 {
 			add(field, "it never applies, because overrides[%d] matches all its clients, and the first match wins: move it before that one", first)
 		}
@@ -205,7 +226,7 @@ func (p pattern) isBadNetwork() bool {
 	if !found || p.network != nil || p.prefix || len(p.text) > longest {
 		return false
 	}
-	_, isAddress := expression.Address(address)
+	_, isAddress := canonical.Address(address)
 	return isAddress && strings.Trim(bits, "0123456789.") == "" && !IsNetwork(p.text)
 }
 

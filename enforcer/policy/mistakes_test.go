@@ -31,6 +31,9 @@ func TestWarnings(t *testing.T) {
 	}{
 		{when("true", "request.path == '/a'", "request.method == 'GET'"), ""},
 		{when("request.method == 'post'"), ".when[0]: 1:16: 'post' never matches"},
+		{when("request.method in ['GET', 'DELETE']"), ".when[0]: a POST with _method=DELETE avoids"},
+		{when("request.method in ['POST', 'DELETE']"), ""},
+		{when("request.method == 'PUT' || '_method' in request.query"), ""},
 		{when("request.path == '/a'", "request.path == '/b'"), ".when[1]: the limit never applies"},
 		{when("'request.method' == 'POST'"), ".when[0]: the condition reads nothing"},
 		{cost(notFound), ".when: each open request reserves a token"},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // IsNetwork reports whether a pattern of an override is a network in CIDR notation, such as
@@ -21,7 +22,7 @@ func networkOf(part string) netip.Prefix {
 		n, _ := expression.ParseNetwork(part)
 		return n
 	}
-	address, _ := expression.Address(part)
+	address, _ := canonical.Address(part)
 	return netip.PrefixFrom(address, address.BitLen())
 }
 

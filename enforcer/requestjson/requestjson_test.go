@@ -26,7 +26,8 @@ func TestFill(t *testing.T) {
 	user := []request.Entry{{Key: "user", Value: "u"}}
 	nothing := request.Values(nil)
 	login := request.HTTP{
-		Method: "POST", Path: "/login", RawPath: "//login", Host: "shop.example", Source: "203.0.113.9", Headers: request.Values{}, Query: request.Values(nil),
+		Method: "POST", Path: "/login", RawPath: "//login", AmbiguousPath: true, Host: "shop.example", Source: "203.0.113.9",
+		Headers: request.Values{}, Query: request.Values(nil),
 	}
 	for text, want := range map[string]request.Request{
 		``:   {Cost: 1, HTTP: &request.HTTP{Headers: request.Values{}, Query: nothing}},

@@ -6,18 +6,33 @@ import (
 )
 
 // Address returns the IP address in a text that may also have brackets, a port or a zone.
-// An IPv4 address that is written as IPv6 is IPv4.
+// An IPv4 address that is written as IPv6 is IPv4, see Unwrap.
 func Address(text string) (netip.Addr, bool) {
+	if text == "" { // netip would allocate an error
+		return netip.Addr{}, false
+	}
 	addr, err := netip.ParseAddr(withoutPort(strings.TrimSpace(text)))
-	return addr.Unmap().WithZone(""), err == nil
+	return Unwrap(addr.WithZone("")), err == nil
+}
+
+// nat64 is the well-known prefix behind which a translator shows IPv4 clients to an IPv6 network (RFC 6052).
+var nat64 = netip.MustParsePrefix("64:ff9b::/96")
+
+// Unwrap returns the IPv4 address in a mapped or translated one. Translators use their prefix only for public addresses. Any
+// other stays as it is, so that it never passes for an internal client or a trusted proxy.
+func Unwrap(addr netip.Addr) netip.Addr {
+	if nat64.Contains(addr) {
+		all := addr.As16()
+		if inner := netip.AddrFrom4([4]byte(all[12:])); inner.IsGlobalUnicast() && !inner.IsPrivate() {
+			return inner
+		}
+	}
+	return addr.Unmap()
 }
 
 // client returns the canonical text of an address. Other text, such as a name that an
 // application gives its client, stays as it is.
 func client(text string) string {
-	if text == "" { // spares the error of netip
-		return ""
-	}
 	addr, ok := Address(text)
 	if !ok {
 		return text

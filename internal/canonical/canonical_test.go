@@ -26,6 +26,7 @@ func TestOneRequestHasOneDescription(t *testing.T) {
 			t.Errorf("%+v: %v", r, err)
 		}
 		got.RawPath = ""
+		got.AmbiguousPath = false // like RawPath, it describes the spelling
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%+v (-want +got):\n%s", r, diff)
 		}
@@ -131,5 +132,16 @@ func TestACanonicalRequestCostsNoAllocation(t *testing.T) {
 		}
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestATranslatedClientHasItsOwnAddress(t *testing.T) {
+	for sent, want := range map[string]string{
+		"64:ff9b::cb00:7109": "203.0.113.9", "[64:ff9b::203.0.113.9]:443": "203.0.113.9", "64:ff9b:1::cb00:7109": "64:ff9b:1::cb00:7109",
+		"64:ff9b::10.0.0.1": "64:ff9b::a00:1", "64:ff9b::127.0.0.1": "64:ff9b::7f00:1",
+	} {
+		if got, _ := canonical.Address(sent); got.String() != want {
+			t.Errorf("%s is %s, want %s", sent, got, want)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 //	semicolon  Tomcat removes ;parameters from each segment, and Fastify 4 ends the path at the first one.
 //	           Both do so before they decode escapes and resolve dot segments.
 //	//u@host/  Express and Koa may take it for an authority. Express looks again after the prefix of each router.
+//	//host/    At the beginning of a path, the URL parsers of Node and PHP take it for a host.
 //	escapes    Jetty 9 decodes %uXXXX, and takes some punctuation for hex digits. Bottle drops bytes that are not UTF-8.
 //	backslash  Sinatra and some others read it as a slash.
 //	..         nginx first decodes %2F and merges slashes. Jetty only decodes, and the URL parser of Hono does neither.
@@ -39,7 +40,7 @@ func isAmbiguous(raw string) bool {
 			}
 		}
 	}
-	return withoutAuthorities(raw) != raw
+	return withoutAuthorities(raw) != raw || withoutHost(raw) != raw
 }
 
 // ambiguousEscapes lack their percent sign.
@@ -55,7 +56,10 @@ func OtherPaths(raw string) []string {
 		}
 	}
 	beforeSemicolon, _, _ := strings.Cut(raw, ";")
-	for _, encoded := range distinct(raw, withoutParameters(raw), beforeSemicolon, withoutAuthorities(raw), withoutParameters(withHexDigits(raw))) {
+	for _, encoded := range distinct(
+		raw, withoutParameters(raw), beforeSemicolon, withoutAuthorities(raw), withoutParameters(withHexDigits(raw)),
+		withoutHost(raw), withoutHostByWebRules(raw),
+	) {
 		for _, p := range resolutions(encoded) {
 			add(p)
 			add(strings.ReplaceAll(strings.TrimSuffix(p, "\n"), "\n", "%0A"))
@@ -147,6 +151,23 @@ func withoutAuthorities(raw string) string {
 		return raw
 	}
 	return strings.Join(kept, "/")
+}
+
+// withoutHost removes the first segment of a path that begins with several slashes.
+func withoutHost(raw string) string {
+	if !strings.HasPrefix(raw, "//") {
+		return raw
+	}
+	_, rest, _ := strings.Cut(strings.TrimLeft(raw, "/"), "/")
+	return "/" + rest
+}
+
+// withoutHostByWebRules is withoutHost for a parser that follows the URL Standard, to which a backslash is a slash.
+func withoutHostByWebRules(raw string) string {
+	if text := slashed(raw); strings.HasPrefix(text, "//") {
+		return withoutHost(text)
+	}
+	return raw
 }
 
 // Jetty 9 reads each of falseDigits as the hex digit at the same position of trueDigits.

@@ -15,7 +15,7 @@ func describe(target string) (h request.HTTP) {
 
 func TestOrdinaryPathsHaveOneReading(t *testing.T) {
 	for _, raw := range []string{
-		"/login", "/a%20b/%3Bc", "/a%250A", "/projects/a%2Fb", "//api/users", "/users/a@b.example", "/r/https://site/@a", "/a%20<b>", "/.well-known/x", "/a/./b", "/v1..v2", "/caf%C3%A9", "/café",
+		"/login", "/a%20b/%3Bc", "/a%250A", "/projects/a%2Fb", "/api//users", "/users/a@b.example", "/r/https://site/@a", "/a%20<b>", "/.well-known/x", "/a/./b", "/v1..v2", "/caf%C3%A9", "/café",
 	} {
 		if got := OtherPaths(raw); len(got) > 0 || describe(raw).AmbiguousPath {
 			t.Errorf("%q is ambiguous, with the other readings %q", raw, got)
@@ -35,6 +35,7 @@ func TestOtherPaths(t *testing.T) {
 		"/login%0A;%zz":         {"/login%0A;%zz", "/login\n", "/login", "/login%0A"},
 		"/files/../x":           {"/files/../x"},
 		"/%6;ey;x":              {"/%6", "/key"},
+		"//api/users":           {"/users"},
 		"/caf%E9":               {"/caf"},
 		`named by a program\;x`: {"named by a program/;x", `named by a program\`, "named by a program/"},
 	} {
@@ -47,13 +48,15 @@ func TestOtherPaths(t *testing.T) {
 // Each spelling has reached a handler of the server.
 func TestTheReadingsOfRealServers(t *testing.T) {
 	for server, spellings := range map[string][]string{
-		"Tomcat":    {"/api/;/login", "/api/x/..;/login", "/api/login;%2F..%2Fx"},
-		"Fastify 4": {"/api/login;/../x"},
-		"Sinatra":   {`/api/x\..\login`, "/api%5Clogin"},
-		"Hono":      {"/api/x%2Fy/../login", "/api//../login", "/api/%2F/../login", "/api//%2e%2E/login", `/api\\..\login`},
-		"Jetty 9":   {"/api;%2Fx//../login", "/api/%u006cogin", "/api%u002flogin", "/api/%6<ogin", "/api/%u006<ogin", "/api/log%6@n", "/api/log%6`n;x"},
-		"Express":   {"//u@x/api/login#", `/\u@x/api/login#`, `/api\u@x/login#`, "/api//u@x:1/login#", `/api///:u@x\login?#`},
-		"Bottle":    {"/api/login%ff", "/api/log%ffin", "/api/%85login", "/api/login\xff"},
+		"Tomcat":     {"/api/;/login", "/api/x/..;/login", "/api/login;%2F..%2Fx"},
+		"Fastify 4":  {"/api/login;/../x"},
+		"Sinatra":    {`/api/x\..\login`, "/api%5Clogin"},
+		"Hono":       {"/api/x%2Fy/../login", "/api//../login", "/api/%2F/../login", "/api//%2e%2E/login", `/api\\..\login`},
+		"Jetty 9":    {"/api;%2Fx//../login", "/api/%u006cogin", "/api%u002flogin", "/api/%6<ogin", "/api/%u006<ogin", "/api/log%6@n", "/api/log%6`n;x"},
+		"Express":    {"//u@x/api/login#", `/\u@x/api/login#`, `/api\u@x/login#`, "/api//u@x:1/login#", `/api///:u@x\login?#`},
+		"Node's URL": {"//x/api/login", "///x:1/api/login", `/\x/api/login`, `//x\api/login`, "//x/y/../api/login"},
+		"PHP":        {"//x/api/login", `//x\y/api/login`},
+		"Bottle":     {"/api/login%ff", "/api/log%ffin", "/api/%85login", "/api/login\xff"},
 	} {
 		for _, target := range spellings {
 			if h := describe(target); !h.AmbiguousPath || !slices.Contains(OtherPaths(h.RawPath), "/api/login") {

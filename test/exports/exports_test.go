@@ -36,6 +36,7 @@ const module = "github.com/sluice-dev/sluice"
 var releases = map[string]map[string]string{
 	"c2c3f4bc": {
 		"enforcer/decide.Params.Estimated: removed": "all small sliding windows keep their times, so it has nothing to switch off",
+		"enforcer/expression.Address: removed":      "it was a second parser of addresses, which knew fewer spellings",
 	},
 }
 

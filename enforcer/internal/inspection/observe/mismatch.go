@@ -189,7 +189,7 @@ func addressIn(part *expression.String, value string) (netip.Addr, bool) {
 		return netip.Addr{}, false
 	}
 	address, _, _ := strings.Cut(value, "/")
-	return expression.Address(address)
+	return canonical.Address(address)
 }
 
 // isProxy reports whether a request seems to have the address of a proxy. A proxy may name its client in X-Forwarded-For. Otherwise

@@ -17,14 +17,14 @@ func TestSharesHaveTheOverrideThatARequestSelected(t *testing.T) {
 	l.Overrides = []policy.Override{
 		{Key: []string{"/partner"}, Weight: 2},
 		{When: []string{"request.method == 'PUT'"}, Weight: 5},
-		{When: []string{"request.method == 'HEAD'"}, Unlimited: true},
+		{When: []string{"request.method == 'OPTIONS'"}, Unlimited: true},
 	}
 	o := observed(t, p)
 	o.Shares() // starts the sample
 	for _, r := range []request.HTTP{
 		{Method: "GET", Path: "/free"},
 		{Method: "GET", Path: "/partner"},
-		{Method: "HEAD", Path: "/monitor"},
+		{Method: "OPTIONS", Path: "/monitor"},
 		{Method: "GET", Path: "/upgraded"},
 		{Method: "PUT", Path: "/upgraded"},
 	} {

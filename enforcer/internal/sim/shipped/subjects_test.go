@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -250,7 +251,7 @@ func (g guesser) host() string {
 
 func (g guesser) address() string {
 	for {
-		if address, ok := expression.Address(g.word()); ok {
+		if address, ok := canonical.Address(g.word()); ok {
 			return address.String()
 		}
 	}

@@ -1,0 +1,36 @@
+package canonical
+
+import (
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// MethodHeaders are the headers with which many servers let a client replace the method of its request.
+var MethodHeaders = [...]string{"x-http-method", "x-http-method-override", "x-method-override"}
+
+// AppendOtherMethods appends the methods whose handler a server may run for a request, apart from the one that was sent. Those
+// are the methods in MethodHeaders, and GET for HEAD. The result may have repetitions.
+func AppendOtherMethods(to []string, h *request.HTTP) []string {
+	to = appendMethod(to, h.Method, h.Method)
+	for _, name := range MethodHeaders {
+		list := request.Find(h.Headers, name)
+		for list != "" { // a proxy may have joined several lines
+			var method string
+			method, list, _ = strings.Cut(list, ",")
+			to = appendMethod(to, strings.ToUpper(strings.TrimFunc(method, isBlank)), h.Method)
+		}
+	}
+	return to
+}
+
+// appendMethod appends the readings of one method, except the one that was sent.
+func appendMethod(to []string, method, sent string) []string {
+	if method != sent && method != "" {
+		to = append(to, method)
+	}
+	if method == "HEAD" && sent != "GET" {
+		to = append(to, "GET")
+	}
+	return to
+}
