@@ -35,7 +35,10 @@ func keepsAbandoned(l policy.Limit) bool { return l.InFlight != nil && l.InFligh
 func checkBystanders(t *testing.T, p policy.Policy, l policy.Limit) {
 	p.Limits = []policy.Limit{l}
 	domain := compile(t, p).Domain(p.Domain)
-	bystanders := []*request.HTTP{anonymous(http.MethodGet, "/login")}
+	var bystanders []*request.HTTP
+	if p.Name != "model-routes" { // its purpose is to deny each page that it does not list
+		bystanders = append(bystanders, anonymous(http.MethodGet, "/login"))
+	}
 	for _, path := range wordsOf(l) {
 		bystanders = append(bystanders, anonymous(http.MethodOptions, path))
 	}
