@@ -11,7 +11,7 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
   limits:
   - name: servers
-    when: ["request.method == 'POST'"] # an idle WebSocket would keep its slot
+    when: ["!(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE'])"] # an idle WebSocket would keep its slot
     algorithm: FairShare
     key: ["jwt['org']"]
     inFlight: {requests: 32, timeout: 10m}

@@ -10,11 +10,10 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
   limits:
   - name: by-body
-    when: # only calls that name a model, because a limit refuses a body that it cannot read, such as a file
-    - request.method == 'POST'
-    - >-
-      request.path.matches('(?i)/(completions?|responses|interactions|messages|embed(dings?)?|(audio|images)/[a-z]+|api/chat)/?$') ||
-      request.path.matches('(?i)(/(generate(_stream)?|infill|invocations|encode|rerank)/?|^/)$')
+    when: # all calls but the listed ones. List each route that takes a raw file, because a limit refuses a body that it cannot read.
+    - "!(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE'])"
+    - "!request.path.matches('/(files|uploads(/[^/]+/(parts|complete))?|api/blobs/[^/]+|cancel|count_tokens|input_tokens|(de)?tokenize|apply-template)$')"
+    - "!request.path.matches('/models/[^/]+:((stream)?[gG]enerateContent|countTokens)$')"
     key:
     - jwt['org']
     - >-
@@ -28,7 +27,7 @@ spec:
     onDeny: {format: OpenAI}
   - name: by-path # Gemini's generateContent names the model in the path
     when:
-    - jwt['org'] != '' || request.method == 'POST'
+    - jwt['org'] != '' || !(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE'])
     - request.path.matches('(?i):(stream)?generateContent/?$')
     key: ["jwt['org']", "request.path.matches('/models/gemini-[.0-9]+-flash:[A-Za-z]+$') ? 'flash' : 'other'"]
     rate: {requests: 20, per: 1m}

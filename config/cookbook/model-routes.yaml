@@ -10,8 +10,10 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
   limits:
   - name: other-routes
-    when:
-    - request.method in ['POST', 'PUT']
+    when: # each line lists what is allowed
+    - request.method != 'OPTIONS'
+    - "!(request.method in ['GET', 'HEAD'] && request.path.matches('^/(health|v1/models(/.+)?)$'))"
+    - "!(request.method in ['GET', 'HEAD', 'DELETE'] && request.path.matches('^/v1/responses/[^/]+(/input_items)?$'))"
     - "!request.path.matches('^/v1/(chat/completions|completions|responses|messages|messages/count_tokens|embeddings|rerank)$')"
     - "!request.path.matches('^/(generate|generate_stream|completions?|infill|invocations|embeddings?|encode|tokenize|detokenize|apply-template)?$')"
     key: ["jwt['org']"]

@@ -13,7 +13,7 @@ spec:
   usage: {format: Auto}
   limits:
   - name: tokens
-    when: ["request.method == 'POST'"]
+    when: ["!(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE'])"]
     algorithm: FairShare
     key: ["jwt['org']"]
     cost: usage.total # a call reserves its prompt plus max_tokens, and pays its real usage when it ends

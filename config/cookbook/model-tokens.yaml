@@ -10,13 +10,13 @@ spec:
   usage: {format: Auto}
   limits:
   - name: input
-    when: ["jwt['org'] != '' || request.method == 'POST' || 'upgrade' in request.headers"] # calls without a team share one rate
+    when: ["jwt['org'] != '' || !(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE']) || 'upgrade' in request.headers"] # calls without a team share one rate
     key: ["jwt['org']"]
     cost: usage.input + usage.cacheWrite
     rate: {requests: 30000, per: 1m}
     onDeny: {format: Anthropic}
   - name: output
-    when: ["jwt['org'] != '' || request.method == 'POST' || 'upgrade' in request.headers"]
+    when: ["jwt['org'] != '' || !(request.method in ['GET', 'HEAD', 'OPTIONS', 'DELETE']) || 'upgrade' in request.headers"]
     key: ["jwt['org']"]
     cost: usage.output
     rate: {requests: 8000, per: 1m}

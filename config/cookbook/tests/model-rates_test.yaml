@@ -60,6 +60,10 @@ tests:
     expect: {status: 429, limit: by-body}
   - request: {method: POST, claims: {org: acme}, path: /, json: {model: llama}}
     expect: {status: 429, limit: by-body}
+  - request: {method: PUT, claims: {org: acme}, path: /generate, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
+  - request: {method: POST, claims: {org: acme}, path: /v1/score, json: {model: llama}}
+    expect: {status: 429, limit: by-body}
   - request: {method: POST, claims: {org: acme}, path: /tokenize, json: {model: llama}}
     expect: {outcome: not_limited}
 - name: a visit to the login page and a preflight use no quota

@@ -50,3 +50,15 @@ tests:
     expect: {status: 403, limit: other-routes}
   - request: {method: POST, path: '/vertex%0A/generate', claims: {org: a}}
     expect: {status: 403, limit: other-routes}
+- name: a server's administration is denied with any method
+  steps:
+  - request: {method: GET, path: /flush_cache, claims: {org: a}}
+    expect: {status: 403, limit: other-routes}
+  - request: {method: DELETE, path: /api/delete, claims: {org: a}}
+    expect: {status: 403, limit: other-routes}
+  - request: {method: DELETE, path: /v1/models/llama, claims: {org: a}}
+    expect: {status: 403, limit: other-routes}
+  - request: {method: GET, path: /v1/models/llama, headers: {x-http-method-override: DELETE}, claims: {org: a}}
+    expect: {status: 403, limit: other-routes}
+  - request: {method: OPTIONS, path: /v1/messages}
+    expect: {outcome: not_limited}
