@@ -39,6 +39,7 @@ type Hold struct {
 	id       string            // "" if Options.Fallback has granted the hold
 	request  *limitsv1.Request // nil for the slots of a check
 	estimate int64             // may be Unknown
+	usage    *limitsv1.Usage   // the estimate for limits that read it; may be nil
 	awaited  *awaitedResponse  // nil unless a check has reserved for a response cost, or has waited for a slot
 
 	mu       sync.Mutex
@@ -94,10 +95,10 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	in := &limitsv1.ReserveRequest{Request: q.Request, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate}
+	in := &limitsv1.ReserveRequest{Request: q.Request, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate, Usage: r.Usage.message()}
 	answer, err := c.enforcer.Reserve(limited, in)
 	err = markCertificate(err)
-	hold := &Hold{client: c, request: q.Request, estimate: cost}
+	hold := &Hold{client: c, request: q.Request, estimate: cost, usage: in.GetUsage()}
 	switch {
 	case ctx.Err() != nil:
 		c.cancelGrant(in, answer)
@@ -242,9 +243,21 @@ func (h *Hold) Settle(ctx context.Context, cost int64) error {
 func (h *Hold) Release() {
 	ctx, cancel := context.WithTimeout(context.Background(), holdCallTimeout)
 	defer cancel()
-	if err := h.deliver(ctx, h.settlement(h.estimate)); err != nil {
+	if err := h.deliver(ctx, h.keepingEstimates()); err != nil {
 		h.client.reporter.failedSettlement(h.request != nil && h.estimate != 0, err)
 	}
+}
+
+// keepingEstimates returns the settlement that leaves all reserved tokens charged, or nil if there is nothing to tell the pool.
+func (h *Hold) keepingEstimates() *settlement {
+	s := h.settlement(h.estimate)
+	if s != nil && h.usage != nil { // the cost alone would also replace the price of the usage
+		s.itemized = &limitsv1.ItemizedSettlement{Usage: h.usage, Request: h.request}
+		if h.estimate != Unknown {
+			s.itemized.Cost = &h.estimate
+		}
+	}
+	return s
 }
 
 // deliver sends a result of settlement.

@@ -25,6 +25,10 @@ type Request struct {
 	// KeepEstimate makes Reserve and Acquire leave their tokens charged if the hold expires, for example
 	// because this process has crashed. Otherwise the tokens return.
 	KeepEstimate bool
+
+	// Usage is what a language model is expected to use. In Reserve and Acquire, a limit whose cost reads usage.* reserves
+	// its price. With nil, such a limit reserves at least the cost.
+	Usage *Usage
 }
 
 // Descriptor has names and values.

@@ -116,6 +116,23 @@ func TestInterceptorsReportTheResponse(t *testing.T) {
 	})
 }
 
+func TestAReservationHoldsThePriceOfItsUsage(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		c := connect(t, startForResponses(t))
+		r := client.Request{Domain: "chat", Path: "/large", Usage: &client.Usage{Output: 30}}
+		hold, err := c.Reserve(t.Context(), r, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hold.Release()
+		awaitUsed(t, c, "/large", 1, 300, 100)
+		r.Usage.Output = -1
+		if _, err := c.Reserve(t.Context(), r, 100); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("a negative usage gets %v", err)
+		}
+	})
+}
+
 func TestSettleItemized(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		c := connect(t, startForResponses(t))

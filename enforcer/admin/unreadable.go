@@ -10,8 +10,9 @@ type Unreadable struct {
 }
 
 var unreadable = desc("limit_unreadable_total",
-	"Requests whose content a limit could not read, by reason: unreadable_body, conflicting_headers, invalid_cost or too_many_values. "+
-		"The outcome is refused, would_refuse (in mode Shadow), or charged (an invalid cost without onInvalidCost). A limit has this metric after its first such request.",
+	"Requests whose content a limit could not read, by reason: unreadable_body, conflicting_headers, invalid_cost, too_many_values or no_price. "+
+		"The outcome is refused, would_refuse (in mode Shadow), or charged (an invalid cost without onInvalidCost, or a response whose model has no price). "+
+		"A limit has this metric after its first such request.",
 	"namespace", "policy", "limit", "reason", "outcome")
 
 // UnreadableCollector is a prometheus.Collector for the counts that the function returns.

@@ -71,7 +71,7 @@ func (r EstimateReason) String() string {
 // unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
 // never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
-	cost := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
+	cost := e.costOf(h, req, resp)
 	if !h.countedAsOne {
 		return cost
 	}
@@ -81,4 +81,24 @@ func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *reque
 		e.store.TallyCall(ref, true, min(cost, h.Estimate)-1, false)
 	}
 	return cost
+}
+
+// costOf returns the cost of a response, and notes if the expression has no price for it.
+func (e *Engine) costOf(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
+	o := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
+	if o.Unpriced {
+		e.noteUnpriced(h, resp)
+	}
+	return o.Cost
+}
+
+// OnUnpriced sets the function that is called for each response whose usage makes the cost of a limit fail. Set it before the
+// first request.
+func (e *Engine) OnUnpriced(note func(q *request.Quota, model string)) { e.onUnpriced = note }
+
+func (e *Engine) noteUnpriced(h *ResponseHold, resp *request.Response) {
+	e.failed.Add(1)
+	if e.onUnpriced != nil {
+		e.onUnpriced(h.Limit.Quota, resp.Usage.Model)
+	}
 }

@@ -115,6 +115,9 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	if conflicts.exist() || s.stage != nil {
 		s.addShadowRefusals(conflicts)
 	}
+	if s.stage != nil || req.Usage != nil {
+		s.refuseUnpriced(req)
+	}
 	if s.rules.Paused {
 		s.pauseMatches()
 	}

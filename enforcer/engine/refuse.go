@@ -101,6 +101,28 @@ func (s *scratch) addShadowRefusals(conflicts headerConflicts) {
 	}
 }
 
+//nolint:gochecknoglobals // a constant
+var noPrice = &request.Refusal{
+	Status: 400, Detail: "Its cost cannot be computed, probably because its model has no price. Name a model that is offered.", OfValue: true, Reason: request.NoPrice,
+}
+
+// refuseUnpriced makes each limit refuse the request whose cost fails for the expected usage. A request without a prompt has
+// none, and needs no model.
+func (s *scratch) refuseUnpriced(req *request.Request) {
+	for i := range s.matched {
+		m := &s.matched[i]
+		usage := s.expectedUsage(m, req)
+		if usage == nil || *usage == (request.Usage{}) || m.Unlimited {
+			continue
+		}
+		if f := s.formulaOf(m); f.LacksPrice(req, usage) {
+			*m = match.Refused(f.Limit, noPrice)
+			m.Descriptor = f.Descriptor
+			s.failed++
+		}
+	}
+}
+
 // setRefusal replaces the matches of a limit by a refusal. It does nothing if why is nil.
 func (s *scratch) setRefusal(l *policy.CompiledLimit, why *request.Refusal) {
 	if why != nil {
@@ -131,8 +153,7 @@ func (s *scratch) fitHolds() {
 			if s.holdsFit() {
 				return
 			}
-			at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-			s.setRefusal(s.domain.Limits[at], tooManyHolds)
+			s.setRefusal(s.limitOf(m), tooManyHolds)
 			s.failed++
 			i = 0 // the matches have moved
 		}

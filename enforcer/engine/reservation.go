@@ -46,6 +46,8 @@ type Reservation struct {
 
 	state reservationState
 	grant grant // valid once it is admitted
+
+	asked map[limit.Key]limit.Amount // the tokens that earlier attempts have asked each counter's owner for
 }
 
 // reservationState says where the next call of Engine.Reserve continues.

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/costs"
 	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
@@ -10,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // A response cost is a cost expression that reads the response. A check cannot know it, so it only asks whether a token
@@ -61,66 +58,6 @@ func (s *scratch) awaitsResponse(m *match.Charge) bool {
 	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.BillRule(m) != nil)
 }
 
-// estimateResponseCosts sets the cost of each match that depends on the response to an estimate, and reports whether there was
-// such a match. The estimate is capped at what the client has left, so a client with one token is still admitted.
-func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
-	for i := range s.matched {
-		if m := &s.matched[i]; s.awaitsResponse(m) {
-			estimates = true
-			m.Cost = e.estimate(s, m, req)
-			if m.Cost == 1 {
-				continue
-			}
-			left := max(1, e.backends.tokensLeft(now, s.rules, m))
-			if left < m.Cost && s.expects(m) && s.rules.Kinds[m.Meter] == ruleset.Exact {
-				left = r.Stage.lastTokens(m.Key, s.rules.ParamsFor(m), left)
-			}
-			m.Cost = min(m.Cost, left)
-		}
-	}
-	return estimates
-}
-
-// estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
-// model is expected to have, if known, and otherwise the limit's average cost. A limit with a queue is more cautious.
-func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
-	if !s.expects(m) {
-		if hasQueue(s, m) {
-			return e.estimateInQueue(m, req, s.stage)
-		}
-		return e.costs.Of(m.Limit)
-	}
-	f := costs.Formula{Limit: s.rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
-	estimate := max(1, min(f.Expected(req, s.stage.Expected), m.Quota.Burst))
-	if s.stage.Unbounded && hasQueue(s, m) {
-		return max(estimate, e.peaks.AtMost(m.Key, largeCall(m)))
-	}
-	return estimate
-}
-
-// expects reports whether the estimate of a match comes from the model usage that the request is expected to have
-// (Stage.Expected), and not from the limit's average cost.
-func (s *scratch) expects(m *match.Charge) bool {
-	if s.stage == nil || s.stage.Expected == nil || !s.awaitsResponse(m) {
-		return false
-	}
-	l := s.rules.Snapshot.BodyReaders[m.Limit]
-	return l != nil && l.Needs.Usage != ""
-}
-
-// reserveRest raises the estimate of an admitted ticket to the whole expected cost, after it was capped at what the client
-// had left. Otherwise each token that refills would admit one more expensive request.
-func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
-	if !s.expects(m) {
-		return
-	}
-	if whole := e.estimate(s, m, req); whole > m.Cost {
-		e.records.Grow(now, t, whole)
-		e.lease.Refresh(m.Key)
-		m.Cost = t.Estimate()
-	}
-}
-
 // retryWhileHeld is when a client should try again if other requests hold its last tokens. Those requests may be settled for less,
 // or an Exact limit may still deny them.
 const retryWhileHeld = limit.Second
@@ -163,8 +100,7 @@ func deniesWithoutHolds(m *match.Charge, b record.Balance) bool {
 // noteResponseHold adds a ResponseHold to r for a match with a response cost. The hold uses the ticket's ID, or a new ID if
 // ticket is nil.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
-	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
+	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.limitOf(m), m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
 	h.hasQueue = hasQueue(s, m)
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():

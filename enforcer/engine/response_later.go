@@ -15,7 +15,7 @@ import (
 
 // ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
-	cost := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
+	cost := e.costOf(h, req, resp)
 	if h.IsTicket {
 		e.records.Fetch(now, h.Key(), nil) // for the next call of UsedUp
 	}
@@ -93,8 +93,12 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	if t == nil {
 		return false
 	}
-	if cost, reason := h.formula().Of(nil, resp); reason == costs.Known && !t.Lapsed(now) {
-		e.SettleTicket(now, t, cost, nil)
+	o := h.formula().Of(nil, resp)
+	if o.Unpriced {
+		e.noteUnpriced(h, resp)
+	}
+	if o.Reason == costs.Known && !t.Lapsed(now) {
+		e.SettleTicket(now, t, o.Cost, nil)
 	}
 	return true
 }

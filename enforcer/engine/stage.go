@@ -3,8 +3,6 @@ package engine
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -46,8 +44,6 @@ type Stage struct {
 	earlier []request.Verdict // of the first reservation
 	counted []int32           // the limit groups whose statistics have already counted the request
 	queued  []uint64          // the limits of Later that the first reservation has decided, because only that one can wait
-
-	asked map[limit.Key]limit.Amount // the tokens that earlier attempts have asked each counter's owner for
 }
 
 // ReadsBodies reports whether any limit of the domain needs the request body. If so, callers with access to the body should use
@@ -162,25 +158,8 @@ func (st *Stage) inSecond(s *scratch, m *match.Charge) bool {
 			return false
 		}
 	}
-	return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-}
-
-// lastTokens returns how many tokens to ask an Exact counter's owner for, when fewer are left than the request is expected to
-// cost. That is left, with two adjustments. A retry asks for no more than an earlier attempt, or its lease would never catch
-// up with the refill. And a counter that refills is asked for at least what refills while a request waits for an owner.
-// Otherwise parallel requests could each pass with a few new tokens before the owner learns the full estimate of the first.
-func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) limit.Amount {
-	if earlier, ok := st.asked[key]; ok {
-		left = min(left, earlier)
-	}
-	if a := p.Algorithm(); a == decide.Bucket || a == decide.Sliding {
-		left = max(left, limit.Amount(float64(p.Requests())*float64(lease.Patience)/float64(p.Per())))
-	}
-	if st.asked == nil {
-		st.asked = map[limit.Key]limit.Amount{}
-	}
-	st.asked[key] = left
-	return left
+	isLater := slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
+	return isLater || m.Doubt.Refuses() && st.first.revises(m.Limit)
 }
 
 // endSecond adds the verdicts made at the headers to the answer of the second reservation, so that it covers all limits. It

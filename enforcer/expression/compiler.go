@@ -72,7 +72,12 @@ func (c *Compiler) Int(source string) (*Int, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Int{compiled: e, numbers: numbersOf(root)}, nil
+	cost := &Int{compiled: e, numbers: numbersOf(root), measuresWork: e.reads.Usage || convertsResponse(root)}
+	if e.lookups.Uses(UsageModel) {
+		cost.models = textsIn(root)
+		cost.size.Memory += int64(len(source) + stringHeaderBytes*cap(cost.models))
+	}
+	return cost, nil
 }
 
 // compile checks and compiles the source. Common shapes become native functions, and others a

@@ -147,6 +147,9 @@ type String struct {
 type Int struct {
 	compiled[int64]
 	numbers []number
+	models  []string // see Models
+
+	measuresWork bool
 }
 
 // Tokens returns the value as a cost. A negative value is 0. If the arithmetic overflows, the cost is the highest

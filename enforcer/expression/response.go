@@ -4,8 +4,45 @@ import (
 	"math"
 	"strings"
 
+	"github.com/google/cel-go/common/ast"
+
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
+
+// stringHeaderBytes is the memory of a string in a list, without its text.
+const stringHeaderBytes = 16
+
+// Models returns the texts in a cost that reads usage.model. Among them are all models for which it lists a price. Don't
+// change the result.
+func (i *Int) Models() []string { return i.models }
+
+// MeasuresWork reports whether a cost takes an amount from the response, such as the usage or a number in a header. Other
+// costs from the response only tell outcomes apart, as one for failed logins does.
+func (i *Int) MeasuresWork() bool { return i.measuresWork }
+
+// textsIn returns the distinct string literals of an expression.
+func textsIn(root ast.Expr) (all []string) {
+	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
+		if text, ok := literalString(e); ok {
+			all = append(all, text)
+		}
+	}))
+	return sortedSet(all)
+}
+
+// convertsResponse reports whether an expression converts a header or a trailer of the response to a number.
+func convertsResponse(root ast.Expr) (found bool) {
+	search := ast.NewExprVisitor(func(e ast.Expr) {
+		l, _ := lookupOf(e)
+		found = found || l.From == ResponseHeader || l.From == ResponseTrailer && l.Name != "grpc-status"
+	})
+	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
+		if isConversion(e) {
+			ast.PreOrderVisit(e, search)
+		}
+	}))
+	return found
+}
 
 // ofResponse returns a text of the response. Without a response it is "".
 func (l Lookup) ofResponse(in *Input) string {

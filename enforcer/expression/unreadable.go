@@ -49,9 +49,8 @@ func numbersOf(root ast.Expr) (numbers []number) {
 			numbers = append(numbers, number{Lookup: Lookup{From: Query, Name: name}, anyCase: true})
 		}
 	})
-	conversions := []string{overloads.TypeConvertInt, overloads.TypeConvertUint, overloads.TypeConvertDouble}
 	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
-		if e.Kind() == ast.CallKind && slices.Contains(conversions, e.AsCall().FunctionName()) {
+		if isConversion(e) {
 			first := len(numbers)
 			ast.PreOrderVisit(e, collect)
 			for i := first; i < len(numbers); i++ {
@@ -60,6 +59,12 @@ func numbersOf(root ast.Expr) (numbers []number) {
 		}
 	}))
 	return slices.Compact(numbers)
+}
+
+// isConversion reports whether an expression converts its argument to a number.
+func isConversion(e ast.Expr) bool {
+	conversions := []string{overloads.TypeConvertInt, overloads.TypeConvertUint, overloads.TypeConvertDouble}
+	return e.Kind() == ast.CallKind && slices.Contains(conversions, e.AsCall().FunctionName())
 }
 
 // Unreadable returns the client's value because of which a cost fails, or will fail when the response has come. An

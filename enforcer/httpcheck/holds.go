@@ -72,7 +72,8 @@ type holdCall struct {
 	Timeout string `json:"timeout,omitempty"` // a duration such as 30s
 	Wait    string `json:"wait,omitempty"`    // likewise
 
-	KeepEstimate bool `json:"keepEstimate,omitempty"`
+	KeepEstimate bool   `json:"keepEstimate,omitempty"`
+	Usage        *Usage `json:"usage,omitempty"`
 }
 
 // timeout returns the timeout of a call.
@@ -95,6 +96,9 @@ func readReserve(r *http.Request, s *scratch) error {
 	}
 	var err error
 	if s.timeout, err = c.timeout(); err != nil {
+		return err
+	}
+	if s.req.Usage, err = c.Usage.Expected(); err != nil {
 		return err
 	}
 	if c.Timeout != "" { // the default says nothing about the request

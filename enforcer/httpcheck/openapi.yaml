@@ -411,6 +411,8 @@ components:
           type: string
           description: A duration from 100ms to 24h, such as 30s or 1m30s. Without it, the hold lasts 30 seconds.
         keepEstimate: {type: boolean, description: The estimate stays charged if the hold expires. By default its tokens return.}
+        usage:
+          $ref: "#/components/schemas/Usage"
     SettleRequest:
       type: object
       additionalProperties: false
@@ -437,7 +439,7 @@ components:
         neverSent: {type: boolean, description: "The request has not reached the application, so no work was done."}
     Usage:
       type: object
-      description: What cost expressions read as usage.*, in tokens of a language model.
+      description: What cost expressions read as usage.*, in tokens of a language model. In a reservation, it is the estimate for those limits.
       additionalProperties: false
       properties:
         input: {type: integer, format: int64, minimum: 0, description: Without cachedInput and cacheWrite.}

@@ -1,6 +1,7 @@
 package httpcheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ type Response struct {
 	NeverSent bool              `json:"neverSent,omitempty"`
 }
 
-// Usage is the usage of a language model in a Settlement, see request.Usage.
+// Usage is the usage of a language model in a reservation or a Settlement, see request.Usage.
 type Usage struct {
 	Input       int64  `json:"input,omitempty"`
 	CachedInput int64  `json:"cachedInput,omitempty"`
@@ -56,6 +57,28 @@ const minStatus, maxStatus = 100, 599
 
 // maxUsage bounds each number of a Usage, so that their sum cannot overflow.
 const maxUsage int64 = 1e15
+
+// maxModel is the length in bytes of the longest name of a model in a reservation. Its hold contains the name.
+const maxModel = 256
+
+// Expected checks the usage of a reservation, and returns it in the form that limits read. It returns nil for nil.
+func (u *Usage) Expected() (*request.Usage, error) {
+	if u == nil {
+		return nil, nil //nolint:nilnil // the usage is optional
+	}
+	if len(u.Model) > maxModel {
+		return nil, fmt.Errorf("usage.model has %d bytes: send a name of at most %d", len(u.Model), maxModel)
+	}
+	usage, err := u.parse()
+	return &usage, err
+}
+
+func (u *Usage) parse() (request.Usage, error) {
+	if min(u.Input, u.CachedInput, u.CacheWrite, u.Output) < 0 || max(u.Input, u.CachedInput, u.CacheWrite, u.Output) > maxUsage {
+		return request.Usage{}, fmt.Errorf("usage has a number that is out of range: send 0 to %d tokens", maxUsage)
+	}
+	return request.Usage{Input: u.Input, CachedInput: u.CachedInput, CacheWrite: u.CacheWrite, Output: u.Output, Model: u.Model}, nil
+}
 
 func (s *Settlement) isItemized() bool {
 	return s.Costs != nil || s.Response != nil || s.Usage != nil || s.Request != nil || s.Cancel
@@ -97,16 +120,13 @@ func (s *Settlement) response() (out *request.Response, err error) {
 			Status: int(r.Status), Headers: lowerNames(r.Headers), Trailers: lowerNames(r.Trailers), Aborted: r.Aborted, NeverSent: r.NeverSent,
 		}
 	}
-	if u := s.Usage; u != nil {
-		if min(u.Input, u.CachedInput, u.CacheWrite, u.Output) < 0 || max(u.Input, u.CachedInput, u.CacheWrite, u.Output) > maxUsage {
-			return nil, fmt.Errorf("usage has a number that is out of range: send 0 to %d tokens", maxUsage)
+	if s.Usage != nil {
+		out = cmp.Or(out, &request.Response{})
+		if out.Usage, err = s.Usage.parse(); err != nil {
+			return nil, err
 		}
-		if out == nil {
-			out = &request.Response{}
-		}
-		out.Usage = request.Usage{
-			Input: u.Input, CachedInput: u.CachedInput, CacheWrite: u.CacheWrite, Output: u.Output, Model: u.Model, Seen: true, Final: !out.Aborted,
-		}
+		out.Usage.Seen = true
+		out.Usage.Final = !out.Aborted
 	}
 	return out, nil
 }

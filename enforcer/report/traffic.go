@@ -42,7 +42,8 @@ const FailedRate = "rate"
 // FailedCost is the Unsupplied.Value for a cost whose field is missing in the body.
 const FailedCost = "cost"
 
-// UnreadableContent is the Unsupplied.Value for requests that a shadow limit would refuse, or whose invalid cost has passed.
+// UnreadableContent is the Unsupplied.Value for requests that a shadow limit would refuse, whose invalid cost has passed,
+// or whose model has no price.
 const UnreadableContent = "content"
 
 // MaxWait is the Unsupplied.Value for requests that were denied at once, because their callers declared no time to wait.

@@ -19,12 +19,14 @@ const (
 	ConflictingHeaders
 	InvalidCost
 	TooManyValues
+	NoPrice // a cost that reads the usage fails, usually for the name of the model
 )
 
 // String returns the reason as it appears in metrics.
 func (r RefusalReason) String() string {
 	return [...]string{
 		UnreadableBody: "unreadable_body", ConflictingHeaders: "conflicting_headers", InvalidCost: "invalid_cost", TooManyValues: "too_many_values",
+		NoPrice: "no_price",
 	}[r]
 }
 

@@ -41,6 +41,10 @@ type Request struct {
 	// reserve tokens and settle the real cost later. It does not replace the cost of a descriptor.
 	UnknownCost bool
 
+	// Usage is what the caller of a reservation expects a language model to use, or nil. A limit whose cost reads usage
+	// reserves its price.
+	Usage *Usage
+
 	// Patience is how long the caller waits for the answer. 0 means unknown. If a limit has to
 	// ask another enforcer, it stops waiting before that time.
 	Patience limit.Span

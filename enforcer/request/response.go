@@ -9,6 +9,9 @@ type Response struct {
 
 	Usage Usage
 
+	// RequestedModel is the model that the request has named, or "". It sets the price if Usage.Model has none.
+	RequestedModel string
+
 	// Aborted means that the response has not reached its end, for example because the client has left.
 	Aborted bool
 

@@ -1233,8 +1233,10 @@ type ReserveRequest struct {
 	// Leaves the reserved tokens charged if the hold expires. Otherwise they return.
 	KeepEstimate   bool  `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
 	AnswerWithinUs int64 `protobuf:"varint,4,opt,name=answer_within_us,json=answerWithinUs,proto3" json:"answer_within_us,omitempty"` // as in CheckRequest
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The estimate for limits whose cost reads usage. Without it, they reserve at least Request.cost.
+	Usage         *Usage `protobuf:"bytes,5,opt,name=usage,proto3" json:"usage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReserveRequest) Reset() {
@@ -1293,6 +1295,13 @@ func (x *ReserveRequest) GetAnswerWithinUs() int64 {
 		return x.AnswerWithinUs
 	}
 	return 0
+}
+
+func (x *ReserveRequest) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
 }
 
 // ReserveResponse has the hold, if the request is admitted.
@@ -2133,12 +2142,13 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x10answer_within_us\x18\x02 \x01(\x03R\x0eanswerWithinUs\"y\n" +
 	"\rCheckResponse\x128\n" +
 	"\tdecisions\x18\x01 \x03(\v2\x1a.sluice.limits.v1.DecisionR\tdecisions\x12.\n" +
-	"\x13knows_answer_within\x18\x02 \x01(\bR\x11knowsAnswerWithin\"\xc9\x01\n" +
+	"\x13knows_answer_within\x18\x02 \x01(\bR\x11knowsAnswerWithin\"\xf8\x01\n" +
 	"\x0eReserveRequest\x123\n" +
 	"\arequest\x18\x01 \x01(\v2\x19.sluice.limits.v1.RequestR\arequest\x123\n" +
 	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12#\n" +
 	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\x12(\n" +
-	"\x10answer_within_us\x18\x04 \x01(\x03R\x0eanswerWithinUs\"\x9b\x01\n" +
+	"\x10answer_within_us\x18\x04 \x01(\x03R\x0eanswerWithinUs\x12-\n" +
+	"\x05usage\x18\x05 \x01(\v2\x17.sluice.limits.v1.UsageR\x05usage\"\x9b\x01\n" +
 	"\x0fReserveResponse\x126\n" +
 	"\bdecision\x18\x01 \x01(\v2\x1a.sluice.limits.v1.DecisionR\bdecision\x12\x12\n" +
 	"\x04hold\x18\x02 \x01(\tR\x04hold\x12<\n" +
@@ -2288,35 +2298,36 @@ var file_limits_v1_limits_proto_depIdxs = []int32{
 	3,  // 25: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
 	0,  // 26: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
 	31, // 27: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
-	3,  // 28: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
-	31, // 29: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
-	17, // 30: sluice.limits.v1.SettleRequest.itemized:type_name -> sluice.limits.v1.ItemizedSettlement
-	28, // 31: sluice.limits.v1.ItemizedSettlement.costs:type_name -> sluice.limits.v1.ItemizedSettlement.CostsEntry
-	18, // 32: sluice.limits.v1.ItemizedSettlement.response:type_name -> sluice.limits.v1.Response
-	19, // 33: sluice.limits.v1.ItemizedSettlement.usage:type_name -> sluice.limits.v1.Usage
-	0,  // 34: sluice.limits.v1.ItemizedSettlement.request:type_name -> sluice.limits.v1.Request
-	29, // 35: sluice.limits.v1.Response.headers:type_name -> sluice.limits.v1.Response.HeadersEntry
-	30, // 36: sluice.limits.v1.Response.trailers:type_name -> sluice.limits.v1.Response.TrailersEntry
-	31, // 37: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 38: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
-	25, // 39: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
-	10, // 40: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
-	32, // 41: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
-	12, // 42: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
-	14, // 43: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
-	16, // 44: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
-	21, // 45: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	23, // 46: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
-	13, // 47: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
-	15, // 48: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
-	20, // 49: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
-	22, // 50: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	24, // 51: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
-	47, // [47:52] is the sub-list for method output_type
-	42, // [42:47] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	19, // 28: sluice.limits.v1.ReserveRequest.usage:type_name -> sluice.limits.v1.Usage
+	3,  // 29: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
+	31, // 30: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
+	17, // 31: sluice.limits.v1.SettleRequest.itemized:type_name -> sluice.limits.v1.ItemizedSettlement
+	28, // 32: sluice.limits.v1.ItemizedSettlement.costs:type_name -> sluice.limits.v1.ItemizedSettlement.CostsEntry
+	18, // 33: sluice.limits.v1.ItemizedSettlement.response:type_name -> sluice.limits.v1.Response
+	19, // 34: sluice.limits.v1.ItemizedSettlement.usage:type_name -> sluice.limits.v1.Usage
+	0,  // 35: sluice.limits.v1.ItemizedSettlement.request:type_name -> sluice.limits.v1.Request
+	29, // 36: sluice.limits.v1.Response.headers:type_name -> sluice.limits.v1.Response.HeadersEntry
+	30, // 37: sluice.limits.v1.Response.trailers:type_name -> sluice.limits.v1.Response.TrailersEntry
+	31, // 38: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 39: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
+	25, // 40: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
+	10, // 41: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
+	32, // 42: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
+	12, // 43: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
+	14, // 44: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
+	16, // 45: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
+	21, // 46: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
+	23, // 47: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	13, // 48: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
+	15, // 49: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
+	20, // 50: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
+	22, // 51: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
+	24, // 52: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	48, // [48:53] is the sub-list for method output_type
+	43, // [43:48] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_limits_v1_limits_proto_init() }

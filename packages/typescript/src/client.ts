@@ -1,7 +1,7 @@
 import { readBalance } from "./balance.js";
 import { Decide } from "./decide.js";
 import { limitedFetch } from "./fetch.js";
-import { Reservation } from "./hold.js";
+import { checkUsage, Reservation } from "./hold.js";
 import { Pool } from "./pool.js";
 import { formatDuration } from "./time.js";
 import type {
@@ -38,13 +38,15 @@ export class Client {
     options: AnyHeaders<HoldOptions>,
     work: (hold: Hold) => T | Promise<T>,
   ): Promise<T> {
-    const { expiresAfterMs = 30_000, ...checkOptions } = options;
+    const { expiresAfterMs = 30_000, usage, ...checkOptions } = options;
+    checkUsage(usage);
     const call = new Decide(this.#pool, domain, checkOptions);
     const leaseMs = call.waits ? Math.min(expiresAfterMs, firstLeaseMs) : expiresAfterMs;
     for (;;) {
       // The estimate stays because the work may have been done, although its worker has crashed.
-      const decision = await call.run("reserve", { timeout: formatDuration(leaseMs), keepEstimate: true });
-      const reservation = new Reservation(call, decision, leaseMs, expiresAfterMs);
+      const fields = { timeout: formatDuration(leaseMs), keepEstimate: true, usage };
+      const decision = await call.run("reserve", fields);
+      const reservation = new Reservation(call, decision, leaseMs, expiresAfterMs, usage);
       const isValid = leaseMs === expiresAfterMs || (await reservation.confirm(options.signal));
       if (isValid && !options.signal?.aborted) return reservation.around(work);
       await reservation.cancel();

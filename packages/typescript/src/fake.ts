@@ -1,6 +1,6 @@
 import { Client } from "./client.js";
 import { DeniedError, type SluiceError } from "./errors.js";
-import { checkReport } from "./hold.js";
+import { checkReport, checkUsage } from "./hold.js";
 import { withPlainHeaders } from "./request.js";
 import type {
   AnyHeaders,
@@ -11,6 +11,7 @@ import type {
   HoldOptions,
   Report,
   Request,
+  Usage,
 } from "./types.js";
 
 /** A call that a fake has got. */
@@ -19,6 +20,8 @@ export interface FakeCall {
   domain: string;
   request: Request;
   cost: number;
+  /** What a hold has expected a language model to use. */
+  usage?: Usage;
   /** What a hold has cost. It is missing until the hold has ended. */
   report?: Report;
 }
@@ -82,10 +85,11 @@ export class FakeClient extends Client {
   }
 
   #admit(method: FakeCall["method"], domain: string, options: AnyHeaders<HoldOptions>): FakeCall {
-    const { cost = 1, waitMs, failOpen, signal, expiresAfterMs, ...request } = options;
+    const { cost = 1, waitMs, failOpen, signal, expiresAfterMs, usage, ...request } = options;
+    checkUsage(usage);
     signal?.throwIfAborted();
     if (!Number.isSafeInteger(cost)) throw new RangeError(`cost is ${cost}: pass a whole number`);
-    const call = { method, domain, request: withPlainHeaders(request), cost };
+    const call = { method, domain, request: withPlainHeaders(request), cost, ...(usage && { usage }) };
     this.calls.push(call);
     const error = this.#errors.get(domain) ?? this.#errors.get(undefined);
     if (error) throw error;

@@ -3,7 +3,7 @@ import type { Decide } from "./decide.js";
 import type { Result } from "./pool.js";
 import { Backoff, formatDuration, parseDuration } from "./time.js";
 import { mayLeaveWork } from "./timeouts.js";
-import type { Decision, Hold, Report, Request } from "./types.js";
+import type { Decision, Hold, Report, Request, Usage } from "./types.js";
 
 const renewalsPerLifetime = 3; // so that there is time for retries
 const settlePatienceMs = 10_000; // a pool replaces a crashed enforcer sooner
@@ -20,7 +20,12 @@ export function checkReport(report: Report, isSettled: boolean): void {
   if (!Number.isSafeInteger(cost) || cost < 0) {
     throw new RangeError(`cost is ${cost}: pass a whole number from 0`);
   }
-  const unknown = Object.keys(report.usage ?? {}).find((name) => !usageFields.includes(name));
+  checkUsage(report.usage);
+}
+
+/** Throws if a usage has a field that enforcers do not know. */
+export function checkUsage(usage: Usage = {}): void {
+  const unknown = Object.keys(usage).find((name) => !usageFields.includes(name));
   if (unknown) throw new TypeError(`usage has the field ${unknown}: use ${usageFields.join(", ")}`);
 }
 
@@ -32,6 +37,7 @@ export class Reservation implements Hold {
   readonly #id: string;
   readonly #timeout: string;
   readonly #lifetimeMs: number;
+  readonly #usage?: Usage;
   readonly #ended = new AbortController();
   #expiresAt: number;
   #intervalMs: number;
@@ -39,8 +45,9 @@ export class Reservation implements Hold {
   #hasRealCost = false;
   #settlement: Report & { request?: Request };
 
-  constructor(call: Decide, decision: Decision, leaseMs: number, expiresAfterMs: number) {
+  constructor(call: Decide, decision: Decision, leaseMs: number, expiresAfterMs: number, usage?: Usage) {
     this.decision = decision;
+    this.#usage = usage;
     this.#call = call;
     this.#id = call.answer.hold ?? "";
     this.#timeout = formatDuration(expiresAfterMs);
@@ -133,7 +140,11 @@ export class Reservation implements Hold {
 
   async #settle(): Promise<void> {
     const patience = new Backoff(settlePatienceMs);
-    const { cost } = this.#settlement;
+    const { cost, usage, response } = this.#settlement;
+    if (this.#usage && !this.#hasRealCost && !usage && !response) {
+      // The cost alone would replace the price of the expected usage.
+      this.#settlement = { ...this.#settlement, usage: this.#usage, request: this.#call.request };
+    }
     const cancels = cost === 0 && this.#call.answer.slotTimeout; // 0 alone would return only the slots
     const onlyCost = cancels ? { cost, cancel: true } : { cost };
     let result = await this.#update("settle", { ...this.#settlement, ...onlyCost }, patience).catch(

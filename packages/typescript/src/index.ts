@@ -13,4 +13,5 @@ export type {
   Report,
   Request,
   TlsOptions,
+  Usage,
 } from "./types.js";

@@ -57,9 +57,11 @@ export interface CheckOptions extends Request {
 export interface HoldOptions extends CheckOptions {
   /** When the slots return if this process dies. The default is 30,000. */
   expiresAfterMs?: number;
+  /** The estimate for limits whose cost reads usage.*. Without it, they reserve at least the cost. */
+  usage?: Usage;
 }
 
-export interface FetchOptions extends Omit<HoldOptions, "cost" | "signal"> {
+export interface FetchOptions extends Omit<HoldOptions, "cost" | "usage" | "signal"> {
   waitMs: number;
   /**
    * Returns the tokens to reserve for the body of a request, which is empty for a form or a stream. The usage
@@ -99,11 +101,20 @@ export interface Decision {
   headers: Record<string, string>;
 }
 
+/** What a language model uses, in tokens. */
+export interface Usage {
+  input?: number;
+  cachedInput?: number;
+  cacheWrite?: number;
+  output?: number;
+  model?: string;
+}
+
 /** The fields of a settlement in the HTTP API. */
 export interface Report {
   cost?: number;
   costs?: Record<string, number>;
-  usage?: { input?: number; cachedInput?: number; cacheWrite?: number; output?: number; model?: string };
+  usage?: Usage;
   response?: { status: number; headers?: Record<string, string> };
 }
 

@@ -123,6 +123,14 @@ class Habits(unittest.TestCase):
         httpx.Client(transport=transport, timeout=PATIENCE).post(VENDOR)
         self.assertEqual(self.used("model"), [7])
 
+    def test_a_hold_keeps_the_price_of_its_usage(self) -> None:
+        with self.limits.hold("model", self.request, usage={"input": 1, "output": 3}):
+            self.assertEqual(self.limits.balance("model", self.request)[0].held, 4)
+        self.assertEqual(self.used("model"), [4])
+        with self.limits.hold("model", self.request, usage={"output": 5}) as hold:
+            hold.report(cost=2)
+        self.assertEqual(self.used("model"), [6])
+
     def test_a_transport_warns_once_of_a_missing_estimate(self) -> None:
         def post(domain: str, estimate: Callable[[bytes], int] | None = None) -> None:
             transport = self.limits.transport(domain, self.request, wait=PATIENCE, estimate=estimate)

@@ -71,6 +71,15 @@ test("a fetch reports the usage without an estimate", async () => {
   });
 });
 
+test("a hold keeps the price of its usage", async () => {
+  const headers = { "x-work": "expected" };
+  const balance = async () => (await limits.balance("model", { headers }))[0];
+  const during = await limits.hold("model", { headers, usage: { input: 1, output: 3 } }, balance);
+  assert.deepEqual([during?.held, (await balance())?.used], [4, 4]);
+  await limits.hold("model", { headers, usage: { output: 5 } }, (hold) => hold.report({ cost: 2 }));
+  assert.equal((await balance())?.used, 6);
+});
+
 test("a program for release 0.5 can read the headers of its options", () => {
   const options: CheckOptions = { headers: { "x-work": "Old" } };
   assert.equal(options.headers?.["x-work"]?.toLowerCase(), "old");

@@ -34,7 +34,7 @@ func TestAnUnknownCostIsAtLeastTheReservation(t *testing.T) {
 		"aborted late":  {&request.Response{Status: 200, Aborted: true, Usage: request.Usage{Output: 70, Seen: true}}, 70, aborted},
 	} {
 		var a Averages
-		got := a.Settle(id, Formula{Limit: s.Domain("web").Limits[0]}, reserved, nil, c.response)
+		got := a.Settle(id, Formula{Limit: s.Domain("web").Limits[0]}, reserved, nil, c.response).Cost
 		if got != c.want || !maps.Equal(a.Estimates(), c.estimates) {
 			t.Errorf("%s: got %d with the estimates %v, want %d with %v", name, got, a.Estimates(), c.want, c.estimates)
 		}

@@ -39,21 +39,39 @@ func (f Formula) ReadsRequest() bool {
 
 // Expected returns the cost of the usage that a request states.
 func (f Formula) Expected(req *request.Request, usage *request.Usage) limit.Amount {
-	cost, err := f.evaluate(req, &request.Response{Status: statusOK, Usage: *usage})
-	if err != nil { // it may need a header of the response
-		return limit.Amount(usage.Total())
+	if p := f.price(req, &request.Response{Status: statusOK, Usage: *usage}); !p.failed {
+		return p.cost
 	}
-	return cost
+	return limit.Amount(usage.Total()) // the cost may need a header of the response
+}
+
+// LacksPrice reports whether a cost fails for the usage that a request states, although it needs nothing else of the response.
+func (f Formula) LacksPrice(req *request.Request, usage *request.Usage) bool {
+	if reads := f.Limit.ResponseCost.Reads(); !reads.Usage || reads.Response {
+		return false
+	}
+	_, err := f.evaluate(req, &request.Response{Status: statusOK, Usage: *usage})
+	return err != nil
+}
+
+// Outcome is what a response shows of its cost.
+type Outcome struct {
+	Cost   limit.Amount
+	Reason Reason // why the real cost may be higher
+
+	// Unpriced means that the expression has failed for the usage. Unless Reason is Failed, another model's price applies.
+	Unpriced bool
 }
 
 // Settle returns the cost of a response. If that is unknown, it returns at least the reserved tokens, or the estimate of a
 // front end that has seen both bodies.
-func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req *request.Request, resp *request.Response) limit.Amount {
-	cost, reason := f.Of(req, resp)
-	if reason == Known {
-		return cost
+func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req *request.Request, resp *request.Response) Outcome {
+	o := f.Of(req, resp)
+	if o.Reason == Known {
+		return o
 	}
-	c.countEstimate(limitID, reason)
+	c.countEstimate(limitID, o.Reason)
+	o.Cost = max(o.Cost, reserved)
 	hasUsageEstimate := resp != nil && resp.Usage.Estimated && f.Limit.Needs.Usage != ""
 	if hasUsageEstimate && !f.lacksRequest(req) {
 		served := *resp
@@ -62,17 +80,18 @@ func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req 
 		if statusIsUnknown || statusIsFromProxy {
 			served.Status = statusOK
 		}
-		if estimate, err := f.evaluate(req, &served); err == nil {
-			return max(1, estimate)
+		if p := f.price(req, &served); !p.failed {
+			o.Cost = max(1, p.cost)
+			o.Unpriced = p.ofOtherModel
 		}
 	}
-	return max(cost, reserved)
+	return o
 }
 
-// Of returns what the response shows of the cost, and why the real cost may be higher.
-func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount, Reason) {
+// Of returns what the response shows of the cost.
+func (f Formula) Of(req *request.Request, resp *request.Response) Outcome {
 	if resp == nil || f.lacksRequest(req) {
-		return 0, Incomplete
+		return Outcome{Reason: Incomplete}
 	}
 	reads := f.Limit.ResponseCost.Reads()
 	unfinished := Incomplete
@@ -83,20 +102,49 @@ func (f Formula) Of(req *request.Request, resp *request.Response) (limit.Amount,
 	idle := !resp.Usage.Seen && (resp.Usage.Final || backendRefused) // a model has done no work
 	switch {
 	case resp.NeverSent && (resp.Status == 0 || !reads.Response), idle && !reads.Response:
-		return 0, Known
+		return Outcome{}
 	case resp.Status == 0 && reads.Response:
-		return 0, unfinished
+		return Outcome{Reason: unfinished}
 	}
-	cost, err := f.evaluate(req, resp)
+	p := f.price(req, resp)
+	o := Outcome{Cost: p.cost, Unpriced: p.ofOtherModel && resp.Usage.Total() > 0}
 	switch {
 	case resp.NeverSent:
-		return cost, Known
 	case resp.Aborted && f.Limit.Needs.Trailers && resp.Trailers == nil, reads.Usage && !resp.Usage.Final && !idle:
-		return cost, unfinished
-	case err != nil:
-		return 0, Failed
+		o.Reason = unfinished
+	case p.failed:
+		o.Reason = Failed
+		o.Unpriced = !reads.Response
 	}
-	return cost, Known
+	return o
+}
+
+// price is the value of a cost for a response. The cost is 0 if the expression has failed for all models.
+type price struct {
+	cost         limit.Amount
+	ofOtherModel bool
+	failed       bool
+}
+
+// price evaluates the cost. Servers answer with names that a list of prices may lack, such as a dated one. So if the expression
+// fails, the requested model sets the price. If that has none either, the most expensive model in the expression does.
+func (f Formula) price(req *request.Request, resp *request.Response) price {
+	cost, err := f.evaluate(req, resp)
+	if err == nil {
+		return price{cost: cost}
+	}
+	other := *resp
+	other.Usage.Model = resp.RequestedModel
+	if cost, err := f.evaluate(req, &other); err == nil && resp.RequestedModel != "" {
+		return price{cost: cost, ofOtherModel: true}
+	}
+	highest := price{failed: true}
+	for _, other.Usage.Model = range f.Limit.ResponseCost.Models() {
+		if cost, err := f.evaluate(req, &other); err == nil {
+			highest = price{cost: max(highest.cost, cost), ofOtherModel: true}
+		}
+	}
+	return highest
 }
 
 // lacksRequest reports whether the cost depends on a request that is not available.

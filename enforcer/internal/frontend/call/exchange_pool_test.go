@@ -308,7 +308,7 @@ func TestWhatAnItemizedSettlementCharges(t *testing.T) {
 		"a cost":               {request.Settlement{Cost: new(limit.Amount(7))}, []limit.Amount{7, 7, 7}},
 		"all three":            {request.Settlement{Costs: costs{"web/limit-0": 5}, Response: used(30), Cost: new(limit.Amount(7))}, []limit.Amount{5, 0, 7}},
 		"usage without status": {request.Settlement{Response: &request.Response{Usage: used(30).Usage}}, []limit.Amount{30, 1, 10}},
-		"a limit without hold": {request.Settlement{Costs: costs{"web/limit-3": 5}}, []limit.Amount{1, 1, 10}},
+		"a limit without hold": {request.Settlement{Costs: costs{"web/limit-3": 5}}, []limit.Amount{10, 1, 10}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newSimulatedPool(t, 2, compile(t, daily(1000, "usage.output"), daily(1000, failedLogin), daily(1000, ""), skipped))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
@@ -23,9 +24,9 @@ import (
 // Its handle, the text for the caller, is a hold.Handle. With tickets or response holds, a dot and signed bytes in base64
 // follow:
 //
-//	1 if the ID of the hold.Handle is a hold, or else 0 | tickets
+//	flags 1 | with hasModel: the length of a model's name as a varint, and that name | tickets
 //
-// With response holds, responseMark and these follow the first byte. Fields without a size are varints:
+// With response holds, responseMark and these precede the tickets. Fields without a size are varints:
 //
 //	their number 1 | for each: descriptor + 1 | position of its ticket + 1, or 0 | without a ticket: first half of its ID 8, limit 8, estimate
 type Holds struct {
@@ -34,12 +35,19 @@ type Holds struct {
 	tickets []record.Ticket
 
 	responses []engine.ResponseHold // from a handle, without their Limit
+	model     string                // that the caller of the reservation has named; only in a handle
 
 	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
 	waited    bool     // for a slot, so its queue needs to know whether a response begins; not in a handle
 
 	keepsAbandoned bool // one of the slots does; not in a handle
 }
+
+// The flags of a handle.
+const (
+	hasTokenHold = 1 << iota // the ID of the hold.Handle is a hold
+	hasModel
+)
 
 // responseMark announces response holds in a handle. It is the zero key, with which no ticket begins, so enforcers of earlier
 // releases reject the handle instead of misreading it.
@@ -74,8 +82,8 @@ func (h Holds) split() (slots, tokens Holds) {
 }
 
 // handleOf encodes the holds of a granted reservation as the text that its caller sends back to settle them. Tickets and
-// response holds are signed, so that the caller cannot change them.
-func handleOf(e *engine.Engine, r *engine.Reservation) string {
+// response holds are signed, so that the caller cannot change them. The expected usage may be nil.
+func handleOf(e *engine.Engine, r *engine.Reservation, expected *request.Usage) string {
 	tickets := r.Tickets()
 	responses := r.ResponseHolds()
 	b := []byte{0}
@@ -83,7 +91,12 @@ func handleOf(e *engine.Engine, r *engine.Reservation) string {
 		return r.Handle().String()
 	}
 	if r.HasHold() {
-		b[0] = 1
+		b[0] |= hasTokenHold
+	}
+	readsModel := func(h engine.ResponseHold) bool { return h.Limit.ResponseCost.Lookups().Uses(expression.UsageModel) }
+	if expected != nil && slices.ContainsFunc(responses, readsModel) {
+		b[0] |= hasModel
+		b = append(binary.AppendUvarint(b, uint64(len(expected.Model))), expected.Model...)
 	}
 	if len(responses) > 0 {
 		b = appendResponses(append(b, responseMark...), responses, tickets)
@@ -110,7 +123,16 @@ func appendResponses(b []byte, responses []engine.ResponseHold, tickets []record
 // parseSigned decodes the tickets and response holds in b, the signed part of a handle, and returns them with the handle's other
 // holds. The caller must have verified the signature, and b must not be empty.
 func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
-	rest, hasResponses := bytes.CutPrefix(b[1:], responseMark)
+	rest := b[1:]
+	var model []byte
+	if b[0]&hasModel != 0 {
+		length, n := binary.Uvarint(rest)
+		if n <= 0 || length > uint64(len(rest)-n) {
+			return Holds{}, errForeignHandle
+		}
+		model, rest = rest[n:][:length], rest[n:][length:]
+	}
+	rest, hasResponses := bytes.CutPrefix(rest, responseMark)
 	r := wire.NewReader(rest)
 	var responses []engine.ResponseHold
 	if hasResponses {
@@ -139,7 +161,9 @@ func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
 			h.Estimate = tickets[at].Estimate()
 		}
 	}
-	return holdsOf(handle, b[0] == 1, tickets, responses), nil
+	holds := holdsOf(handle, b[0]&hasTokenHold != 0, tickets, responses)
+	holds.model = string(model)
+	return holds, nil
 }
 
 // malformedHandle is an ErrHoldUnknown that explains what a handle looks like.

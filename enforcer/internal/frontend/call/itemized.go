@@ -191,6 +191,9 @@ func (it *itemizer) addResponseCosts(e *engine.Engine) error {
 		}
 		priced = append(priced, h)
 	}
+	if it.Response != nil {
+		it.Response.RequestedModel = it.holds.model
+	}
 	for i := range priced { // only now, because a metric counts them
 		it.costs[priced[i].ID] = e.ResponseCost(&priced[i], it.Request, it.Response)
 	}

@@ -33,6 +33,9 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	if err = c.read(ctx, deadlineOf(ctx, in.GetAnswerWithinUs()), in.GetRequest()); err == nil {
 		err = httpcheck.CheckEstimate(&c.req)
 	}
+	if err == nil {
+		c.req.Usage, err = usageOf(in.GetUsage()).Expected()
+	}
 	if err != nil {
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())

@@ -31,21 +31,24 @@ func (s *Service) settleItemized(ctx context.Context, outer *limitsv1.SettleRequ
 
 // settlementOf returns a settlement in the form that all front ends share.
 func settlementOf(in *limitsv1.ItemizedSettlement) *httpcheck.Settlement {
-	out := &httpcheck.Settlement{Cost: in.Cost, Costs: in.GetCosts()}
+	out := &httpcheck.Settlement{Cost: in.Cost, Costs: in.GetCosts(), Usage: usageOf(in.GetUsage())}
 	if r := in.GetResponse(); r != nil {
 		out.Response = &httpcheck.Response{
 			Status: int64(r.GetStatus()), Headers: r.GetHeaders(), Trailers: r.GetTrailers(), Aborted: r.GetAborted(), NeverSent: r.GetNeverSent(),
-		}
-	}
-	if u := in.GetUsage(); u != nil {
-		out.Usage = &httpcheck.Usage{
-			Input: u.GetInput(), CachedInput: u.GetCachedInput(), CacheWrite: u.GetCacheWrite(), Output: u.GetOutput(), Model: u.GetModel(),
 		}
 	}
 	if in.GetRequest() != nil {
 		out.Request = described(in.GetRequest())
 	}
 	return out
+}
+
+// usageOf returns nil for nil.
+func usageOf(u *limitsv1.Usage) *httpcheck.Usage {
+	if u == nil {
+		return nil
+	}
+	return &httpcheck.Usage{Input: u.GetInput(), CachedInput: u.GetCachedInput(), CacheWrite: u.GetCacheWrite(), Output: u.GetOutput(), Model: u.GetModel()}
 }
 
 // responseReadsOf returns what the response costs of some limits read, or nil without limits.

@@ -36,6 +36,7 @@ type doubt struct {
 	requests uint64
 	detail   string // of the first recent request, so that the status does not keep changing
 	until    limit.Instant
+	cost     string // the expression that had no price, so that an edit ends the warning
 }
 
 // noteDoubts counts what the limits of a decided request could not read.
@@ -58,22 +59,40 @@ func (o *Observer) noteDoubts(ans *request.Answer) {
 
 func (o *Observer) noteDoubt(q *request.Quota, reason request.RefusalReason, outcome, detail string) {
 	key := doubtKey{nameOf(q), reason, outcome}
-	if o.doubts.add(o.now(), key, detail) && outcome != refused {
+	var cost string
+	if reason == request.NoPrice {
+		cost = responseCostOf(o.engine.Snapshot().Limit(key.limit))
+	}
+	if o.doubts.add(o.now(), key, detail, cost) && (outcome != refused || reason == request.NoPrice) {
 		o.log.Warn("a limit cannot read some requests", "problem", new(key.warning(detail)).String())
 	}
 }
 
+// noteUnpriced counts a response for whose model the cost of a limit has failed.
+func (o *Observer) noteUnpriced(q *request.Quota, model string) {
+	o.noteDoubt(q, request.NoPrice, charged, fmt.Sprintf("%.100q", model))
+}
+
+// responseCostOf returns the source of a limit's cost from the response, or "". The limit may be nil.
+func responseCostOf(l *policy.CompiledLimit) string {
+	if l == nil || l.ResponseCost == nil {
+		return ""
+	}
+	return l.ResponseCost.Source()
+}
+
 // add counts a request, and reports whether it is the first of its kind in a while.
-func (d *doubts) add(now limit.Instant, key doubtKey, detail string) (isFirst bool) {
+func (d *doubts) add(now limit.Instant, key doubtKey, detail, cost string) (isFirst bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.all == nil {
 		d.all = map[doubtKey]doubt{}
 	}
 	known := d.all[key]
-	isFirst = known.until <= now
+	isFirst = known.until <= now || known.cost != cost
 	if isFirst {
 		known.detail = detail
+		known.cost = cost
 	}
 	known.requests++
 	known.until = now.Add(suppliedFor)
@@ -94,6 +113,9 @@ func (d *doubts) current(now limit.Instant, s *policy.Snapshot) (all []report.Un
 	for key, known := range d.of(s) {
 		l := s.Limit(key.limit)
 		isOpen := (key.outcome == wouldRefuse && l.Shadow()) || (key.outcome == charged && !l.DeniesInvalidCost)
+		if key.reason == request.NoPrice {
+			isOpen = known.cost == responseCostOf(l)
+		}
 		if isOpen && now < known.until {
 			all = append(all, key.warning(known.detail))
 		}
@@ -103,9 +125,16 @@ func (d *doubts) current(now limit.Instant, s *policy.Snapshot) (all []report.Un
 
 func (k doubtKey) warning(detail string) report.Unsupplied {
 	u := report.Unsupplied{Namespace: k.limit.Namespace, Policy: k.limit.Policy, Limit: k.limit.Limit, Value: report.UnreadableContent}
-	if k.outcome == wouldRefuse {
+	switch {
+	case k.outcome == wouldRefuse:
 		u.Message = fmt.Sprintf("limit %s would refuse some requests in mode Enforce, with %.200q: correct their clients, or what the limit reads", u.Limit, detail)
-	} else {
+	case k.outcome == refused:
+		u.Message = fmt.Sprintf("limit %s refuses some requests, because its cost fails for them, as for a model without a price: "+
+			"if you offer that model, add its price to the cost", u.Limit)
+	case k.reason == request.NoPrice:
+		u.Message = fmt.Sprintf("the cost of limit %s fails for some responses, such as one from the model %s, so they pay as the requested model, "+
+			"or else as the most expensive one: add a price for that name", u.Limit, detail)
+	default:
 		u.Message = fmt.Sprintf("limit %s may charge some requests too little, because %.100s is negative or no number: "+
 			"set onInvalidCost: Deny to refuse them", u.Limit, detail)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -32,5 +33,29 @@ func TestEachUnreadableRequestIsCounted(t *testing.T) {
 		if got := fmt.Sprint(o.Unsupplied()); !strings.Contains(got, c.warning) {
 			t.Errorf("%+v: the warnings are %s", c, got)
 		}
+	}
+}
+
+func TestAModelWithoutAPriceGivesAWarningUntilTheCostChanges(t *testing.T) {
+	o := observed(t, shopPolicy("p", "'a'", "usage.output * {'small': 2}[usage.model]"))
+	f := frontend(o, "http")
+	reserve := func(model string) string {
+		handle, _ := f.Reserve(&request.Request{Domain: "p", Cost: 1, Usage: &request.Usage{Output: 1, Model: model}}, &request.Answer{}, time.Minute)
+		return handle
+	}
+	reserve("other")
+	response := &request.Response{Usage: request.Usage{Output: 1, Model: "small-2", Seen: true, Final: true}}
+	if err := f.SettleItemized(t.Context(), reserve("small"), &request.Settlement{Response: response}); err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(o.unreadable(), o.Unsupplied())
+	for _, want := range []string{"no_price refused 1", "no_price charged 1", "refuses some requests", `the model "small-2"`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s lacks %s", got, want)
+		}
+	}
+	load(t, o, policy.New("default", []policy.Policy{shopPolicy("p", "'a'", "usage.output")}))
+	if got := fmt.Sprint(o.Unsupplied()); strings.Contains(got, "price") {
+		t.Errorf("the warnings stay: %s", got)
 	}
 }

@@ -72,6 +72,7 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 	undecided, undecidedErr := admin.NewUndecided(registry, extproc.Unanswered, extproc.Incomplete, extproc.Unreadable)
 	o := &Observer{Latency: latency, Refused: refused, Undecided: undecided, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
 	o.Roster = denials.NewRoster(e, now)
+	e.OnUnpriced(o.noteUnpriced)
 	return o, errors.Join(callsErr, latencyErr, refusedErr, undecidedErr, registry.Register(admin.UnreadableCollector(o.unreadable)))
 }
 

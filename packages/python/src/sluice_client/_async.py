@@ -19,7 +19,7 @@ from ._hold import Cancel, Confirm, Hold, Renew, Reservation, Settle
 from ._loop import MAX_PARALLEL, Loops
 from ._tls import Certificates, TLSFiles
 from ._transport import AsyncTransport, Estimate
-from ._types import Balance, Decision, Request
+from ._types import Balance, Decision, Request, Usage
 
 # The equal calls that wait at the pool, each on a connection. Further ones wait in this process.
 MAX_WAITING = 32
@@ -63,12 +63,13 @@ class AsyncClient:
         request: Request | None = None,
         *,
         cost: int = 1,
+        usage: Usage | None = None,
         wait: float = 0,
         fail_open: bool | None = None,
         expires_after: float = 30,
     ) -> AsyncHolding:
         """See Client.hold. The renewals need the event loop, so do not block it."""
-        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after)
+        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after, usage)
         return AsyncHolding(lambda: self._hold(make_call, expires_after))
 
     @asynccontextmanager

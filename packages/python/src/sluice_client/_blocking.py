@@ -20,7 +20,7 @@ from ._hold import Cancel, Confirm, Hold, Renew, Reservation, Settle
 from ._idle import Idle
 from ._tls import Certificates, TLSFiles
 from ._transport import Estimate, Transport
-from ._types import Balance, Decision, Request
+from ._types import Balance, Decision, Request, Usage
 
 
 class Client:
@@ -74,6 +74,7 @@ class Client:
         request: Request | None = None,
         *,
         cost: int = 1,
+        usage: Usage | None = None,
         wait: float = 0,
         fail_open: bool | None = None,
         expires_after: float = 30,
@@ -81,9 +82,10 @@ class Client:
         """Keeps slots and an estimated cost while a block runs, or raises a SluiceError before it.
 
         The arguments are those of check. If this process dies, the slots return after expires_after seconds.
+        A limit whose cost reads usage.* reserves the price of usage, or else at least the cost.
         As a decorator, it makes a hold for each call of a function.
         """
-        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after)
+        make_call = partial(Decide, self._pool, domain, request, cost, wait, fail_open, expires_after, usage)
         return Holding(lambda: self._hold(make_call, expires_after))
 
     def balance(self, domain: str, request: Request | None = None) -> list[Balance]:

@@ -12,7 +12,7 @@ import httpx
 from ._call import Call, Pool, Result, body_of, describe, parse_duration, plain_mapping, raise_refusal
 from ._errors import DeniedError, RejectedError, UnavailableError, UnknownDomainError
 from ._failures import is_outage
-from ._types import Decision, Request
+from ._types import Decision, Request, Usage, check_usage
 
 LONGEST_WAIT = 60.0  # seconds of one attempt; no limit allows more
 MAX_FAILURES = 3  # of a call that does not wait
@@ -37,17 +37,20 @@ class Decide(Call):
         wait: float,
         fail_open: bool | None,
         expires_after: float | None = None,
+        usage: Usage | None = None,
     ) -> None:
         if not 0 <= wait < math.inf:
             raise ValueError(f"wait is {wait}: pass a number of seconds, or 0")
         if not isinstance(cost, int):
             raise TypeError(f"cost is {cost!r}: pass an int")
+        check_usage(usage)
         self.fields = dict(request or {})
-        for name in self.fields.keys() & {"cost", "wait", "timeout"}:
+        for name in self.fields.keys() & {"cost", "wait", "timeout", "usage"}:
             raise ValueError(f"the request has the field {name}: use the arguments of the call instead")
         super().__init__(pool, wait or pool.timeout)
         self.domain = domain
         self.cost = cost
+        self.usage = usage
         self.waits = wait > 0
         self.answer: Mapping[str, Any] = {}
         self._fails_open = (not self.waits and cost >= 0) if fail_open is None else fail_open
@@ -77,6 +80,8 @@ class Decide(Call):
             return self.pool.request("check", self.domain, body, self.attempt_wait)
         body["timeout"] = f"{self.lease:.3f}s"
         body["keepEstimate"] = True  # the work may have been done, although its worker has crashed
+        if self.usage is not None:
+            body["usage"] = self.usage
         return self.pool.request("reserve", self.domain, body, self.attempt_wait)
 
     def _is_own_fault(self, result: Result) -> bool:

@@ -15,7 +15,7 @@ from ._call import Call
 from ._decide import Decide
 from ._errors import DeniedError, SluiceError
 from ._hold import Settle
-from ._types import Balance
+from ._types import Balance, Usage
 
 NO_SERVER = "http://fake.invalid"
 
@@ -31,6 +31,9 @@ class FakeCall:
 
     report: dict[str, Any] = field(default_factory=dict)
     """What a hold has cost. It is empty until the hold has ended."""
+
+    usage: Usage | None = None
+    """What a hold has expected a language model to use."""
 
 
 class _Fake:
@@ -74,6 +77,7 @@ class _Fake:
     def _admit(self, call: Decide, body: dict[str, Any]) -> dict[str, str]:
         fields = {name: body[name] for name in call.fields}
         noted = FakeCall("hold" if "timeout" in body else "check", call.domain, fields, call.cost)
+        noted.usage = call.usage
         self.calls.append(noted)
         if error := self._errors.get(call.domain, self._errors.get(None)):
             raise error.with_traceback(None)

@@ -11,11 +11,10 @@ from ._call import Call, Result, body_of, describe, log, parse_duration
 from ._decide import Decide
 from ._errors import RejectedError
 from ._timeouts import may_leave_work
+from ._types import Usage, check_usage
 
 RENEWALS_PER_LIFETIME = 3  # so that there is time for retries
 SETTLE_PATIENCE = 10.0  # seconds; a pool replaces a crashed enforcer sooner
-
-USAGE_FIELDS = ["input", "cachedInput", "cacheWrite", "output", "model"]
 
 # Only its name tells whether a limit is meant to count tokens or calls.
 LIMIT_OF_TOKENS = re.compile("/.*(tokens|tpm)")
@@ -78,7 +77,7 @@ class Hold:
         *,
         cost: int | None = None,
         costs: Mapping[str, int] | None = None,
-        usage: Mapping[str, int | str] | None = None,
+        usage: Usage | None = None,
         response: Mapping[str, Any] | None = None,
     ) -> None:
         """Sets what the work has really cost. It replaces the estimate when the block ends.
@@ -90,8 +89,7 @@ class Hold:
             raise RuntimeError("the hold is settled: call report inside the with block")
         if cost is not None and (not isinstance(cost, int) or cost < 0):
             raise ValueError(f"cost is {cost!r}: pass an int from 0")
-        for name in (usage or {}).keys() - USAGE_FIELDS:
-            raise ValueError(f"usage has the field {name!r}: use {', '.join(USAGE_FIELDS)}")
+        check_usage(usage)
         reservation.has_real_cost |= cost is not None
         fields = {"cost": cost, "costs": costs, "usage": usage, "response": response}
         if usage is not None or response is not None:  # a cost expression may read the request too
@@ -169,6 +167,9 @@ class Settle(Call):
         if self._cost["cost"] == 0 and "slotTimeout" in reservation.call.answer:
             self._cost["cancel"] = True  # 0 alone would return only the slots
         self._body = reservation.settlement | self._cost
+        is_reported = reservation.has_real_cost or self._body.keys() & {"usage", "response"}
+        if reservation.call.usage is not None and not is_reported:  # the cost would replace its price
+            self._body |= {"usage": reservation.call.usage, "request": reservation.call.fields}
 
     def request(self) -> httpx.Request:
         try:

@@ -14,6 +14,17 @@ class Headers(Protocol):
     def __getitem__(self, name: str, /) -> str | None: ...
 
 
+Usage = Mapping[str, int | str]
+"""What a language model uses: the tokens input, cachedInput, cacheWrite and output, and the model."""
+
+USAGE_FIELDS = ["input", "cachedInput", "cacheWrite", "output", "model"]
+
+
+def check_usage(usage: Usage | None) -> None:
+    for name in (usage or {}).keys() - USAGE_FIELDS:
+        raise ValueError(f"usage has the field {name!r}: use {', '.join(USAGE_FIELDS)}")
+
+
 class Request(TypedDict, total=False):
     """A request to limit, as in the HTTP API. Set the fields that the limits of its domain read."""
 
