@@ -35,7 +35,7 @@ func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
 func sluicePrepareRequest(filter unsafe.Pointer, s *C.stream) {
 	defer panics.Recover()
 	h := heldOf(s)
-	if h.download.AsksForUsage() {
+	if h.download.ForbidsCompression() {
 		C.set_header(filter, viewOf("accept-encoding"), viewOf("identity"))
 	}
 	if h.upload.AsksForUsage() {

@@ -46,9 +46,9 @@ func (p project) tryHabits(t *testing.T, url string) {
 	p.start(t, env, "node", "habits.js").succeeds()
 }
 
-// tryUsage lets both packages read the responses with which the enforcer is tested.
+// tryUsage lets both packages read the calls with which the enforcer is tested.
 func (p project) tryUsage(t *testing.T) {
-	check(t, os.WriteFile(filepath.Join(string(p), "responses.json"), must(json.Marshal(modeltest.Responses())), 0o600))
+	check(t, os.WriteFile(filepath.Join(string(p), "calls.json"), must(json.Marshal(modeltest.Calls())), 0o600))
 	t.Run("Python", func(t *testing.T) { p.run(t, python, "usage.py") })
 	t.Run("TypeScript", func(t *testing.T) { p.run(t, "node", "--expose-gc", "usage.js") })
 }

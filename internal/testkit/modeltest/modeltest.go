@@ -1,7 +1,8 @@
-// Package modeltest has the responses of language models from which the enforcer and the packages must read the same usage.
+// Package modeltest has the calls to language models for which the enforcer and the packages must find the same price.
 package modeltest
 
 import (
+	"cmp"
 	_ "embed"
 
 	"sigs.k8s.io/yaml"
@@ -9,21 +10,27 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-//go:embed responses.yaml
+//go:embed calls.yaml
 var file []byte
 
-// Response is an entry of responses.yaml, which explains the fields.
-type Response struct {
-	Name, Type, Body string
-	Headers          map[string]string
-	Usage            request.Usage
-	Cost             int64
+// Call is an entry of calls.yaml, which explains the fields.
+type Call struct {
+	Name, Server  string
+	Path, Request string
+	Type, Body    string
+	Headers       map[string]string
+	Usage         request.Usage
+	Cost          int64
 }
 
-// Responses returns all entries.
-func Responses() (all []Response) {
+// Calls returns all entries.
+func Calls() (all []Call) {
 	if err := yaml.UnmarshalStrict(file, &all); err != nil {
 		panic(err)
+	}
+	for i := range all {
+		all[i].Path = cmp.Or(all[i].Path, "/v1/any")
+		all[i].Request = cmp.Or(all[i].Request, "{}")
 	}
 	return all
 }

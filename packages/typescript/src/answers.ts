@@ -4,12 +4,14 @@
 const maxAnswers = 1024; // in a stream, whose running counts are kept
 const counters = ["answerInput", "answerCached", "answerOutput"] as const;
 
-export type AnswerCounter = (typeof counters)[number];
+type Summed = (typeof counters)[number];
 
-type Counts = Partial<Record<AnswerCounter, number>>;
+export type AnswerCounter = Summed | "answerNewInput";
+
+type Counts = Partial<Record<Summed, number>>;
 
 export function isAnswerCounter(place: string): place is AnswerCounter {
-  return counters.some((counter) => counter === place);
+  return place === "answerNewInput" || counters.some((counter) => counter === place);
 }
 
 /** A list has one element for each answer. A stream mixes them, with an index and running counts. */
@@ -17,8 +19,10 @@ export class Answers {
   /** The index of the current event. */
   index = 0;
   readonly total: Counts = {};
+  /** The elements of a list that have counts. */
+  listed = 0;
+  isTgi = false;
   readonly #inHeaders: [AnswerCounter, string][];
-  #isTgi = false;
   #current?: Counts;
   readonly #running = new Map<number, Counts>();
   readonly #reported = new Set<AnswerCounter>(); // a client of llama.cpp can remove either count
@@ -33,25 +37,27 @@ export class Answers {
 
   /** Returns the counts in the headers, once. */
   noteTgi(): [AnswerCounter, string][] {
-    this.#isTgi = true;
+    this.isTgi = true;
     return this.#inHeaders.splice(0);
   }
 
   count(counter: AnswerCounter, count: number): void {
     this.#current ??= {};
-    this.#current[counter] = Math.max(this.#current[counter] ?? 0, count);
+    const summed = counter === "answerNewInput" ? "answerInput" : counter; // a lower bound, without the cache
+    this.#current[summed] = Math.max(this.#current[summed] ?? 0, count);
     this.#reported.add(counter);
   }
 
   /** Returns whether the event had counts. */
   endEvent(inList: boolean): boolean {
-    const index = this.#isTgi ? 0 : this.index; // TGI's index counts the tokens of a single answer
+    const index = this.isTgi ? 0 : this.index; // TGI's index counts the tokens of a single answer
     this.index = 0;
     const current = this.#current;
     if (!current) return false;
     this.#current = undefined;
     if (inList) {
       this.#raise({}, current);
+      this.listed++;
     } else if (index >= maxAnswers) {
       this.#hasUntracked = true;
     } else {

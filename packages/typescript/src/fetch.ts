@@ -22,8 +22,10 @@ export function limitedFetch(
     const signal = init?.signal ?? request?.signal;
     // Other methods only read the usage of an earlier call.
     const isPost = (init?.method ?? request?.method)?.toUpperCase() === "POST";
-    const cost = estimate && isPost ? Math.ceil(estimate(await textOf(request, init))) : undefined;
-    const call = { url: request?.url ?? String(input), isUpload: isUpload(request, init), estimate: cost };
+    const body = isPost && (estimate || typeof init?.body === "string") ? await textOf(request, init) : "";
+    const cost = estimate && isPost ? Math.ceil(estimate(body)) : undefined;
+    const url = request?.url ?? String(input);
+    const call = { url, body, isUpload: isUpload(request, init), estimate: cost };
     return new Promise((resolve, reject) => {
       const attempt = async (hold: Hold) => {
         const response = await base(input, init);

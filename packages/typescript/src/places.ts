@@ -15,6 +15,7 @@ const totals = {
   total: "total_tokens totalTokens totalTokenCount",
 };
 const details = { cachedPart: "cached_tokens", writtenPart: "cache_write_tokens" };
+const duration = { seconds: "seconds" };
 const usage = {
   details: "prompt_tokens_details input_tokens_details input_token_details",
   iterations: "iterations",
@@ -41,7 +42,9 @@ const root = {
   output: "eval_count generation_token_count totalOutputTextTokenCount",
   answerIndex: "index",
   answerInput: "tokens_evaluated",
-  answerOutput: "tokens_predicted",
+  answerNewInput: "timings/prompt_n",
+  answerOutput: "tokens_predicted timings/predicted_n",
+  failure: "error",
   metaInfo: "meta_info",
   tgiDetails: "details",
   tgiText: "generated_text",
@@ -66,7 +69,8 @@ export const objects: Record<string, Map<string, string>> = {
   delta: byKey(message),
   choices: byKey(content, { usage: "usage" }),
   content: byKey(content),
-  usage: byKey(totals, usage),
+  usage: byKey(totals, duration, usage),
+  failure: byKey(),
   details: byKey(details),
   iterations: byKey(totals, { iterationType: "type" }),
   predictions: byKey({ predictions: "embeddings statistics", input: "token_count" }),
@@ -81,8 +85,8 @@ export const objects: Record<string, Map<string, string>> = {
 
 export const lists = new Set(["root", "choices", "content", "iterations", "predictions", "results"]);
 
-export type Counter = keyof typeof totals | keyof typeof details;
+export type Counter = keyof typeof totals | keyof typeof details | keyof typeof duration;
 
 export function isCounter(place: string): place is Counter {
-  return place in totals || place in details;
+  return place in totals || place in details || place in duration;
 }

@@ -8,15 +8,19 @@ const structured = /json|event-stream/i;
 /** Decides what the call of a language model costs. */
 export class Tokens {
   readonly #estimate?: number;
+  readonly #body: string;
   readonly #status: number;
+  readonly #isSuccess: boolean;
   readonly #reader: UsageReader;
   readonly #onlyCounts: boolean;
   readonly #isTranscript: boolean;
 
   /** Without an estimate, the cost stays 1. */
-  constructor(call: { url: string; isUpload: boolean; estimate?: number }, response: Response) {
+  constructor(call: { url: string; body: string; isUpload: boolean; estimate?: number }, response: Response) {
     this.#estimate = call.estimate;
+    this.#body = call.body;
     this.#status = response.status;
+    this.#isSuccess = response.ok;
     this.#reader = new UsageReader(response.headers);
     this.#onlyCounts = response.ok && countingUrl.test(call.url);
     this.#isTranscript = call.isUpload && !structured.test(response.headers.get("content-type") ?? "");
@@ -29,8 +33,9 @@ export class Tokens {
   /** Only a final usage can lower the estimate. */
   report(isComplete: boolean): Report {
     const { cost, ...parts } = this.#reader.usage;
-    const isFree = this.#onlyCounts && !this.#reader.hasUsage;
-    if (!isFree && !this.#reader.isFinal(isComplete)) {
+    const isRefused = this.#isSuccess && isComplete && this.#reader.isOnlyAnError;
+    const isFree = isRefused || (this.#onlyCounts && !this.#reader.hasUsage);
+    if (!isFree && (!this.#reader.isFinal(isComplete) || this.#omitsWork())) {
       return { cost: this.#estimate === undefined ? 1 : Math.max(cost, this.#estimate) };
     }
     return {
@@ -38,5 +43,17 @@ export class Tokens {
       usage: { ...parts, model: this.#reader.model },
       response: { status: this.#status },
     };
+  }
+
+  /** Returns whether the server has returned only the best documents or answers, with their counts. */
+  #omitsWork(): boolean {
+    const { listed, isTgi } = this.#reader.answers;
+    if (listed === 0 && !isTgi) return false;
+    try {
+      const asked = JSON.parse(this.#body);
+      return isTgi ? asked.parameters?.best_of > 1 : asked.documents?.length > listed;
+    } catch {
+      return false; // it is streamed, or has another form
+    }
   }
 }

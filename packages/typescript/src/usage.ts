@@ -5,6 +5,7 @@ import { type Counter, isCounter } from "./places.js";
 import { type Bracket, Scanner, type Value } from "./scanner.js";
 
 const maxCount = 1e15; // the most that an enforcer accepts
+const tokensPerSecond = 10; // of audio, where a server reports its duration
 const number = /^\d+(\.\d+)?([eE][+-]?\d+)?$/;
 const lastEvent =
   /^"(message_stop|response\.(completed|incomplete|failed|done)|interaction\.(completed|cancelled))"$/;
@@ -34,7 +35,7 @@ function totalOf(usage: Usage): number {
 /** Only the vendor's total includes the extra usage. */
 function usageOf(counts: Counts, extra: Usage): Usage {
   const count = (name: Counter) => counts[name] ?? 0;
-  let input = Math.max(count("input"), count("wholeInput"));
+  let input = Math.max(count("input"), count("wholeInput"), count("seconds") * tokensPerSecond);
   const cachedPrompt = Math.min(count("cachedPrompt"), count("wholeInput"));
   const cachedInput = Math.max(count("cachedPart"), count("cacheRead"), cachedPrompt);
   const cacheWrite = Math.max(count("writtenPart"), count("cacheWrite"));
@@ -53,7 +54,7 @@ function usageOf(counts: Counts, extra: Usage): Usage {
 export class UsageReader {
   model?: string;
   readonly #scanner = new Scanner();
-  readonly #answers: Answers;
+  readonly answers: Answers;
   #report = nothing; // the usage for the whole response
   readonly #counts: Counts = {}; // the last value wins, because streams count cumulatively
 
@@ -63,6 +64,8 @@ export class UsageReader {
   #iteration: Counts = {};
   #isExtra = false;
 
+  #events = 0;
+  #hasError = false;
   #inEvent = false;
   #eventCounts = false;
   #hasCounts = false;
@@ -73,13 +76,13 @@ export class UsageReader {
   #hasEnded = false;
 
   constructor(headers: Headers) {
-    this.#answers = new Answers(headers);
+    this.answers = new Answers(headers);
   }
 
   /** The usage after the last whole event. */
   get usage(): Usage {
     if (this.#hasReport) return this.#report;
-    const { answerInput, answerCached, answerOutput } = this.#answers.total;
+    const { answerInput, answerCached, answerOutput } = this.answers.total;
     return usageOf({ wholeInput: answerInput, cachedPrompt: answerCached, output: answerOutput }, nothing);
   }
 
@@ -93,6 +96,7 @@ export class UsageReader {
       else if (found.kind === "done") this.#hasEnded = true;
       else if (found.place === "root") this.#followEvent(found.kind);
       else if (found.place === "iterations") this.#followIterations(found.kind);
+      else if (found.place === "failure") this.#hasError = true;
     }
   }
 
@@ -100,12 +104,18 @@ export class UsageReader {
     return totalOf(this.usage) > 0;
   }
 
+  /** Whether the server has refused the call, although its status may say otherwise. */
+  get isOnlyAnError(): boolean {
+    const isOneEvent = this.#events === 1 && !this.#inEvent && !this.#scanner.isList;
+    return isOneEvent && this.#hasError && !this.#hasText && !this.hasUsage;
+  }
+
   /** Returns whether the usage covers all the work. isComplete means that the whole body was read. */
   isFinal(isComplete: boolean): boolean {
     const lacksOutput = this.#hasText && this.#counts.wholeInput && this.usage.output === 0;
     if (this.#inEvent || this.#isStale || (lacksOutput && !this.#scanner.isObject)) return false;
     const isOver = this.#hasEnded || (isComplete && !this.#isPending);
-    const isWhole = this.#hasReport ? this.#hasTotals : this.#answers.isWhole;
+    const isWhole = this.#hasReport ? this.#hasTotals : this.answers.isWhole;
     return isOver && isWhole && this.hasUsage;
   }
 
@@ -114,11 +124,12 @@ export class UsageReader {
       this.#report = usageOf(this.#counts, this.#extra);
       this.#isStale = false;
     }
-    if (bracket === "}" && this.#answers.endEvent(this.#scanner.isList) && !this.#hasReport) {
+    if (bracket === "}" && this.answers.endEvent(this.#scanner.isList) && !this.#hasReport) {
       this.#isStale = false;
     }
     if (bracket === "}" && this.#scanner.isList && !this.#hasCounts) this.#forgetRow();
     this.#eventCounts = false;
+    if (bracket === "{") this.#events++;
     if ("{}".includes(bracket)) this.#inEvent = bracket === "{";
   }
 
@@ -156,17 +167,21 @@ export class UsageReader {
       this.#isPending = text === '"queued"' || text === '"in_progress"';
     } else if ((place === "eventType" && lastEvent.test(text)) || (place === "done" && text === "true")) {
       this.#hasEnded = true;
+    } else if (place === "eventType" && text === '"error"') {
+      this.#hasError = true;
+    } else if (place === "failure") {
+      this.#hasError = text.startsWith('"') && text !== '""';
     } else if (isCounter(place) && number.test(text)) {
       this.#count(place, numberOf(text), parents);
     } else if (place === "answerIndex") {
-      this.#answers.index = numberOf(text);
+      this.answers.index = numberOf(text);
     } else if (isAnswerCounter(place) && number.test(text)) {
-      this.#answers.count(place, numberOf(text));
+      this.answers.count(place, numberOf(text));
       // SGLang omits the output only for embeddings and scores.
-      if (parents.includes("metaInfo")) this.#answers.count("answerOutput", 0);
+      if (parents.includes("metaInfo")) this.answers.count("answerOutput", 0);
     } else if (place === "tgiText") {
-      for (const [counter, header] of this.#answers.noteTgi()) {
-        if (numberOf(header) > 0) this.#answers.count(counter, numberOf(header));
+      for (const [counter, header] of this.answers.noteTgi()) {
+        if (numberOf(header) > 0) this.answers.count(counter, numberOf(header));
       }
     }
   }

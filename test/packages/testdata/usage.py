@@ -1,4 +1,4 @@
-"""Reads the enforcer's test vectors, which model_test.go has written to responses.json."""
+"""Reads the enforcer's test vectors, which model_test.go has written to calls.json."""
 
 import itertools
 import json
@@ -17,22 +17,20 @@ from sluice_client._usage import UsageReader
 
 ESTIMATE = 100_000
 FAKE = FakeClient()
-VECTORS = json.loads(Path("responses.json").read_bytes())
+VECTORS = json.loads(Path("calls.json").read_bytes())
 DECOYS = ['"', "\\", "{", "}", "]", "\n\ndata: [DONE]\n\n", '"usage":{"total_tokens":9000000}', "日本"]
 USAGE = b'"usage":{"input_tokens":7}}'
 
 
 def settle(
-    chunks: Iterable[bytes], kind: str = "", path: str = "/", files: Any = None, headers: Any = None
+    chunks: Iterable[bytes], kind: str = "", path: str = "/", headers: Any = None, **request: Any
 ) -> Any:
     """Returns what a transport reports for a response."""
     vendor = httpx.MockTransport(
         lambda _: httpx.Response(200, headers={"content-type": kind, **(headers or {})}, content=iter(chunks))
     )
     transport = FAKE.transport("model", {}, wait=1, estimate=lambda _: ESTIMATE, base=vendor)
-    with httpx.Client(transport=transport).stream(
-        "POST", "http://vendor.test" + path, files=files
-    ) as response:
+    with httpx.Client(transport=transport).stream("POST", "http://vendor.test" + path, **request) as response:
         for _ in response.iter_raw():
             pass
     return FAKE.calls.pop().report
@@ -48,6 +46,8 @@ def report_of(vector: Any) -> Any:
         return {"cost": ESTIMATE}
     names = ["Input", "CachedInput", "CacheWrite", "Output", "Model"]
     parts = {name[0].lower() + name[1:]: usage[name] for name in names}
+    if usage["Model"] not in vector["Body"].replace("\\/", "/"):
+        parts["model"] = ""
     return {"cost": vector["Cost"], "usage": parts, "response": {"status": 200}}
 
 
@@ -57,7 +57,10 @@ class Usage(unittest.TestCase):
         for vector, line_end, size in itertools.product(VECTORS, ["\n", "\r\n", "\r"], [1, 2, 7, 10_000]):
             text = json.dumps("".join(draw.choices(DECOYS, k=8)), ensure_ascii=False)
             body = vector["Body"].replace("TEXT", text).replace("\n", line_end).encode()
-            report = settle(split(body, size), vector["Type"], headers=vector["Headers"])
+            chunks = split(body, size)
+            report = settle(
+                chunks, vector["Type"], vector["Path"], vector["Headers"], content=vector["Request"]
+            )
             self.assertEqual(report, report_of(vector), body)
 
     def test_chunks_have_no_effect_on_a_damaged_body(self) -> None:

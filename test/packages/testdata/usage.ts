@@ -1,4 +1,4 @@
-// Reads the enforcer's test vectors, which model_test.go has written to responses.json. It needs --expose-gc.
+// Reads the enforcer's test vectors, which model_test.go has written to calls.json. It needs --expose-gc.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -7,6 +7,8 @@ import { setImmediate } from "node:timers/promises";
 import { FakeClient, type Report } from "@sluice-dev/client";
 
 interface Vector {
+  Path: string;
+  Request: string;
   Type: string;
   Body: string;
   Headers: Record<string, string> | null;
@@ -22,7 +24,7 @@ interface Vector {
 }
 
 const estimate = 100_000;
-const vectors: Vector[] = JSON.parse(readFileSync("responses.json", "utf8"));
+const vectors: Vector[] = JSON.parse(readFileSync("calls.json", "utf8"));
 const decoys = ['"', "\\", "{", "}", "]", "\n\ndata: [DONE]\n\n", '"usage":{"total_tokens":9000000}', "日本"];
 const usage = '"usage":{"input_tokens":7}}';
 
@@ -38,7 +40,7 @@ async function settle(
   chunks: Iterator<Buffer>,
   type = "",
   path = "/",
-  body?: FormData,
+  body?: FormData | string,
   headers?: Vector["Headers"],
 ): Promise<Report> {
   const fake = new FakeClient();
@@ -62,10 +64,10 @@ function* split(text: string | Buffer, size = 10_000): Generator<Buffer> {
   for (let at = 0; at < body.length; at += size) yield body.subarray(at, at + size);
 }
 
-function reportOf({ Usage, Cost }: Vector): Report {
+function reportOf({ Body, Usage, Cost }: Vector): Report {
   if (!Usage.Final) return { cost: estimate };
   const { Input: input, CachedInput: cachedInput, CacheWrite: cacheWrite, Output: output } = Usage;
-  const model = Usage.Model || undefined;
+  const model = Usage.Model && Body.replaceAll("\\/", "/").includes(Usage.Model) ? Usage.Model : undefined;
   return { cost: Cost, usage: { input, cachedInput, cacheWrite, output, model }, response: { status: 200 } };
 }
 
@@ -75,7 +77,8 @@ test("text and chunks have no effect", async () => {
       for (const size of [1, 7, 10_000]) {
         const text = JSON.stringify(decoys.map(() => decoys[draw(decoys.length)]).join(""));
         const body = vector.Body.replaceAll("TEXT", text).replaceAll("\n", lineEnd);
-        const report = await settle(split(body, size), vector.Type, "/", undefined, vector.Headers);
+        const chunks = split(body, size);
+        const report = await settle(chunks, vector.Type, vector.Path, vector.Request, vector.Headers);
         assert.deepEqual(report, reportOf(vector), body);
       }
     }

@@ -41,9 +41,13 @@ func (b *Bodies) unchecked() bool {
 	return b.awaited || b.Discards() || b.reader != nil && !b.fields.Complete()
 }
 
-// AsksForUsage reports whether the front end must set Accept-Encoding: identity, because compression would hide the usage.
-// Without the header, a server may choose any encoding. Shadow limits change no request. b may be nil.
+// AsksForUsage reports whether an enforced limit reads the usage, so that the request may have to change. Shadow limits change
+// no request. b may be nil.
 func (b *Bodies) AsksForUsage() bool { return b != nil && b.budget != nil }
+
+// ForbidsCompression reports whether the front end must set Accept-Encoding: identity, because compression would hide the usage.
+// Without the header, a server may choose any encoding. b may be nil.
+func (b *Bodies) ForbidsCompression() bool { return b.AsksForUsage() && !b.Model.Signed() }
 
 // RemovedHeaders returns the request headers that the front end must remove, so that the usage can be requested and read.
 // Call it only if AsksForUsage is true.

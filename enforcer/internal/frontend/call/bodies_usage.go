@@ -69,6 +69,7 @@ func (b *Bodies) noteUnread() {
 // charge charges the usage of one model response on a WebSocket to each limit that reads usage. The holds stay open for
 // further responses.
 func (b *Bodies) charge(resp *request.Response) {
+	resp.RequestedModel = b.Model.RequestedModel()
 	f := b.first.frontend
 	for _, h := range b.usageHolds() {
 		f.Engine.ChargeResponse(f.Runner.now(), &h, b.req, resp)

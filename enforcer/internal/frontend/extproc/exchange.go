@@ -124,7 +124,10 @@ func (x *exchange) needsEnd() bool { return x.needs.End || x.needs.Trailers || x
 func (x *exchange) admit() *extprocv3.ProcessingResponse {
 	var changes *extprocv3.CommonResponse
 	if x.bodies.AsksForUsage() {
-		headers := setHeaders([]quotafields.Field{{Name: "Accept-Encoding", Value: "identity"}})
+		headers := &extprocv3.HeaderMutation{}
+		if x.bodies.ForbidsCompression() {
+			headers = setHeaders([]quotafields.Field{{Name: "Accept-Encoding", Value: "identity"}})
+		}
 		headers.RemoveHeaders = x.bodies.RemovedHeaders()
 		changes = &extprocv3.CommonResponse{HeaderMutation: headers}
 	}

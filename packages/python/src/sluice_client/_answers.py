@@ -16,8 +16,9 @@ class Answers:
     def __init__(self, headers: Mapping[str, str]) -> None:
         self.index = 0  # of the current event
         self.total: Counter[str] = Counter()
+        self.listed = 0  # the elements of a list that have counts
+        self.is_tgi = False
         self._in_headers = {counter: headers.get(name, "") for counter, name in TGI_HEADERS.items()}
-        self._is_tgi = False
         self._current: Counter[str] = Counter()
         self._running: dict[int, Counter[str]] = {}
         self._reported: set[str] = set()  # a client of llama.cpp can remove either count
@@ -25,18 +26,20 @@ class Answers:
 
     def note_tgi(self) -> dict[str, str]:
         """Returns the counts in the headers, once."""
-        self._is_tgi = True
+        self.is_tgi = True
         counts = self._in_headers
         self._in_headers = {}
         return counts
 
     def count(self, counter: str, count: int) -> None:
-        self._current[counter] = max(self._current[counter], count)
         self._reported.add(counter)
+        if counter == "answer_new_input":  # it lacks the cached tokens, so it is only a lower bound
+            counter = "answer_input"
+        self._current[counter] = max(self._current[counter], count)
 
     def end_event(self, *, in_list: bool) -> bool:
         """Reports whether the event had counts."""
-        index = 0 if self._is_tgi else self.index  # TGI's index counts the tokens of a single answer
+        index = 0 if self.is_tgi else self.index  # TGI's index counts the tokens of a single answer
         self.index = 0
         current = self._current
         if not current:
@@ -44,6 +47,7 @@ class Answers:
         self._current = Counter()
         if in_list:
             self.total += current
+            self.listed += 1
         elif index >= MAX_ANSWERS:
             self._has_untracked = True
         else:

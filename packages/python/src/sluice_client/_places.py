@@ -21,6 +21,7 @@ _COUNTERS = _keys(
     thoughts="thoughtsTokenCount total_thought_tokens",
     total="total_tokens totalTokens totalTokenCount",
 )
+_DURATION = _keys(seconds="seconds")
 _DETAILS = _keys(cached_part="cached_tokens", written_part="cache_write_tokens")
 _USAGE = _keys(
     details="prompt_tokens_details input_tokens_details input_token_details",
@@ -45,7 +46,9 @@ _ROOT = _keys(
     output="eval_count generation_token_count totalOutputTextTokenCount",
     answer_index="index",
     answer_input="tokens_evaluated",
-    answer_output="tokens_predicted",
+    answer_new_input="timings/prompt_n",
+    answer_output="tokens_predicted timings/predicted_n",
+    failure="error",
     meta_info="meta_info",
     tgi_details="details",
     tgi_text="generated_text",
@@ -65,7 +68,8 @@ OBJECTS = {
     "delta": _MESSAGE,
     "choices": _CONTENT | _keys(usage="usage"),
     "content": _CONTENT,
-    "usage": _COUNTERS | _USAGE,
+    "usage": _COUNTERS | _DURATION | _USAGE,
+    "failure": {},
     "details": _DETAILS,
     "iterations": _COUNTERS | _keys(iteration_type="type"),
     "predictions": _keys(predictions="embeddings statistics", input="token_count"),
@@ -76,12 +80,13 @@ OBJECTS = {
     "tgi_details": _keys(answer_input="input_length", answer_output="generated_tokens"),
 }
 LISTS = {"root", "choices", "content", "iterations", "predictions", "results"}
-COUNTERS = {*_COUNTERS.values(), *_DETAILS.values()}
-COUNTING = COUNTERS | {"answer_input", "answer_cached", "answer_output", "tgi_text"}
+COUNTERS = {*_COUNTERS.values(), *_DETAILS.values(), *_DURATION.values()}
+ANSWER_COUNTERS = {"answer_input", "answer_new_input", "answer_cached", "answer_output"}
+COUNTING = COUNTERS | ANSWER_COUNTERS | {"tgi_text"}
 
 # An element of a list matters only if it contains one of these. For the root, they are parts of all keys
 # whose place is in COUNTING.
 SIGNS = {
-    "root": ("oken", "eval_count", "input_length", "generated_text"),
+    "root": ("oken", "eval_count", "input_length", "generated_text", "timings/", "seconds"),
     **{place: tuple(f'"{key}"' for key in OBJECTS[place]) for place in LISTS - {"root", "iterations"}},
 }

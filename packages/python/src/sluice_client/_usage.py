@@ -6,10 +6,11 @@ from collections import Counter
 from collections.abc import Mapping
 
 from ._answers import Answers
-from ._places import COUNTERS, COUNTING
+from ._places import ANSWER_COUNTERS, COUNTERS, COUNTING
 from ._scanner import Found, Scanner
 
 MAX_COUNT = 10**15  # the most that an enforcer accepts
+TOKENS_PER_SECOND = 10  # of audio, where a server reports its duration
 NUMBER = re.compile(r"[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?")
 LAST_EVENT = re.compile(
     r'"(message_stop|response\.(completed|incomplete|failed|done)|interaction\.(completed|cancelled))"'
@@ -19,7 +20,7 @@ PARTS = ("input", "cachedInput", "cacheWrite", "output")
 
 def _usage_of(counts: Counter[str], extra: Counter[str]) -> Counter[str]:
     """Returns parts that do not overlap, and their cost. Only the vendor's total includes the extra usage."""
-    sent = max(counts["input"], counts["whole_input"])
+    sent = max(counts["input"], counts["whole_input"], counts["seconds"] * TOKENS_PER_SECOND)
     cached_prompt = min(counts["cached_prompt"], counts["whole_input"])
     read = max(counts["cached_part"], counts["cache_read"], cached_prompt)
     written = max(counts["written_part"], counts["cache_write"])
@@ -48,7 +49,7 @@ class UsageReader:
     def __init__(self, headers: Mapping[str, str]) -> None:
         self.model = ""
         self._scanner = Scanner()
-        self._answers = Answers(headers)
+        self.answers = Answers(headers)
         self._report: Counter[str] = Counter()  # the usage for the whole response
         self._counts: Counter[str] = Counter()  # the last value wins, because streams count cumulatively
 
@@ -58,6 +59,8 @@ class UsageReader:
         self._iteration: Counter[str] = Counter()
         self._is_extra = False
 
+        self._events = 0
+        self._has_error = False
         self._in_event = False
         self._event_counts = False
         self._has_counts = False
@@ -70,7 +73,7 @@ class UsageReader:
     @property
     def usage(self) -> Counter[str]:
         """The usage after the last whole event, with PARTS and the cost."""
-        return self._report or _usage_of_answers(self._answers.total)
+        return self._report or _usage_of_answers(self.answers.total)
 
     def read(self, chunk: bytes) -> None:
         for found in self._scanner.read(chunk):
@@ -82,6 +85,13 @@ class UsageReader:
                 self._follow_event(found.kind)
             elif found.place == "iterations":
                 self._follow_iterations(found.kind)
+            elif found.place == "failure":
+                self._has_error = True
+
+    def is_only_an_error(self) -> bool:
+        """Reports whether the server has refused the call, although its status may say otherwise."""
+        is_one_event = self._events == 1 and not self._in_event and not self._scanner.is_list()
+        return is_one_event and self._has_error and not self._has_text and not self.usage
 
     def is_final(self, *, complete: bool) -> bool:
         """Reports whether the usage covers all the work. Complete means that the whole body was read."""
@@ -89,18 +99,19 @@ class UsageReader:
         if self._in_event or self._is_stale or (lacks_output and not self._scanner.is_object()):
             return False
         is_over = self._has_ended or (complete and not self._is_pending)
-        is_whole = self._has_totals if self._report else self._answers.is_whole()
+        is_whole = self._has_totals if self._report else self.answers.is_whole()
         return is_over and is_whole and bool(self.usage)
 
     def _follow_event(self, bracket: str) -> None:
         if bracket == "}" and self._event_counts:
             self._report = _usage_of(self._counts, self._extra)
             self._is_stale = False
-        if bracket == "}" and self._answers.end_event(in_list=self._scanner.is_list()) and not self._report:
+        if bracket == "}" and self.answers.end_event(in_list=self._scanner.is_list()) and not self._report:
             self._is_stale = False
         if bracket == "}" and self._scanner.is_list() and not self._has_counts:
             self._forget_row()
         self._event_counts = False
+        self._events += bracket == "{"
         if bracket in "{}":
             self._in_event = bracket == "{"
 
@@ -137,20 +148,24 @@ class UsageReader:
                 self._is_pending = text in ('"queued"', '"in_progress"')
             case "event_type" if LAST_EVENT.fullmatch(text):
                 self._has_ended = True
+            case "event_type" if text == '"error"':
+                self._has_error = True
+            case "failure":
+                self._has_error = text.startswith('"') and text != '""'
             case "done" if text == "true":
                 self._has_ended = True
             case place if place in COUNTERS and NUMBER.fullmatch(text):
                 self._count(place, _number_of(text), found.parents)
             case "answer_index":
-                self._answers.index = _number_of(text)
-            case "answer_input" | "answer_cached" | "answer_output" if NUMBER.fullmatch(text):
-                self._answers.count(found.place, _number_of(text))
+                self.answers.index = _number_of(text)
+            case place if place in ANSWER_COUNTERS and NUMBER.fullmatch(text):
+                self.answers.count(found.place, _number_of(text))
                 if "meta_info" in found.parents:  # SGLang omits the output only for embeddings and scores
-                    self._answers.count("answer_output", 0)
+                    self.answers.count("answer_output", 0)
             case "tgi_text":
-                for counter, header in self._answers.note_tgi().items():
+                for counter, header in self.answers.note_tgi().items():
                     if count := _number_of(header):
-                        self._answers.count(counter, count)
+                        self.answers.count(counter, count)
 
     def _count(self, counter: str, count: int, parents: tuple[str, ...]) -> None:
         # Gateways send 0 for what they do not know, but Anthropic may move cached tokens to an iteration.

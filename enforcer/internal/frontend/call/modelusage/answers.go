@@ -78,6 +78,8 @@ func (l *answerList) count(f field, n int64) {
 	case answerInput:
 		l.current.input = max(l.current.input, n)
 		l.hasInput = true
+	case answerNewInput:
+		l.current.input = max(l.current.input, n)
 	case answerCached:
 		l.current.cached = max(l.current.cached, n)
 	case answerOutput:

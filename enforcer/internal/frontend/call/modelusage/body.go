@@ -39,16 +39,23 @@ type body struct {
 	wrapper    *wrapper // nil unless Bedrock's messages wrap their events
 	compressed []byte
 	truncated  bool // only a part could be decompressed
+
+	size         int64 // bytes as they have arrived
+	isCompressed bool
+	isMedia      bool // sound, an image or other bytes that are not text
 }
 
 // begin reads the headers. Servers often state the wrong content type, so the first byte decides, unless the body may
 // be a transcript: plain text that the client can choose.
 func (b *body) begin(headers request.Lookup, mayBeTranscript bool) {
 	media, _, _ := strings.Cut(strings.ToLower(request.Find(headers, "content-type")), ";")
+	encoding := contentEncoding(headers)
+	b.isCompressed = encoding != ""
+	b.isMedia = isUpload(media)
 	for _, name := range [...]string{"event-stream", "ndjson", "jsonl", "stream+json"} {
 		b.stream = b.stream || strings.Contains(media, name)
 	}
-	switch encoding := contentEncoding(headers); {
+	switch {
 	case mayBeTranscript && !b.stream && !strings.Contains(media, "json"):
 		b.syntax = opaque
 	case encoding == "gzip" || encoding == "x-gzip":
@@ -117,7 +124,7 @@ func (b *body) plain() *body {
 	if b.syntax != gzipped {
 		return b
 	}
-	plain := &body{document: b.document} // it has read nothing
+	plain := &body{document: b.document, size: b.size, isCompressed: true} // the document has read nothing
 	zip, err := gzip.NewReader(bytes.NewReader(b.compressed))
 	chunk := make([]byte, 4<<10)
 	for size := 0; err == nil && size < maxDecompressed; {
@@ -128,4 +135,18 @@ func (b *body) plain() *body {
 	}
 	plain.truncated = !errors.Is(err, io.EOF)
 	return plain
+}
+
+// isUnreadable reports whether the usage may be in a part of a plain body that could not be read.
+func (b *body) isUnreadable() bool { return b.syntax == opaque || b.truncated }
+
+// tokensBySize returns the output that the size of an unreadable body implies.
+func (b *body) tokensBySize() int64 {
+	switch {
+	case b.isMedia:
+		return b.size / bytesPerUpload
+	case b.isCompressed: // text shrinks to about a byte for each token
+		return b.size
+	}
+	return b.size / bytesPerUnreadable
 }

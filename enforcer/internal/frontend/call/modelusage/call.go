@@ -35,6 +35,7 @@ type Call struct {
 	anyTask   bool   // the route also serves tasks without output, such as reranking
 	connect   bool   // the method is CONNECT
 	announced bool   // the headers announce a body
+	signed    bool   // a change of its headers or its body would break its signature
 
 	asksForUsage bool // a stream would have no usage unless its request is rewritten
 
@@ -67,10 +68,11 @@ func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c.prompt.compressed = contentEncoding(h.Headers) != ""
 	c.prompt.upload = isUpload(request.Find(h.Headers, "content-type"))
 	c.asksForUsage = kind == Work && rewrite && h.Method == "POST" && isCompletions(h)
+	c.signed = isSigned(h.Headers)
 	switch {
 	case kind == Socket:
 		c.socket = newSocket(h, b)
-	case c.asksForUsage && !c.prompt.compressed:
+	case c.asksForUsage && !c.prompt.compressed && !c.signed:
 		c.rewriter = &rewriter{}
 	}
 	return c
@@ -81,6 +83,16 @@ func isUpload(contentType string) bool {
 	return slices.ContainsFunc([]string{"multipart/", "audio/", "video/", "image/", "application/octet-stream"},
 		func(prefix string) bool { return strings.HasPrefix(contentType, prefix) })
 }
+
+// isSigned reports whether a request claims a signature: that of AWS, or one of the two standards for HTTP. Nobody has
+// checked it yet, so it must not make a call cheaper, see hidesUsage.
+func isSigned(headers request.Lookup) bool {
+	credentials := request.Find(headers, "authorization")
+	return strings.HasPrefix(credentials, "AWS4-") || strings.HasPrefix(credentials, "Signature ") || request.Find(headers, "signature-input") != ""
+}
+
+// Signed reports whether the front end must leave the headers of the request as they are, apart from RequestHeaders.
+func (c *Call) Signed() bool { return c.signed }
 
 // RequestHeaders returns the headers that the front end must remove from the request.
 func (c *Call) RequestHeaders() (remove []string) {
@@ -126,7 +138,7 @@ func (c *Call) Expected() request.Usage {
 
 // BoundsOutput reports whether the request states a maximum for its output, or has no output.
 func (c *Call) BoundsOutput() bool {
-	return c.Expected().Output == 0 || c.prompt.stated.output(0) > 0
+	return c.Expected().Output == 0 || c.prompt.stated.isBounded()
 }
 
 // onlyStores reports whether the body has shown that a request of the kind Work has nothing for a model.
@@ -145,6 +157,14 @@ func (c *Call) model() string {
 		return c.pathModel
 	}
 	return cmp.Or(c.pathModel, c.prompt.model)
+}
+
+// RequestedModel returns the model that the client has named so far, or "".
+func (c *Call) RequestedModel() string {
+	if c.upgraded() {
+		return c.socket.model
+	}
+	return c.model()
 }
 
 // BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
@@ -175,6 +195,7 @@ func (c *Call) Response(chunk []byte, end bool) (out []byte, changed bool) {
 		return s.result()
 	}
 	c.reply.write(chunk)
+	c.body.size += int64(len(chunk))
 	n := c.body.decide(chunk)
 	if c.filter == nil || c.body.syntax != eventStream {
 		c.body.write(chunk[n:])

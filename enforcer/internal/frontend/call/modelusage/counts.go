@@ -31,7 +31,7 @@ func (c *counts) of(f field) int64 { return c[f-firstCount] }
 // usage returns counts that do not overlap, with extra tokens that no counter but the total includes.
 func (c *counts) usage(extra request.Usage) request.Usage {
 	u := request.Usage{
-		Input:       max(c.of(input), c.of(wholeInput)),
+		Input:       max(c.of(input), c.of(wholeInput), product(c.of(seconds), tokensPerSecond)),
 		CachedInput: max(c.of(cachedPart), c.of(cacheRead), min(c.of(cachedPrompt), c.of(wholeInput))),
 		CacheWrite:  max(c.of(writtenPart), c.of(cacheWrite)),
 		Output:      c.of(output) + c.of(thoughts),

@@ -9,14 +9,15 @@ import (
 // noWork is the usage of a call for which no model has worked.
 func noWork() request.Usage { return request.Usage{Final: true} }
 
-// Describe completes a response that has Status, Aborted and NeverSent. It sets Usage and Background, and may set Aborted.
-// The usage stays zero for an error that reports none.
+// Describe completes a response that has Status, Aborted and NeverSent. It sets Usage, RequestedModel and Background, and may
+// set Aborted. The usage stays zero for an error that reports none.
 //
 // For a Socket, the usage is only what Budget.Charge has not seen. A final usage with a Background
 // belongs to the earlier request that has the same Background.
 func (c *Call) Describe(r *request.Response) {
 	r.Usage = request.Usage{}
 	r.Background = ""
+	r.RequestedModel = c.RequestedModel()
 	if c.upgraded() {
 		r.Usage = c.socket.rest()
 		return
@@ -37,7 +38,10 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = c.verified(b, u)
 	case !u.Seen && c.isNative(b):
 		r.Usage = c.nativeUsage(b, r.Aborted)
-	case !u.Seen && (!c.hasPrompt() || b.onlyLoads) && !b.generates():
+	case c.hidesUsage(b, u):
+		c.estimate(r, b, u)
+		r.Usage = c.atMost(b, r.Usage)
+	case !u.Seen && (!c.hasPrompt() || b.onlyLoads || b.isOnlyAnError() && !r.Aborted) && !b.generates():
 		r.Usage = noWork()
 	default:
 		c.estimate(r, b, u)
@@ -74,6 +78,20 @@ func (c *Call) hasPrompt() bool {
 	return (c.kind == Work || c.kind == Socket) && (c.prompt.size > 0 || c.announced) && !c.onlyStores()
 }
 
+// hidesUsage reports whether the usage is missing because a signature has kept the request from being changed.
+func (c *Call) hidesUsage(b *body, u request.Usage) bool {
+	wasNotAsked := c.asksForUsage && b.stream && !u.Seen && !b.isOnlyAnError()
+	return c.signed && (wasNotAsked || b.isCompressed && b.isUnreadable())
+}
+
+// atMost raises an estimate to the most that the call can have used, as far as its bodies show. So a client gains nothing by
+// hiding the usage.
+func (c *Call) atMost(b *body, u request.Usage) request.Usage {
+	u.Input = max(u.Input, estimateError*c.prompt.input(c.model())-u.CachedInput-u.CacheWrite)
+	u.Output = max(u.Output, estimateError*b.unreported(), c.expectedOutput())
+	return u
+}
+
 // estimate adds to the reported usage what the model has probably processed.
 func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 	u.Estimated = true
@@ -108,6 +126,9 @@ func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 	}
 	if !u.Seen && !c.noOutput {
 		u.Output = max(u.Output, b.listedTokens())
+	}
+	if b.isUnreadable() && !c.noOutput {
+		u.Output = max(u.Output, b.tokensBySize())
 	}
 	r.Usage = u
 }

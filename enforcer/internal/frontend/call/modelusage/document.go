@@ -36,6 +36,7 @@ type document struct {
 	pending    bool // its status says that the work goes on
 	background bool
 	failed     bool // it has an error
+	events     int
 	onlyLoads  bool // Ollama has loaded or unloaded a model, because the request had no prompt
 }
 
@@ -45,6 +46,7 @@ type event struct {
 	phase          phase
 	known          bool // its type belongs to the Responses or Realtime API
 	isGreeting     bool
+	isError        bool // it describes an error, and has not just an empty member of that name
 	isSound        bool // its delta is audio
 
 	hasCounts bool
@@ -138,9 +140,9 @@ func (d *document) beginElement(array field) {
 	}
 }
 
-// listedTokens returns the number of tokens that a response has listed one by one. A client of llama.cpp can ask for such
-// lists in place of the text and the counts.
-func (d *document) listedTokens() int64 { return max(d.ids, d.odds) }
+// listedTokens returns the number of tokens that a response has listed one by one, or in its timings. A client of llama.cpp
+// can ask for those in place of the text and the counts.
+func (d *document) listedTokens() int64 { return max(d.ids, d.odds, d.choices.timed) }
 
 // beginValue enters the value that begins with a byte, if it has fields that matter. It returns the number of bytes to skip.
 func (d *document) beginValue(first byte) int {
@@ -197,6 +199,7 @@ func (d *document) beginLeaf(first byte) {
 			d.shape.hasError = true
 			d.failed = true
 		}
+		d.event.isError = first == '{' || first == '"'
 	case greeting:
 		d.event.isGreeting = true
 	case foreignMark:
@@ -226,6 +229,8 @@ func (d *document) endValue() {
 		}
 	case root:
 		d.ended = d.ended || string(s.Text()) == "[DONE]"
+	case failure:
+		d.event.isError = d.event.isError && string(s.Text()) != `""`
 	case iterationType:
 		d.extra.setType(s.Unquoted())
 	case eventType:
@@ -239,7 +244,7 @@ func (d *document) endValue() {
 		d.choices.timed = parseCount(s.Text())
 	case answerIndex:
 		d.answers.index = parseCount(s.Text())
-	case answerInput, answerCached, answerOutput:
+	case answerInput, answerNewInput, answerCached, answerOutput:
 		d.countAnswer(s.Text())
 	case contentKind:
 		d.foreign = d.foreign || isForeign(s.Unquoted())
@@ -339,6 +344,7 @@ func (d *document) beginEvent() {
 	d.stream = d.stream || d.event.complete // a second object makes it a stream of lines
 	d.text.escape = 0                       // the last event may be damaged
 	d.event = event{open: true, start: d.text.units}
+	d.events++
 	d.answers.beginEvent()
 }
 
@@ -387,6 +393,12 @@ func (d *document) unreported() int64 {
 // generates reports whether the response has text that a model has just written. Other JSON may have stored text.
 func (d *document) generates() bool {
 	return (d.stream || d.choices.listed > 0) && d.unreported() > 0
+}
+
+// isOnlyAnError reports whether the server has refused the call, although its status may say otherwise.
+func (d *document) isOnlyAnError() bool {
+	e := &d.event
+	return d.events == 1 && e.complete && (e.isError || e.phase == refusal) && d.unreported() == 0
 }
 
 // reported returns the usage so far.

@@ -2,7 +2,7 @@ package modelusage
 
 // field is a place in the JSON of a response or an event. The names of all APIs are known at once, so the result never
 // depends on the format that a policy states. The packages for Python and TypeScript have the same names: add a new one there too,
-// with a response in internal/testkit/modeltest.
+// with a call in internal/testkit/modeltest.
 type field uint8
 
 const (
@@ -54,6 +54,7 @@ const (
 	// The values of one answer in a native format, see answerList.
 	answerIndex
 	answerInput
+	answerNewInput // only the part that was not in llama.cpp's cache
 	answerCached
 	answerOutput
 	tgiToken // one token of a stream
@@ -75,6 +76,7 @@ const (
 	output
 	thoughts // in addition to the output
 	total    // some servers count tokens only here
+	seconds  // of audio, in place of tokens
 	endCounts
 )
 
@@ -207,7 +209,9 @@ func rootField(key []byte, stream bool) field {
 		return tgiText
 	case "tokens_evaluated":
 		return answerInput
-	case "tokens_predicted":
+	case "timings/prompt_n": // llama.cpp has such keys for the nested fields in response_fields
+		return answerNewInput
+	case "tokens_predicted", "timings/predicted_n":
 		return answerOutput
 	case "tokens":
 		return tokenIDs
@@ -264,6 +268,8 @@ func usageField(object field, key []byte) field {
 		return ignored
 	}
 	switch string(key) {
+	case "seconds":
+		return seconds
 	case "prompt_tokens_details", "input_tokens_details", "input_token_details":
 		return inputDetails
 	case "iterations":

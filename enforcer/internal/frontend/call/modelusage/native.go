@@ -21,14 +21,15 @@ func (c *Call) nativeUsage(b *body, aborted bool) request.Usage {
 	cut := b.truncated || b.event.open || aborted && b.stream && !b.ended
 	uncounted := max(0, b.unreported()-a.covered)
 	onlyBest := a.isTGI && c.prompt.stated.choices > 1
-	if u.Seen && a.hasInput && a.hasOutput && a.untracked == 0 && uncounted == 0 && !cut && !onlyBest {
+	allInput := a.hasInput && a.begun >= c.prompt.list.documents // a reranker omits the documents beyond top_n, with their counts
+	if u.Seen && allInput && a.hasOutput && a.untracked == 0 && uncounted == 0 && !cut && !onlyBest {
 		u.Final = true
 		return u
 	}
 
 	u.Estimated = true
 	u.Output += uncounted
-	if !a.hasInput || cut && a.begun < c.prompt.stated.answers() {
+	if !allInput || cut && a.begun < c.prompt.stated.answers() {
 		u.Input = max(u.Input, c.prompt.input(c.model())-u.CachedInput)
 	}
 	if onlyBest {

@@ -1,6 +1,7 @@
 package modelusage
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage/jsonscan"
@@ -92,14 +93,27 @@ func roleOf(object role, key []byte) role {
 }
 
 // bounds is what a request says about the size of its output. A value is 0 if it is not stated.
-type bounds struct{ tokens, choices, prompts int64 }
+type bounds struct {
+	tokens, choices, prompts int64
+	endless                  bool // a maximum is negative, which lifts it, and may win over the others
+}
+
+// addMaximum reads a stated maximum. Even for 0, llama.cpp generates one token.
+func (b *bounds) addMaximum(text []byte) {
+	b.endless = b.endless || bytes.HasPrefix(text, []byte("-"))
+	if isCount(text) {
+		b.tokens = max(b.tokens, parseCount(text), 1)
+	}
+}
+
+func (b bounds) isBounded() bool { return b.tokens > 0 && !b.endless }
 
 // answers returns the number of texts that the model generates.
 func (b bounds) answers() int64 { return product(max(b.choices, 1), max(b.prompts, 1)) }
 
 func (b bounds) output(unstated int64) int64 {
-	if b.tokens == 0 {
-		b.tokens = unstated
+	if !b.isBounded() {
+		b.tokens = max(b.tokens, unstated)
 	}
 	return product(b.tokens, b.answers())
 }
@@ -113,11 +127,13 @@ type prompt struct {
 	roles   [jsonscan.MaxDepth]role // one for each open object or list
 	role    role                    // the role of the current value
 	isModel bool                    // that value is the member "model" of the request, in exactly that spelling
+	inQuery bool                    // it is in the member "query" of the request
 	scalar  bool                    // it is a number, true, false or null
 	start   int64                   // text.units before the current key or value
 	base64  int64                   // bytes of the current value, while it may be media
 
 	text             estimator
+	query            int64 // units of that text which a reranker reads again with each document
 	size, unreadable int64 // bytes
 	notJSON          bool
 	complete         bool
@@ -172,6 +188,7 @@ func (r *prompt) endKey(last []byte) {
 	r.role = roleOf(r.roles[s.Depth()-1], key)
 	r.list.key(s.Depth(), key)
 	r.isModel = s.Depth() == 1 && string(key) == "model"
+	r.inQuery = r.inQuery && s.Depth() > 1 || s.Depth() == 1 && string(key) == "query"
 	r.selectsFields = r.selectsFields || s.Depth() == 1 && string(key) == "response_fields"
 	r.hasTools = r.hasTools || string(key) == "tools"
 	if s.Depth() == 1 && string(key) != "metadata" && string(key) != "items" && string(key) != "safety_identifier" {
@@ -282,6 +299,9 @@ func (r *prompt) endValue() {
 	case short && r.scalar: // a prompt may be a list of token IDs
 		r.text.units = r.start + perToken
 	}
+	if r.inQuery {
+		r.query += r.text.units - r.start
+	}
 	r.next()
 }
 
@@ -298,7 +318,7 @@ func (r *prompt) setting() {
 	}
 	switch r.role {
 	case maxOutput:
-		b.tokens = max(b.tokens, parseCount(text))
+		b.addMaximum(text)
 	case choiceCount:
 		b.choices = max(b.choices, parseCount(text))
 	case modelName:
@@ -333,6 +353,7 @@ func (r *prompt) input(model string) int64 {
 		rest = max(min(rest, mediaTokens), r.unreadable/bytesPerUpload)
 	}
 	tokens := roundUp(r.text.units) + min(rest, maxUnreadable)
+	tokens += product(roundUp(r.query), max(0, r.list.documents-1))
 	if r.hasTools && strings.Contains(model, "claude") {
 		tokens += claudeToolTokens
 	}

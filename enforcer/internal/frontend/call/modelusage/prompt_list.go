@@ -2,11 +2,12 @@ package modelusage
 
 import "bytes"
 
-// promptList counts the prompts of a request that has a list of them. The model answers each one separately.
+// promptList counts the prompts of a request that has a list of them. The model answers each one separately. It also counts
+// the documents to rerank, which get no answers.
 //
 // Servers differ in which member they read, so all lists are added up.
 type promptList struct {
-	count int64
+	count, documents int64
 
 	member  listKind // of the request's current member
 	pending bool     // the current element counts if its content shows that it is a prompt
@@ -19,6 +20,7 @@ const (
 	noPrompts    listKind = iota
 	plainPrompts          // as texts or lists of token IDs. A list of numbers is one prompt.
 	embeddings            // as lists of vectors. A list of vectors is one prompt.
+	documents
 )
 
 // key reads a key of an object. The request itself has depth 1.
@@ -38,8 +40,11 @@ func listKindOf(key []byte) listKind {
 			return plainPrompts
 		}
 	}
-	if string(key) == "input_embeds" {
+	switch string(key) {
+	case "input_embeds":
 		return embeddings
+	case "documents", "texts":
+		return documents
 	}
 	return noPrompts
 }
@@ -47,7 +52,9 @@ func listKindOf(key []byte) listKind {
 // element reads the first byte of a value in an array. A list that is a member of the request has depth 2.
 func (l *promptList) element(depth int, first byte) {
 	switch {
-	case l.member == noPrompts:
+	case depth == 2 && l.member == documents:
+		l.documents++
+	case l.member == noPrompts, l.member == documents:
 	case depth == 2 && l.member == plainPrompts && (first == '"' || first == '['):
 		l.count++
 		l.pending = false

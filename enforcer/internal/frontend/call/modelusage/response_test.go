@@ -33,6 +33,7 @@ type response struct {
 	name, contentType, body string
 	want                    request.Usage
 	headers                 map[string]string
+	path, request           string
 }
 
 func (r response) with(text string) []byte { return []byte(strings.ReplaceAll(r.body, "TEXT", text)) }
@@ -60,8 +61,8 @@ const (
 var responses, incompleteResponses = sharedResponses()
 
 func sharedResponses() (complete, incomplete []response) {
-	for _, shared := range modeltest.Responses() {
-		if r := (response{shared.Name, shared.Type, shared.Body, shared.Usage, shared.Headers}); r.want.Final {
+	for _, shared := range modeltest.Calls() {
+		if r := (response{shared.Name, shared.Type, shared.Body, shared.Usage, shared.Headers, shared.Path, shared.Request}); r.want.Final {
 			complete = append(complete, r)
 		} else {
 			incomplete = append(incomplete, r)
@@ -71,7 +72,11 @@ func sharedResponses() (complete, incomplete []response) {
 }
 
 func (r response) begin(encoding string) *modelusage.Call {
-	c := post("/v1/any", "{}")
+	return r.answer(post(r.path, r.request), encoding)
+}
+
+// answer begins the response to a call.
+func (r response) answer(c *modelusage.Call, encoding string) *modelusage.Call {
 	headers := request.Values{"content-type": r.contentType, "content-encoding": encoding}
 	maps.Copy(headers, r.headers)
 	c.BeginResponse(200, headers)
@@ -250,6 +255,8 @@ func BenchmarkResponse(b *testing.B) {
 		{name: "embeddings", contentType: jsonType, body: `{"data":[{"embedding":[` + strings.Repeat("-0.0069292834,", 100_000) + `0]}],` + chatUsage + "}"},
 	} {
 		body := []byte(r.body)
+		r.path = chatPath
+		r.request = askingRequest
 		b.Run(r.name, func(b *testing.B) {
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()

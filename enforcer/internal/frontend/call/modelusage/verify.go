@@ -14,6 +14,8 @@ const (
 // verified returns a final usage as it is, or an estimate if the usage cannot be the whole truth.
 func (c *Call) verified(b *body, u request.Usage) request.Usage {
 	switch {
+	case b.counts.of(seconds) > 0 && u.Output == 0: // the duration pays for the text of a transcript too
+		return u
 	case b.counts.onlyTotal() && !c.lacksOutput(b):
 		return withUnknownParts(u, c.prompt.input(c.model()))
 	case b.choices.lackReports(u.Output, c.prompt.stated.tokens):

@@ -1,9 +1,16 @@
-# Bodies in the shapes that the vendors' SDKs define. TEXT stands for a generated string.
-#   headers of the response, beside its type
-#   usage   what the enforcer reads. If it is not final, it is the estimate for the text "word", and the packages keep their own.
-#   cost    what the packages charge: the vendor's own total, which for Anthropic leaves out cache reads
+# Calls in the shapes that the vendors' SDKs and servers define, with their right prices. TEXT stands for a generated string.
+# Bedrock's binary streams and WebSockets are not here, because only the enforcer reads them.
+#   server   as docs/models.md names it, for the calls that cover its table of APIs
+#   path     of the POST, and request is its body. The defaults are /v1/any and {}.
+#   headers  of the response, beside its type
+#   usage    what the enforcer reads. If it is not final, it is the estimate for the text "word", and the packages keep their own.
+#            The packages report a model only if the response names it.
+#   cost     what the packages charge: the vendor's own total, which for Anthropic leaves out cache reads, and at least 1
 
 - name: chat
+  server: OpenAI and compatible servers
+  path: /v1/chat/completions
+  request: '{"model":"gpt","messages":[{"role":"user","content":"Hi"}]}'
   type: application/json; charset=utf-8
   usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
   cost: 173
@@ -11,6 +18,9 @@
     {"model":"gpt-4o","choices":[{"message":{"content":TEXT}}],"usage":{"prompt_tokens":125,"completion_tokens":48,"total_tokens":173,"prompt_tokens_details":{"cached_tokens":98,"cache_write_tokens":7},"completion_tokens_details":{"reasoning_tokens":30}}}
 
 - name: chat stream
+  server: OpenAI and compatible servers
+  path: /v1/chat/completions
+  request: '{"model":"gpt","messages":[{"role":"user","content":"Hi"}],"stream":true}'
   type: text/event-stream
   usage: {input: 20, cachedInput: 98, cacheWrite: 7, output: 48, model: gpt-4o, seen: true, final: true}
   cost: 173
@@ -24,6 +34,9 @@
     data: [DONE]
 
 - name: completions with usage in each event
+  server: vLLM
+  path: /v1/completions
+  request: '{"model":"llama","prompt":"Hi","stream":true}'
   type: Text/Event-Stream; charset=utf-8
   usage: {input: 5, output: 2, model: meta/llama, seen: true, final: true}
   cost: 7
@@ -35,12 +48,18 @@
     data: [DONE]
 
 - name: embeddings
+  server: OpenAI and compatible servers
+  path: /v1/embeddings
+  request: '{"model":"e","input":"Hi"}'
   type: application/json; charset=utf-8
   usage: {input: 8, model: e, seen: true, final: true}
   cost: 8
   body: "\ufeff{\n \"data\" : [{\"embedding\": [0.1, -2e-3], \"x\": TEXT}],\n \"model\": \"e\",\n \"usage\": { \"prompt_tokens\" : 8 ,\n \"total_tokens\": 8\n }\n}"
 
 - name: responses
+  server: OpenAI and compatible servers
+  path: /v1/responses
+  request: '{"model":"o3","input":"Hi"}'
   type: application/json; charset=utf-8
   usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
   cost: 48
@@ -48,6 +67,9 @@
     {"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}}
 
 - name: responses stream
+  server: OpenAI and compatible servers
+  path: /v1/responses
+  request: '{"model":"o3","input":"Hi","stream":true}'
   type: text/event-stream
   usage: {input: 7, cachedInput: 30, output: 11, model: o3, seen: true, final: true}
   cost: 48
@@ -66,6 +88,9 @@
     data: {"response":{"object":"response","model":"o3","output":[{"content":[{"type":"output_text","text":TEXT}]}],"usage":{"input_tokens":37,"input_tokens_details":{"cached_tokens":30},"output_tokens":11,"total_tokens":48},"metadata":{"usage":{"input_tokens":1},"model":"free"}},"type":"response.incomplete"}
 
 - name: message
+  server: Anthropic
+  path: /v1/messages
+  request: '{"model":"claude","max_tokens":100,"messages":[{"role":"user","content":"Hi"}]}'
   type: application/json; charset=utf-8
   usage: {input: 25, cachedInput: 900, output: 15, model: claude, seen: true, final: true}
   cost: 40
@@ -73,6 +98,9 @@
     {"type":"message","model":"claude","usage":{"input_tokens":25,"cache_creation_input_tokens":null,"cache_read_input_tokens":900,"output_tokens":15.0},"content":[{"type":"tool_use","input":{"usage":{"output_tokens":1}}},{"text":TEXT}]}
 
 - name: message stream
+  server: Anthropic
+  path: /v1/messages
+  request: '{"model":"claude","max_tokens":100,"messages":[{"role":"user","content":"Hi"}],"stream":true}'
   type: text/event-stream
   usage: {input: 31, cachedInput: 900, cacheWrite: 40, output: 15, model: claude, seen: true, final: true}
   cost: 86
@@ -92,6 +120,9 @@
     data: {"type":"message_stop"}
 
 - name: message with compaction and an advisor
+  server: Anthropic
+  path: /v1/messages
+  request: '{"model":"claude","max_tokens":1000,"messages":[{"role":"user","content":"Hi"}]}'
   type: application/json; charset=utf-8
   usage: {input: 5320, cachedInput: 400, cacheWrite: 60, output: 217, model: claude, seen: true, final: true}
   cost: 5597
@@ -177,6 +208,9 @@
     data: [DONE]
 
 - name: Gemini
+  server: Gemini
+  path: /v1beta/models/gemini:generateContent
+  request: '{"contents":[{"parts":[{"text":"Hi"}]}]}'
   type: application/json; charset=utf-8
   usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
   cost: 132
@@ -184,6 +218,9 @@
     {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}
 
 - name: Gemini's array
+  server: Gemini
+  path: /v1beta/models/gemini:streamGenerateContent
+  request: '{"contents":[{"parts":[{"text":"Hi"}]}]}'
   type: application/json; charset=utf-8
   usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
   cost: 132
@@ -193,6 +230,9 @@
     {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}]
 
 - name: Gemini's events
+  server: Gemini
+  path: /v1beta/models/gemini:streamGenerateContent
+  request: '{"contents":[{"parts":[{"text":"Hi"}]}]}'
   type: text/event-stream
   usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
   cost: 132
@@ -202,6 +242,9 @@
     data: {"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}
 
 - name: an interaction
+  server: Gemini
+  path: /v1beta/interactions
+  request: '{"model":"gemini","input":"Hi"}'
   type: application/json; charset=utf-8
   usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
   cost: 132
@@ -209,6 +252,9 @@
     {"id":"i1","status":"completed","model":"gemini","steps":[{"type":"model_output","content":[{"text":TEXT}]}],"usage":{"total_tokens":132,"total_input_tokens":100,"input_tokens_by_modality":[{"tokens":100}],"total_cached_tokens":60,"total_output_tokens":7,"total_tool_use_tokens":5,"total_thought_tokens":20}}
 
 - name: an interaction's events
+  server: Gemini
+  path: /v1beta/interactions
+  request: '{"model":"gemini","input":"Hi","stream":true}'
   type: text/event-stream
   usage: {input: 45, cachedInput: 60, output: 27, model: gemini, seen: true, final: true}
   cost: 132
@@ -222,27 +268,39 @@
     data: {"interaction":{"id":"i1","status":"completed","model":"gemini","steps":[{"type":"model_output","content":[{"text":TEXT}]}],"usage":{"total_tokens":132,"total_input_tokens":100,"input_tokens_by_modality":[{"tokens":100}],"total_cached_tokens":60,"total_output_tokens":7,"total_tool_use_tokens":5,"total_thought_tokens":20}},"event_type":"interaction.completed"}
 
 - name: Vertex embeddings
+  server: Gemini
+  path: /v1/publishers/google/models/gecko:predict
+  request: '{"instances":[{"content":"Hi"},{"content":"Ho"}]}'
   type: application/json; charset=utf-8
-  usage: {input: 9, seen: true, final: true}
+  usage: {input: 9, model: gecko, seen: true, final: true}
   cost: 9
   body: |-
     {"predictions":[{"embeddings":{"statistics":{"token_count":6},"values":[0.5]}},{"x":TEXT,"embeddings":{"statistics":{"token_count":3.0}}}]}
 
 - name: Titan
+  server: Bedrock
+  path: /model/amazon.titan/invoke
+  request: '{"inputText":"Hi"}'
   type: application/json; charset=utf-8
-  usage: {input: 4, output: 6, seen: true, final: true}
+  usage: {input: 4, output: 6, model: amazon.titan, seen: true, final: true}
   cost: 10
   body: |-
     {"inputTextTokenCount":4,"results":[{"tokenCount":6,"outputText":TEXT}]}
 
 - name: Titan's embeddings
+  server: Bedrock
+  path: /model/amazon.titan/invoke
+  request: '{"inputText":"Hi"}'
   type: application/json; charset=utf-8
-  usage: {input: 4, seen: true, final: true}
+  usage: {input: 4, model: amazon.titan, seen: true, final: true}
   cost: 4
   body: |-
     {"embedding":[0.5],"x":TEXT,"inputTextTokenCount":4}
 
 - name: Ollama
+  server: Ollama
+  path: /api/generate
+  request: '{"model":"llama","prompt":"Hi","stream":false}'
   type: application/json; charset=utf-8
   usage: {input: 26, output: 9, model: llama, seen: true, final: true}
   cost: 35
@@ -250,6 +308,9 @@
     {"model":"llama","response":TEXT,"done":true,"context":[1,2],"prompt_eval_count":26,"eval_count":9}
 
 - name: Ollama's lines
+  server: Ollama
+  path: /api/chat
+  request: '{"model":"llama","messages":[{"role":"user","content":"Hi"}]}'
   type: application/x-ndjson
   usage: {input: 26, output: 9, model: llama, seen: true, final: true}
   cost: 35
@@ -259,15 +320,21 @@
     {"model":"llama","message":{"content":""},"done":true,"prompt_eval_count":26,"eval_count":9}
 
 - name: Bedrock
+  server: Bedrock
+  path: /model/amazon.nova/converse
+  request: '{"messages":[{"role":"user","content":[{"text":"Hi"}]}]}'
   type: application/json; charset=utf-8
-  usage: {input: 4, cachedInput: 50, output: 6, seen: true, final: true}
+  usage: {input: 4, cachedInput: 50, output: 6, model: amazon.nova, seen: true, final: true}
   cost: 60
   body: |-
     {"output":{"message":{"content":[{"text":TEXT}]}},"usage":{"inputTokens":4,"cacheReadInputTokens":50,"outputTokens":6,"totalTokens":60}}
 
 - name: Cohere
+  server: Cohere
+  path: /v2/chat
+  request: '{"model":"command-a","messages":[{"role":"user","content":"Hi"}],"stream":true}'
   type: text/event-stream
-  usage: {input: 5, output: 7, seen: true, final: true}
+  usage: {input: 5, output: 7, model: command-a, seen: true, final: true}
   cost: 12
   body: |+
     data: {"delta":{"message":{"content":{"text":TEXT}}}}
@@ -275,6 +342,9 @@
     data: {"delta":{"usage":{"billed_units":{"input_tokens":5,"output_tokens":7},"tokens":{"input_tokens":500},"cached_tokens":400}}}
 
 - name: SGLang
+  server: SGLang
+  path: /generate
+  request: '{"text":"Hi","sampling_params":{"max_new_tokens":30}}'
   type: application/json
   usage: {input: 4, cachedInput: 8, output: 30, seen: true, final: true}
   cost: 42
@@ -282,6 +352,9 @@
     {"text":TEXT,"output_ids":[5,6],"meta_info":{"id":"a","finish_reason":{"type":"length","length":30},"prompt_tokens":12,"completion_tokens":30,"cached_tokens":8}}
 
 - name: SGLang's list
+  server: SGLang
+  path: /generate
+  request: '{"text":["Hi","Ho"]}'
   type: application/json
   usage: {input: 15, output: 37, seen: true, final: true}
   cost: 52
@@ -289,6 +362,9 @@
     [{"text":TEXT,"meta_info":{"prompt_tokens":12,"completion_tokens":30}},{"text":TEXT,"meta_info":{"prompt_tokens":3,"completion_tokens":7}}]
 
 - name: SGLang's stream of two answers
+  server: SGLang
+  path: /generate
+  request: '{"text":["Hi","Ho"],"stream":true}'
   type: text/event-stream
   usage: {input: 15, output: 11, seen: true, final: true}
   cost: 26
@@ -302,6 +378,9 @@
     data: [DONE]
 
 - name: SGLang's embeddings
+  server: SGLang
+  path: /encode
+  request: '{"text":["Hi","Ho"]}'
   type: application/json
   usage: {input: 9, seen: true, final: true}
   cost: 9
@@ -309,6 +388,9 @@
     [{"embedding":[0.5],"meta_info":{"id":TEXT,"prompt_tokens":4}},{"embedding":[0.5],"meta_info":{"prompt_tokens":5}}]
 
 - name: TGI
+  server: Text Generation Inference (TGI)
+  path: /generate
+  request: '{"inputs":"Hi"}'
   type: application/json
   headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
   usage: {input: 5, output: 20, seen: true, final: true}
@@ -317,6 +399,9 @@
     {"generated_text":TEXT}
 
 - name: TGI's list with details
+  server: Text Generation Inference (TGI)
+  path: /
+  request: '{"inputs":"Hi","parameters":{"details":true}}'
   type: application/json
   headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
   usage: {input: 5, output: 20, seen: true, final: true}
@@ -325,6 +410,9 @@
     [{"generated_text":TEXT,"details":{"finish_reason":"length","generated_tokens":20,"prefill":[],"tokens":[{"id":7,"text":TEXT}]}}]
 
 - name: TGI's stream with details
+  server: Text Generation Inference (TGI)
+  path: /generate_stream
+  request: '{"inputs":"Hi","parameters":{"details":true}}'
   type: text/event-stream
   usage: {input: 5, output: 2, seen: true, final: true}
   cost: 7
@@ -334,6 +422,9 @@
     data: {"index":2,"token":{"id":8,"text":TEXT,"special":false},"generated_text":TEXT,"details":{"finish_reason":"length","generated_tokens":2,"input_length":5}}
 
 - name: llama.cpp
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":"Hi","n_predict":40}'
   type: application/json; charset=utf-8
   usage: {input: 6, output: 40, model: llama, seen: true, final: true}
   cost: 46
@@ -341,6 +432,9 @@
     {"index":0,"content":TEXT,"tokens":[],"stop":true,"model":"llama","tokens_predicted":40,"tokens_evaluated":6,"generation_settings":{"tokens_predicted":1},"prompt":TEXT,"tokens_cached":45,"timings":{"predicted_n":40}}
 
 - name: llama.cpp's list
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":["Hi","Ho"],"n_predict":40}'
   type: application/json; charset=utf-8
   usage: {input: 8, output: 43, seen: true, final: true}
   cost: 51
@@ -348,6 +442,9 @@
     [{"content":TEXT,"tokens_predicted":40,"tokens_evaluated":6},{"content":TEXT,"tokens_predicted":3,"tokens_evaluated":2}]
 
 - name: llama.cpp's stream of two answers
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":["Hi","Ho"],"stream":true}'
   type: text/event-stream
   usage: {input: 8, output: 3, model: llama, seen: true, final: true}
   cost: 11
@@ -359,6 +456,178 @@
     data: {"index":0,"content":"","tokens":[],"stop":true,"model":"llama","tokens_predicted":2,"tokens_evaluated":6}
 
     data: {"index":1,"content":"","tokens":[],"stop":true,"model":"llama","tokens_predicted":1,"tokens_evaluated":2}
+
+- name: completions
+  server: OpenAI and compatible servers
+  path: /v1/completions
+  request: '{"model":"gpt","prompt":"Hi"}'
+  type: application/json
+  usage: {input: 5, output: 7, model: gpt, seen: true, final: true}
+  cost: 12
+  body: |-
+    {"model":"gpt","choices":[{"text":TEXT,"index":0}],"usage":{"prompt_tokens":5,"completion_tokens":7,"total_tokens":12}}
+
+- name: an image
+  server: OpenAI and compatible servers
+  path: /v1/images/generations
+  request: '{"prompt":"A cat"}'
+  type: application/json
+  usage: {input: 50, output: 4160, seen: true, final: true}
+  cost: 4210
+  body: |-
+    {"created":1,"data":[{"b64_json":TEXT}],"usage":{"total_tokens":4210,"input_tokens":50,"output_tokens":4160,"input_tokens_details":{"text_tokens":50,"image_tokens":0}}}
+
+- name: a transcription with tokens
+  server: OpenAI and compatible servers
+  path: /v1/audio/transcriptions
+  request: 'a form'
+  type: application/json
+  usage: {input: 14, output: 45, seen: true, final: true}
+  cost: 59
+  body: |-
+    {"text":TEXT,"usage":{"type":"tokens","input_tokens":14,"input_token_details":{"audio_tokens":14},"output_tokens":45,"total_tokens":59}}
+
+- name: a transcription with seconds
+  server: OpenAI and compatible servers
+  path: /v1/audio/transcriptions
+  request: 'a form'
+  type: application/json
+  usage: {input: 6000, seen: true, final: true}
+  cost: 6000
+  body: |-
+    {"text":TEXT,"usage":{"type":"duration","seconds":600}}
+
+- name: a stream of speech
+  server: OpenAI and compatible servers
+  path: /v1/audio/speech
+  request: '{"input":"Hi","stream_format":"sse"}'
+  type: text/event-stream
+  usage: {input: 14, output: 101, seen: true, final: true}
+  cost: 115
+  body: |+
+    data: {"type":"speech.audio.delta","audio":TEXT}
+
+    data: {"type":"speech.audio.done","usage":{"input_tokens":14,"output_tokens":101,"total_tokens":115}}
+
+- name: counting tokens
+  server: Anthropic
+  path: /v1/messages/count_tokens
+  request: '{"model":"claude","messages":[{"role":"user","content":"Hi"}]}'
+  type: application/json
+  usage: {final: true}
+  cost: 1
+  body: |-
+    {"input_tokens":2095}
+
+- name: Ollama's embeddings
+  server: Ollama
+  path: /api/embed
+  request: '{"model":"e","input":"Hi"}'
+  type: application/json
+  usage: {input: 8, model: e, seen: true, final: true}
+  cost: 8
+  body: |-
+    {"model":"e","embeddings":[[0.5]],"prompt_eval_count":8}
+
+- name: Cohere's embeddings
+  server: Cohere
+  path: /v2/embed
+  request: '{"texts":["Hi","Ho"]}'
+  type: application/json
+  usage: {input: 2, seen: true, final: true}
+  cost: 2
+  body: |-
+    {"id":"a","embeddings":{"float":[[0.5],[0.5]]},"texts":[TEXT],"meta":{"billed_units":{"input_tokens":2}}}
+
+- name: vLLM's invocations
+  server: vLLM
+  path: /invocations
+  request: '{"messages":[{"role":"user","content":"Hi"}]}'
+  type: application/json
+  usage: {input: 5, output: 7, model: llama, seen: true, final: true}
+  cost: 12
+  body: |-
+    {"model":"llama","choices":[{"index":0,"message":{"content":TEXT}}],"usage":{"prompt_tokens":5,"completion_tokens":7,"total_tokens":12}}
+
+- name: llama.cpp's rerank
+  server: llama.cpp
+  path: /v1/rerank
+  request: '{"query":"one two three four","documents":["five six","seven","eight"],"top_n":1}'
+  type: application/json
+  usage: {input: 27, model: r, seen: true, final: true}
+  cost: 27
+  body: |-
+    {"model":"r","object":"list","usage":{"prompt_tokens":27,"total_tokens":27},"results":[{"index":2,"relevance_score":0.5}]}
+
+- name: SGLang's rerank
+  server: SGLang
+  path: /v1/rerank
+  request: '{"query":"one two three four","documents":["five six","seven","eight"]}'
+  type: application/json
+  usage: {input: 27, seen: true, final: true}
+  cost: 27
+  body: |-
+    [{"score":0.5,"document":TEXT,"index":0,"meta_info":{"prompt_tokens":9}},{"score":0.5,"document":TEXT,"index":1,"meta_info":{"prompt_tokens":9}},{"score":0.5,"document":TEXT,"index":2,"meta_info":{"prompt_tokens":9}}]
+
+- name: TGI's invocations
+  server: Text Generation Inference (TGI)
+  path: /invocations
+  request: '{"inputs":"Hi"}'
+  type: application/json
+  headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
+  usage: {input: 5, output: 20, seen: true, final: true}
+  cost: 25
+  body: |-
+    [{"generated_text":TEXT}]
+
+- name: llama.cpp's flat fields
+  server: llama.cpp
+  path: /infill
+  request: '{"input_prefix":"a","input_suffix":"b","response_fields":["content","tokens_evaluated","timings/prompt_n","timings/predicted_n"]}'
+  type: application/json
+  usage: {input: 12, output: 5, seen: true, final: true}
+  cost: 17
+  body: |-
+    {"content":TEXT,"tokens_evaluated":12,"timings/prompt_n":2,"timings/predicted_n":5}
+
+- name: a stream with only SGLang's error
+  path: /v1/chat/completions
+  request: '{"model":"m","messages":[{"role":"user","content":"Hi"}],"stream":true}'
+  type: text/event-stream
+  usage: {final: true}
+  cost: 1
+  body: |+
+    data: {"error":{"object":"error","message":TEXT,"type":"BadRequestError","code":400}}
+
+    data: [DONE]
+
+- name: a stream with only TGI's error
+  path: /generate_stream
+  request: '{"inputs":"Hi"}'
+  type: text/event-stream
+  usage: {final: true}
+  cost: 1
+  body: |+
+    data: {"error":"Input validation error","error_type":"validation"}
+
+- name: a stream with only Anthropic's error
+  path: /v1/messages
+  request: '{"model":"m","messages":[{"role":"user","content":"Hi"}],"stream":true}'
+  type: text/event-stream
+  usage: {final: true}
+  cost: 1
+  body: |+
+    event: error
+    data: {"type":"error","error":{"type":"overloaded_error","message":TEXT}}
+
+- name: a stream with only an error of the Responses API
+  path: /v1/responses
+  request: '{"model":"m","messages":[{"role":"user","content":"Hi"}],"stream":true}'
+  type: text/event-stream
+  usage: {final: true}
+  cost: 1
+  body: |+
+    data: {"type":"error","code":"server_error","message":TEXT}
 
 - name: rows before a usage
   type: application/json
@@ -444,7 +713,8 @@
 
 - name: an error
   type: application/json; charset=utf-8
-  usage: {}
+  usage: {final: true}
+  cost: 1
   body: |-
     {"error":{"message":TEXT}}
 
@@ -511,3 +781,84 @@
   body: |+
     data: {"index":1,"token":{"id":7,"text":TEXT},"generated_text":TEXT,"details":null}
 
+- name: SGLang's rerank with top_n
+  server: SGLang
+  path: /v1/rerank
+  request: '{"query":"one two three four","documents":["five six","seven","eight"],"top_n":1}'
+  type: application/json
+  usage: {input: 21, seen: true}
+  body: |-
+    [{"score":0.5,"document":TEXT,"index":2,"meta_info":{"prompt_tokens":9}}]
+
+- name: TGI's best answer
+  server: Text Generation Inference (TGI)
+  path: /generate
+  request: '{"inputs":"Hi","parameters":{"best_of":2,"max_new_tokens":50}}'
+  type: application/json
+  headers: {x-prompt-tokens: "5", x-generated-tokens: "20"}
+  usage: {input: 10, output: 70, seen: true}
+  body: |-
+    {"generated_text":TEXT}
+
+- name: an editor's suggestion
+  server: llama.cpp
+  path: /infill
+  request: '{"input_prefix":"a","n_predict":128,"response_fields":["content","timings/prompt_n","timings/predicted_n"]}'
+  type: application/json
+  usage: {input: 40, output: 5, seen: true}
+  body: |-
+    {"content":TEXT,"timings/prompt_n":40,"timings/predicted_n":5}
+
+- name: an editor fills the cache
+  server: llama.cpp
+  path: /infill
+  request: '{"input_prefix":"a","n_predict":0,"response_fields":[""]}'
+  type: application/json
+  usage: {input: 1, output: 1}
+  body: |-
+    {}
+
+- name: a maximum that another one lifts
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":"a","max_tokens":0,"n_predict":-1,"response_fields":[""]}'
+  type: application/json
+  usage: {input: 1, output: 1024}
+  body: |-
+    {}
+
+- name: only llama.cpp's timings
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":"a","response_fields":["timings"]}'
+  type: application/json
+  usage: {input: 3, output: 5000}
+  body: |-
+    {"timings":{"predicted_n":5000}}
+
+- name: llama.cpp's embedding
+  server: llama.cpp
+  path: /embedding
+  request: '{"content":"one two three"}'
+  type: application/json
+  usage: {input: 4}
+  body: |-
+    [{"index":0,"embedding":[[0.5]]}]
+
+- name: an error after another event
+  path: /v1/chat/completions
+  request: '{"model":"m","messages":[{"role":"user","content":"Hi"}],"stream":true}'
+  type: text/event-stream
+  usage: {input: 5, model: m}
+  body: |+
+    data: {"choices":[{"delta":{"role":"assistant"}}]}
+
+    data: {"error":{"message":TEXT}}
+
+- name: an answer with an empty error
+  path: /v1/any
+  request: '{"prompt":"a"}'
+  type: application/json
+  usage: {input: 1}
+  body: |-
+    {"error":"","answer":TEXT}
