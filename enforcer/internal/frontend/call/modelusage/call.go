@@ -84,8 +84,8 @@ func isUpload(contentType string) bool {
 		func(prefix string) bool { return strings.HasPrefix(contentType, prefix) })
 }
 
-// isSigned reports whether a request claims a signature: that of AWS, or one of the two standards for HTTP. Nobody has
-// checked it yet, so it must not make a call cheaper, see hidesUsage.
+// isSigned reports whether a request claims a signature: that of AWS, or one of the two standards for HTTP. The signature
+// may be fake, so it must not make a call cheaper, see hidesUsage.
 func isSigned(headers request.Lookup) bool {
 	credentials := request.Find(headers, "authorization")
 	return strings.HasPrefix(credentials, "AWS4-") || strings.HasPrefix(credentials, "Signature ") || request.Find(headers, "signature-input") != ""
