@@ -36,13 +36,13 @@ func (s Lookups) Uses(p Place) bool {
 	return i < len(s) && s[i].From == p
 }
 
-// WithMethodHeaders adds the headers that can replace the method, if the set has that. Callers must send them, and they must
-// not conflict, although no expression names them.
-func (s Lookups) WithMethodHeaders() Lookups {
+// WithMethodOverrides adds the headers and the parameter that can replace the method, if the set has that. Callers must send
+// them, and the headers must not conflict, although no expression names them.
+func (s Lookups) WithMethodOverrides() Lookups {
 	if !s.Uses(Method) {
 		return s
 	}
-	all := slices.Clone(s)
+	all := append(slices.Clone(s), Lookup{From: Query, Name: canonical.MethodParameter})
 	for _, name := range canonical.MethodHeaders {
 		all = append(all, Lookup{From: Header, Name: name})
 	}

@@ -27,6 +27,7 @@ func TestALimitSeesEachSpellingOfTheMethodAndTheCredentials(t *testing.T) {
 	gets := answers{
 		"GET /": "1", "HEAD /": "1", "POST /": "", "OPTIONS /": "", "POST / x-http-method-override get": "1", "POST / x-http-method HEAD": "1",
 		"PUT / x-method-override GET": "1", "POST / x-http-method-override PUT, GET": "1", "POST / x-http-method-override PUT": "", "GET / x-http-method PUT": "1",
+		"POST /?_method=get": "1", "POST /?_method=PUT&_%6Dethod=HEAD": "1", "POST /?payment_method=GET&a=%20": "",
 	}
 	tokens := answers{
 		"GET / authorization Bearer a": "Bearer a:1", "GET / authorization bEARER \t a": "Bearer a:1", "GET / authorization Bearer \xa0a\x85": "Bearer a:1",

@@ -37,7 +37,7 @@ func Refused(l *policy.CompiledLimit, why *request.Refusal) Charge {
 // ConflictOf returns the refusal of a limit that reads one of some headers with different values, or nil. Its conditions
 // do not matter, because they may depend on that header.
 func ConflictOf(l *policy.CompiledLimit, conflicts []string) *request.Refusal {
-	lookups := l.Lookups().WithMethodHeaders()
+	lookups := l.Lookups().WithMethodOverrides()
 	for _, name := range conflicts {
 		if name != "" && lookups.Has(expression.Lookup{From: expression.Header, Name: name}) {
 			return &request.Refusal{Status: badRequest, Detail: headers.ConflictMessage(name), OfValue: true, Reason: request.ConflictingHeaders}
@@ -49,7 +49,7 @@ func ConflictOf(l *policy.CompiledLimit, conflicts []string) *request.Refusal {
 // RespellingOf is ConflictOf for the result of policy.Domain.RespelledHeaders. A computed name does not count.
 func RespellingOf(l *policy.CompiledLimit, respelled []string) *request.Refusal {
 	for _, name := range respelled {
-		if slices.Contains(l.Lookups().WithMethodHeaders(), expression.Lookup{From: expression.Header, Name: name}) {
+		if slices.Contains(l.Lookups().WithMethodOverrides(), expression.Lookup{From: expression.Header, Name: name}) {
 			return ConflictOf(l, []string{name})
 		}
 	}

@@ -18,7 +18,7 @@ func (d *Domain) collectLookups() {
 	var all, enforced []expression.Lookup
 	var readers []headerReader
 	for _, l := range d.Limits {
-		lookups := l.Lookups().WithMethodHeaders()
+		lookups := l.Lookups().WithMethodOverrides()
 		all = append(all, lookups...)
 		if l.Shadow() {
 			continue

@@ -169,15 +169,15 @@ func checkConditions(when []*expression.Bool, add warner) {
 	}
 }
 
-// checkMethodParameter finds a condition that a POST avoids by naming its method in the parameter _method. That is no reading
-// of the method, because most front ends do not see a form.
+// checkMethodParameter finds a condition that a POST avoids by naming another method in the field _method of a form.
+// That is no reading of the method, because most front ends do not see a form.
 func checkMethodParameter(when []*expression.Bool, add warner) {
-	isOverridden := func(method string) bool { return method == "PUT" || method == "PATCH" || method == "DELETE" }
+	isOverridden := func(method string) bool { return slices.Contains([]string{"GET", "PUT", "PATCH", "DELETE"}, method) }
 	for i, e := range when {
 		for _, r := range e.Requires() {
 			at := slices.IndexFunc(r.Values, isOverridden)
 			if r.Lookup.From == expression.Method && at >= 0 && !slices.Contains(r.Values, "POST") {
-				add(fmt.Sprintf(".when[%d]", i), "a POST with _method=%s avoids this condition, and servers such as Rails and Laravel take it for that method: "+
+				add(fmt.Sprintf(".when[%d]", i), "a form that is posted with _method=%s avoids this condition, and servers such as Rails and Laravel take it for that method: "+
 					"select POST too, or add || '_method' in request.query if your server does not read _method from forms", r.Values[at])
 			}
 		}

@@ -29,9 +29,10 @@ func TestWarnings(t *testing.T) {
 		change func(*policy.Policy)
 		want   string
 	}{
-		{when("true", "request.path == '/a'", "request.method == 'GET'"), ""},
+		{when("true", "request.path == '/a'", "request.method == 'POST'"), ""},
 		{when("request.method == 'post'"), ".when[0]: 1:16: 'post' never matches"},
-		{when("request.method in ['GET', 'DELETE']"), ".when[0]: a POST with _method=DELETE avoids"},
+		{when("request.method in ['HEAD', 'DELETE']"), ".when[0]: a form that is posted with _method=DELETE avoids"},
+		{when("request.method == 'GET'"), ".when[0]: a form that is posted with _method=GET avoids"},
 		{when("request.method in ['POST', 'DELETE']"), ""},
 		{when("request.method == 'PUT' || '_method' in request.query"), ""},
 		{when("request.path == '/a'", "request.path == '/b'"), ".when[1]: the limit never applies"},

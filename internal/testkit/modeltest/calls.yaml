@@ -832,7 +832,7 @@
   path: /completion
   request: '{"prompt":"a","response_fields":["timings"]}'
   type: application/json
-  usage: {input: 3, output: 5000}
+  usage: {input: 44, output: 5000}
   body: |-
     {"timings":{"predicted_n":5000}}
 
@@ -862,3 +862,12 @@
   usage: {input: 1}
   body: |-
     {"error":"","answer":TEXT}
+
+- name: llama.cpp's error after its work
+  server: llama.cpp
+  path: /completion
+  request: '{"prompt":"a","n_predict":500,"stream":true}'
+  type: text/event-stream
+  usage: {input: 44, output: 500}
+  body: |
+    data: {"error":{"code":500,"message":"Failed to parse input at pos 0: word","type":"server_error"}}

@@ -70,7 +70,7 @@ export const objects: Record<string, Map<string, string>> = {
   choices: byKey(content, { usage: "usage" }),
   content: byKey(content),
   usage: byKey(totals, duration, usage),
-  failure: byKey(),
+  failure: byKey({ failureText: "message" }),
   details: byKey(details),
   iterations: byKey(totals, { iterationType: "type" }),
   predictions: byKey({ predictions: "embeddings statistics", input: "token_count" }),

@@ -10,6 +10,10 @@ const number = /^\d+(\.\d+)?([eE][+-]?\d+)?$/;
 const lastEvent =
   /^"(message_stop|response\.(completed|incomplete|failed|done)|interaction\.(completed|cancelled))"$/;
 
+// With these, llama.cpp fails after the model has done its work.
+const lateError =
+  /^"(Failed to parse input at pos|Invalid diff|The model produced output|\[json.exception.type_error.316)/;
+
 type Counts = Partial<Record<Counter, number>>;
 
 /** Parts that do not overlap, and their cost. */
@@ -156,7 +160,8 @@ export class UsageReader {
 
   #readValue({ place, text, parents }: Value): void {
     this.#hasCounts ||= isCounter(place) || isAnswerCounter(place) || place === "tgiText";
-    if (["content", "delta", "response"].includes(place) && text.startsWith('"') && text !== '""') {
+    const isText = ["content", "delta", "response"].includes(place) && text.startsWith('"') && text !== '""';
+    if (isText || (place === "failureText" && lateError.test(text))) {
       this.#hasText = true;
       this.#isStale = true;
     } else if (place === "model") {

@@ -1,6 +1,8 @@
 package costs
 
 import (
+	"strings"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -46,12 +48,13 @@ func (f Formula) Expected(req *request.Request, usage *request.Usage) limit.Amou
 }
 
 // LacksPrice reports whether a cost fails for the usage that a request states, although it needs nothing else of the response.
+// A usage without a model lacks a price only if the cost fails for all models, because its response may name one.
 func (f Formula) LacksPrice(req *request.Request, usage *request.Usage) bool {
 	if reads := f.Limit.ResponseCost.Reads(); !reads.Usage || reads.Response {
 		return false
 	}
-	_, err := f.evaluate(req, &request.Response{Status: statusOK, Usage: *usage})
-	return err != nil
+	p := f.price(req, &request.Response{Status: statusOK, Usage: *usage})
+	return p.failed || p.ofOtherModel && usage.Model != ""
 }
 
 // Outcome is what a response shows of its cost.
@@ -133,18 +136,35 @@ func (f Formula) price(req *request.Request, resp *request.Response) price {
 	if err == nil {
 		return price{cost: cost}
 	}
-	other := *resp
-	other.Usage.Model = resp.RequestedModel
-	if cost, err := f.evaluate(req, &other); err == nil && resp.RequestedModel != "" {
-		return price{cost: cost, ofOtherModel: true}
+	listed := f.Limit.ResponseCost.Models()
+	requested := f.highestPrice(req, resp, resp.RequestedModel)
+	if requested.failed {
+		return f.highestPrice(req, resp, listed...)
 	}
+	// Some servers ignore the model of a request, so a client could name a cheaper one than it gets.
+	return f.highestPrice(req, resp, resp.RequestedModel, longestIn(resp.Usage.Model, listed))
+}
+
+// highestPrice returns the most that a response would cost from one of some models. It skips empty names.
+func (f Formula) highestPrice(req *request.Request, resp *request.Response, models ...string) price {
 	highest := price{failed: true}
-	for _, other.Usage.Model = range f.Limit.ResponseCost.Models() {
-		if cost, err := f.evaluate(req, &other); err == nil {
+	other := *resp
+	for _, other.Usage.Model = range models {
+		if cost, err := f.evaluate(req, &other); err == nil && other.Usage.Model != "" {
 			highest = price{cost: max(highest.cost, cost), ofOtherModel: true}
 		}
 	}
 	return highest
+}
+
+// longestIn returns the longest of some models that a name contains in any case, or "".
+func longestIn(name string, models []string) (longest string) {
+	for _, model := range models {
+		if len(model) > len(longest) && strings.Contains(strings.ToLower(name), strings.ToLower(model)) {
+			longest = model
+		}
+	}
+	return longest
 }
 
 // lacksRequest reports whether the cost depends on a request that is not available.

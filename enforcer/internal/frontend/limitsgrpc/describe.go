@@ -98,7 +98,7 @@ func namesOf(l expression.Lookups, p expression.Place) *limitsv1.Names {
 }
 
 func readsOf(l expression.Lookups) *limitsv1.Reads {
-	l = l.WithMethodHeaders()
+	l = l.WithMethodOverrides()
 	return &limitsv1.Reads{
 		Method: l.Uses(expression.Method), Path: l.Uses(expression.Path) || l.Uses(expression.RawPath), Host: l.Uses(expression.Host),
 		SourceAddress: l.Uses(expression.SourceAddress),

@@ -69,7 +69,7 @@ OBJECTS = {
     "choices": _CONTENT | _keys(usage="usage"),
     "content": _CONTENT,
     "usage": _COUNTERS | _DURATION | _USAGE,
-    "failure": {},
+    "failure": _keys(failure_text="message"),
     "details": _DETAILS,
     "iterations": _COUNTERS | _keys(iteration_type="type"),
     "predictions": _keys(predictions="embeddings statistics", input="token_count"),

@@ -15,6 +15,10 @@ NUMBER = re.compile(r"[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?")
 LAST_EVENT = re.compile(
     r'"(message_stop|response\.(completed|incomplete|failed|done)|interaction\.(completed|cancelled))"'
 )
+# With these, llama.cpp fails after the model has done its work.
+LATE_ERROR = re.compile(
+    r'"(Failed to parse input at pos|Invalid diff|The model produced output|\[json.exception.type_error.316)'
+)
 PARTS = ("input", "cachedInput", "cacheWrite", "output")
 
 
@@ -152,6 +156,9 @@ class UsageReader:
                 self._has_error = True
             case "failure":
                 self._has_error = text.startswith('"') and text != '""'
+            case "failure_text" if LATE_ERROR.match(text):
+                self._has_text = True
+                self._is_stale = True
             case "done" if text == "true":
                 self._has_ended = True
             case place if place in COUNTERS and NUMBER.fullmatch(text):

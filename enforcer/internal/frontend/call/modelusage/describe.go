@@ -24,10 +24,11 @@ func (c *Call) Describe(r *request.Response) {
 	}
 	b := c.body.plain()
 	u := c.reported(b, r.Aborted)
-	if r.NeverSent || r.Status >= 300 && !u.Seen && !c.reply.gaveUp(r.Status, r.Aborted) {
+	failed := r.Status >= 300 && !u.Seen
+	if r.NeverSent || failed && !c.reply.gaveUp(r.Status, r.Aborted) && !c.failedAfterWork(b) {
 		return
 	}
-	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
+	r.Aborted = r.Aborted || failed
 	switch {
 	case c.revisits && u.Final && c.readsOne && c.verified(b, u).Final:
 		r.Usage = u
@@ -38,6 +39,9 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = c.verified(b, u)
 	case !u.Seen && c.isNative(b):
 		r.Usage = c.nativeUsage(b, r.Aborted)
+		if c.failedAfterWork(b) {
+			r.Usage = c.atMost(b, r.Usage)
+		}
 	case c.hidesUsage(b, u):
 		c.estimate(r, b, u)
 		r.Usage = c.atMost(b, r.Usage)
@@ -45,6 +49,9 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = noWork()
 	default:
 		c.estimate(r, b, u)
+	}
+	if !u.Seen && r.Usage.Estimated && c.removesInputCount(b) {
+		r.Usage = c.withMostInput(r.Usage)
 	}
 }
 
@@ -78,18 +85,33 @@ func (c *Call) hasPrompt() bool {
 	return (c.kind == Work || c.kind == Socket) && (c.prompt.size > 0 || c.announced) && !c.onlyStores()
 }
 
-// hidesUsage reports whether the usage is missing because a signature has kept the request from being changed.
+// hidesUsage reports whether the usage is missing for a reason that a client can bring about: an error after the work, or a
+// signature that has kept the request from being changed.
 func (c *Call) hidesUsage(b *body, u request.Usage) bool {
 	wasNotAsked := c.asksForUsage && b.stream && !u.Seen && !b.isOnlyAnError()
-	return c.signed && (wasNotAsked || b.isCompressed && b.isUnreadable())
+	return c.failedAfterWork(b) || c.signed && (wasNotAsked || b.isCompressed && b.isUnreadable())
 }
+
+func (c *Call) failedAfterWork(b *body) bool { return c.hasPrompt() && b.failure.followsWork() }
 
 // atMost raises an estimate to the most that the call can have used, as far as its bodies show. So a client gains nothing by
 // hiding the usage.
 func (c *Call) atMost(b *body, u request.Usage) request.Usage {
-	u.Input = max(u.Input, estimateError*c.prompt.input(c.model())-u.CachedInput-u.CacheWrite)
-	u.Output = max(u.Output, estimateError*b.unreported(), c.expectedOutput())
+	u = c.withMostInput(u)
+	u.Output = max(u.Output, b.textSize+b.failure.size, c.expectedOutput())
 	return u
+}
+
+// withMostInput raises the input of an estimate to its bound. A server that reports each choice counts the input for each.
+func (c *Call) withMostInput(u request.Usage) request.Usage {
+	most := product(c.prompt.mostInput(c.model()), max(1, c.prompt.stated.choices))
+	u.Input = max(u.Input, most-u.CachedInput-u.CacheWrite)
+	return u
+}
+
+// removesInputCount reports whether a client of llama.cpp has taken output, but no count of its input.
+func (c *Call) removesInputCount(b *body) bool {
+	return c.prompt.selectsFields && b.answers.sum.input == 0 && b.unreported()+b.listedTokens() > 0
 }
 
 // estimate adds to the reported usage what the model has probably processed.

@@ -29,13 +29,15 @@ type document struct {
 
 	ids, odds int64 // elements of tokenIDs and of tokenOdds
 
-	passed  int64 // units of all text in complete events, without sound
-	foreign bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
+	passed   int64 // units of all text in complete events, without sound
+	textSize int64 // bytes of the same text
+	foreign  bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
 
 	model, id  string
 	pending    bool // its status says that the work goes on
 	background bool
-	failed     bool // it has an error
+	failed     bool        // it has an error
+	failure    failureText // the last one
 	events     int
 	onlyLoads  bool // Ollama has loaded or unloaded a model, because the request had no prompt
 }
@@ -199,6 +201,7 @@ func (d *document) beginLeaf(first byte) {
 			d.shape.hasError = true
 			d.failed = true
 		}
+		d.failure = failureText{start: d.failure.start[:0]}
 		d.event.isError = first == '{' || first == '"'
 	case greeting:
 		d.event.isGreeting = true
@@ -213,6 +216,8 @@ func (d *document) generated(p []byte) {
 	case content, reasoning, altReasoning:
 		d.text.write(p)
 		d.event.textSize += int64(len(p))
+	case failure:
+		d.failure.write(p)
 	case sound:
 		d.event.soundSize += int64(len(p))
 	}
@@ -352,6 +357,7 @@ func (d *document) endEvent() {
 	e := &d.event
 	if !e.isSound {
 		d.passed += d.text.units - e.start
+		d.textSize += e.textSize
 	}
 	d.text.units, d.deltas = d.uncovered()
 	e.open = false

@@ -17,9 +17,6 @@ const (
 // tokensPerSecond converts the duration of audio, where a server reports that in place of tokens.
 const tokensPerSecond = 10
 
-// estimateError is the factor by which the real tokens of a text can exceed their estimate.
-const estimateError = 2
-
 // perToken is the number of units in a token. Characters cost fractions of a token.
 const perToken = 32
 

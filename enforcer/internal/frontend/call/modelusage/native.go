@@ -18,7 +18,7 @@ func (c *Call) nativeUsage(b *body, aborted bool) request.Usage {
 	u := a.usage()
 	u.Model = cmp.Or(b.model, c.pathModel) // these routes ignore the model of a request, so a client could name a cheaper one
 
-	cut := b.truncated || b.event.open || aborted && b.stream && !b.ended
+	cut := b.truncated || b.event.open || b.failure.followsWork() || aborted && b.stream && !b.ended
 	uncounted := max(0, b.unreported()-a.covered)
 	onlyBest := a.isTGI && c.prompt.stated.choices > 1
 	allInput := a.hasInput && a.begun >= c.prompt.list.documents // a reranker omits the documents beyond top_n, with their counts

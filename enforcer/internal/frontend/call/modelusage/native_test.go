@@ -77,15 +77,16 @@ func TestWhatANativeCallPays(t *testing.T) {
 			response: events(sglang(0, 1), sglang(1025, 1), sglang(1025, 5), sglang(1024, 2)), want: partial(30, 11),
 		},
 
+		// Output without a count of the input pays a token for each byte of the request.
 		{name: "selected counts", body: eightPrompts, response: array(`{"tokens_predicted":3,"tokens_evaluated":2}`, 8), want: final(16, 0, 0, 24, "")},
-		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(9, 320)},
-		{name: "selected text beyond the maximum", body: eightPrompts, response: array(`{"content":`+words(96)+`}`, 8), want: guessed(9, 793)},
-		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(9, 24)},
+		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
+		{name: "selected text beyond the maximum", body: eightPrompts, response: array(`{"content":`+words(96)+`}`, 8), want: guessed(int64(len(eightPrompts)), 793)},
+		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(int64(len(eightPrompts)), 24)},
 		{name: "only the output count", body: eightPrompts, response: array(`{"tokens_predicted":3}`, 8), want: partial(9, 24)},
 		{name: "only the input count", body: eightPrompts, response: array(`{"tokens_evaluated":2}`, 8), want: partial(16, 320)},
 		{name: "the input count and text", body: eightPrompts, response: array(`{"tokens_evaluated":2,"content":"a a a a"}`, 8), want: partial(16, 320)},
-		{name: "only token IDs", body: eightPrompts, response: array(`{"tokens":`+array("7", 40)+`}`, 8), want: guessed(9, 320)},
-		{name: "token IDs without a maximum", body: `{"response_fields":[]}`, response: `{"tokens":` + array("7", 5000) + `}`, want: guessed(0, 5000)},
+		{name: "only token IDs", body: eightPrompts, response: array(`{"tokens":`+array("7", 40)+`}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
+		{name: "token IDs without a maximum", body: `{"response_fields":[]}`, response: `{"tokens":` + array("7", 5000) + `}`, want: guessed(22, 5000)},
 		{
 			name: "probabilities beside little text", body: `{"response_fields":[]}`, want: partial(2, 5000),
 			response: `{"content":"a","tokens_evaluated":2,"tokens":` + array("7", 5000) + `,"completion_probabilities":` + array(`{"id":7}`, 5000) + `}`,

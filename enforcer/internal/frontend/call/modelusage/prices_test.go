@@ -91,6 +91,7 @@ func TestASignedRequestStaysAsItIs(t *testing.T) {
 func TestWhatAHiddenUsageCosts(t *testing.T) {
 	signed := request.Values{"authorization": signature}
 	brotli := request.Values{"content-encoding": "br"}
+	size := func(body string) int64 { return int64(len(body)) }
 	bytes := strings.Repeat("x", 30_000)
 	for _, tc := range []struct {
 		name, path, body, response string
@@ -100,11 +101,11 @@ func TestWhatAHiddenUsageCosts(t *testing.T) {
 		{"a signed call with usage", chatPath, plainBody, object(report(10, 3)), signed, nil, final(10, 0, 0, 3, "m")},
 		{"a signed stream with usage", chatPath, streamBody, events(object(report(10, 3))), signed, nil, final(10, 0, 0, 3, "m")},
 		{"a signed stream that is refused", chatPath, streamBody, events(`{"error":{}}`), signed, nil, free},
-		{"a signed stream without usage", chatPath, streamBody, events(`{"delta":"a"}`), signed, nil, estimated(20, 500)},
-		{"one beyond its maximum", chatPath, streamBody, strings.Repeat(events(`{"delta":"a"}`), 600), signed, nil, estimated(20, 1200)},
-		{"a short signed answer in Brotli", chatPath, plainBody, "x", signed, brotli, estimated(20, 500)},
-		{"a long one", chatPath, plainBody, bytes, signed, brotli, estimated(20, 30_000)},
-		{"signed embeddings in Brotli", "/v1/embeddings", plainBody, bytes, signed, brotli, estimated(20, 0)},
+		{"a signed stream without usage", chatPath, streamBody, events(`{"delta":"a"}`), signed, nil, estimated(size(streamBody), 500)},
+		{"one beyond its maximum", chatPath, streamBody, strings.Repeat(events(`{"delta":"a"}`), 600), signed, nil, estimated(size(streamBody), 1800)},
+		{"a short signed answer in Brotli", chatPath, plainBody, "x", signed, brotli, estimated(size(plainBody), 500)},
+		{"a long one", chatPath, plainBody, bytes, signed, brotli, estimated(size(plainBody), 30_000)},
+		{"signed embeddings in Brotli", "/v1/embeddings", plainBody, bytes, signed, brotli, estimated(size(plainBody), 0)},
 		{"a signed call that poses as a free one", "/x/tokenize", plainBody, bytes, signed, brotli, request.Usage{Output: 30_000, Estimated: true}},
 		{"a server that always compresses", chatPath, plainBody, bytes, nil, brotli, estimated(10, 30_000)},
 		{"damaged gzip", chatPath, plainBody, bytes, nil, request.Values{"content-encoding": "gzip"}, estimated(10, 30_000)},
@@ -116,6 +117,30 @@ func TestWhatAHiddenUsageCosts(t *testing.T) {
 		c.Response([]byte(tc.response), true)
 		if got := describe(c, 200, false).Usage; got != tc.want {
 			t.Errorf("%s: %+v, want %+v", tc.name, got, tc.want)
+		}
+	}
+}
+
+func TestAnErrorAfterTheWorkPays(t *testing.T) {
+	late := `{"error":{"code":500,"message":"Failed to parse input at pos 22: ` + strings.Repeat("word ", 200) + `","type":"server_error"}}`
+	for _, tc := range []struct {
+		status   int
+		response string
+		pays     bool
+	}{
+		{500, late, true},
+		{200, events(late), true},
+		{200, events(llama(0, 1), late), true},
+		{500, `{"error":{"code":500,"message":"Failed to parse tools: ` + strings.Repeat("word ", 200) + `"}}`, false},
+	} {
+		c := post(chatPath, plainBody)
+		c.BeginResponse(tc.status, nil)
+		for _, chunk := range bytewise([]byte(tc.response)) {
+			c.Response(chunk, false)
+		}
+		got := describe(c, tc.status, false).Usage
+		if paysAll := got.Estimated && got.Input == int64(len(plainBody)) && got.Output > 1000; paysAll != tc.pays || !tc.pays && got.Total() > 0 {
+			t.Errorf("%d %.70s: %+v", tc.status, tc.response, got)
 		}
 	}
 }
