@@ -159,10 +159,10 @@ func (c *cluster) setPoolImage(ctx context.Context, image string) error {
 }
 
 // uninstall deletes all objects of a release, including the CRDs and with them the policies. No
-// finalizer may block this.
+// finalizer may block this. If the namespace's controller still finds a pod, it looks again only after half of that pod's grace period.
 func (c *cluster) uninstall(t *testing.T, what release) {
 	began := time.Now()
-	if err := kubectl(t.Context(), "delete", "--timeout=90s", "-f", filepath.Join(what.folder, "install.yaml")); err != nil {
+	if err := kubectl(t.Context(), "delete", "--timeout=4m", "-f", filepath.Join(what.folder, "install.yaml")); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("uninstalled in %.1f s", time.Since(began).Seconds())
