@@ -39,6 +39,7 @@ type Bodies struct {
 
 	// Model follows a request with a limit that reads usage.*. Otherwise it is nil.
 	Model  *modelusage.Call
+	form   *jsonbody.Reader // finds the model in a multipart form; nil unless a cost needs that
 	kind   modelusage.Kind
 	budget *request.Quota // an enforced limit that reads usage.*, or nil
 
@@ -151,6 +152,7 @@ func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 	if reads {
 		b.Model = modelusage.Begin(b.req.HTTP, b.kind, rewrite, socketBudget{b})
 		b.noteSent()
+		b.prepareForm(limits)
 	}
 }
 

@@ -109,6 +109,7 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 		length := len(out)
 		var rewritten bool
 		out, rewritten = b.Model.Request(out)
+		b.readForm(chunk, end)
 		b.added += int64(len(out) - length)
 		changed = changed || rewritten
 		due = due || b.fields == nil && b.Model.RequestComplete()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
@@ -93,8 +92,7 @@ func handleOf(e *engine.Engine, r *engine.Reservation, expected *request.Usage) 
 	if r.HasHold() {
 		b[0] |= hasTokenHold
 	}
-	readsModel := func(h engine.ResponseHold) bool { return h.Limit.ResponseCost.Lookups().Uses(expression.UsageModel) }
-	if expected != nil && slices.ContainsFunc(responses, readsModel) {
+	if expected != nil && slices.ContainsFunc(responses, func(h engine.ResponseHold) bool { return readsModel(h.Limit) }) {
 		b[0] |= hasModel
 		b = append(binary.AppendUvarint(b, uint64(len(expected.Model))), expected.Model...)
 	}

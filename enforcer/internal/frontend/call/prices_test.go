@@ -16,6 +16,14 @@ import (
 
 const listedPrices = "usage.output * {'small': 2, 'large': 10, 'medium': 5}[usage.model]"
 
+// form returns a multipart body with the boundary b, for pairs of a name and a value.
+func form(pairs ...string) (body string) {
+	for pair := range slices.Chunk(pairs, 2) {
+		body += "--b\r\nContent-Disposition: form-data; name=\"" + pair[0] + "\"\r\n\r\n" + pair[1] + "\r\n"
+	}
+	return body + "--b--\r\n"
+}
+
 func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 	const dated = `{"model":"small-2026-08-07","usage":{"completion_tokens":100}}`
 	queued := policy.Limit{
@@ -29,23 +37,30 @@ func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 		method, body, answer string
 		want                 string
 	}{
-		"a listed model":         {daily(1e6, listedPrices), "POST", `{"model":"small"}`, `{"usage":{"completion_tokens":100}}`, "200 used, 0 errors"},
-		"a dated response":       {daily(1e6, listedPrices), "POST", `{"model":"small"}`, dated, "200 used, 1 errors"},
-		"one without usage":      {daily(1e6, listedPrices), "POST", `{"model":"small","max_tokens":7}`, `{"model":"other"}`, "14 used, 1 errors"},
-		"a dated request":        {daily(1e6, listedPrices), "POST", `{"model":"small-2026-08-07"}`, dated, "refused for no_price, 0 used, 1 errors"},
-		"no model":               {daily(1e6, listedPrices), "POST", `{}`, `{"model":"medium","usage":{"completion_tokens":100}}`, "500 used, 0 errors"},
-		"a form":                 {daily(1e6, listedPrices), "POST", `model=small`, dated, "1000 used, 1 errors"},
-		"an alias":               {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "tiny", 1), "200 used, 1 errors"},
-		"an ignored model":       {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "Medium", 1), "500 used, 1 errors"},
-		"a missing header":       {daily(1e6, "usage.output * int(request.headers['x-price'])"), "POST", `{}`, dated, "refused for no_price, 0 used, 1 errors"},
-		"in a queue":             {queued, "POST", `{"model":"other"}`, dated, "refused for no_price, 0 used, 1 errors"},
-		"in mode Shadow":         {shadow, "POST", `{"model":"other"}`, dated, "would be refused, 0 used, 1 errors"},
-		"a page":                 {daily(1e6, listedPrices), "GET", "", "ok", "0 used, 0 errors"},
-		"usage without a prompt": {daily(1e6, listedPrices), "GET", "", dated, "1000 used, 1 errors"},
-		"a cost with the status": {daily(1e6, "response.status == 200 ? "+listedPrices+" : 0"), "POST", `{"model":"other"}`, dated, "1000 used, 1 errors"},
+		"a listed model":               {daily(1e6, listedPrices), "POST", `{"model":"small"}`, `{"usage":{"completion_tokens":100}}`, "200 used, 0 errors"},
+		"a dated response":             {daily(1e6, listedPrices), "POST", `{"model":"small"}`, dated, "200 used, 1 errors"},
+		"one without usage":            {daily(1e6, listedPrices), "POST", `{"model":"small","max_tokens":7}`, `{"model":"other"}`, "14 used, 1 errors"},
+		"a dated request":              {daily(1e6, listedPrices), "POST", `{"model":"small-2026-08-07"}`, dated, "refused for no_price, 0 used, 1 errors"},
+		"no model":                     {daily(1e6, listedPrices), "POST", `{}`, `{"model":"medium","usage":{"completion_tokens":100}}`, "500 used, 0 errors"},
+		"a form":                       {daily(1e6, listedPrices), "POST", form("model", "small"), `{"usage":{"completion_tokens":100}}`, "200 used, 0 errors"},
+		"an unlisted model in a form":  {daily(1e6, listedPrices), "POST", form("model", "other"), dated, "refused for no_price, 0 used, 1 errors"},
+		"two models in a form":         {daily(1e6, listedPrices), "POST", form("model", "small", "model", "medium"), dated, "1000 used, 1 errors"},
+		"another spelling":             {daily(1e6, listedPrices), "POST", form("Model", "small"), dated, "1000 used, 1 errors"},
+		"a file that imitates a field": {daily(1e6, listedPrices), "POST", form("file", "name=\"model\"\r\n\r\nsmall"), dated, "1000 used, 1 errors"},
+		"an alias":                     {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "tiny", 1), "200 used, 1 errors"},
+		"an ignored model":             {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "Medium", 1), "500 used, 1 errors"},
+		"a missing header":             {daily(1e6, "usage.output * int(request.headers['x-price'])"), "POST", `{}`, dated, "refused for no_price, 0 used, 1 errors"},
+		"in a queue":                   {queued, "POST", `{"model":"other"}`, dated, "refused for no_price, 0 used, 1 errors"},
+		"in mode Shadow":               {shadow, "POST", `{"model":"other"}`, dated, "would be refused, 0 used, 1 errors"},
+		"a page":                       {daily(1e6, listedPrices), "GET", "", "ok", "0 used, 0 errors"},
+		"usage without a prompt":       {daily(1e6, listedPrices), "GET", "", dated, "1000 used, 1 errors"},
+		"a cost with the status":       {daily(1e6, "response.status == 200 ? "+listedPrices+" : 0"), "POST", `{"model":"other"}`, dated, "1000 used, 1 errors"},
 	} {
 		f, req := alone(t, c.limit)
 		req.HTTP = &request.HTTP{Method: c.method, Path: "/v1/responses"}
+		if strings.HasPrefix(c.body, "--b") {
+			req.HTTP.Headers = request.Values{"content-type": "multipart/form-data; boundary=b"}
+		}
 		req.MaxWait = limit.Second
 		req.Body = request.BodyAbsent
 		if c.body != "" {
@@ -58,7 +73,7 @@ func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 			got = fmt.Sprint("refused for ", ans.Refusal.Reason, ", ")
 		} else {
 			response := &request.Response{Status: 200}
-			x.Bodies().BeginResponse(200, nil)
+			x.Bodies().BeginResponse(200, request.Values{"content-type": "application/json"})
 			x.Bodies().Response([]byte(c.answer), true)
 			x.Bodies().Describe(response)
 			x.End(response)

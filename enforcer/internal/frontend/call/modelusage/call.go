@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -157,6 +158,13 @@ func (c *Call) model() string {
 		return c.pathModel
 	}
 	return cmp.Or(c.pathModel, c.prompt.model)
+}
+
+// SetFormModel notes the model that a request names in a form. The Call itself reads only JSON.
+func (c *Call) SetFormModel(name string) {
+	if c.prompt.notJSON && c.prompt.model == "" && len(name) <= jsonscan.MaxText {
+		c.prompt.model = strings.Clone(name)
+	}
 }
 
 // RequestedModel returns the model that the client has named so far, or "".

@@ -50,6 +50,10 @@ func (c *Call) Describe(r *request.Response) {
 	default:
 		c.estimate(r, b, u)
 	}
+	if c.failedAfterWork(b) && b.model == "" { // llama.cpp can ignore the model of a request, so a client could name a cheaper one
+		r.Usage.Model = ""
+		r.RequestedModel = ""
+	}
 	if !u.Seen && r.Usage.Estimated && c.removesInputCount(b) {
 		r.Usage = c.withMostInput(r.Usage)
 	}
@@ -109,9 +113,10 @@ func (c *Call) withMostInput(u request.Usage) request.Usage {
 	return u
 }
 
-// removesInputCount reports whether a client of llama.cpp has taken output, but no count of its input.
+// removesInputCount reports whether a client of llama.cpp has selected something of the response, but no count of its
+// input. An editor that only fills the cache selects nothing.
 func (c *Call) removesInputCount(b *body) bool {
-	return c.prompt.selectsFields && b.answers.sum.input == 0 && b.unreported()+b.listedTokens() > 0
+	return c.prompt.selectsFields && b.answers.sum.input == 0 && b.hasMembers
 }
 
 // estimate adds to the reported usage what the model has probably processed.

@@ -12,10 +12,11 @@ const maxDepth = 12
 
 // document reads the JSON of a response, or that of one event after another.
 type document struct {
-	stream    bool // the response has several events
-	framed    bool // the caller separates them, so an array is not a list of events
-	isList    bool // the response is an array
-	keepsText bool // the caller decides which text a report covers
+	stream     bool // the response has several events
+	framed     bool // the caller separates them, so an array is not a list of events
+	isList     bool // the response is an array
+	hasMembers bool
+	keepsText  bool // the caller decides which text a report covers
 
 	scanner jsonscan.Scanner
 	fields  [maxDepth]field // that the scanner has entered
@@ -118,6 +119,7 @@ func (d *document) read(p []byte) {
 }
 
 func (d *document) endKey(key []byte) {
+	d.hasMembers = true
 	d.field = fieldOf(d.fields[d.scanner.Depth()-1], key, d.stream)
 	if d.field == tgiText {
 		d.answers.noteTGI()

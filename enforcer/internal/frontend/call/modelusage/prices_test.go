@@ -139,7 +139,7 @@ func TestAnErrorAfterTheWorkPays(t *testing.T) {
 			c.Response(chunk, false)
 		}
 		got := describe(c, tc.status, false).Usage
-		if paysAll := got.Estimated && got.Input == int64(len(plainBody)) && got.Output > 1000; paysAll != tc.pays || !tc.pays && got.Total() > 0 {
+		if paysAll := got.Estimated && got.Input == int64(len(plainBody)) && got.Output > 1000 && got.Model == ""; paysAll != tc.pays || !tc.pays && got.Total() > 0 {
 			t.Errorf("%d %.70s: %+v", tc.status, tc.response, got)
 		}
 	}
