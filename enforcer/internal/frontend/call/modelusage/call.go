@@ -27,16 +27,17 @@ type Budget interface {
 
 // Call follows one request and its response. It is not safe for concurrent use.
 type Call struct {
-	kind      Kind
-	pathModel string
-	revisits  bool   // it reads, cancels or changes earlier work, whose usage the response may repeat
-	target    string // the last segment of the path, if the request may only store metadata
-	readsOne  bool   // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
-	noOutput  bool   // the model generates no text
-	anyTask   bool   // the route also serves tasks without output, such as reranking
-	connect   bool   // the method is CONNECT
-	announced bool   // the headers announce a body
-	signed    bool   // a change of its headers or its body would break its signature
+	kind       Kind
+	pathModel  string
+	deployment string // it selects the model, whatever the body says
+	revisits   bool   // it reads, cancels or changes earlier work, whose usage the response may repeat
+	target     string // the last segment of the path, if the request may only store metadata
+	readsOne   bool   // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
+	noOutput   bool   // the model generates no text
+	anyTask    bool   // the route also serves tasks without output, such as reranking
+	connect    bool   // the method is CONNECT
+	announced  bool   // the headers announce a body
+	signed     bool   // a change of its headers or its body would break its signature
 
 	asksForUsage bool // a stream would have no usage unless its request is rewritten
 
@@ -53,7 +54,7 @@ type Call struct {
 // Begin returns a Call that keeps no reference to h. With rewrite, it asks a stream of OpenAI's completions for its
 // usage. Only a Socket needs a Budget.
 func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
-	c := &Call{kind: kind, pathModel: modelInPath(h.Path), connect: h.Method == "CONNECT"}
+	c := &Call{kind: kind, pathModel: modelInPath(h.Path), deployment: deploymentInPath(h.Path), connect: h.Method == "CONNECT"}
 	c.revisits = kind == Stored && h.Method != "POST" || kind == Auxiliary && (h.Method == "PATCH" || matchesOnly(h.Path, cancelPaths))
 	if kind == Work && h.Method == "POST" && isCanonical(h) && matchesOnly(h.Path, metadataPaths) {
 		c.target = strings.Clone(path.Base(h.Path))
@@ -152,9 +153,10 @@ func (c *Call) expectedOutput() int64 {
 	return c.prompt.output()
 }
 
-// model returns the model that the request names. A client that can remove the real one from the response is not believed.
+// model returns the model that the request names. A client that can remove the real one from the response is not believed,
+// nor is one that asks a deployment of another name.
 func (c *Call) model() string {
-	if c.prompt.selectsFields {
+	if c.prompt.selectsFields || c.deployment != "" && !strings.EqualFold(c.deployment, c.prompt.model) {
 		return c.pathModel
 	}
 	return cmp.Or(c.pathModel, c.prompt.model)

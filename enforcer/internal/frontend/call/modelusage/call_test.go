@@ -110,6 +110,8 @@ var calls = []struct {
 	{name: "unknown usage", body: plainBody, status: 200, response: `{"tokens":7}`, want: estimated(10, 500)},
 	{name: "unknown usage with text", body: plainBody, status: 200, response: `{"choices":[{"message":{"content":"a a a a"}}]}`, want: estimated(10, 3)},
 	{name: "the model of the request", body: plainBody, status: 200, response: `{"usage":{"input_tokens":3}}`, want: final(3, 0, 0, 0, "m")},
+	{name: "a deployment of that name", request: "POST /openai/deployments/M/x", body: plainBody, status: 200, response: `{"usage":{"input_tokens":3}}`, want: final(3, 0, 0, 0, "m")},
+	{name: "another deployment", request: "POST /openai/deployments/n/x", body: plainBody, status: 200, response: `{"usage":{"input_tokens":3}}`, want: final(3, 0, 0, 0, "")},
 	{name: "Bedrock's model", request: "POST /model/m/converse", body: `{}`, status: 200, response: `{"usage":{"inputTokens":3}}`, want: final(3, 0, 0, 0, "m")},
 
 	{name: "only a total of embeddings", request: "POST /v1/embeddings", body: plainBody, status: 200, response: onlyTotal, want: final(70, 0, 0, 0, "m")},

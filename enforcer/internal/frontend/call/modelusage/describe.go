@@ -54,8 +54,8 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage.Model = ""
 		r.RequestedModel = ""
 	}
-	if !u.Seen && r.Usage.Estimated && c.removesInputCount(b) {
-		r.Usage = c.withMostInput(r.Usage)
+	if c.prompt.selectsFields && !u.Seen && r.Usage.Estimated && !b.answers.hasInput {
+		r.Usage = c.withRemovedInput(b, r.Usage)
 	}
 }
 
@@ -113,10 +113,15 @@ func (c *Call) withMostInput(u request.Usage) request.Usage {
 	return u
 }
 
-// removesInputCount reports whether a client of llama.cpp has selected something of the response, but no count of its
-// input. An editor that only fills the cache selects nothing.
-func (c *Call) removesInputCount(b *body) bool {
-	return c.prompt.selectsFields && b.answers.sum.input == 0 && b.hasMembers
+// withRemovedInput raises an estimate if a client of llama.cpp has removed the count of its whole input. Editors do so in good
+// faith: they select nothing to fill the cache, and then only the count of the uncached part. So those two pay the bound only
+// for characters beyond ASCII.
+func (c *Call) withRemovedInput(b *body, u request.Usage) request.Usage {
+	if b.hasMembers && b.answers.sum.input == 0 {
+		return c.withMostInput(u)
+	}
+	u.Input = max(u.Input, c.prompt.input(c.model())+c.prompt.text.wide)
+	return u
 }
 
 // estimate adds to the reported usage what the model has probably processed.

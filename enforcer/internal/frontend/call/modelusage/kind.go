@@ -106,6 +106,13 @@ func endpointOf(path string) string {
 	return name
 }
 
+// deploymentInPath returns the name in Azure's /deployments/NAME/, or "".
+func deploymentInPath(path string) string {
+	_, rest, _ := strings.Cut(strings.ToLower(path), "/deployments/")
+	name, _, _ := strings.Cut(rest, "/")
+	return strings.Clone(name)
+}
+
 // modelInPath returns the model of Gemini's /models/NAME:generateContent or of Bedrock's /model/NAME/converse, or "".
 func modelInPath(path string) string {
 	_, rest, found := strings.Cut(path, "/models/")

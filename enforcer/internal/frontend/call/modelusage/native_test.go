@@ -84,6 +84,11 @@ func TestWhatANativeCallPays(t *testing.T) {
 		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(int64(len(eightPrompts)), 24)},
 		{name: "only the output count", body: eightPrompts, response: array(`{"tokens_predicted":3}`, 8), want: partial(int64(len(eightPrompts)), 24)},
 		{name: "only the stopping word", body: eightPrompts, response: array(`{"stopping_word":"no"}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
+		{name: "nothing, for another script", body: `{"prompt":"ሰላም","n_predict":0,"response_fields":[]}`, response: `{}`, want: guessed(2+9, 1)},
+		{
+			name: "the uncached part of that", body: `{"prompt":"ሰላም","response_fields":[]}`,
+			response: `{"timings/prompt_n":1,"timings/predicted_n":5}`, want: partial(2+9, 5),
+		},
 		{name: "nothing", body: eightPrompts, response: array(`{}`, 8), want: guessed(9, 320)},
 		{name: "only the input count", body: eightPrompts, response: array(`{"tokens_evaluated":2}`, 8), want: partial(16, 320)},
 		{name: "the input count and text", body: eightPrompts, response: array(`{"tokens_evaluated":2,"content":"a a a a"}`, 8), want: partial(16, 320)},
