@@ -1,6 +1,7 @@
 package costs
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -130,20 +131,26 @@ type price struct {
 }
 
 // price evaluates the cost. Servers answer with names that a list of prices may lack, such as a dated one. So if the expression
-// fails, the requested model sets the price. If that has none either, the most expensive model in the expression does.
+// fails, the requested model sets the price. If that has none either, the response's name without its date does, or else the most
+// expensive model in the expression.
 func (f Formula) price(req *request.Request, resp *request.Response) price {
 	cost, err := f.evaluate(req, resp)
 	if err == nil {
 		return price{cost: cost}
 	}
 	listed := f.Limit.ResponseCost.Models()
-	requested := f.highestPrice(req, resp, resp.RequestedModel)
-	if requested.failed {
-		return f.highestPrice(req, resp, listed...)
+	if !f.highestPrice(req, resp, resp.RequestedModel).failed {
+		// Some servers ignore the model of a request, so a client could name a cheaper one than it gets.
+		return f.highestPrice(req, resp, resp.RequestedModel, longestIn(resp.Usage.Model, listed))
 	}
-	// Some servers ignore the model of a request, so a client could name a cheaper one than it gets.
-	return f.highestPrice(req, resp, resp.RequestedModel, longestIn(resp.Usage.Model, listed))
+	if undated := f.highestPrice(req, resp, finalDate.ReplaceAllString(resp.Usage.Model, "")); !undated.failed {
+		return undated
+	}
+	return f.highestPrice(req, resp, listed...)
 }
+
+// finalDate matches the end of a name such as gpt-5-2025-08-07 or claude-sonnet-4-5-20250929.
+var finalDate = regexp.MustCompile(`[-@]20\d\d-?\d\d-?\d\d$`)
 
 // highestPrice returns the most that a response would cost from one of some models. It skips empty names.
 func (f Formula) highestPrice(req *request.Request, resp *request.Response, models ...string) price {

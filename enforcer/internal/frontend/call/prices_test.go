@@ -26,6 +26,7 @@ func form(pairs ...string) (body string) {
 
 func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 	const dated = `{"model":"small-2026-08-07","usage":{"completion_tokens":100}}`
+	const unlisted = `{"model":"small-pro","usage":{"completion_tokens":100}}`
 	queued := policy.Limit{
 		Algorithm: policy.FairShare, Key: []string{"request.host"}, Rate: policy.Rate{Requests: 1e6, Per: "1m"}, Burst: 1e5,
 		Wait: &policy.Wait{UpTo: "5s"}, Cost: listedPrices,
@@ -44,17 +45,18 @@ func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 		"no model":                     {daily(1e6, listedPrices), "POST", `{}`, `{"model":"medium","usage":{"completion_tokens":100}}`, "500 used, 0 errors"},
 		"a form":                       {daily(1e6, listedPrices), "POST", form("model", "small"), `{"usage":{"completion_tokens":100}}`, "200 used, 0 errors"},
 		"an unlisted model in a form":  {daily(1e6, listedPrices), "POST", form("model", "other"), dated, "refused for no_price, 0 used, 1 errors"},
-		"two models in a form":         {daily(1e6, listedPrices), "POST", form("model", "small", "model", "medium"), dated, "1000 used, 1 errors"},
-		"another spelling":             {daily(1e6, listedPrices), "POST", form("Model", "small"), dated, "1000 used, 1 errors"},
-		"a file that imitates a field": {daily(1e6, listedPrices), "POST", form("file", "name=\"model\"\r\n\r\nsmall"), dated, "1000 used, 1 errors"},
+		"two models in a form":         {daily(1e6, listedPrices), "POST", form("model", "small", "model", "medium"), unlisted, "1000 used, 1 errors"},
+		"another spelling":             {daily(1e6, listedPrices), "POST", form("Model", "small"), unlisted, "1000 used, 1 errors"},
+		"a file that imitates a field": {daily(1e6, listedPrices), "POST", form("file", "name=\"model\"\r\n\r\nsmall"), unlisted, "1000 used, 1 errors"},
+		"only a dated response":        {daily(1e6, listedPrices), "POST", `{}`, dated, "200 used, 1 errors"},
 		"an alias":                     {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "tiny", 1), "200 used, 1 errors"},
 		"an ignored model":             {daily(1e6, listedPrices), "POST", `{"model":"small"}`, strings.Replace(dated, "small", "Medium", 1), "500 used, 1 errors"},
 		"a missing header":             {daily(1e6, "usage.output * int(request.headers['x-price'])"), "POST", `{}`, dated, "refused for no_price, 0 used, 1 errors"},
 		"in a queue":                   {queued, "POST", `{"model":"other"}`, dated, "refused for no_price, 0 used, 1 errors"},
 		"in mode Shadow":               {shadow, "POST", `{"model":"other"}`, dated, "would be refused, 0 used, 1 errors"},
 		"a page":                       {daily(1e6, listedPrices), "GET", "", "ok", "0 used, 0 errors"},
-		"usage without a prompt":       {daily(1e6, listedPrices), "GET", "", dated, "1000 used, 1 errors"},
-		"a cost with the status":       {daily(1e6, "response.status == 200 ? "+listedPrices+" : 0"), "POST", `{"model":"other"}`, dated, "1000 used, 1 errors"},
+		"usage without a prompt":       {daily(1e6, listedPrices), "GET", "", unlisted, "1000 used, 1 errors"},
+		"a cost with the status":       {daily(1e6, "response.status == 200 ? "+listedPrices+" : 0"), "POST", `{"model":"other"}`, unlisted, "1000 used, 1 errors"},
 	} {
 		f, req := alone(t, c.limit)
 		req.HTTP = &request.HTTP{Method: c.method, Path: "/v1/responses"}
@@ -138,7 +140,7 @@ func TestAnyNodeKnowsTheModelOfAReservation(t *testing.T) {
 			t.Fatal(err)
 		}
 		response := used(100)
-		response.Usage.Model = "small-2026-08-07"
+		response.Usage.Model = "tiny"
 		if err := p.settleItemized(1, r.Handle(), request.Settlement{Response: response}); err != nil {
 			t.Fatal(err)
 		}

@@ -132,7 +132,7 @@ func (k doubtKey) warning(detail string) report.Unsupplied {
 		u.Message = fmt.Sprintf("limit %s refuses some requests, because its cost fails for them, as for a model without a price: "+
 			"if you offer that model, add its price to the cost", u.Limit)
 	case k.reason == request.NoPrice:
-		u.Message = fmt.Sprintf("the cost of limit %s fails for some responses, such as one from the model %s, so they pay as the requested model, "+
+		u.Message = fmt.Sprintf("the cost of limit %s fails for some responses, such as one from the model %s, so they pay as the requested or undated model, "+
 			"or else as the most expensive one: add a price for that name", u.Limit, detail)
 	default:
 		u.Message = fmt.Sprintf("limit %s may charge some requests too little, because %.100s is negative or no number: "+

@@ -169,12 +169,12 @@ func (c *Call) SetFormModel(name string) {
 	}
 }
 
-// RequestedModel returns the model that the client has named so far, or "".
+// RequestedModel returns the model or the deployment that the client has named so far, or "".
 func (c *Call) RequestedModel() string {
 	if c.upgraded() {
 		return c.socket.model
 	}
-	return c.model()
+	return cmp.Or(c.model(), c.deployment)
 }
 
 // BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.

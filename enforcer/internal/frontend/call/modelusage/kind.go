@@ -106,7 +106,7 @@ func endpointOf(path string) string {
 	return name
 }
 
-// deploymentInPath returns the name in Azure's /deployments/NAME/, or "".
+// deploymentInPath returns the name in Azure's /deployments/NAME/ in lower case, or "".
 func deploymentInPath(path string) string {
 	_, rest, _ := strings.Cut(strings.ToLower(path), "/deployments/")
 	name, _, _ := strings.Cut(rest, "/")

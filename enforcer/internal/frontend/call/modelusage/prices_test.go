@@ -144,3 +144,11 @@ func TestAnErrorAfterTheWorkPays(t *testing.T) {
 		}
 	}
 }
+
+func TestADeploymentIsTheRequestedModel(t *testing.T) {
+	for path, want := range map[string]string{"/openai/deployments/large/audio/speech": "large", "/v1/audio/speech": "m"} {
+		if got := post(path, plainBody).RequestedModel(); got != want {
+			t.Errorf("%s requests %q, want %q", path, got, want)
+		}
+	}
+}
