@@ -54,22 +54,26 @@ func TestNothingInARequestMakesACallCheaperThanItsReportedUsage(t *testing.T) {
 	})
 	reporting := slices.DeleteFunc(slices.Clone(responses), func(r response) bool { return !r.want.Seen || !strings.HasSuffix(r.request, "}") })
 	rapid.Check(t, func(t *rapid.T) {
-		r := rapid.SampledFrom(reporting).Draw(t, "call")
-		members := []string{strings.TrimSuffix(r.request[1:], "}"), `"a":1`}
-		for range rapid.IntRange(1, 4).Draw(t, "fields") {
+		var added []string
+		for range rapid.IntRange(1, 60).Draw(t, "fields") {
 			member := `"` + names.Draw(t, "name") + `":` + values.Draw(t, "value")
 			if parent := parents.Draw(t, "parent"); parent != "" {
 				member = `"` + parent + `":` + object(member)
 			}
-			members = append(members, member)
+			added = append(added, member)
 		}
-		members = rapid.Permutation(slices.DeleteFunc(members, func(m string) bool { return m == "" })).Draw(t, "members")
-		c := r.answer(begin("POST", r.path, headers.Draw(t, "headers"), object(members...)), "")
-		c.Response(r.with(`"word"`), true)
-		got := describe(c, 200, false).Usage
-		keepsModel := got.Model == r.want.Model || !strings.Contains(r.body, `"`+r.want.Model+`"`) || r.want.Model == ""
-		if got.Input < r.want.Input || got.CachedInput < r.want.CachedInput || got.CacheWrite < r.want.CacheWrite || got.Output < r.want.Output || !keepsModel {
-			t.Fatalf("%s pays %+v, but has reported %+v", r.name, got, r.want)
+		sent := headers.Draw(t, "headers")
+		at := rapid.IntRange(0, len(added)).Draw(t, "position")
+		for _, r := range reporting {
+			members := slices.Concat(added[:at], []string{strings.TrimSuffix(r.request[1:], "}")}, added[at:])
+			members = slices.DeleteFunc(members, func(m string) bool { return m == "" })
+			c := r.answer(begin("POST", r.path, sent, object(members...)), "")
+			c.Response(r.with(`"word"`), true)
+			got := describe(c, 200, false).Usage
+			keepsModel := got.Model == r.want.Model || !strings.Contains(r.body, `"`+r.want.Model+`"`) || r.want.Model == ""
+			if got.Input < r.want.Input || got.CachedInput < r.want.CachedInput || got.CacheWrite < r.want.CacheWrite || got.Output < r.want.Output || !keepsModel {
+				t.Fatalf("%s pays %+v, but has reported %+v", r.name, got, r.want)
+			}
 		}
 	})
 }
