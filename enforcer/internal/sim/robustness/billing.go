@@ -166,7 +166,7 @@ func (a *account) bill() (sum span) {
 func (a *account) billOfHold(reserve, settle *Call) span {
 	kept := 0 // the most that stays charged without a settlement
 	if a.Kind == Priced {
-		kept = maxCost
+		kept = estimated
 	}
 	switch {
 	case reserve.Outcome == Denied || reserve.Outcome == Unavailable:
@@ -177,7 +177,7 @@ func (a *account) billOfHold(reserve, settle *Call) span {
 		if a.mayBeUnbilled(reserve) {
 			return span{0, kept}
 		}
-		return span{min(1, kept), kept}
+		return span{min(a.leastEstimate(), kept), kept}
 	case a.mayBeUnbilled(settle) || settle.Outcome == Unknown && a.mayBeLost(reserve, settle.To):
 		return span{0, max(kept, settle.Cost)}
 	}

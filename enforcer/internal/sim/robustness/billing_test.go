@@ -86,7 +86,7 @@ func TestTheViewShowsTheAdmittedCosts(t *testing.T) {
 		{"repeated settlements", budget, hold(1, 3, NoAnswer, Admitted, Admitted), nil, 3, 3},
 		{"an unknown hold", budget, hold(1, 3, Unknown), nil, 3, 3},
 		{"an open hold", budget, hold(1, 3), nil, 0, 0},
-		{"an estimate that stays", priced, hold(1, 3), nil, 1, maxCost},
+		{"an estimate that stays", priced, hold(1, 3), nil, estimated, estimated},
 		{"a rollout in an outage", long, aroundRestart(), []Event{rollout(CutDatabase)}, 31, 31},
 		{"a crash", long, aroundRestart(), []Event{crash}, 31 - 2 - 4, 31},
 		{"a restart", long, aroundRestart(), []Event{restart("")}, 31 - 4, 31},

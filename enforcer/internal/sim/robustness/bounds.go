@@ -132,7 +132,7 @@ func (a *account) admittedTokens(c *Call) int {
 		return 0
 	case a.Kind == Priced && !c.audit && c.client.quits != stays:
 		if c.Op == Reserve {
-			return 1 // the lowest estimate
+			return a.leastEstimate()
 		}
 		return 0
 	case !c.audit && c.client != nil && c.client.estimate > 0:

@@ -4,10 +4,10 @@ import "time"
 
 // This file has the clients and the bounds of a limit whose cost reads the response. Change it together with docs/guarantees.md.
 
-// Priced is a Budget whose cost is usage.output. The limit chooses the estimate, and clients settle with the usage.
+// Priced is a Budget whose cost is usage.output. Clients state an estimate, and settle with the usage.
 const Priced Kind = "priced"
 
-// maxCost is the highest cost of a request, and so the highest estimate.
+// maxCost is the highest cost of a request.
 const maxCost = 5
 
 // pricedLimit returns a limit of the kind Priced for every fourth seed.
@@ -41,6 +41,14 @@ func quitters() map[string]behaviour {
 	}
 }
 
+// leastEstimate returns the fewest tokens that a reservation of a Priced limit holds. Release 0.9 ignores the stated estimate.
+func (a *account) leastEstimate() int {
+	if a.Script.Previous {
+		return 1
+	}
+	return estimated
+}
+
 // underestimated returns how many tokens a client may use above its quota because its estimates were too low.
 func (a *account) underestimated() float64 {
 	if a.Kind != Priced {
@@ -52,8 +60,8 @@ func (a *account) underestimated() float64 {
 
 // unknownEstimates returns how many tokens the estimates of a client that quits may have cost beyond account.tokens.
 func (a *account) unknownEstimates() float64 {
-	if a.clients[0].quits == stays {
+	if a.clients[0].quits == stays || !a.Script.Previous {
 		return 0
 	}
-	return a.tolerates(estimateStayed, (maxCost-1)*(a.sum(always, isLoad)+a.optionalTokens()))
+	return a.tolerates(estimateStayed, (estimated-1)*(a.sum(always, isLoad)+a.optionalTokens()))
 }
