@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	sharing "github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -46,6 +47,45 @@ func TestTheStorageDoesNotReviveASlotThatHasJustReturned(t *testing.T) {
 	}
 	if got := enforcer.InUse(running); got != 1 {
 		t.Errorf("%d slots are in use, want 1", got)
+	}
+}
+
+func TestTheStorageDoesNotUndoTheLastChangeOfASlot(t *testing.T) {
+	for name, c := range map[string]struct {
+		change hold.Ask
+		after  limit.Span
+		inUse  limit.Amount
+	}{
+		"abandoned": {hold.Ask{Op: hold.Settle, Remark: hold.Abandoned}, limit.Minute, 0},
+		"renewed":   {hold.Ask{Op: hold.Renew, Timeout: 3 * limit.Hour}, 2 * limit.Hour, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enforcer := hold.New(hold.Options{Life: 1, MaxHolds: 10, KeepChanges: true})
+			enforcer.SetKeepAbandoned(map[uint64]limit.Span{1: sec})
+			view := sharing.View{Self: sharing.Member{Owns: true, Reachable: true}, SeedTag: 1, Expected: 1}
+			enforcer.SetView(start, &view)
+			slot := take(limit.Key{Hi: 1}, 1, 2)
+			slot.Timeout = limit.Hour
+			slot.Parts = []hold.Part{{Counter: estimate.ID{Key: limit.Key{Hi: 1}, Limit: 1}}}
+			enforcer.Do(start, slot, nil)
+			var stored []byte
+			enforcer.TakeChanges(start, func(_ hold.ID, value []byte) { stored = value })
+			c.change.Hold, c.change.Number = slot.Hold, 99
+			if got := enforcer.Do(start, c.change, nil); got != hold.Done {
+				t.Fatalf("the change got %v", got)
+			}
+
+			joined := view
+			joined.SeedTag = 2
+			enforcer.SetView(start, &joined)
+			if err := enforcer.Restore(start, stored, 0); err != nil {
+				t.Fatal(err)
+			}
+			enforcer.Tick(start.Add(c.after), discard{})
+			if got := enforcer.InUse(take(limit.Key{Hi: 1}, 2, 2)); got != c.inUse {
+				t.Errorf("%d slots are in use after %v, want %d", got, c.after, c.inUse)
+			}
+		})
 	}
 }
 

@@ -30,16 +30,17 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 
 // unsavedHolds returns the holds that must survive a change of the hash seed, which is common when all enforcers of a pool
 // restart. There are two kinds. The first are open holds that this node has granted without their owner, and has not passed to
-// storage (a guest has no storage). The second are ended holds whose end has not reached storage, which would otherwise restore
-// them as open.
+// storage (a guest has no storage). The second are holds whose last change has not reached storage, which would otherwise undo
+// it: the end of any hold, and the renewal or abandonment of a slot.
 func (n *Node) unsavedHolds() []*hold {
 	return slices.DeleteFunc(slices.Clone(n.all), func(r *hold) bool {
 		_, changed := n.changes[r.id]
-		if !r.open() {
-			return !changed
+		isLaterRevision := !r.open() || r.slot && r.revision > 1
+		if changed && isLaterRevision {
+			return false
 		}
 		saved := n.keepsChanges && !changed
-		return saved || !r.alone
+		return saved || !r.open() || !r.alone
 	})
 }
 
