@@ -70,7 +70,8 @@ func TestTheStorageDoesNotUndoTheLastChangeOfASlot(t *testing.T) {
 			enforcer.Do(start, slot, nil)
 			var stored []byte
 			enforcer.TakeChanges(start, func(_ hold.ID, value []byte) { stored = value })
-			c.change.Hold, c.change.Number = slot.Hold, 99
+			c.change.Hold = slot.Hold
+			c.change.Number = 99
 			if got := enforcer.Do(start, c.change, nil); got != hold.Done {
 				t.Fatalf("the change got %v", got)
 			}
