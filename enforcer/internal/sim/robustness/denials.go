@@ -75,11 +75,11 @@ func (a *account) mayMissTurn(c *Call) bool {
 		a.excuses(allSlotsLeaked, a.mayHaveLeakedAll(c))
 }
 
-// awaitsSettlement reports whether a settlement of the call's client could not reach the owner meanwhile. Its estimate then
-// still counts in the order of the queue.
+// awaitsSettlement reports whether a settlement of the call's client could not reach the owner meanwhile, or up to one wait
+// earlier. Its estimate then counts in the order of the queue, and the client's requests pile up behind it.
 func (c *Call) awaitsSettlement() bool {
 	return slices.ContainsFunc(c.client.calls, func(settle *Call) bool {
-		return settle.Op == Settle && settle.Outcome == Unavailable && settle.overlaps(c.Interval)
+		return settle.Op == Settle && settle.Outcome == Unavailable && settle.overlaps(c.widen(upTo, 0))
 	})
 }
 
