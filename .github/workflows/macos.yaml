@@ -17,7 +17,7 @@ jobs:
     - uses: actions/checkout@v7
       with: {persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26"}
+      with: {go-version: "1.27"}
     - name: Build and test without the tools of Homebrew
       run: |
         PATH="$(go env GOROOT)/bin:/usr/bin:/bin:/usr/sbin:/sbin"

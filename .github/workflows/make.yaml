@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ inputs.timeout-minutes }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       volumes:
       - /tmp  # nodes mount overlays there, which the container's own overlay cannot hold
@@ -40,6 +40,11 @@ jobs:
     - uses: mamba-org/setup-micromamba@v2  # for Traefik, gh and the API server
       if: inputs.target != 'release'
       with: {init-shell: none, generate-run-shell: false, micromamba-binary-path: /usr/local/bin/micromamba, post-cleanup: none}
+    - name: Install Python and Node.js
+      if: inputs.target != 'release'
+      run: |
+        micromamba create -qy -p /opt/languages --override-channels -c conda-forge python=3.15 pip nodejs=26
+        echo /opt/languages/bin >>"$GITHUB_PATH"
     - run: make "$TARGET" ${TAG:+"VERSION=$TAG" "REPOSITORY=$GITHUB_REPOSITORY"}
       env:
         TARGET: ${{ inputs.target }}

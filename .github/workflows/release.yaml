@@ -23,7 +23,7 @@ jobs:
     - uses: actions/checkout@v7
       with: {persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - uses: actions/download-artifact@v8
       with: {name: release, path: bin/release}
     - uses: docker/login-action@v4

@@ -1,7 +1,7 @@
 // The version of Helm. hack/tool.sh takes the same one from conda-forge.
 module github.com/sluice-dev/sluice/hack/helm
 
-go 1.26.0
+go 1.27.0
 
 tool helm.sh/helm/v4/cmd/helm
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Drives the SDKs of OpenAI and Anthropic, and forms for Go, Flask and Django, through a real Envoy, with ext_proc and with
-# the module. Queries also go through nginx. It installs the libraries in bin/models, and needs Python 3.11 with pip. ENVOY_VERSION selects another Envoy.
+# the module. Queries also go through nginx. It installs the libraries in bin/models, and needs Python 3.15 with pip. ENVOY_VERSION selects another Envoy.
 #
 #   hack/models/run.sh               lints and type-checks the tests, and runs them all
 #   hack/models/run.sh module        only runs those of one stage: ext_proc, module, cookbook, nginx, shares-ext_proc, shares-module, flood-ext_proc or flood-module
@@ -32,8 +32,8 @@ go build -o "$root/bin/local/loginserver" ./loginserver
 export ENVOY NGINX ENVOY_DYNAMIC_MODULES_SEARCH_PATH
 if (($#)); then exec python3 main.py "$@"; fi
 
-"$out/python/bin/ruff" check --quiet --no-cache --isolated --line-length 110 --target-version py311 --select E,F,W,B,I,UP,SIM .
-python3 -m mypy --strict --python-version 3.11 --cache-dir "$out/mypy" --no-error-summary . &
+"$out/python/bin/ruff" check --quiet --no-cache --isolated --line-length 110 --target-version py315 --select E,F,W,B,I,UP,SIM .
+python3 -m mypy --strict --python-version 3.15 --cache-dir "$out/mypy" --no-error-summary . &
 status=0
 python3 main.py || status=$?
 wait $!

@@ -1,7 +1,7 @@
 // The tools that check the GitHub workflows, and that the nightly workflow runs.
 module github.com/sluice-dev/sluice/hack/workflows
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/rhysd/actionlint/cmd/actionlint

@@ -1,6 +1,6 @@
 module github.com/sluice-dev/sluice/hack/proxies/caddy
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/caddyserver/caddy/v2/cmd/caddy
 

@@ -66,7 +66,13 @@ export class Connector {
   }
 
   #load(files: Record<string, string>) {
-    const options = { ...(this.#tls as SecureContextOptions), ...files, timeout: this.#timeoutMs };
+    // With HTTP/2, waiting calls would share a connection, and all be lost with it.
+    const options = {
+      ...(this.#tls as SecureContextOptions),
+      ...files,
+      timeout: this.#timeoutMs,
+      allowH2: false,
+    };
     if (Object.keys(files).length > 0) createSecureContext(options); // throws if they do not fit together
     return {
       text: JSON.stringify(files),

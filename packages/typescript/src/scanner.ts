@@ -28,7 +28,7 @@ class Json {
   #escaped = false;
 
   *read(text: string): Generator<Found> {
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const outside = this.#skipped ? inSkipped : inEntered;
       const marks = this.#inString ? inString : outside;
       marks.lastIndex = this.#escaped ? at + 1 : at;

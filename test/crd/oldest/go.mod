@@ -1,6 +1,6 @@
 module github.com/sluice-dev/sluice/test/crd/oldest
 
-go 1.26.0
+go 1.27.0
 
 require (
 	k8s.io/apiextensions-apiserver v0.30.14

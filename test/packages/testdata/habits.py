@@ -42,13 +42,6 @@ class RpcError(Exception):
         return SimpleNamespace(name=self.args[0])
 
 
-class ExceptionGroupError(Exception):
-    """Python 3.10 lacks the real one."""
-
-    def __init__(self, *exceptions: Exception) -> None:
-        self.exceptions = exceptions
-
-
 class Habits(unittest.TestCase):
     def setUp(self) -> None:
         self.request: Request = {"headers": {"x-work": self.id()}}
@@ -168,8 +161,8 @@ class Habits(unittest.TestCase):
             (RpcError("UNAVAILABLE"), 4),
             (RpcError("DEADLINE_EXCEEDED"), 6),
             (RpcError("CANCELLED"), 8),
-            (ExceptionGroupError(ValueError()), 8),
-            (ExceptionGroupError(ValueError(), RpcError("DEADLINE_EXCEEDED")), 10),
+            (ExceptionGroup("", [ValueError()]), 8),
+            (ExceptionGroup("", [ValueError(), RpcError("DEADLINE_EXCEEDED")]), 10),
         ]:
             with self.assertRaises(RuntimeError), self.limits.hold("stubborn", self.request, wait=PATIENCE):
                 raise RuntimeError("as an SDK wraps it") from error

@@ -37,7 +37,7 @@ test("a fetch reports the tokens and returns the slot of a body that nobody read
     method: "POST",
     body: "{}",
   });
-  for (let used = ""; used !== "0,7"; ) {
+  for (let used = ""; used !== "0,7";) {
     used = (await limits.balance("slot", { headers: options.headers })).map((b) => b.used).join();
   }
 });

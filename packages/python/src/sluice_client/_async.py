@@ -3,7 +3,7 @@
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -117,7 +117,7 @@ class AsyncClient:
         here = await self._loops.current()
         await here.aclose()
 
-    async def __aenter__(self) -> "AsyncClient":
+    async def __aenter__(self) -> AsyncClient:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -158,18 +158,17 @@ class AsyncClient:
     async def _decide_in_line(self, call: Decide) -> None:
         here = await self._loops.current()
         line = here.lines.setdefault(call.identity(), asyncio.Semaphore(MAX_WAITING))
-        place = asyncio.create_task(line.acquire())
+        has_place = False
+        with suppress(TimeoutError):
+            async with asyncio.timeout(call.time_left()):
+                has_place = await line.acquire()
+        if not has_place:
+            await self._decide_soon(call)  # the pool knows which limit is to blame
+            return
         try:
-            # Before Python 3.12, wait_for can swallow a cancellation.
-            await asyncio.wait([place], timeout=call.time_left())
-            if place.done():
-                await self._run(call)
-                return
+            await self._run(call)
         finally:
-            if place.done() and not place.cancelled():
-                line.release()
-            place.cancel()
-        await self._decide_soon(call)  # the pool knows which limit is to blame
+            line.release()
 
     async def _decide_soon(self, call: Decide) -> None:
         here = await self._loops.current()

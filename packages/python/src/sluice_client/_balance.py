@@ -1,6 +1,5 @@
 """Reading a client's balances."""
 
-import re
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
@@ -43,6 +42,6 @@ class ReadBalance(Call):
 
 def _parse(limit: Mapping[str, Any]) -> Balance:
     known = {name: value for name, value in limit.items() if name in Balance.__dataclass_fields__}
-    if "resetAt" in limit:  # Python 3.10 reads only some fractions of a second
-        known["reset_at"] = datetime.strptime(re.sub(r"\.\d+", "", limit["resetAt"]), "%Y-%m-%dT%H:%M:%S%z")
+    if "resetAt" in limit:
+        known["reset_at"] = datetime.fromisoformat(limit["resetAt"]).replace(microsecond=0)
     return Balance(**known)

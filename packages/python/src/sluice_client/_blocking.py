@@ -158,7 +158,7 @@ class Client:
         self._idle.discard_all()
         self._close_outdated()
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *_: object) -> None:

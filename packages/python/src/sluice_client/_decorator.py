@@ -5,11 +5,9 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, aclosing
 from functools import wraps
 from types import TracebackType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._hold import Hold
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class Holding:
@@ -27,7 +25,7 @@ class Holding:
     ) -> None:
         self._block.__exit__(kind, error, trace)
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         mistake = f"{function!r} is async, so it would run after its hold: use AsyncClient.hold"
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(mistake)
@@ -47,7 +45,7 @@ class Holding:
 
 
 class AsyncHolding:
-    """Holding for asyncio. The decorator of contextlib differs between the versions of Python."""
+    """Holding for asyncio."""
 
     def __init__(self, make: Callable[[], AbstractAsyncContextManager[Hold]]) -> None:
         self._make = make
@@ -61,7 +59,7 @@ class AsyncHolding:
     ) -> None:
         await self._block.__aexit__(kind, error, trace)
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         async def call(*args: Any, **kwargs: Any) -> Any:
             async with self._make():
                 return await function(*args, **kwargs)

@@ -1,7 +1,6 @@
 """Connections between their calls."""
 
 import ssl
-from typing import Generic, TypeVar
 
 import httpx
 
@@ -10,10 +9,8 @@ ONE_CONNECTION = httpx.Limits(max_connections=1, keepalive_expiry=0.5)
 
 MAX_IDLE = 32
 
-Transport = TypeVar("Transport", httpx.HTTPTransport, httpx.AsyncHTTPTransport)
 
-
-class Idle(Generic[Transport]):
+class Idle[Transport: (httpx.HTTPTransport, httpx.AsyncHTTPTransport)]:
     """Gives each attempt a transport of its own. A shared one can close a connection that is in use.
 
     A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is sent,
@@ -47,10 +44,7 @@ class Idle(Generic[Transport]):
         return _pop(self._outdated)
 
 
-Item = TypeVar("Item")
-
-
-def _pop(items: list[Item]) -> Item | None:
+def _pop[Item](items: list[Item]) -> Item | None:
     try:
         return items.pop()
     except IndexError:

@@ -16,9 +16,9 @@ def may_leave_work(error: BaseException | None, depth: int = MAX_CAUSES) -> bool
     for left in reversed(range(depth)):
         if error is None:
             break
+        if isinstance(error, BaseExceptionGroup):
+            return gave_up or any(may_leave_work(each, left) for each in error.exceptions)
         names = " ".join(kind.__name__ for kind in type(error).__mro__)
-        if "ExceptionGroup" in names:  # Python 3.10 has it only as a backport
-            return gave_up or any(may_leave_work(each, left) for each in getattr(error, "exceptions", ()))
         if NOT_SENT.search(names) or isinstance(error, ConnectionRefusedError):
             return False
         if SENT.search(names) or ("RpcError" in names and _grpc_code(error) in GRPC_GAVE_UP):

@@ -51,6 +51,6 @@ class Tokens:
             asked = json.loads(self._request.content)
             documents = len(asked.get("documents") or [])
             best_of = int((asked.get("parameters") or {}).get("best_of") or 1)
-        except (RuntimeError, ValueError, TypeError, AttributeError):  # it is streamed, or has another form
+        except RuntimeError, ValueError, TypeError, AttributeError:  # it is streamed, or has another form
             return False
         return best_of > 1 if answers.is_tgi else documents > answers.listed

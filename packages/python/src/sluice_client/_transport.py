@@ -62,7 +62,7 @@ class Transport:
         if sender:
             sender.close()
 
-    def __enter__(self) -> "Transport":
+    def __enter__(self) -> Transport:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -95,7 +95,7 @@ class AsyncTransport:
         if sender:
             await sender.aclose()
 
-    async def __aenter__(self) -> "AsyncTransport":
+    async def __aenter__(self) -> AsyncTransport:
         return self
 
     async def __aexit__(self, *_: object) -> None:
