@@ -123,8 +123,7 @@ func (r *poolReconciler) loadPublished(ctx context.Context, pool types.Namespace
 		return nil
 	}
 	published, err := r.publisher.load(ctx, pool)
-	var unreadable *unreadableError
-	if errors.As(err, &unreadable) {
+	if _, ok := errors.AsType[*unreadableError](err); ok {
 		logf.FromContext(ctx).Error(err, "Cannot read the published document. It is replaced, and invalid policies lose their last valid version")
 	} else if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // quotasIn returns a document with one policy for each POLICY/LIMIT in a text. With "<NAME", the limit has a former name.
 func quotasIn(text string) *policy.Document {
 	d := &policy.Document{}
-	for _, field := range strings.Fields(text) {
+	for field := range strings.FieldsSeq(text) {
 		field, former, _ := strings.Cut(field, "<")
 		name, limit, _ := strings.Cut(field, "/")
 		l := policy.Limit{Name: limit, Rate: policy.Rate{Per: "Month"}, Formerly: &policy.FormerName{Limit: former}}

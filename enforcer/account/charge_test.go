@@ -1,6 +1,7 @@
 package account_test
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -166,9 +167,7 @@ func TestAgainstAMapOfStates(t *testing.T) {
 					}
 				}
 				if want {
-					for k, state := range after {
-						model[k] = state
-					}
+					maps.Copy(model, after)
 				}
 			}
 			for k := range uint64(10) {

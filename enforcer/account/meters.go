@@ -2,6 +2,7 @@ package account
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 
@@ -236,9 +237,7 @@ func (s *Store) Usage(f func(limit uint64, u Usage)) {
 	s.base.mu.Lock()
 	defer s.base.mu.Unlock()
 	totals := make(map[uint64]Usage, len(s.base.total))
-	for id, u := range s.base.total {
-		totals[id] = u
-	}
+	maps.Copy(totals, s.base.total)
 	rows := s.meters.Load().rows
 	for ref, u := range s.usageByRef() {
 		if ref < len(rows) && rows[ref].params != nil {

@@ -3,6 +3,7 @@ package decide_test
 import (
 	"math"
 	"math/big"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -247,12 +248,12 @@ func TestAClockThatStepsBack(t *testing.T) {
 			newest = max(newest, now)
 			admitted = append(admitted, event{newest, c})
 			sum := limit.Amount(0)
-			for i := len(admitted) - 1; i >= 0; i-- {
-				from := admitted[i].at
+			for _, a := range slices.Backward(admitted) {
+				from := a.at
 				if !inOneWindow(from, newest) {
 					break
 				}
-				sum += admitted[i].cost
+				sum += a.cost
 				room := new(big.Int).Mul(big.NewInt(int64(p.Burst())), big.NewInt(int64(per)))
 				if refill {
 					room.Add(room, product(int64(newest.Sub(from)), int64(requests)))

@@ -252,8 +252,7 @@ func TestInvalidExpressions(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, err := new(expression.Compiler).Bool(tc.source)
-			var fault *expression.Error
-			if !errors.As(err, &fault) {
+			if _, ok := errors.AsType[*expression.Error](err); !ok {
 				t.Fatalf("error is %v, want an *expression.Error", err)
 			}
 			if !strings.Contains(err.Error(), tc.want) {

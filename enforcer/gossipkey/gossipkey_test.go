@@ -83,7 +83,7 @@ func TestParse(t *testing.T) {
 				t.Fatal(err)
 			}
 			var want []gossipkey.Key
-			for _, number := range strings.Fields(c.want) {
+			for number := range strings.FieldsSeq(c.want) {
 				want = append(want, key(t, number[0]-'0'))
 			}
 			if fmt.Sprint(got) != fmt.Sprint(want) {

@@ -33,7 +33,7 @@ func TestTheIndexKeepsLimitsWhoseBodyIsUnknown(t *testing.T) {
 	p := plain()
 	first := p.Limits[0]
 	p.Limits = nil
-	for _, model := range strings.Split("abcdefghijklmnopqrst", "") { // enough for an index
+	for model := range strings.SplitSeq("abcdefghijklmnopqrst", "") { // enough for an index
 		first.Name = model
 		first.When = []string{"request.json['model'] == '" + model + "'"}
 		p.Limits = append(p.Limits, first)

@@ -37,8 +37,7 @@ func Errors(err error) []*Error {
 		}
 		return all
 	}
-	var one *Error
-	if errors.As(err, &one) {
+	if one, ok := errors.AsType[*Error](err); ok {
 		return []*Error{one}
 	}
 	return nil
@@ -57,8 +56,7 @@ func (f *faults) add(field, format string, args ...any) {
 // addErr adds an error with its position, if it comes from an expression.
 func (f *faults) addErr(field string, err error) {
 	fault := &Error{Policy: f.policy, Field: field, Message: err.Error()}
-	var in *expression.Error
-	if errors.As(err, &in) {
+	if in, ok := errors.AsType[*expression.Error](err); ok {
 		fault.Line = in.Line
 		fault.Column = in.Column
 		fault.Message = strings.TrimSpace(in.Message)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -27,9 +28,8 @@ func startApplication() (a *application, err error) {
 }
 
 func (a *application) serve(w http.ResponseWriter, r *http.Request) {
-	for name, values := range r.URL.Query() { // the client chooses fields of the response
-		w.Header()[name] = values
-	}
+	// the client chooses fields of the response
+	maps.Copy(w.Header(), r.URL.Query())
 	if strings.HasPrefix(r.URL.Path, "/own/") {
 		serveModel(w, r)
 		return

@@ -22,7 +22,7 @@ func TestThePoolUsesTheCertificates(t *testing.T) {
 	}
 	names := map[string][]string{} // DNS names of a certificate by the name of its Secret
 	var pool v1alpha1.EnforcerPool
-	for _, document := range strings.Split(string(text), "\n---\n") {
+	for document := range strings.SplitSeq(string(text), "\n---\n") {
 		var certificate struct {
 			Kind string
 			Spec struct {

@@ -75,7 +75,7 @@ func (w *world) userRoles() (all []*rbacv1.ClusterRole) {
 	if err != nil {
 		w.Fatal(err)
 	}
-	for _, document := range strings.Split(string(text), "\n---\n") {
+	for document := range strings.SplitSeq(string(text), "\n---\n") {
 		role := &rbacv1.ClusterRole{}
 		if !strings.Contains(document, "\nkind: ClusterRole\n") {
 			continue

@@ -89,7 +89,7 @@ func TestAWebSocketLearnsWhatOtherNodesHaveCharged(t *testing.T) {
 			sockets = append(sockets, p.openStage(node, engine.Stage{Expected: &request.Usage{}}))
 		}
 		total := limit.Amount(0)
-		for round := 0; round < 10; round++ {
+		for range 10 {
 			for _, r := range sockets {
 				if h := &r.Holds().responses[0]; !r.Engine.UsedUp(p.Now(), h) {
 					r.Engine.ChargeResponse(p.Now(), h, nil, used(100))

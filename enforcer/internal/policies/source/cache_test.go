@@ -206,8 +206,8 @@ func overwrite(v reflect.Value) {
 			overwrite(v.Index(i))
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			overwrite(v.Field(i))
+		for _, field := range v.Fields() {
+			overwrite(field)
 		}
 	default:
 		if v.CanSet() {
