@@ -80,7 +80,7 @@ func TestBudgets(t *testing.T) {
 		"an expression": {
 			resources{resource("a/x", 1, 1, "", good)},
 			resources{huge},
-			wants{"a/x": {overBudget, `spec.limits[0].when[1] needs 5.8 MiB of memory, but an expression may have 4 MiB: use a small class`, "", 1}},
+			wants{"a/x": {overBudget, `spec.limits[0].when[1] needs 6.1 MiB of memory, but an expression may have 4 MiB: use a small class`, "", 1}},
 		},
 		"a namespace": {
 			nil,
