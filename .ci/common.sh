@@ -23,10 +23,10 @@ prepare() {
     install false postgresql
   fi
   install 'command -v pgbouncer' pgbouncer
-  # The tests of compatibility need the commits of earlier releases.
+  # The tests of compatibility need the commit of the last release.
   [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch -q --unshallow
-  git cat-file -e '32927de^{commit}' 2>/dev/null || {
-    echo "The checks need the commits of earlier releases, and this repository lacks them. Begin with a clone or a fork instead of a ZIP." >&2
+  git cat-file -e "$(sed -n 's/^LAST_RELEASE := //p' Makefile)^{commit}" 2>/dev/null || {
+    echo "The checks need the commit of the last release, and this repository lacks it. Begin with a clone or a fork instead of a ZIP." >&2
     exit 1
   }
   # Each test runs, even if Go has cached its result.

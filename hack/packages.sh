@@ -5,7 +5,7 @@
 #   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
 #   hack/packages.sh python   only install the servers and libraries of the tests in bin/packages/venv
 #   hack/packages.sh flood    build the servers of make flood
-#   hack/packages.sh speed    compare how fast the Python package and that of 0.7 read responses
+#   hack/packages.sh speed    measure how fast the Python package reads responses
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$PWD/bin/packages
@@ -50,10 +50,8 @@ flood() {
 }
 
 speed() {
-  local release=f382857c # 0.7
   install_libraries
-  git show "$release:packages/python/src/sluice_client/_tokens.py" >"$work/tokens_before.py"
-  PYTHONPATH=$work/python/src "$work/venv/bin/python" test/packages/testdata/speed.py "$work/tokens_before.py"
+  PYTHONPATH=$work/python/src "$work/venv/bin/python" test/packages/testdata/speed.py
 }
 
 case ${1-} in

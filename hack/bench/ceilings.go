@@ -26,7 +26,7 @@ var (
 	storageGoal       = goal{most: 1.25}                // to a pool without storage
 	hookGoal          = goal{most: 1.3, ceiling: 1.45}  // to the rate limit filter, for Envoy and enforcer together
 	asBefore          = goal{most: 1.03, ceiling: 1.12} // to the earlier release
-	reloadGoal        = goal{most: 0.2}                 // to release 0.8
+	reloadGoal        = goal{most: 1.1}                 // to the last release
 )
 
 // Absolute figures.

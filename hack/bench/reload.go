@@ -16,9 +16,6 @@ import (
 const (
 	manyPolicies = 1000
 
-	// releaseBeforeCache is the commit of release 0.8, the last that validated all policies after each edit.
-	releaseBeforeCache = "ad9ad4f3"
-
 	// afterReload is how long an edit is measured after it is in force. The garbage collector may still be at work.
 	afterReload = time.Second
 )
@@ -60,10 +57,9 @@ func (l layout) write(path string, edit int) error {
 	return os.Rename(path+"~", path)
 }
 
-// reloadCost measures the CPU time that an enforcer needs for an edit of one policy among many, beside release 0.8.
+// reloadCost measures the CPU time that an enforcer needs for an edit of one policy among many, beside the last release.
 func reloadCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
-	s.Say("building the enforcer of %s", releaseBeforeCache)
-	earlier, err := program.BuildEnforcerAt(s.Context, ".", releaseBeforeCache, filepath.Join(s.opts.bin, "local"))
+	earlier, err := s.buildRelease()
 	if err != nil {
 		return false, err
 	}
@@ -73,7 +69,7 @@ func reloadCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		what := fmt.Sprintf("CPU of one edit among %d policies in %s, relative to 0.8", manyPolicies, l.name)
+		what := fmt.Sprintf("CPU of one edit among %d policies in %s, relative to the last release", manyPolicies, l.name)
 		ratio := times[0].Seconds() / times[1].Seconds()
 		measured := fmt.Sprintf("%.2f (%.2f s and %.2f s)", ratio, times[0].Seconds(), times[1].Seconds())
 		met = reloadGoal.judgeAs(t, what, measured, ratio) && met

@@ -32,9 +32,8 @@ func TestSluiceOnACluster(t *testing.T) {
 	if suite.Length(false, true) {
 		c.runLongScenarios(t, r, current)
 	}
-	for _, previous := range previousReleases(t) {
-		t.Run("upgrade from "+previous.name(), func(t *testing.T) { c.upgrade(t, r, previous, current) })
-	}
+	previous := previousRelease(t)
+	t.Run("upgrade from "+previous.name(), func(t *testing.T) { c.upgrade(t, r, previous, current) })
 }
 
 func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {

@@ -20,15 +20,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// previousReleases returns the releases that `make e2e` has built, the newest first.
-func previousReleases(t *testing.T) (all []release) {
-	for folder := range strings.Lines(os.Getenv("PREVIOUS")) {
-		all = append(all, releaseOf(t, strings.TrimSpace(folder)))
-	}
-	if len(all) == 0 {
+// previousRelease returns the release that `make e2e` has built.
+func previousRelease(t *testing.T) release {
+	folder := os.Getenv("PREVIOUS")
+	if folder == "" {
 		t.Fatal("PREVIOUS names no folder with an earlier release: run make e2e")
 	}
-	return all
+	return releaseOf(t, folder)
 }
 
 // upgrade removes Sluice and installs the previous release. Then it changes the manager and the

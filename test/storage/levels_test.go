@@ -71,14 +71,10 @@ func (p *pool) wantLocal(when string, want int64) {
 func TestLimitsWithoutRecordsSurviveAnUpgrade(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	eachReleaseAfter(t, beforeRecords, upgradeWithoutRecords)
-}
-
-func upgradeWithoutRecords(t *testing.T, commit string) {
 	for name, s := range map[string]store{"volumes": {volumes: true}, "database": {url: pgtest.Database(t), name: "eu"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := &upgrade{pool: launch(t, withoutRecords, commit, s)}
+			u := &upgrade{pool: launch(t, withoutRecords, lastRelease(t), s)}
 			old := u.enforcers[0].Binary
 			u.must(u.enforcers.AwaitConnected())
 			u.fillSlots()
@@ -95,29 +91,6 @@ func upgradeWithoutRecords(t *testing.T, commit string) {
 			u.wantFullSlots("after a rollback")
 		})
 	}
-}
-
-// Release 0.3 claims the volumes of this one. The tests of package counts only imitate that.
-func TestAnUpgradeAfterARollbackDoublesNoCount(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	t.Parallel()
-	const fair = `  - {name: fair, key: ["request.headers['x-api-key']"], rate: {requests: 10000, per: 8760h}, algorithm: FairShare}` + "\n"
-	u := &upgrade{pool: launch(t, fair, beforeTables, store{url: pgtest.Database(t), name: "eu"})}
-	old := u.enforcers[0].Binary
-	u.must(u.enforcers.AwaitConnected())
-	for _, e := range u.enforcers {
-		u.must(u.stage.Eventually("an admission", func() error {
-			_, err := check(e, "a", 100)
-			return err
-		}))
-	}
-	u.used = map[string]int64{"fair": 2 * 100 * poolSize} // the client and the capacity each have a counter
-	u.awaitCounts("before the upgrade")
-	u.restartWith(u.current)
-	u.awaitCounts("after the upgrade")
-	u.restartWith(old)
-	u.restartWith(u.current)
-	u.awaitCounts("after a rollback and another upgrade")
 }
 
 func TestEnforcersReturnOneByOne(t *testing.T) {

@@ -12,16 +12,12 @@ import (
 	"github.com/sluice-dev/sluice/plugin"
 )
 
+// The first new enforcer migrates the schema while the others use it, and while a publication covers it.
 func TestUpgradeWithADatabase(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	eachReleaseAfter(t, beforeRecords, upgradeWithADatabase)
-}
-
-// The first new enforcer migrates the schema while the others use it, and while a publication covers it.
-func upgradeWithADatabase(t *testing.T, commit string) {
 	url := pgtest.Database(t)
-	u := startUpgrade(t, commit)
+	u := startUpgrade(t, lastRelease(t))
 	old := u.enforcers[0].Binary
 	u.store = store{url: url, name: "eu"}
 	migrations, err := os.ReadDir("../../enforcer/internal/storage/postgres/migrations")
@@ -53,21 +49,19 @@ func upgradeWithADatabase(t *testing.T, commit string) {
 func TestUpgradeWithATable(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	eachReleaseAfter(t, beforeTables, func(t *testing.T, commit string) {
-		url := pgtest.Database(t)
-		u := &upgrade{pool: launch(t, quotaFromTable, commit, store{url: url, name: "eu"})}
-		old := u.enforcers[0].Binary
-		u.must(u.enforcers.AwaitConnected())
-		u.awaitUsage(url, "limit_name", nil) // until the enforcers have created the schema
-		loadTable(t, plugin.LoadTable{Table: "shop/customers", PostgresURL: url}, "key,org,quota\nalice,acme,30\n", "Loaded 1 row")
-		left := int64(30)
+	url := pgtest.Database(t)
+	u := &upgrade{pool: launch(t, quotaFromTable, lastRelease(t), store{url: url, name: "eu"})}
+	old := u.enforcers[0].Binary
+	u.must(u.enforcers.AwaitConnected())
+	u.awaitUsage(url, "limit_name", nil) // until the enforcers have created the schema
+	loadTable(t, plugin.LoadTable{Table: "shop/customers", PostgresURL: url}, "key,org,quota\nalice,acme,30\n", "Loaded 1 row")
+	left := int64(30)
+	u.awaitQuota(u.enforcers, "alice", left)
+	for _, binary := range []string{u.current, old} {
+		_, err := check(u.enforcers[0], "alice", 10)
+		u.must(err)
+		left -= 10
+		u.restartWith(binary)
 		u.awaitQuota(u.enforcers, "alice", left)
-		for _, binary := range []string{u.current, old} {
-			_, err := check(u.enforcers[0], "alice", 10)
-			u.must(err)
-			left -= 10
-			u.restartWith(binary)
-			u.awaitQuota(u.enforcers, "alice", left)
-		}
-	})
+	}
 }

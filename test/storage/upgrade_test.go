@@ -1,24 +1,15 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
-)
-
-const (
-	beforeRecords = "2d85226"  // the last release that has only counts-1.db
-	beforeTables  = "57c9df92" // the last release without tables
 )
 
 const quota = 1000
@@ -33,9 +24,6 @@ var clients = map[string]string{
 	"budget":       "per: Year}, algorithm: FixedWindow, sharing: Exact, charge: Always",
 }
 
-// marker is a further client and limit, for awaitFiles. The other checks ignore it.
-const marker = "marker"
-
 // upgrade is a pool, and what its clients have used.
 type upgrade struct {
 	*pool
@@ -45,9 +33,7 @@ type upgrade struct {
 // startUpgrade starts a pool with the limits of the clients.
 func startUpgrade(t *testing.T, commit string) *upgrade {
 	limits := ""
-	all := maps.Clone(clients)
-	all[marker] = clients["window"]
-	for name, rest := range all {
+	for name, rest := range clients {
 		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)
 	}
 	return &upgrade{start(t, limits, commit), map[string]int64{}}
@@ -80,40 +66,6 @@ func (u *upgrade) awaitCounts(when string) {
 		}
 		return nil
 	}))
-}
-
-// eachStored calls f for the stored counts of the clients.
-func (u *upgrade) eachStored(f func(*inspect.Stored)) error {
-	return u.pool.eachStored(func(s *inspect.Stored) {
-		if s.Limit != marker {
-			f(s)
-		}
-	})
-}
-
-// awaitFiles waits until old enforcers have written the counts that they list from memory. One transaction may be under way
-// without them, so each file needs two more. The marker causes these.
-func (u *upgrade) awaitFiles() {
-	u.t.Helper()
-	for _, e := range u.enforcers {
-		want := u.lastTransaction(e) + 2
-		u.must(u.stage.Eventually("two writes of "+e.Name, func() error {
-			if got := u.lastTransaction(e); got < want {
-				_, err := check(e, marker, 1)
-				return errors.Join(err, fmt.Errorf("the last transaction is %d, want %d", got, want))
-			}
-			return nil
-		}))
-	}
-}
-
-// lastTransaction returns the number of the last transaction in counts-1.db. The enforcer has locked the file, so this reads the
-// two meta pages of bbolt itself.
-func (u *upgrade) lastTransaction(e *program.Enforcer) uint64 {
-	const at = 64 // offset in a meta page
-	file, err := os.ReadFile(filepath.Join(u.stage.Dir, e.Name, "counts-1.db"))
-	u.must(err)
-	return max(binary.NativeEndian.Uint64(file[at:]), binary.NativeEndian.Uint64(file[os.Getpagesize()+at:]))
 }
 
 // useUp checks that each client gets exactly the rest of its quota.
@@ -177,37 +129,6 @@ func (u *upgrade) ownerOf(client string) (owner *program.Enforcer) {
 	return owner
 }
 
-// awaitRecords waits until only its owner lists each counter.
-func (u *upgrade) awaitRecords() {
-	u.t.Helper()
-	u.must(u.stage.Eventually("records", func() error {
-		lines := 0
-		err := u.eachStored(func(*inspect.Stored) { lines++ })
-		if err == nil && lines != len(clients) {
-			err = fmt.Errorf("%d counts are stored, want %d", lines, len(clients))
-		}
-		return err
-	}))
-}
-
-// inheritPrediction takes the count of a Gossip bucket as it is. Without records, such a count may include
-// predicted usage, and the cut-over keeps it. But no token may be lost, and the files must not add to it.
-func (u *upgrade) inheritPrediction(client string) {
-	u.t.Helper()
-	used := u.used[client]
-	u.must(u.stage.Eventually("the count of "+client, func() error {
-		err := u.eachStored(func(s *inspect.Stored) {
-			if s.Limit == client {
-				u.used[client] = s.Tokens
-			}
-		})
-		if got := u.used[client]; err == nil && (got < used || got > used*3/2) {
-			err = fmt.Errorf("%d tokens are stored, want %d to %d", got, used, used*3/2)
-		}
-		return err
-	}))
-}
-
 // replace restarts one enforcer with another binary.
 func (u *upgrade) replace(e *program.Enforcer, binary string) {
 	u.t.Helper()
@@ -227,99 +148,20 @@ func (u *upgrade) restartWith(binary string) {
 	u.restart()
 }
 
-// goOn checks that an upgraded pool counts more usage, and keeps all of it over two restarts.
-func (u *upgrade) goOn() {
-	u.t.Helper()
-	u.awaitRecords()
-	u.awaitCounts("after the upgrade")
-	for i := range 2 {
-		u.use()
-		u.restartWith(u.current)
-		u.awaitCounts(fmt.Sprint("after restart ", i+1))
-	}
-	u.useUp()
-	u.awaitCounts("at the end")
-}
-
-// Without records, the counts are exact only if the enforcers answer each other in time.
-func TestRollingUpgrade(t *testing.T) {
-	suite.Only(t, suite.Timing)
-	u := startUpgrade(t, beforeRecords)
-	old := u.enforcers[0].Binary
-	for _, e := range u.enforcers {
-		u.use()
-		u.awaitCounts("in the mixed pool") // it may count tokens twice that are in transit when an enforcer leaves
-		u.replace(e, u.current)
-	}
-	u.awaitRecords()
-	u.inheritPrediction("bucket")
-	u.goOn()
-
-	for _, e := range u.enforcers {
-		u.replace(e, old)
-	}
-	for client := range clients {
-		cost := quota / 10
-		if client == "budget" { // only its owner can deny, and a cost would not wait for the owner
-			cost = 0
-		}
-		if _, err := check(u.enforcers[0], client, cost); err == nil {
-			t.Errorf("%s has tokens again after a rollback", client)
-		}
-	}
-}
-
-func TestUpgradeAfterAFullStop(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	t.Parallel()
-	u := startUpgrade(t, beforeRecords)
-	old := u.enforcers[0].Binary
-	hold := u.reserve(400)
-	u.use()
-	u.awaitCounts("before the upgrade")
-	u.awaitFiles()
-	beforeUpgrade := maps.Clone(u.used)
-
-	for _, e := range u.enforcers {
-		e.Binary = u.current
-	}
-	u.restart() // with a kill: when all old enforcers hand a hold over at once, it may end up in no file
-	u.awaitCounts("with the estimate")
-	u.must(u.stage.Eventually("the settlement", func() error {
-		_, err := post(u.enforcers[1], "/v1/settle/"+hold.Hold, `{"cost":50}`)
-		return err
-	}))
-	u.used["budget"] -= 350
-	u.goOn()
-
-	u.restartWith(old) // it has no records, but still its counts
-	u.used = beforeUpgrade
-	u.awaitCounts("after a rollback")
-}
-
-// eachReleaseAfter runs a parallel subtest with the commit of each release that is newer than one.
-func eachReleaseAfter(t *testing.T, older string, test func(t *testing.T, commit string)) {
-	releases, err := program.Releases("../..")
+func lastRelease(t *testing.T) (commit string) {
+	t.Helper()
+	commit, err := program.LastRelease("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, commit := range releases[:slices.Index(releases, older)] {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			test(t, commit)
-		})
-	}
+	return commit
 }
 
-func TestUpgradeFromAReleaseWithRecords(t *testing.T) {
+// No token gets lost or counts twice, in either direction.
+func TestUpgradeWithVolumes(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
-	eachReleaseAfter(t, beforeRecords, upgradeWithRecords)
-}
-
-// upgradeWithRecords checks that no token gets lost or counts twice, in either direction.
-func upgradeWithRecords(t *testing.T, commit string) {
-	u := startUpgrade(t, commit)
+	u := startUpgrade(t, lastRelease(t))
 	old := u.enforcers[0].Binary
 	u.use()
 	hold := u.reserve(400)

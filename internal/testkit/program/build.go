@@ -63,26 +63,17 @@ func statSources(ctx context.Context, root, name string) error {
 	return nil
 }
 
-// Releases returns the commits of all releases, the latest first. They are RELEASES in the Makefile at root.
-func Releases(root string) ([]string, error) {
-	text, err := os.ReadFile(filepath.Join(root, "Makefile"))
-	if err != nil {
-		return nil, err
-	}
-	match := regexp.MustCompile(`(?m)^RELEASES := (\w.*)`).FindSubmatch(text)
-	if match == nil {
-		return nil, errors.New("the Makefile names no release: add the line RELEASES := COMMIT")
-	}
-	return strings.Fields(string(match[1])), nil
-}
-
-// LastRelease returns the commit of the latest release.
+// LastRelease returns the commit of the latest release. It is LAST_RELEASE in the Makefile at root.
 func LastRelease(root string) (string, error) {
-	releases, err := Releases(root)
+	text, err := os.ReadFile(filepath.Join(root, "Makefile"))
 	if err != nil {
 		return "", err
 	}
-	return releases[0], nil
+	match := regexp.MustCompile(`(?m)^LAST_RELEASE := (\w+)`).FindSubmatch(text)
+	if match == nil {
+		return "", errors.New("the Makefile names no release: add the line LAST_RELEASE := COMMIT")
+	}
+	return string(match[1]), nil
 }
 
 // BuildAt is Build for an earlier commit. It keeps the binary in dir, and builds nothing if it is already there.

@@ -1,8 +1,6 @@
-"""Compares the CPU time in which this package and that of 0.7 read a response. hack/packages.sh runs it."""
+"""Measures the CPU time in which the package reads a response. hack/packages.sh runs it."""
 
 import json
-import runpy
-import sys
 import time
 import timeit
 from typing import Any
@@ -41,11 +39,11 @@ def bodies() -> dict[str, str]:
     }
 
 
-def seconds_of(reader: Any, response: Any, body: bytes) -> float:
+def seconds_of(body: bytes) -> float:
     chunks = [body[at : at + CHUNK] for at in range(0, len(body), CHUNK)]
 
     def read() -> None:
-        tokens = reader(1, response)
+        tokens = Tokens(1, RESPONSE)
         for chunk in chunks:
             tokens.read(chunk)
         tokens.report(complete=True)
@@ -55,13 +53,9 @@ def seconds_of(reader: Any, response: Any, body: bytes) -> float:
 
 
 def main() -> None:
-    old_tokens = runpy.run_path(sys.argv[1])["Tokens"]
     for name, text in bodies().items():
         body = text.encode()
-        before = seconds_of(old_tokens, RESPONSE.status_code, body)
-        now = seconds_of(Tokens, RESPONSE, body)
-        times = f"{now * 1000:8.3f} ms, 0.7: {before * 1000:7.3f} ms"
-        print(f"{name:18} {len(body):9,} bytes {times}, {now / before:4.1f} times")
+        print(f"{name:18} {len(body):9,} bytes {seconds_of(body) * 1000:8.3f} ms")
 
 
 if __name__ == "__main__":
