@@ -33,19 +33,14 @@ linters:
           allow: [$gostd, k8s.io/api/core/v1, k8s.io/api/networking/v1, k8s.io/apimachinery, sigs.k8s.io/controller-runtime/pkg/scheme, sigs.k8s.io/gateway-api/apis/v1]
         core:
           files:
-            - "**/enforcer/limit/**"
-            - "**/enforcer/request/**"
-            - "**/enforcer/expression/**"
-            - "**/enforcer/policy/**"
-            - "**/enforcer/decide/**"
-            - "**/enforcer/internal/sharing/**"
-            - "**/enforcer/internal/names/**"
-            - "**/enforcer/ring/**"
-            - "**/enforcer/match/**"
-            - "**/enforcer/account/**"
-            - "**/enforcer/gossip/**"
-            - "**/enforcer/lease/**"
-            - "**/enforcer/engine/**"
+            - "**/internal/limit/*.go"
+            - "**/internal/limit/decide/*.go"
+            - "**/internal/request/*.go"
+            - "**/internal/policy/*.go"
+            - "**/internal/policy/expression/*.go"
+            - "**/internal/policy/match/*.go"
+            - "**/internal/sharing/**"
+            - "**/internal/engine/**"
             - "!$test"
           deny:
             - {pkg: net$, desc: "the core does no I/O: pass the bytes as an argument"}
@@ -53,7 +48,7 @@ linters:
             - {pkg: os, desc: "the core does no I/O: pass the value as an argument"}
             - {pkg: log, desc: "the core returns errors, its driver logs them"}
             - {pkg: math/rand, desc: "randomness is an argument of the core"}
-            - {pkg: github.com/prometheus, desc: "the core returns counts, enforcer/admin exports them"}
+            - {pkg: github.com/prometheus, desc: "the core returns counts, enforcer/internal/inspection/admin exports them"}
             - {pkg: k8s.io, desc: "the core does not depend on Kubernetes"}
             - {pkg: sigs.k8s.io, desc: "the core does not depend on Kubernetes"}
         plugin:
@@ -97,21 +92,17 @@ linters:
   exclusions:
     rules:
       # Only the core must not read the clock. Programs may print.
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/names|ring|match|account|gossip|lease|engine)/
+      - path-except: ^internal/((limit|limit/decide|request|policy|policy/expression|policy/match)/[^/]+$|sharing/|engine/)
         linters: [gochecknoglobals]
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/names|ring|match|account|gossip|lease|engine)/
+      - path-except: ^internal/((limit|limit/decide|request|policy|policy/expression|policy/match)/[^/]+$|sharing/|engine/)
         text: time is an argument
         linters: [forbidigo]
-      - path: ^enforcer/internal/sharing/queueing/
+      - path: ^internal/sharing/queueing/
         text: ^Bounds is a global variable # a constant table
         linters: [gochecknoglobals]
       - path: ^(cmd|hack|test)/
         text: libraries do not print
         linters: [forbidigo]
-      # A deprecated package may use deprecated names.
-      - path: ^enforcer/share/
-        text: SA1019
-        linters: [staticcheck]
       - path: _test\.go$
         linters: [gochecknoglobals, forbidigo, unparam, errcheck]
 formatters:

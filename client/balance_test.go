@@ -11,7 +11,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 )
 
 // hasty lets holds expire at once, like those of a process that was paused for longer than their timeout.

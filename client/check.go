@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/headers"
+	"github.com/sluice-dev/sluice/internal/request/headers"
 )
 
 // errOutdated means that a request omits headers, and that the limits have changed. It was not charged.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
 )
 
 // DefaultTimeout is the default of Options.Timeout. A limit must not slow down the requests that it

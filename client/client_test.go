@@ -11,7 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 )
 
 // The client behaves the same for an enforcer over gRPC and for one in its process. This test uses real sockets.

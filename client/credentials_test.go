@@ -19,8 +19,8 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )

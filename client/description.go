@@ -14,7 +14,7 @@ import (
 	"unicode"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/headers"
+	"github.com/sluice-dev/sluice/internal/request/headers"
 )
 
 // maxDomains is the number of domains whose descriptions a client keeps.

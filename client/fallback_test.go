@@ -15,7 +15,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 )
 
 func from(address string, r *http.Request) *http.Request {

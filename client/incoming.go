@@ -10,7 +10,7 @@ import (
 	"time"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/headers"
+	"github.com/sluice-dev/sluice/internal/request/headers"
 )
 
 const (

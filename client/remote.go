@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/headers"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/internal/request/headers"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
 )
 
 // maxAttempts is the number of enforcers that a call tries. An enforcer refuses calls with UNAVAILABLE while it starts,

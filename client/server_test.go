@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-dev/sluice/client"
-	"github.com/sluice-dev/sluice/internal/network"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/process/network"
 )
 
 // A server with the middleware denies a client, and a Retrier understands its answer.

@@ -18,7 +18,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 )
 
 // awaitCharge waits until a client has used some tokens, and holds none.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
 )
 
 // This file has what differs for a request that may wait its turn, see Options.MaxWait.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
 )
 
 // fakeQueue is the part of a fakeEnforcer that keeps each request for as long as it may wait.

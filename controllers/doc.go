@@ -2,7 +2,7 @@
 // document that enforcers load, and writes the status of both resources.
 //
 //   - The reconciler of EnforcerPool applies the objects that run the enforcers
-//     (controllers/workload), checks the policies of the pool (enforcer/assemble), and
+//     (controllers/workload), checks the policies of the pool (internal/policy/assemble), and
 //     publishes the valid ones in ConfigMaps.
 //   - The collector polls the enforcers for what they run and count.
 //   - The reconciler of Gateways writes the hooks that make their proxies ask a pool

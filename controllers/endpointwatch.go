@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // recountInterval is the shortest time between two counts that changes of EndpointSlices cause. Larger: slots follow

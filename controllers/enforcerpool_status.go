@@ -17,7 +17,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
-	"github.com/sluice-dev/sluice/enforcer/configmap"
+	"github.com/sluice-dev/sluice/internal/format/configmap"
 )
 
 // settleTime is how long enforcers may take to load a new document before the pool is not ready.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/workload"
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // copyInterval is how often the manager checks the copies of the gossip keys. Larger: a Secret that was

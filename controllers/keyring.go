@@ -12,7 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/workload"
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
 )
 
 // Annotations of the Secret with the gossip keys of a pool. With them, another manager can continue a

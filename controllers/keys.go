@@ -19,7 +19,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/workload"
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
 )
 
 // guestDeadline is how long a step of a rotation waits for guests. Pods see a change of a Secret within

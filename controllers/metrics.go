@@ -3,7 +3,7 @@ package controllers
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/sluice-dev/sluice/internal/version"
+	"github.com/sluice-dev/sluice/internal/process/version"
 )
 
 // metrics exports the cached state of the pools, and the version. The number of series is

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"pgregory.net/rapid"
 
-	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 var storefront = types.NamespacedName{Namespace: "shop", Name: "storefront"}

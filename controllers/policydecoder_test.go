@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 	"github.com/sluice-dev/sluice/internal/testkit/memory"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )

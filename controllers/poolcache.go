@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 // poolCache holds the last result and the last observation of each pool. The reconcilers and

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 // An enforcer rejects a whole document if it cannot read one policy. So the manager accepts only policies that the oldest

@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // quotasIn returns a document with one policy for each POLICY/LIMIT in a text. With "<NAME", the limit has a former name.

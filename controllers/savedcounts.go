@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/configmap"
+	"github.com/sluice-dev/sluice/internal/format/configmap"
 )
 
 // countsAnnotation has a copy of a pool's status.counts, on the index of its document. Tools such as Velero restore no status,

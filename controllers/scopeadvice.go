@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 // mayHaveDatabase reports whether a pool has a database, or whether that is unknown. With spec.serviceName, only

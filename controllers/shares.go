@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // sharesStatus returns the status of a capacity, or nil for other limits.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/backup"
+	"github.com/sluice-dev/sluice/internal/format/backup"
 )
 
 // stableTimeout is how long a backup or a restore waits for the end of a change of the pool.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/backup"
+	"github.com/sluice-dev/sluice/internal/format/backup"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -35,7 +35,7 @@ func TestABackupWithoutOneEnforcerWaitsForHandOvers(t *testing.T) {
 }
 
 func TestABackupWithoutRecordsReplacesNoneWithRecords(t *testing.T) {
-	const golden = "../enforcer/backup/testdata/version1.backup"
+	const golden = "../internal/format/backup/testdata/version1.backup"
 	before, err := os.ReadFile(golden)
 	if err != nil {
 		t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/ratelimit"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 )
 
 const (

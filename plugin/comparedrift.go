@@ -1,6 +1,6 @@
 package plugin
 
-import "github.com/sluice-dev/sluice/internal/ratelimit"
+import "github.com/sluice-dev/sluice/internal/format/ratelimit"
 
 // drift separates the known differences of imported policies from wrong rules. The old limiter charges a
 // denied call, and charges a counter for each descriptor that names it. Policies do neither. After such a

@@ -11,9 +11,9 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/format/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 // Config prints the configuration of a proxy for the limits of a domain.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/plugin/internal/changes"
 )
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/capability"
-	"github.com/sluice-dev/sluice/internal/testfile"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/plugin/internal/testfile"
 )
 
 // FrontEnds returns the values of Explain.FrontEnd.

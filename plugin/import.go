@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // LimitNames returns the names of the limits in the selected namespace, by the name of their policy. If some pools do not

@@ -13,10 +13,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	policyfiles "github.com/sluice-dev/sluice/enforcer/files"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/internal/clientname"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/policy/clientname"
+	policyfiles "github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/plugin"
 )
 

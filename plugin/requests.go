@@ -13,7 +13,7 @@ import (
 	"text/tabwriter"
 	"unicode"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
 
 // Requests shows the latest requests of a pool, as its enforcers understood them.

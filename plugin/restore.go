@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/backup"
+	"github.com/sluice-dev/sluice/internal/format/backup"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // Stored shows the counts that the enforcers of a pool store. Options.Namespace selects policies.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/suggest"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/plugin/internal/page"
+	"github.com/sluice-dev/sluice/plugin/internal/suggest"
 )
 
 // DefaultHeadroom is the value of Suggest.Headroom that kubectl sluice suggest uses.

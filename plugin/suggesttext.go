@@ -9,7 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/sluice-dev/sluice/internal/suggest"
+	"github.com/sluice-dev/sluice/plugin/internal/suggest"
 )
 
 // suggestionText returns the figures behind a suggested policy.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	policyfiles "github.com/sluice-dev/sluice/enforcer/files"
+	policyfiles "github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/plugin"
 )
 

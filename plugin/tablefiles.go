@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/table"
-	"github.com/sluice-dev/sluice/internal/table/tablefile"
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/table"
 )
 
 // loadTables gives a snapshot the rows of the files in --table. It returns the policies whose table has no file.

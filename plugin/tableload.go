@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/tableload"
-	"github.com/sluice-dev/sluice/internal/table"
-	"github.com/sluice-dev/sluice/internal/table/tablefile"
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/plugin/internal/tableload"
 )
 
 // LoadTable replaces the rows of a table in a pool's database by those of a file. It needs no cluster.

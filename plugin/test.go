@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
-	"github.com/sluice-dev/sluice/internal/testfile"
+	"github.com/sluice-dev/sluice/plugin/internal/policytest"
+	"github.com/sluice-dev/sluice/plugin/internal/testfile"
 )
 
 // Test runs the requests in test files through the engine of an enforcer, and compares the answers with the expected ones.
@@ -97,7 +97,7 @@ func (c Test) runFile(ctx context.Context, o *Options, path string, given *polic
 			continue
 		}
 		r := testResult{Result: testPassed, File: path, Line: t.Line, Name: t.Name, Warnings: s.hiddenHeaders(t)}
-		switch failure, err := files.RunTest(ctx, s.snapshot, t); {
+		switch failure, err := policytest.Run(ctx, s.snapshot, t); {
 		case err != nil:
 			r.Result = testError
 			r.Error = err.Error()

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/table/tablefile"
-	"github.com/sluice-dev/sluice/internal/testfile"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/plugin/internal/testfile"
 )
 
 // suite is a test file with its policies.

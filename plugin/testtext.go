@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/testfile"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/plugin/internal/testfile"
 )
 
 // testFailure describes the request that got an unexpected answer.

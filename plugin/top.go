@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
 
 // Top shows how much limits admit and deny, lists the most denied and the banned clients, and names the busiest

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/accesslog"
-	"github.com/sluice-dev/sluice/internal/denial"
+	"github.com/sluice-dev/sluice/internal/format/denial"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
 )
 
 // ErrIncomplete means that the logs may lack some denials of a client. Why has still written what they have.

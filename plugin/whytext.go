@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/accesslog"
-	"github.com/sluice-dev/sluice/internal/denial"
+	"github.com/sluice-dev/sluice/internal/format/denial"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
 )
 
 // maxEpisodes is the number of episodes of each kind in the text. They are the latest ones.

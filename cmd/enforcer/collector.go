@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"strconv"
 
-	"github.com/sluice-dev/sluice/internal/heap"
+	"github.com/sluice-dev/sluice/internal/process/heap"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/heap"
+	"github.com/sluice-dev/sluice/internal/process/heap"
 )
 
 func TestGCPercentAtSaturation(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 	_ "golang.org/x/crypto/x509roots/fallback" // public CAs, for an image that has none
 
-	"github.com/sluice-dev/sluice/internal/version"
+	"github.com/sluice-dev/sluice/internal/process/version"
 )
 
 const usage = `Copy libsluice.so, the module that runs an enforcer inside Envoy, into a folder.

@@ -24,8 +24,8 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/internal/version"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
+	"github.com/sluice-dev/sluice/internal/process/version"
 )
 
 func main() {
@@ -144,7 +144,7 @@ func discovererOf(config *rest.Config, flags *flags) (func(pool, service string)
 		if static != nil && pool == v1alpha1.DefaultPool {
 			return static
 		}
-		return discovery.EndpointSlices(client, flags.namespace, service)
+		return discovery.EndpointSlices(client, client.DiscoveryV1().EndpointSlices(flags.namespace), service)
 	}, nil
 }
 

@@ -5,7 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/sluice-dev/sluice/internal/heap"
+	"github.com/sluice-dev/sluice/internal/process/heap"
 )
 
 const (

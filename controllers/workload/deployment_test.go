@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/internal/sharing/account"
 )
 
 // deploymentOf returns the Deployment of a pool with this spec.

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/claims"
 )
 
 // claimsKey is the filter state that has the metadata of jwt_authn as JSON. Envoy gives a module only texts, numbers and
@@ -28,7 +28,7 @@ type attributes interface {
 
 // addAttributes gives the request its claims, its identity and its route, if a limit reads them. Reading them costs a call into Envoy.
 // A value that Envoy cannot supply stays nil.
-func (c *call) addAttributes(p *enforcer.Inline, from attributes) {
+func (c *call) addAttributes(p *node.Inline, from attributes) {
 	c.http.JWT = nil
 	c.http.Route = nil
 	c.http.JSON = nil
@@ -68,7 +68,7 @@ func claimsOf(text string) request.Claims {
 }
 
 // routeOf returns the route with Envoy's name, or nil if it has no name.
-func routeOf(p *enforcer.Inline, name string) *request.Route {
+func routeOf(p *node.Inline, name string) *request.Route {
 	if name == "" {
 		return nil
 	}

@@ -4,19 +4,19 @@ import (
 	"runtime/cgo"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
-	"github.com/sluice-dev/sluice/enforcer/lease"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/canonical"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
+	"github.com/sluice-dev/sluice/internal/sharing/lease"
 )
 
 // call is one request of Envoy. It is reused for other requests, with its memory.
 type call struct {
-	enforcer.InlineCall
+	node.InlineCall
 	http    request.HTTP
 	headers canonical.Headers
 	query   canonical.Query
@@ -111,7 +111,7 @@ const (
 )
 
 // decide asks the enforcer.
-func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
+func (c *call) decide(p *node.Inline, w lease.Waiter) decision {
 	waiting, err := p.Decide(&c.InlineCall, w)
 	switch {
 	case waiting:

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // asked returns the call for a request of the user ann.

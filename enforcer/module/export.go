@@ -35,10 +35,10 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 var (
@@ -135,7 +135,7 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 }
 
 // decideOrPause makes the decision at the headers, or the one at the body.
-func decideOrPause(c *call, p *enforcer.Inline, config *settings, filter unsafe.Pointer, s *C.stream) C.int {
+func decideOrPause(c *call, p *node.Inline, config *settings, filter unsafe.Pointer, s *C.stream) C.int {
 	c.waiter.prepare()
 	d := c.decide(p, &c.waiter)
 	if d == waits {
@@ -148,13 +148,13 @@ func decideOrPause(c *call, p *enforcer.Inline, config *settings, filter unsafe.
 // paused is a request that waits for another enforcer.
 type paused struct {
 	*call
-	by        *enforcer.Inline
+	by        *node.Inline
 	config    *settings
 	scheduler unsafe.Pointer
 }
 
 // pause lets the waiter of a call resume it. Envoy then calls sluiceResume in the thread of the request.
-func pause(c *call, p *enforcer.Inline, filter unsafe.Pointer) unsafe.Pointer {
+func pause(c *call, p *node.Inline, filter unsafe.Pointer) unsafe.Pointer {
 	scheduler := C.scheduler(filter)
 	c.waiter.pause(p.Timeout(&c.InlineCall), func(late bool) {
 		event := C.uint64_t(C.answered)
@@ -204,7 +204,7 @@ func sluiceAbandon(s *C.stream) {
 }
 
 // finish writes the answer to a decided request, and releases the call.
-func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stream) C.int {
+func finish(c *call, p *node.Inline, config *settings, d decision, s *C.stream) C.int {
 	defer c.release()
 	if d == failed {
 		c.dropRedirect()

@@ -23,8 +23,8 @@ import (
 	"strconv"
 	"unsafe"
 
-	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	core "github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }

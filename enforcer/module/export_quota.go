@@ -16,8 +16,8 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // This does not compile unless a stream can have all fields of an answer, and Content-Type.

@@ -21,7 +21,7 @@ import (
 	"strconv"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // envoyHeaders are the headers or the trailers of a response.

@@ -5,15 +5,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	core "github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // held is what a request has until it ends.
 type held struct {
-	*enforcer.Held
-	by   *enforcer.Inline
+	*node.Held
+	by   *node.Inline
 	cost *cost // of the settings; nil: it has only slots and the response costs of limits
 
 	request *request.Request // nil unless a response cost reads it
@@ -23,7 +23,7 @@ type held struct {
 }
 
 // hold returns what a decided call has until it ends, or nil. The holds are renewed until then.
-func (c *call) hold(p *enforcer.Inline) *held {
+func (c *call) hold(p *node.Inline) *held {
 	var h *held
 	if c.before != nil {
 		h = c.before.held

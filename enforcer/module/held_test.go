@@ -3,9 +3,9 @@ package main
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
@@ -44,7 +44,7 @@ func TestTheCostOfAResponse(t *testing.T) {
 }
 
 // started returns the running enforcer of a test process.
-func started(t *testing.T, p *process, s *settings) *enforcer.Inline {
+func started(t *testing.T, p *process, s *settings) *node.Inline {
 	t.Helper()
 	if err := p.add(s); err != nil {
 		t.Fatal(err)
@@ -55,7 +55,7 @@ func started(t *testing.T, p *process, s *settings) *enforcer.Inline {
 }
 
 // admit decides a call that must be admitted, and returns the tokens that it leaves.
-func admit(t *testing.T, e *enforcer.Inline, c *call) int64 {
+func admit(t *testing.T, e *node.Inline, c *call) int64 {
 	t.Helper()
 	if d := c.decide(e, nil); d != admitted {
 		t.Fatalf("the decision is %d, with %+v", d, c.Answer.Verdict)

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/internal/version"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/version"
 )
 
 const (
@@ -41,7 +41,7 @@ type process struct {
 	log *slog.Logger
 
 	// current decides the requests. It is nil before the start, and after a failure.
-	current atomic.Pointer[enforcer.Inline]
+	current atomic.Pointer[node.Inline]
 
 	mu       sync.Mutex
 	settings processSettings
@@ -71,7 +71,7 @@ func (p *process) add(filter *settings) error {
 		return nil
 	}
 	p.failOpen = failOpen
-	var e *enforcer.Enforcer
+	var e *node.Enforcer
 	var err error
 	if keysPending(s.GossipKeyFile) {
 		p.log.Warn("there are no gossip keys yet, so onFailure decides until they arrive; is this namespace in spec.guests of the pool?", "gossipKeyFile", s.GossipKeyFile)
@@ -139,7 +139,7 @@ func (p *process) fail(err error) {
 }
 
 // supervise runs the enforcer, and starts another one after a failure. If e is nil, it first waits for the gossip keys.
-func (p *process) supervise(ctx context.Context, s processSettings, e *enforcer.Enforcer) {
+func (p *process) supervise(ctx context.Context, s processSettings, e *node.Enforcer) {
 	var err error
 	if e == nil && awaitKeys(ctx, s.GossipKeyFile) {
 		e, err = p.newEnforcer(s)
@@ -169,7 +169,7 @@ func (p *process) supervise(ctx context.Context, s processSettings, e *enforcer.
 }
 
 // run runs one enforcer until it fails or ctx ends.
-func (p *process) run(ctx context.Context, e *enforcer.Enforcer) error {
+func (p *process) run(ctx context.Context, e *node.Enforcer) error {
 	running, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	p.failure.Store(&cancel)
@@ -194,20 +194,20 @@ func (p *process) run(ctx context.Context, e *enforcer.Enforcer) error {
 }
 
 // newEnforcer opens the ports of an enforcer and reads its files.
-func (p *process) newEnforcer(s processSettings) (*enforcer.Enforcer, error) {
-	options := enforcer.Options{
+func (p *process) newEnforcer(s processSettings) (*node.Enforcer, error) {
+	options := node.Options{
 		Node: cmp.Or(s.Node, nodeName()), Version: version.String(),
 		Peers: s.Peers, Policies: s.Policies, PoliciesFromPeers: s.Policies == "",
 		GossipKeyFile: s.GossipKeyFile, Journal: s.Journal, MaxKeys: s.MaxKeys, FailOpen: p.failOpen, UnavailableStatus: s.UnavailableStatus,
-		GossipListen: cmp.Or(s.GossipListen, enforcer.DefaultGossipListen), AdminListen: cmp.Or(s.AdminListen, enforcer.Off),
-		AwaitAdminPort: true, RLSListen: enforcer.Off, HTTPListen: enforcer.Off, Log: p.log, DenialLog: s.DenialLog, Traces: true,
+		GossipListen: cmp.Or(s.GossipListen, node.DefaultGossipListen), AdminListen: cmp.Or(s.AdminListen, node.Off),
+		AwaitAdminPort: true, RLSListen: node.Off, HTTPListen: node.Off, Log: p.log, DenialLog: s.DenialLog, Traces: true,
 		Protection: s.Protection,
 	}
-	e, err := enforcer.New(context.Background(), options)
+	e, err := node.New(context.Background(), options)
 	if listen, _, _ := net.SplitHostPort(options.GossipListen); errors.Is(err, syscall.EADDRINUSE) {
 		p.log.Info("the port for gossip is in use, as in a hot restart; taking another one", "gossipListen", options.GossipListen)
 		options.GossipListen = net.JoinHostPort(listen, "0")
-		e, err = enforcer.New(context.Background(), options)
+		e, err = node.New(context.Background(), options)
 	}
 	if err != nil {
 		return nil, errors.New(withFieldNames(err.Error()))

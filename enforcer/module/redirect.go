@@ -10,9 +10,9 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // For an internal redirect, Envoy ends the stream and runs all filters again on a new one. Only the request's headers

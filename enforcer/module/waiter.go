@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/enforcer/internal/node"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // waiter resumes a request when another enforcer has answered, or when a timeout has passed. Additional
@@ -65,7 +65,7 @@ func (w *waiter) end(f func()) {
 const maxBlock = 200 * time.Millisecond
 
 // decideNow is decide for a request that Envoy cannot pause. It blocks until the other enforcers have answered.
-func (c *call) decideNow(p *enforcer.Inline) decision {
+func (c *call) decideNow(p *node.Inline) decision {
 	woken := make(signal, 1)
 	deadline := time.Now().Add(maxBlock)
 	for time.Now().Before(deadline) {

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	core "github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // watch follows the bodies of a request whose limits read them. The zero value follows none.

@@ -11,10 +11,10 @@ import (
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/testkit/load"
-	"github.com/sluice-dev/sluice/internal/testkit/podspec"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/test/podspec"
 )
 
 const (

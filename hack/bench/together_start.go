@@ -4,9 +4,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/internal/testkit/podspec"
+	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/test/podspec"
 )
 
 // starter starts the processes of a candidate. They may keep files beside their binary.

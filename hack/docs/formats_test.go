@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 func TestTheCurrentFormatsAreThoseOfTheCode(t *testing.T) {
-	migrations, err := os.ReadDir(root + "/enforcer/internal/storage/postgres/migrations")
+	migrations, err := os.ReadDir(root + "/internal/postgres/migrations")
 	if err != nil {
 		t.Fatal(err)
 	}

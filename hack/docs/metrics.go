@@ -30,10 +30,9 @@ import (
 
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
+	"github.com/sluice-dev/sluice/internal/sharing/account"
 )
 
 const metricsIntro = "<!-- Made by `make docs` from the metrics of a running enforcer and of a manager. Change the texts there. -->" + `
@@ -113,11 +112,7 @@ func enforcerMetrics(ctx context.Context, policyFile string) ([]metric, error) {
 // optionalMetrics returns the metrics of the collector of an enforcer with a database, checkpoints, a queue, slots and a table. It needs no PostgreSQL.
 func optionalMetrics() ([]metric, error) {
 	registry := prometheus.NewRegistry()
-	counts := admin.Counts{
-		Database: &report.Database{}, Queues: []admin.Queue{{}}, Slots: []admin.Slots{{Shared: true}}, Tables: []report.Table{{LastWrite: time.Now()}},
-		Checkpoints: &report.Checkpoints{Saves: true},
-	}
-	registry.MustRegister(admin.NewCollector(func() admin.Counts { return counts }))
+	registry.MustRegister(enforcertest.OptionalMetrics())
 	families, err := registry.Gather()
 	var all []metric
 	for _, family := range families {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )

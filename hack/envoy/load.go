@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/format/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 

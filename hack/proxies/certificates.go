@@ -6,7 +6,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
 	"github.com/sluice-dev/sluice/internal/testkit/netns"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/testkit/netns"
-	"github.com/sluice-dev/sluice/internal/testkit/podspec"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/test/podspec"
 )
 
 // The pool's Service.

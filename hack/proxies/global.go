@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
@@ -29,7 +29,7 @@ func (w *witness) Decide(req *request.Request, ans *request.Answer) {
 // no such address, so the enforcer's handler runs in this process, and is told one.
 func (s *stage) checkGlobalProxies() error {
 	w := &witness{}
-	handler := httpcheck.New(httpcheck.Options{Decider: w})
+	handler := enforcertest.Checks(w)
 	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		r.RemoteAddr = "[2001:db8::1]:1234"
 		handler.ServeHTTP(out, r)

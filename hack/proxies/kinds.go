@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/proxyconfig"
+	"github.com/sluice-dev/sluice/internal/format/proxyconfig"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 

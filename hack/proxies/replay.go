@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
-	"github.com/sluice-dev/sluice/internal/accesslog"
 	"github.com/sluice-dev/sluice/internal/replay"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
+	"github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 

@@ -37,7 +37,7 @@ func (o *options) compileModule(ctx context.Context, p platform) ([]byte, error)
 func modulePath(p platform) string { return "bin/module/" + p.arch + "/libsluice.so" }
 
 func (o *options) ldflags() string {
-	const versionPackage = "github.com/sluice-dev/sluice/internal/version."
+	const versionPackage = "github.com/sluice-dev/sluice/internal/process/version."
 	return "-s -w -X " + versionPackage + "release=" + o.version + " -X " + versionPackage + "commit=" + o.revision
 }
 

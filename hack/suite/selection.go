@@ -66,7 +66,7 @@ func (s selection) explainEmpty(all []pkg) error {
 	inFolder := slices.DeleteFunc(slices.Clone(all), func(p pkg) bool { return !s.hasFolderOf(p) })
 	switch {
 	case len(inFolder) == 0:
-		return fmt.Errorf("%s has no tests: name a folder from the top of the repository, such as enforcer/limit", s.folder)
+		return fmt.Errorf("%s has no tests: name a folder from the top of the repository, such as internal/limit", s.folder)
 	case s.race:
 		return fmt.Errorf("no test of the suite %s in %s needs this run of the race detector", s.suite, s.folder)
 	case inFolder[0].needsCgo:

@@ -7,9 +7,9 @@ import (
 
 	"github.com/dchest/siphash"
 
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // clients counts the requests of each client of one limit. It keeps the text of a key only for a denied client.

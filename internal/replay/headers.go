@@ -3,8 +3,8 @@ package replay
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/internal/canonical"
-	"github.com/sluice-dev/sluice/internal/headers"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
+	"github.com/sluice-dev/sluice/internal/request/headers"
 )
 
 // loggedHeaders finds no other spelling of a header that the log lacks, because that spelling may be the log's own:

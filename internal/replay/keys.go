@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
 )
 
 // maxKeyPart is the number of bytes that a result shows of each value of a key. Clients choose their keys, which may be long.

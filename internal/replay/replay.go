@@ -8,13 +8,13 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/accesslog"
-	"github.com/sluice-dev/sluice/internal/canonical"
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/replay"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
 )
 
 const ms, second, minute, hour = time.Millisecond, time.Second, time.Minute, time.Hour

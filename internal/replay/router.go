@@ -1,8 +1,8 @@
 package replay
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // maxRoutes bounds the cache of routes.

@@ -3,7 +3,7 @@ package frontends
 import (
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
 )
 
 // featureTitles has the row of each feature in the docs.

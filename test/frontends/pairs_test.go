@@ -14,8 +14,8 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/capability"
-	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/enforcer/enforcertest"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 	"github.com/sluice-dev/sluice/test/frontends"
 )

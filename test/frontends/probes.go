@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
 )
 
 // probe finds out from the outside whether a limit with one feature does what it says.

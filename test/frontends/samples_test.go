@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
+	"github.com/sluice-dev/sluice/internal/source/files"
 )
 
 type frontEnds = []*capability.FrontEnd

@@ -6,7 +6,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // This file has what a harness needs to make a Subject.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/test/frontends"
 )

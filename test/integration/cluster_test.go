@@ -23,7 +23,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -114,7 +114,7 @@ func (w *world) endpointSlices(user *rest.Config) func(pool, service string) dis
 		w.Fatal(err)
 	}
 	return func(_, service string) discovery.Source {
-		return discovery.EndpointSlices(clientset, w.operator, service)
+		return discovery.EndpointSlices(clientset, clientset.DiscoveryV1().EndpointSlices(w.operator), service)
 	}
 }
 

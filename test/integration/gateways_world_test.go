@@ -26,8 +26,8 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
-	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 

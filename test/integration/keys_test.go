@@ -14,7 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/testkit/podspec"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/test/podspec"
 )
 
 // launchForFlood starts a pool with the settings of default pods. It has ten quotas, so each client needs ten counters.

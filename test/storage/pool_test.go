@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 

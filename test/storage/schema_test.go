@@ -20,7 +20,7 @@ func TestUpgradeWithADatabase(t *testing.T) {
 	u := startUpgrade(t, lastRelease(t))
 	old := u.enforcers[0].Binary
 	u.store = store{url: url, name: "eu"}
-	migrations, err := os.ReadDir("../../enforcer/internal/storage/postgres/migrations")
+	migrations, err := os.ReadDir("../../internal/postgres/migrations")
 	u.must(err)
 	migrate := func() {
 		conn, err := pgx.Connect(t.Context(), url)

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
 )
 
 // Traefik runs the filters of a rule in their order, so those before the hook decide what the enforcers see.

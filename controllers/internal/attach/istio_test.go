@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
 )
 
 // istioHook returns the spec of the hook that the Gateway istio gets.

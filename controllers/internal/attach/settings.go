@@ -13,7 +13,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
 )
 
 // The kinds of Setting. The last one is Istio's, and the others are those of Envoy Gateway.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/format/hook"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
 )
 
 // throughTraefik completes the state of a target at a Gateway of Traefik. The route is nil if the target is the Gateway.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/process/network"
 )
 
 var loopback = netip.MustParseAddr("127.0.0.1")

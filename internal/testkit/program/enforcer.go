@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // Enforcer is an enforcer process. Start and Restart build the command line from the current

@@ -1,5 +1,5 @@
 // Package program starts and stops the programs that a test or a benchmark needs, including pools of
-// enforcers. It depends only on the standard library, on enforcer/report and on the testkit, so the other
+// enforcers. It depends only on the standard library, on internal/format/report and on the testkit, so the other
 // modules of this repository can use it.
 package program
 

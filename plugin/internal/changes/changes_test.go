@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/plugin/internal/changes"
 )
 
-// The tests of enforcer/files/internal/policytest compare the verdicts with a real engine.
+// The tests of plugin/internal/policytest compare the verdicts with a real engine.
 
 const manifests = `
 apiVersion: sluice.dev/v1alpha1

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/cel-go/cel"
 
-	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
 )
 
 // checkKey reports a change after which a client may have another key. Only requests could show whether it really does.

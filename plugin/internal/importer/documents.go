@@ -14,7 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer/nginxconf"
 )
 

@@ -3,9 +3,9 @@ package importer_test
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/assemble"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer"
 )
 

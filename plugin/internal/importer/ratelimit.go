@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
 )
 
 // The largest file of envoyproxy/ratelimit that the import reads. A namespace has room for little more,

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer/nginxconf"
 )
 

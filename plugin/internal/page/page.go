@@ -11,9 +11,9 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/plot"
+	"github.com/sluice-dev/sluice/internal/format/plot"
 	"github.com/sluice-dev/sluice/internal/replay"
-	"github.com/sluice-dev/sluice/internal/suggest"
+	"github.com/sluice-dev/sluice/plugin/internal/suggest"
 )
 
 //go:embed *.html *.js page.css

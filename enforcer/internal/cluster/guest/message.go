@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/denial"
+	"github.com/sluice-dev/sluice/internal/format/denial"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // The first byte of a message is its kind. The messages of the console begin with another one.

@@ -3,8 +3,8 @@ package guest
 import (
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/names"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/engine/names"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // batchBytes bounds the names in one question, as in names.Table.Take. That is about 1,700 short names, or 200 kB of

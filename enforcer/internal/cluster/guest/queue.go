@@ -1,8 +1,8 @@
 package guest
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/queueing"
 )
 
 // QueueUsage has the counters of a queueing.Stats. It is immutable.

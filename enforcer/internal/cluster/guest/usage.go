@@ -4,8 +4,8 @@ import (
 	"math"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // The bounds of one question, which keep it below about 500 kB, or 1 MB with queues. Limits that do not fit go into a later

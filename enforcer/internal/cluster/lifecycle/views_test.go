@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // With an empty first view, an enforcer would think that it is the whole pool. It would then

@@ -1,8 +1,8 @@
 package lifecycle
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // HandOver is what an enforcer knows about the transfer of counts to it, or from it.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // Leave announces that this enforcer will stop, so the others see it as Leaving. It keeps

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // This file is for simulations. No seed controls memberlist, so they replace it by a model of SWIM, and keep the rest.

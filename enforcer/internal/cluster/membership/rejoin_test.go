@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )

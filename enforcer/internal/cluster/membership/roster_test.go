@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // at returns 10.0.0.n:7946.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // This file carries the messages of a clock.Agreement. They have their own streams, because memberlist would add an enforcer to

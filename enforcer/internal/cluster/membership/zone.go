@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // inOneZone reports whether the endpoints name at most one zone.

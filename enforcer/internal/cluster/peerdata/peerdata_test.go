@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/policy/table"
 )
 
 var customers, keys = table.Name{Namespace: "shop", Name: "customers"}, table.Name{Namespace: "shop", Name: "keys"}

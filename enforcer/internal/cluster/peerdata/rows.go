@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
-	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/sharing/wire"
 )
 
 // An enforcer fetches a table in pieces, each with some of its parts. The sender keeps no state. If its table is edited in the

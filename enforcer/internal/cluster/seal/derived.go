@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // renewalTime is how long the key of a replaced secret still opens messages. Pods see a change of a

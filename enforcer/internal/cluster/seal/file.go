@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
+	"github.com/sluice-dev/sluice/internal/process/follow"
 )
 
 // File keeps the keys of a Ring equal to those in a file. A nil File has no keys. Make one with

@@ -7,7 +7,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/format/gossipkey"
 )
 
 // A record has one of these forms:

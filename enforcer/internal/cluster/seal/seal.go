@@ -19,7 +19,7 @@ type Channel byte
 
 // The channels.
 const (
-	Gossip     Channel = 1 // frames of enforcer/gossip
+	Gossip     Channel = 1 // frames of internal/sharing/gossip
 	Membership Channel = 2 // membership probes and updates
 	Probe      Channel = 3 // datagrams that find out whether UDP reaches a peer
 	Packets    Channel = 4 // a stream with a record for each datagram of Membership

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // alarm is a timer of the kernel, which wakes an idle process once. A timer of the runtime wakes it about four times: the poller

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 func BenchmarkFrame(b *testing.B) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // Limits of a link's queue.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
-	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/process/network"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )

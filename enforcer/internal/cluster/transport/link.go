@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/process/network"
 )
 
 // openInMemory is open for the network of a test.

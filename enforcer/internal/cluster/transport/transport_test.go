@@ -12,7 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/process/clock"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
+	"github.com/sluice-dev/sluice/internal/process/follow"
 )
 
 // Paths names PEM files. Errors name the flags of cmd/enforcer that set them.

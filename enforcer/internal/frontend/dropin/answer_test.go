@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 func TestAllRulesInQuotaMode(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/denial"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/denial"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // The name of a rule contains its values, and one of them may be a customer's API key. Metrics keep that name, as those of

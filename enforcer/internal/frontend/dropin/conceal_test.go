@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/denial"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/format/denial"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 func TestLogsAndTracesGetNamesWithoutSecrets(t *testing.T) {

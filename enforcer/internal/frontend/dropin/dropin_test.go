@@ -12,15 +12,15 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/enforcer/requestjson"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/requestjson"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 const web = `
@@ -41,7 +41,7 @@ descriptors:
 
 // newService returns a service with the rules above, and with those that Envoy Gateway has sent.
 func newService(t *testing.T, now *limit.Instant, o dropin.Options) *dropin.Service {
-	files, _ := textfile.Read("../../../testdata/xds")
+	files, _ := textfile.Read("../../node/testdata/xds")
 	var all []ratelimit.Config
 	for _, f := range append(files, textfile.File{Text: []byte(web)}) {
 		text, _, isResource := strings.Cut(string(f.Text), `,"name":"shop`) // a file has no name

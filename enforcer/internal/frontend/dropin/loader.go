@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/xds"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/process/follow"
 )
 
 // reloadInterval is how often a Loader looks at its files, and settleTime how long they must then stay the same.

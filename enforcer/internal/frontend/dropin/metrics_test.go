@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 func scrape(t *testing.T, c prometheus.Collector) string {

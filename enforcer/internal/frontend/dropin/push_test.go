@@ -11,7 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/statsd"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // sink sums up its counters that are above 0.

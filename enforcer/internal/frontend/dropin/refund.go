@@ -4,8 +4,8 @@ import (
 	"context"
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
+	"github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/sharing/hitcount"
 )
 
 // A hit count only grows, so the negative hits of a counter have a second hit count. The count is the difference:

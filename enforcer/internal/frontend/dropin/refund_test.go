@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // A call reads the clock before each of its steps. So the clock can run a second refund between any two of them.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/rls"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/rls"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 func TestAFrozenProxyLosesItsSlots(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
 )
 
 // The content types of gRPC-Web begin like these. The second has its frames in base64.

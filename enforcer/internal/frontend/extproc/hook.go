@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/canonical"
-	"github.com/sluice-dev/sluice/internal/maxwait"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
+	"github.com/sluice-dev/sluice/internal/request/maxwait"
 )
 
 // These are the keys of the gRPC metadata that a hook sets in grpc_service.initial_metadata, or else in its authority.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
 )
 
 func TestTheClientBehindTrustedHops(t *testing.T) {

@@ -3,7 +3,7 @@ package extproc
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 func TestTheIdentityComesOnlyFromTheConnection(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
-	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
+	"github.com/sluice-dev/sluice/internal/request/claims"
 )
 
 func encode(t testing.TB, m proto.Message) []byte {

@@ -9,9 +9,9 @@ import (
 
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/payload/jsonbody"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/jsonbody"
 )
 
 var largeFile = "file=" + strings.Repeat("x", jsonbody.MaxWithheld) + "&"

@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/enforcer/rls"
-	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/rls"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
 )
 
 // reply returns the answer to a message. Changes may be nil. Envoy ignores them for trailers.

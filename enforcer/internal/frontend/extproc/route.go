@@ -4,7 +4,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 const (

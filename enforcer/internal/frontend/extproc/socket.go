@@ -3,7 +3,7 @@ package extproc
 import (
 	"net/http"
 
-	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/request/canonical"
 )
 
 // sight is how much an enforcer sees of a WebSocket.

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/internal/call"
 )
 
 // This file ends streams when the enforcer stops. Envoy never reopens a stream, so no other enforcer can take one over. A

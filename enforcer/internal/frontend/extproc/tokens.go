@@ -4,7 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
+	"github.com/sluice-dev/sluice/internal/request/claims"
 )
 
 // tokens has the metadata of jwt_authn. It is decoded when a limit first reads a claim.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/format/quotafields"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // Balance implements limitsv1.BalancesServer.

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/httpcheck"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
 )
 
 // settleItemized is Settle for a request with an ItemizedSettlement.

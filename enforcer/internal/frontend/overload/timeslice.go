@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // Go has no priorities. The one goroutine that shares counts runs for 10 ms, and then waits behind all runnable calls. In a flood

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // grace is how long a connection stays open for its caller to close it. Envoy closes its sending side just before its socket,

@@ -8,7 +8,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
+	"github.com/sluice-dev/sluice/internal/process/kubeclient"
 )
 
 // Cluster is the issuer of tokens.

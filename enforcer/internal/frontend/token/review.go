@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 const (

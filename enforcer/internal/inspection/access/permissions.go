@@ -8,7 +8,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/util/cache"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
+	"github.com/sluice-dev/sluice/internal/process/kubeclient"
 )
 
 // permissions finds out what users may do. It is safe for concurrent use.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
+	"github.com/sluice-dev/sluice/internal/process/kubeclient"
 )
 
 const (

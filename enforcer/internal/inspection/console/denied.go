@@ -1,6 +1,6 @@
 package console
 
-import "github.com/sluice-dev/sluice/enforcer/inspect"
+import "github.com/sluice-dev/sluice/internal/format/inspect"
 
 // Denied has the most denied clients of a pool, and the banned ones.
 type Denied struct {

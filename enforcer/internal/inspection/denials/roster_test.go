@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 func TestAFloodDisplacesOnlyItsOwnClientsFromTheRoster(t *testing.T) {

@@ -3,7 +3,7 @@ package observe
 import (
 	"net/netip"
 
-	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/httpcheck"
 )
 
 // Unauthorized warns about a caller whose calls are refused. Its proxy may fail open, or show the

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/admin"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // doubts counts the requests whose content a limit could not read. It sees each of them, because a sample would miss rare

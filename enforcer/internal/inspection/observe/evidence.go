@@ -3,9 +3,9 @@ package observe
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/capability"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 func TestABodyWithoutTheFieldOfACostGetsAWarning(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // matches notes the limits whose domain has had requests. It is safe for concurrent use. The zero value is ready.

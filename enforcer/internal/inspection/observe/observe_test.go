@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/rls"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/rls"
 )
 
 // A proxy may send the path in the family of headers that its URL excludes.

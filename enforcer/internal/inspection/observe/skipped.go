@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // skips finds limits that skip requests without their key, and never see one with it. That happens if the name is misspelled,

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // The bounds for the Gateways of one target, whose names come from callers. A policy's status has at most 16 ancestors.

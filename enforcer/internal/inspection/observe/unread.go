@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // Clients choose the paths, so a warning bounds their number and their length in bytes.

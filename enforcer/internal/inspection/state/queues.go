@@ -1,12 +1,12 @@
 package state
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/admin"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/sharing/queueing"
 )
 
 // queueOf describes the queue of a limit. It returns nil for a limit at which no request can wait.

@@ -1,10 +1,10 @@
 package state
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/denials"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // Recent returns the clients that this enforcer and its guests have lately denied or shown, or nil without policies.

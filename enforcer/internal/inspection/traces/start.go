@@ -18,7 +18,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"golang.org/x/time/rate"
 
-	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/process/network"
 )
 
 // firstProblems is enough for the wrong settings that the SDK reports at the start.

@@ -18,7 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/kubeclient"
+	"github.com/sluice-dev/sluice/internal/process/kubeclient"
 )
 
 // Connection observes the calls of a client to the API server. It logs one warning when the

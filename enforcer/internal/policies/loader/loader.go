@@ -11,14 +11,14 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/assemble"
-	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
-	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
+	"github.com/sluice-dev/sluice/internal/process/follow"
+	"github.com/sluice-dev/sluice/internal/process/panics"
+	"github.com/sluice-dev/sluice/internal/source"
 )
 
 // Source delivers documents. Run calls update for each one until ctx ends.

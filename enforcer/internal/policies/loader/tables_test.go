@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/source"
 )
 
 // oneTable is a TableSource in which all tables have the same state.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sluice-dev/sluice/internal/table"
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 )
 
 // forceSuffix ends the name of the file that approves a suspicious version of a table. That file has the checksum of the

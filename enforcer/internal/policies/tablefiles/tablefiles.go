@@ -14,11 +14,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/table"
-	"github.com/sluice-dev/sluice/internal/table/tablefile"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/process/follow"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 // lookInterval is the time between two looks at a file, and how long it must stay the same: an export may pause.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/table"
-	"github.com/sluice-dev/sluice/internal/table/tablefile"
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
+	"github.com/sluice-dev/sluice/internal/policy/table"
 )
 
 func TestASuspiciousExportNeedsApproval(t *testing.T) {

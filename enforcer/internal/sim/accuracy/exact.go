@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/accuracy/scenario"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // forExact returns the rows for exact sharing. It adds a row with the goals of exact sharing. The

@@ -2,8 +2,8 @@ package main
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/accuracy/scenario"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // extras returns more rows. Those without a goal show the effects of a change.

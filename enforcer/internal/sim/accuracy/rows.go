@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/accuracy/scenario"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 const second = limit.Second

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/accuracy/scenario"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // algorithm is a System with the name of its column.

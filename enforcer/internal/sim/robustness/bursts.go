@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // This file has the honest clients that send their whole limit in a burst, and says which of their calls a pool must admit.

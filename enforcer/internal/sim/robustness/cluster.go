@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // Cluster runs enforcers. Nodes have numbers from 0. One goroutine calls all methods, and callbacks run in

@@ -9,7 +9,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // This file has the law that no rate admits more than its bound. It counts each window by itself, and each run of windows.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // This file has savers: slow clients of a large Exact quota that suddenly want all of it. Every enforcer has an allowance for

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
-	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/match"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/source/files"
 )
 
 func TestBystandersShareNoEmptyKey(t *testing.T) {

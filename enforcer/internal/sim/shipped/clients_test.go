@@ -1,6 +1,6 @@
 package shipped
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import "github.com/sluice-dev/sluice/internal/limit"
 
 var clients = []struct {
 	name string

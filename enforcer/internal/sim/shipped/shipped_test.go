@@ -13,7 +13,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/internal/source/files"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 

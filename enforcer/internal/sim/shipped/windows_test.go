@@ -3,7 +3,7 @@ package shipped
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 

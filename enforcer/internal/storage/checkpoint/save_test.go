@@ -6,9 +6,9 @@ import (
 	"os"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/backup"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/internal/format/backup"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy/match"
 )
 
 func TestAnIdlePoolWritesNothing(t *testing.T) {

@@ -3,8 +3,8 @@ package counts
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // Choice says which counts apply if an established pool finds those of an earlier pool. It is empty until the user has chosen.

@@ -3,9 +3,9 @@ package counts
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // When a volume with other keys meets a running pool, one of them loses its usage. Either an enforcer whose volume was lost

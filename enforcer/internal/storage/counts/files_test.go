@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/sharing/hold"
 )
 
 func TestARestartHasWhatWasWritten(t *testing.T) {

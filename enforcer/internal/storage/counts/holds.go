@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/hold"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
+	"github.com/sluice-dev/sluice/internal/sharing/wire"
 )
 
 const (

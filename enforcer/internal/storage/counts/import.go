@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/limit/decide"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // This file imports the counts of earlier releases, and moves the rows of limits that get records.

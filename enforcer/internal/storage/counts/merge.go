@@ -3,12 +3,12 @@ package counts
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/limit/decide"
+	"github.com/sluice-dev/sluice/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // This file moves rows between the Store and its engine. It has no clock and no goroutine: a driver calls Start until it

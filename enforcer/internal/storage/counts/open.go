@@ -9,8 +9,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // This file opens and reads a logFile, and sets it aside if it is damaged or has another hash seed.

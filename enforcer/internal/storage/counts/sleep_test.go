@@ -3,7 +3,7 @@ package counts
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 const testPoll = 20 * limit.Millisecond

@@ -10,13 +10,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/ring"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/hitcount"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
+	"github.com/sluice-dev/sluice/internal/sharing/ring"
 )
 
 // Store keeps the counts and the records of one enforcer. An enforcer also works without its disk, so errors

@@ -3,9 +3,9 @@ package counts
 import (
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // table has the levels in memory. Each part has those whose keys begin with its number.

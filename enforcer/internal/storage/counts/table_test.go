@@ -3,9 +3,9 @@ package counts
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/internal/limit/decide"
+	"github.com/sluice-dev/sluice/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 func TestAFullTableStoresTheCountsOfOtherNamespaces(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
+	"github.com/sluice-dev/sluice/internal/postgres"
 )
 
 // The pause after a failed migration doubles between these bounds, because each attempt blocks the queries of users for a moment.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // Pools compare the rates of their Global limits. In sluice.spaces.global_limits, the IDs are followed by versionsMark,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
-	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/postgres"
 )
 
 // maxChanges is the number of changed rows above which a table is reloaded. Larger: the changes of other tables wait

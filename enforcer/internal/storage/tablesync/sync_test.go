@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
-	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/postgres"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 )
 
 // Root is a file that no other file includes. Each of its includes is replaced by the directives of the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer/nginxconf"
 )
 

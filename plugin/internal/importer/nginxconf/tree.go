@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/internal/process/textfile"
 )
 
 // tree finds the files that an include names.

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/process/network"
 )
 
 const (

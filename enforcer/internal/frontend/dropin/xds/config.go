@@ -13,8 +13,8 @@ import (
 	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/ratelimit/config/ratelimit/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 const (

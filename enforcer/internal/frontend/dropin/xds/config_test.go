@@ -7,7 +7,7 @@ import (
 	configv3 "github.com/envoyproxy/go-control-plane/ratelimit/config/ratelimit/v3"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
 )
 
 func TestResourcesHaveTheFieldsOfFiles(t *testing.T) {

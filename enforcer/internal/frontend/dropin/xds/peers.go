@@ -13,9 +13,9 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
-	"github.com/sluice-dev/sluice/internal/ratelimit"
+	"github.com/sluice-dev/sluice/internal/format/ratelimit"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 )
 
 const (

@@ -1,9 +1,9 @@
 package scenario
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/approval"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/sharing/approval"
 )
 
 // askingEngines is like engines, but its nodes wait for the approval of owners, as a default limit does.

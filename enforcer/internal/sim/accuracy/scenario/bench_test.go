@@ -3,7 +3,7 @@ package scenario
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // BenchmarkRequest measures the simulation time of one request, with 10 nodes at 100 times the

@@ -1,9 +1,9 @@
 package scenario
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/lease"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/sharing/lease"
 )
 
 // exactEngines is like engines, but its nodes are an AsyncLimiter.

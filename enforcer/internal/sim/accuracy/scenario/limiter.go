@@ -1,8 +1,8 @@
 package scenario
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sim"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
 // System is an algorithm that shares a limit between nodes. Engine, Exact, NaiveWindow and

@@ -3,7 +3,7 @@ package scenario
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // minAnnounce is the shortest time until a node learns of a planned change.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // Load determines the rate of requests over time. Make one with Constant, Step, OnOff or Flash.

@@ -3,7 +3,7 @@ package scenario
 import (
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // Never is the result of Settled and Repaid if it did not happen.

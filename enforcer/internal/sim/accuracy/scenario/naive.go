@@ -3,7 +3,7 @@ package scenario
 import (
 	"encoding/binary"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // The naive algorithms show how much better the engine is than a simple solution. Every node counts

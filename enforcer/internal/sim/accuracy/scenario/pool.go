@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sim"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
 // origin is the time when the load begins. Windows of up to an hour begin then too.

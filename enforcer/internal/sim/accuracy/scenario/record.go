@@ -1,6 +1,6 @@
 package scenario
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import "github.com/sluice-dev/sluice/internal/limit"
 
 // bin is the time resolution of a record.
 const bin = limit.Millisecond

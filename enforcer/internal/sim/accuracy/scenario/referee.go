@@ -3,9 +3,9 @@ package scenario
 import (
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/limit/decide"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // tolerance is the largest sum of rounding errors, in tokens.

@@ -10,8 +10,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // Scenario describes one run, except for its seed. All times count from the start of the load. The

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
-	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
+	"github.com/sluice-dev/sluice/internal/postgres"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/clock"
 )
 
 // This file has the clocks of a script with robustness.Clocks. The nodes have the real clock.Agreement, and ask each other as

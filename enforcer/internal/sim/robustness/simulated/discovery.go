@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/discovery"
 )
 
 // This file lists the enforcers, as an EndpointSlice or a fixed list of peers does.

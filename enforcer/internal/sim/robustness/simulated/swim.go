@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 // This file is a seeded model of SWIM, with the timers of package membership. Its messages are function calls. They

@@ -1,0 +1,180 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+)
+
+// This file has the waits for the counts when an enforcer starts or stops. Package lifecycle has their rules.
+
+const (
+	// progressInterval is the time between two lines of the log about a long hand-over.
+	progressInterval = 10 * limit.Second
+
+	// cutOffInterval is how often an enforcer checks whether the hand-over of a peer was cut off.
+	cutOffInterval = 5 * time.Second
+)
+
+var errAwaitsStop = errors.New("waiting until a stopping enforcer has handed its counts over")
+
+// progressLog tells operators that a long hand-over goes on.
+type progressLog struct {
+	e    *Enforcer
+	text string
+	last limit.Instant // of its last line, or of the start
+}
+
+func (l *progressLog) note(now limit.Instant) {
+	if now.Sub(l.last) >= progressInterval {
+		l.last = now
+		l.e.opts.Log.Info(l.text, "records", l.e.engine.Records().Len())
+	}
+}
+
+// awaitCounts opens the front ends once the enforcer has policies, and the counts and tables that it can get, and no peer is
+// in the middle of a stop. It reports whether it did so before ctx ended.
+func (e *Enforcer) awaitCounts(ctx context.Context) bool {
+	poll := time.NewTicker(lifecycle.PollInterval)
+	defer poll.Stop()
+	var join *lifecycle.Join
+	progress := progressLog{e: e, text: "copying the counts of the pool before taking calls"}
+	for {
+		now := e.clock.Now()
+		if join == nil && e.engine.Snapshot() != nil {
+			join = lifecycle.NewJoin(now)
+			progress.last = now
+		}
+		var awaitsStop, copying, late bool
+		if join != nil {
+			state := lifecycle.Joining(e.engine, e.peerData.OthersServe())
+			awaitsStop = join.AwaitsStop(now, state, e.peers.Stops(e.othersLeave.Load()))
+			copying = join.AwaitsCopy(now, state)
+			late = join.IsLate(now)
+		}
+		e.copying.Store(awaitsStop || copying && late)
+		if awaitsStop && !e.awaitsStop.Load() {
+			e.opts.Log.Info("not ready yet", "reason", errAwaitsStop)
+		}
+		e.awaitsStop.Store(awaitsStop)
+		if e.open(late, awaitsStop || copying) {
+			e.copying.Store(false)
+			return true
+		}
+		if copying {
+			progress.note(now)
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-poll.C:
+		}
+	}
+}
+
+// announceLeave tells the other enforcers that this one is going to stop. From now on they own
+// its counters, and it reports its usage without delay.
+func (e *Enforcer) announceLeave(ctx context.Context) {
+	if e.membership == nil {
+		return
+	}
+	notice, cancel := context.WithTimeout(ctx, lifecycle.NoticeTime)
+	defer cancel()
+	if err := e.membership.Leave(notice); err != nil {
+		e.opts.Log.Warn("the other enforcers may not know yet that this one stops", "error", err)
+	}
+}
+
+// leave waits until this enforcer has handed all its counts over to the others. Then it leaves the pool.
+func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
+	if e.membership == nil || !e.hasAgreedTime() {
+		return
+	}
+	e.beginHandOver(drainEnds).finish(ctx)
+	e.saveUnlessTaken(ctx, e.engine.Left() && e.othersServe.Load())
+	farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.FarewellTime)
+	defer cancel()
+	if err := e.membership.Stop(farewell); err != nil {
+		e.opts.Log.Warn("the pool was not left properly; the others notice within seconds", "error", err)
+	}
+}
+
+// handOver is one wait of a stopping enforcer for the others to take its counts.
+type handOver struct {
+	e         *Enforcer
+	drainEnds time.Time
+	leave     *lifecycle.Leave
+	progress  progressLog
+}
+
+func (e *Enforcer) beginHandOver(drainEnds time.Time) *handOver {
+	now := e.clock.Now()
+	return &handOver{
+		e: e, drainEnds: drainEnds, leave: lifecycle.NewLeave(now, now.Add(limit.Span(time.Until(drainEnds)))),
+		progress: progressLog{e: e, text: "handing the counts over before stopping", last: now},
+	}
+}
+
+// await polls a state until the wait is over, or until interrupted returns true. It returns the last state.
+func (h *handOver) await(ctx context.Context, read func(*engine.Engine, bool) lifecycle.HandOver, interrupted func() bool) lifecycle.HandOver {
+	e := h.e
+	poll := time.NewTicker(lifecycle.PollInterval)
+	defer poll.Stop()
+	for {
+		state := read(e.engine, e.othersServe.Load())
+		if ctx.Err() != nil || interrupted() || !h.leave.Waits(e.clock.Now(), state) {
+			return state
+		}
+		h.progress.note(e.clock.Now())
+		<-poll.C
+	}
+}
+
+// awaitRecords waits for the long part of the hand-over, which goes on while the enforcer answers calls.
+func (h *handOver) awaitRecords(ctx context.Context, interrupted func() bool) {
+	h.await(ctx, lifecycle.Draining, func() bool { return interrupted() || !h.e.othersServe.Load() || time.Now().After(h.drainEnds) })
+}
+
+// finish waits for the rest after the last call, and logs why if it has to give up.
+func (h *handOver) finish(ctx context.Context) {
+	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
+	var reason string
+	switch {
+	case state.Done:
+		return
+	case ctx.Err() != nil:
+		reason = "a server has failed"
+	case !state.OthersServe:
+		reason = "no other enforcer is left to take them: stop one at a time"
+	case time.Now().After(h.drainEnds):
+		reason = "the drain time is over: give the enforcers more CPU, or raise --drain-time, or spec.drainTime of the pool"
+	default:
+		reason = "another enforcer has stopped taking them: check its CPU, and the network"
+	}
+	h.e.opts.Log.Warn("the hand-over is cut off, so the other enforcers may lack some counts", "reason", reason)
+}
+
+// watchCutOffs logs each stopping peer that has vanished in the middle of its hand-over, until ctx ends. A peer that is killed
+// cannot log that itself.
+func (e *Enforcer) watchCutOffs(ctx context.Context) {
+	if e.membership == nil {
+		return
+	}
+	var logged limit.Instant
+	for tick := time.Tick(cutOffInterval); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		if at := e.engine.Records().CutOffAt(e.clock.Now()); at > logged {
+			logged = at
+			e.opts.Log.Warn(report.CutOffWarning, "at", at.Time())
+		}
+	}
+}

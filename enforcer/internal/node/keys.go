@@ -1,0 +1,34 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+)
+
+var errNoGossipKey = errors.New("--peers needs --gossip-key-file, or any host could join the pool and reset its quotas: " +
+	"create a file with `openssl rand -base64 32`, and give it to all enforcers. " +
+	`To join enforcers that run without a key, write "plain" as its first line, as CHANGELOG.md explains. ` +
+	"Enforcers on one machine need no key if --gossip-listen is on loopback, such as 127.0.0.1:7946")
+
+// openKeyFile reads the gossip keys. It returns nil if the enforcer has none.
+func openKeyFile(o *Options) (*seal.File, error) {
+	if o.GossipKeyFile == "" {
+		return nil, nil
+	}
+	keys, err := seal.OpenFile(o.GossipKeyFile, o.Log)
+	if err != nil {
+		return nil, fmt.Errorf("--gossip-key-file %s: %w", o.GossipKeyFile, err)
+	}
+	return keys, nil
+}
+
+// gossipKeys returns the keys of the gossip port, or nil for unencrypted messages. An enforcer with neither
+// keys nor peers gets a random key, so no other host can send it counts.
+func (e *Enforcer) gossipKeys() (*seal.Ring, error) {
+	if e.keys == nil && e.peers.Source == nil {
+		return seal.NewPrivateRing()
+	}
+	return e.keys.Ring(), nil
+}

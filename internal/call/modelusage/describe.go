@@ -1,0 +1,166 @@
+package modelusage
+
+import (
+	"cmp"
+
+	"github.com/sluice-dev/sluice/internal/request"
+)
+
+// noWork is the usage of a call for which no model has worked.
+func noWork() request.Usage { return request.Usage{Final: true} }
+
+// Describe completes a response that has Status, Aborted and NeverSent. It sets Usage, RequestedModel and Background, and may
+// set Aborted. The usage stays zero for an error that reports none.
+//
+// For a Socket, the usage is only what Budget.Charge has not seen. A final usage with a Background
+// belongs to the earlier request that has the same Background.
+func (c *Call) Describe(r *request.Response) {
+	r.Usage = request.Usage{}
+	r.Background = ""
+	r.RequestedModel = c.RequestedModel()
+	if c.upgraded() {
+		r.Usage = c.socket.rest()
+		return
+	}
+	b := c.body.plain()
+	u := c.reported(b, r.Aborted)
+	failed := r.Status >= 300 && !u.Seen
+	if r.NeverSent || failed && !c.reply.gaveUp(r.Status, r.Aborted) && !c.failedAfterWork(b) {
+		return
+	}
+	r.Aborted = r.Aborted || failed
+	switch {
+	case c.revisits && u.Final && c.readsOne && c.verified(b, u).Final:
+		r.Usage = u
+		r.Background = b.id
+	case c.revisits, c.onlyStores() && b.id == c.target:
+		r.Usage = noWork()
+	case u.Final:
+		r.Usage = c.verified(b, u)
+	case !u.Seen && c.isNative(b):
+		r.Usage = c.nativeUsage(b, r.Aborted)
+		if c.failedAfterWork(b) {
+			r.Usage = c.atMost(b, r.Usage)
+		}
+	case c.hidesUsage(b, u):
+		c.estimate(r, b, u)
+		r.Usage = c.atMost(b, r.Usage)
+	case !u.Seen && (!c.hasPrompt() || b.onlyLoads || b.isOnlyAnError() && !r.Aborted) && !b.generates():
+		r.Usage = noWork()
+	default:
+		c.estimate(r, b, u)
+	}
+	if c.failedAfterWork(b) && b.model == "" { // llama.cpp can ignore the model of a request, so a client could name a cheaper one
+		r.Usage.Model = ""
+		r.RequestedModel = ""
+	}
+	if c.prompt.selectsFields && !u.Seen && r.Usage.Estimated && !b.answers.hasInput {
+		r.Usage = c.withRemovedInput(b, r.Usage)
+	}
+}
+
+// lacksOutput reports whether the model has generated nothing, so that a lone total is input.
+func (c *Call) lacksOutput(b *body) bool {
+	return c.noOutput || c.anyTask && !b.stream && !b.shape.hasChoices && b.passed == 0
+}
+
+// reported returns the usage according to the server.
+func (c *Call) reported(b *body, aborted bool) request.Usage {
+	u := b.reported()
+	stream := b.stream || c.prompt.stream
+	if b.choices.reportSeparately(c.prompt.stated.answers()) {
+		u = b.choices.sum
+	}
+	u.Final = u.Seen && b.covers() && (b.ended || !stream || !aborted && !b.truncated)
+	switch {
+	case u.Output == 0 && !stream && c.inHeaders.Seen:
+		u = c.inHeaders
+		u.Final = true
+	case b.counts.onlyTotal() && c.lacksOutput(b):
+		u.Input = u.Output
+		u.Output = 0
+	}
+	u.Model = cmp.Or(b.model, c.model())
+	return u
+}
+
+// hasPrompt reports whether the request may have given a model something to work on.
+func (c *Call) hasPrompt() bool {
+	return (c.kind == Work || c.kind == Socket) && (c.prompt.size > 0 || c.announced) && !c.onlyStores()
+}
+
+// hidesUsage reports whether the usage is missing for a reason that a client can bring about: an error after the work, or a
+// signature that has kept the request from being changed.
+func (c *Call) hidesUsage(b *body, u request.Usage) bool {
+	wasNotAsked := c.asksForUsage && b.stream && !u.Seen && !b.isOnlyAnError()
+	return c.failedAfterWork(b) || c.signed && (wasNotAsked || b.isCompressed && b.isUnreadable())
+}
+
+func (c *Call) failedAfterWork(b *body) bool { return c.hasPrompt() && b.failure.followsWork() }
+
+// atMost raises an estimate to the most that the call can have used, as far as its bodies show. So a client gains nothing by
+// hiding the usage.
+func (c *Call) atMost(b *body, u request.Usage) request.Usage {
+	u = c.withMostInput(u)
+	u.Output = max(u.Output, b.textSize+b.failure.size, c.expectedOutput())
+	return u
+}
+
+// withMostInput raises the input of an estimate to its bound. A server that reports each choice counts the input for each.
+func (c *Call) withMostInput(u request.Usage) request.Usage {
+	most := product(c.prompt.mostInput(c.model()), max(1, c.prompt.stated.choices))
+	u.Input = max(u.Input, most-u.CachedInput-u.CacheWrite)
+	return u
+}
+
+// withRemovedInput raises an estimate if a client of llama.cpp has removed the count of its whole input. Editors do so in good
+// faith: they select nothing to fill the cache, and then only the count of the uncached part. So those two pay the bound only
+// for characters beyond ASCII.
+func (c *Call) withRemovedInput(b *body, u request.Usage) request.Usage {
+	if b.hasMembers && b.answers.sum.input == 0 {
+		return c.withMostInput(u)
+	}
+	u.Input = max(u.Input, c.prompt.input(c.model())+c.prompt.text.wide)
+	return u
+}
+
+// estimate adds to the reported usage what the model has probably processed.
+func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
+	u.Estimated = true
+	if u.Total() == u.Output {
+		u.Input = c.prompt.input(c.model())
+	}
+	u.Output += b.unreported()
+	if b.choices.listed > 1 || c.textContradicts(b, u) { // the reports so far may describe only some choices
+		u = c.atLeastTheText(b, u)
+	}
+
+	// Every stream of the Responses API begins as pending, but only one in the background outlives its client.
+	inBackground := c.prompt.background || b.background || b.pending && !b.stream && !r.Aborted
+	if inBackground {
+		r.Background = b.id
+	}
+	var unseen bool // the model may have generated more than has arrived
+	switch {
+	case inBackground || b.truncated:
+		unseen = true
+	case c.asksForUsage && c.prompt.unreadable > 0 && b.stream && !u.Seen: // the client has kept the usage from being asked for
+		unseen = true
+	case c.prompt.selectsFields && !b.framed && !u.Seen: // the client has removed the counts, and can choose text that looks short
+		unseen = true
+	case r.Aborted:
+		unseen = (!b.stream || b.isList) && !c.prompt.stream
+	default:
+		unseen = u.Output == 0 && !u.Seen && !b.failed
+	}
+	if unseen {
+		u.Output = max(u.Output, c.expectedOutput())
+	}
+	if !u.Seen && !c.noOutput {
+		u.Output = max(u.Output, b.listedTokens())
+	}
+	if b.isUnreadable() && !c.noOutput {
+		u.Output = max(u.Output, b.tokensBySize())
+	}
+	r.Usage = u
+}
