@@ -46,7 +46,7 @@ func TestADatabaseWithTheFirstSchema(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, _ := loadDump(t, "testdata/schema-2.sql")
-	expectSavedUsage(t, url, time.Date(2021, 3, 15, 12, 0, 0, 0, time.UTC), "alice", "bob")
+	expectSavedUsage(t, url, march2021, "alice", "bob")
 }
 
 // loadDump loads a file into a new database.
@@ -66,11 +66,7 @@ func loadDump(t *testing.T, path string) (url, dump string) {
 // expectSavedUsage starts two pools at the time of a dump, and checks the counts and bills of its two clients.
 func expectSavedUsage(t *testing.T, url string, at time.Time, alice, bob string) {
 	t.Helper()
-	shift := limit.Span(time.Until(at)) // the same for both pools, so that their clocks agree
-	back := func(o *Options) {
-		now := o.Now
-		o.Now = func() limit.Instant { return now().Add(shift) }
-	}
+	back := backTo(at)
 	eu := prepare(t, url, "eu", back)
 	us := prepare(t, url, "us", back)
 	eu.expectUsed(perPool, alice, 30)
@@ -78,4 +74,18 @@ func expectSavedUsage(t *testing.T, url string, at time.Time, alice, bob string)
 	us.expectUsed(global, alice, 42)
 	us.expectUsed(global, bob, 1) // 5 before a reset
 	awaitBill(t, url, fmt.Sprintf("eu pool %[1]s 30, us pool %[1]s 12, * global %[1]s 42, * global %[2]s 6", alice, bob))
+}
+
+var (
+	march2021   = time.Date(2021, 3, 15, 12, 0, 0, 0, time.UTC)
+	inMarch2021 = backTo(march2021)
+)
+
+// backTo returns an option that sets clocks back. All nodes that get it have the same time.
+func backTo(at time.Time) func(*Options) {
+	shift := limit.Span(time.Until(at))
+	return func(o *Options) {
+		now := o.Now
+		o.Now = func() limit.Instant { return now().Add(shift) }
+	}
 }
