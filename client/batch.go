@@ -148,7 +148,6 @@ type batch struct {
 	// These belong to the current attempt.
 	to       selection
 	deadline *deadline
-	cancel   context.CancelFunc // may be nil
 	stream   grpc.ServerStreamingClient[limitsv1.CheckResponse]
 }
 
@@ -195,11 +194,7 @@ func (b *batch) begin(requests []*limitsv1.Request, tried []*member) (err error)
 		began = b.queuedAt
 	}
 	b.deadline = backlog.newDeadline(context.Background(), began, b.to.extends())
-	b.cancel = nil
 	ctx := markRetry(b.deadline.Context, tried)
-	if b.to.needsDeadline.Load() {
-		ctx, b.cancel = context.WithTimeout(ctx, within)
-	}
 	b.to.calls.Add(1)
 	if b.stream, err = b.to.limits.Check(ctx, &limitsv1.CheckRequest{Requests: requests, AnswerWithinUs: max(1, within.Microseconds())}); err != nil {
 		return err
@@ -212,7 +207,6 @@ func (b *batch) receive() error {
 	if err != nil {
 		return err
 	}
-	b.to.needsDeadline.Store(!answers.GetKnowsAnswerWithin())
 	for _, d := range answers.GetDecisions() {
 		b.completeDescription(d)
 		if i := int(d.GetRequest()); i < len(b.questions) && b.questions[i] != nil {
@@ -253,9 +247,6 @@ func (b *batch) end(err error) error {
 	timedOut := b.deadline.expired() || status.Code(err) == codes.DeadlineExceeded
 	b.to.calls.Add(-1)
 	b.deadline.stop()
-	if b.cancel != nil {
-		b.cancel()
-	}
 	switch {
 	case b.answered == len(b.questions), refused(err):
 		return err

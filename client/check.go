@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +68,7 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 		c.discard(answer) // an enforcer in this process may decide just after the timeout
 	}
 	var conflict string
-	if err != nil || !answer.GetDescriptionIsCurrent() { // otherwise the enforcer has looked for one
+	if err != nil { // otherwise the enforcer has looked for one
 		conflict = q.known.conflict(q.Request)
 	}
 	switch {
@@ -81,47 +80,36 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 		return Decision{}, nil, fmt.Errorf("domain %q: %w", q.GetDomain(), refusedError{status.New(codes.PermissionDenied, answer.GetError())})
 	case rejected(err):
 		return Decision{}, nil, invalidError{q.GetDomain(), err.Error()}
-	case err != nil && conflict != "":
+	case conflict != "":
 		return Decision{}, nil, invalidError{q.GetDomain(), headers.ConflictMessage(conflict)}
 	case err != nil:
 		return c.fallBack(q, n, err), nil, nil
 	}
-	described := c.learn(q, n, answer)
+	c.learn(q, n, answer)
 	switch {
 	case answer.GetError() != "":
 		return Decision{}, nil, invalidError{q.GetDomain(), answer.GetError()}
 	case answer.GetSendAgain():
 		return Decision{}, nil, errOutdated
-	case !described && conflict != "":
-		c.discard(answer)
-		return Decision{}, nil, invalidError{q.GetDomain(), headers.ConflictMessage(conflict)}
 	}
 	return decisionOf(answer), c.keepSlots(q.Request, answer), nil
 }
 
-// learn keeps what an answer says about the limits and the client. It reports whether the enforcer describes its limits.
-func (c *Client) learn(q query, cost int64, answer *limitsv1.Decision) (described bool) {
-	var current *description
-	switch {
-	case answer.GetDescription() != nil:
+// learn keeps what an answer says about the limits and the client.
+func (c *Client) learn(q query, cost int64, answer *limitsv1.Decision) {
+	current := q.known
+	if answer.GetDescription() != nil {
 		current = c.descriptions.set(q.GetDomain(), answer.GetDescription())
-	case answer.GetDescriptionIsCurrent():
-		current = q.known
 	}
-	described = current != nil
-	if answer.GetError() != "" || answer.GetSendAgain() {
-		return described
-	}
-	if q.known != nil && q.known.unconfirmed.Load() == described {
-		q.known.unconfirmed.Store(!described)
+	if current == nil || answer.GetError() != "" || answer.GetSendAgain() {
+		return
 	}
 	if answer.GetAdmitted() {
-		c.denials.forget(cmp.Or(current, q.known), q.Request)
-	} else if described {
+		c.denials.forget(current, q.Request)
+	} else {
 		c.denials.remember(current, q.Request, cost, answer)
 	}
 	c.options.Fallback.learn(current, q.Request, answer)
-	return described
 }
 
 // fallBack decides a request that no enforcer has answered.

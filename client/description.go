@@ -29,10 +29,6 @@ type description struct {
 	spellings  headers.Spellings
 	limits     []*describedLimit
 	limitNamed map[string]*describedLimit
-
-	// unconfirmed means that the last answer came from an enforcer of an earlier release. Such an enforcer does not
-	// notice if the description is outdated.
-	unconfirmed atomic.Bool
 }
 
 // describedLimit is a limit of a description.

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"hash/maphash"
 	"math"
 	"sync"
 	"time"
@@ -15,8 +14,7 @@ type Fallback interface {
 	// decide decides a request with a cost. The description is nil if no enforcer has sent one.
 	decide(d *description, r *limitsv1.Request, cost int64) Decision
 
-	// learn receives the answers of enforcers. They have rates only if learns is true. The description is nil for an
-	// enforcer of an earlier release.
+	// learn receives the answers of enforcers. They have rates only if learns is true.
 	learns() bool
 	learn(d *description, r *limitsv1.Request, answer *limitsv1.Decision)
 }
@@ -57,22 +55,9 @@ type localShare struct {
 	buckets    recent[*bucket]                // by key, since the last answer for the client
 }
 
-// undescribed stands for the limit that an enforcer of an earlier release has named. Its key is unknown.
-var undescribed = &limitsv1.DescribedLimit{Key: &limitsv1.Reads{SourceAddress: true, Entries: &limitsv1.Names{All: true}}}
-
-func undescribedLimit(r *limitsv1.Request) *describedLimit {
-	return &describedLimit{DescribedLimit: undescribed, id: maphash.String(identitySeed, r.GetDomain())}
-}
-
 func (s *localShare) learns() bool { return true }
 
 func (s *localShare) learn(d *description, r *limitsv1.Request, answer *limitsv1.Decision) {
-	if d == nil {
-		if answer.GetRate() != nil && !answer.GetInFlight() {
-			s.learnLimit(undescribedLimit(r), r, &limitsv1.AppliedLimit{Limit: answer.GetLimit(), Rate: answer.GetRate()})
-		}
-		return
-	}
 	for _, applied := range answer.GetApplied() {
 		if l := d.limitNamed[applied.GetLimit()]; l != nil {
 			s.learnLimit(l, r, applied)
@@ -99,16 +84,15 @@ func (s *localShare) learnLimit(l *describedLimit, r *limitsv1.Request, applied 
 
 // decide charges all limits of a request, or none.
 func (s *localShare) decide(d *description, r *limitsv1.Request, cost int64) Decision {
-	limits := []*describedLimit{undescribedLimit(r)}
-	if d != nil {
-		limits = d.limits
+	if d == nil {
+		return Decision{Admitted: true}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	charges := map[*bucket]float64{}
 	decision := Decision{Admitted: true}
-	for _, l := range limits {
+	for _, l := range d.limits {
 		b := s.bucketLocked(l, r, now)
 		if b == nil {
 			continue

@@ -180,20 +180,6 @@ func TestLocalShareLimitsReservations(t *testing.T) {
 	})
 }
 
-func TestLocalShareWithAnEarlierRelease(t *testing.T) {
-	enforcertest.InMemory(t, func(t *testing.T) {
-		e := start(t)
-		l := linkTo(e)
-		l.earlierRelease.Store(true)
-		c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.5)})
-		serve(c, get("/", "dora"))
-		l.down.Store(true)
-		if n := served(c, 100, func(i int) *http.Request { return from(fmt.Sprint("192.0.2.1:", 2000+i), get("/", "dora")) }); n != 5 {
-			t.Errorf("%d requests of one address are served, want 5", n)
-		}
-	})
-}
-
 func TestEachFallbackIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder

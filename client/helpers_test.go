@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
@@ -122,11 +120,11 @@ func user(domain, name string) client.Request {
 	return client.Request{Domain: domain, Descriptor: client.Descriptor{"user": name}}
 }
 
-// link leads to an enforcer in this process. It can fail, and act like an enforcer of an earlier release.
+// link leads to an enforcer in this process. It can fail.
 type link struct {
-	enforcer             atomic.Pointer[enforcertest.Enforcer]
-	down, earlierRelease atomic.Bool
-	lastCheck            atomic.Pointer[limitsv1.Request]
+	enforcer  atomic.Pointer[enforcertest.Enforcer]
+	down      atomic.Bool
+	lastCheck atomic.Pointer[limitsv1.Request]
 }
 
 var errDown = errors.New("the pool is down")
@@ -146,12 +144,6 @@ func through[In, Out any](ctx context.Context, l *link, in In, call func(*enforc
 
 func (l *link) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
 	l.lastCheck.Store(r)
-	if l.earlierRelease.Load() {
-		r = proto.CloneOf(r)
-		r.KnownDescription = nil
-		r.OmitsHeaders = false
-		r.ConflictingHeaders = nil
-	}
 	return through(ctx, l, r, (*enforcer.Enforcer).Check)
 }
 

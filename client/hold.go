@@ -118,11 +118,8 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 
 // firstTimeout returns when the first part of a new hold expires.
 func firstTimeout(answer *limitsv1.ReserveResponse) time.Duration {
-	switch {
-	case answer.GetSlotTimeout() != nil:
+	if answer.GetSlotTimeout() != nil {
 		return min(answer.GetSlotTimeout().AsDuration(), holdTimeout)
-	case answer.GetDecision().GetInFlight(): // an enforcer of an earlier release does not say
-		return renewalsPerTimeout * firstRenewal
 	}
 	return holdTimeout
 }

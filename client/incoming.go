@@ -51,7 +51,7 @@ func (c *Client) admit(ctx context.Context, in *incoming) (Decision, *Hold, erro
 // is in doubt, it has all headers, as long as they are few.
 func (c *Client) queryOf(ctx context.Context, in *incoming, first bool) (query, error) {
 	known := c.descriptions.get(in.Domain)
-	if known == nil || !first || known.unconfirmed.Load() {
+	if known == nil || !first {
 		if m := in.messageFor(nil); m != nil {
 			return c.newQuery(m, known), nil
 		}
@@ -70,8 +70,7 @@ func (c *Client) queryOf(ctx context.Context, in *incoming, first bool) (query, 
 	return query{}, errTooLarge
 }
 
-// describe asks for the description of a domain, and returns the latest one, or nil. An enforcer of an earlier release
-// decides the request instead, so its cost is 0.
+// describe asks for the description of a domain, and returns the latest one, or nil. Its request costs nothing.
 func (c *Client) describe(ctx context.Context, domain string) *description {
 	m := &limitsv1.Request{Domain: valid(domain), Cost: new(int64), KnownDescription: new(uint64), OmitsHeaders: true}
 	if answer, err := c.enforcer.Check(ctx, m); err == nil && answer.GetDescription() != nil {

@@ -95,11 +95,6 @@ func TestALargeRequestCannotBypassLimits(t *testing.T) {
 		if code := intercept(c, get("/", long)); code != codes.InvalidArgument {
 			t.Errorf("a call with a long key gets %v", code)
 		}
-
-		l.earlierRelease.Store(true)
-		c = connect(t, client.Options{Enforcer: l})
-		wantStatus(t, "an earlier release", c, withManyHeaders(get("/", "bob")), http.StatusRequestHeaderFieldsTooLarge)
-		wantStatus(t, "an earlier release, few headers", c, get("/", "alice", "Cookie", "a"), http.StatusTooManyRequests)
 	})
 }
 
@@ -107,21 +102,16 @@ func TestANewPolicyGetsTheHeadersThatItReads(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		before := start(t)
 		after := startWith(t, enforcer.Options{}, strings.ReplaceAll(policies, "x-api-key", "x-tenant"))
-		for name, c := range map[string]struct {
-			earlierRelease bool
-			request        *http.Request
-		}{
-			"few headers":        {false, get("/", "a", "X-Tenant", "banned")},
-			"many headers":       {false, withManyHeaders(get("/", "b", "X-Tenant", "banned"))},
-			"an earlier release": {true, get("/", "c", "X-Tenant", "banned")},
+		for name, r := range map[string]*http.Request{
+			"few headers":  get("/", "a", "X-Tenant", "banned"),
+			"many headers": withManyHeaders(get("/", "b", "X-Tenant", "banned")),
 		} {
 			l := linkTo(before)
 			limits := connect(t, client.Options{Enforcer: l})
-			wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
-			l.earlierRelease.Store(c.earlierRelease)
-			wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
+			wantStatus(t, name+", before", limits, r, http.StatusNoContent)
+			wantStatus(t, name+", before", limits, r, http.StatusNoContent)
 			l.enforcer.Store(after)
-			wantStatus(t, name+", after", limits, c.request, http.StatusTooManyRequests)
+			wantStatus(t, name+", after", limits, r, http.StatusTooManyRequests)
 		}
 	})
 }
@@ -150,8 +140,7 @@ func TestDuplicateHeaders(t *testing.T) {
 		c := connect(t, client.Options{Enforcer: l})
 		respelled := get("/", "random")
 		respelled.Header["x-api-key"] = []string{"banned"}
-		for _, pool := range []string{"current", "earlier release", "down"} {
-			l.earlierRelease.Store(pool == "earlier release")
+		for _, pool := range []string{"current", "down"} {
 			l.down.Store(pool == "down")
 			two := get("/", "random", "X-Api-Key", "banned")
 			if w := serve(c, two); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "x-api-key has different values") {

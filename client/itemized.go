@@ -37,7 +37,7 @@ type Usage struct {
 }
 
 // SettleItemized is Settle with a cost for each limit. After an error the hold is still open, but no longer renewed. The code
-// is InvalidArgument for an unknown limit in Costs, and Unimplemented at an enforcer of an earlier release.
+// is InvalidArgument for an unknown limit in Costs.
 func (h *Hold) SettleItemized(ctx context.Context, in Settlement) error {
 	itemized := &limitsv1.ItemizedSettlement{Costs: map[string]int64{}, Usage: in.Usage.message()}
 	for name, cost := range in.Costs {

@@ -61,8 +61,7 @@ type member struct {
 	limits limitsv1.LimitsClient
 	remove context.CancelFunc
 
-	calls         atomic.Int32 // in progress
-	needsDeadline atomic.Bool  // the enforcer ignores answer_within_us
+	calls atomic.Int32 // in progress
 
 	// The pool's mutex guards the rest.
 	state       connectivity.State

@@ -29,8 +29,8 @@ type fakeEnforcer struct {
 	listener *bufconn.Listener
 	server   *grpc.Server
 
-	frozen, starting, overloaded, earlierRelease atomic.Bool
-	perRequest, perReserve                       atomic.Int64 // nanoseconds that the work takes
+	frozen, starting, overloaded atomic.Bool
+	perRequest, perReserve       atomic.Int64 // nanoseconds that the work takes
 
 	requests, deadlines atomic.Int64
 	settled             chan *limitsv1.SettleRequest
@@ -66,7 +66,7 @@ func (e *fakeEnforcer) Check(in *limitsv1.CheckRequest, stream grpc.ServerStream
 	if _, ok := stream.Context().Deadline(); ok {
 		e.deadlines.Add(1)
 	}
-	out := &limitsv1.CheckResponse{KnowsAnswerWithin: !e.earlierRelease.Load()}
+	out := &limitsv1.CheckResponse{}
 	for i := range in.GetRequests() {
 		e.requests.Add(1)
 		time.Sleep(time.Duration(e.perRequest.Load()))
@@ -414,26 +414,6 @@ func TestReadyNamesAFailedLookup(t *testing.T) {
 		defer cancel()
 		if err := newFakeNetwork(t).client().Ready(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no such host") {
 			t.Errorf("Ready returns %v", err)
-		}
-	})
-}
-
-// An enforcer of an earlier release knows how long it may wait for others only from the deadline of the call.
-func TestOnlyAnEarlierReleaseGetsADeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNetwork(t)
-		a := n.start("a")
-		c := n.client()
-		for _, step := range []struct {
-			earlier bool
-			want    int64
-		}{{false, 0}, {true, 4}, {false, 1}} {
-			a.earlierRelease.Store(step.earlier)
-			fallbacks(t, c, 5*time.Millisecond)
-			if a.deadlines.Load() != step.want {
-				t.Errorf("%+v: %d of 5 calls have a deadline", step, a.deadlines.Load())
-			}
-			a.deadlines.Store(0)
 		}
 	})
 }

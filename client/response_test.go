@@ -152,30 +152,6 @@ func TestSettleItemized(t *testing.T) {
 	})
 }
 
-// withoutItemized is an enforcer of an earlier release.
-type withoutItemized struct{ *enforcertest.Enforcer }
-
-func (e withoutItemized) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
-	return e.Enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: r.GetHold(), Cost: r.GetCost(), KeepEstimate: r.GetKeepEstimate()})
-}
-
-func TestAnEarlierReleaseRefusesAnItemizedSettlement(t *testing.T) {
-	enforcertest.InMemory(t, func(t *testing.T) {
-		e := start(t)
-		c := connect(t, client.Options{Enforcer: withoutItemized{e}})
-		hold, err := c.Reserve(t.Context(), user("models", "alice"), 100)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := hold.SettleItemized(t.Context(), client.Settlement{Costs: map[string]int64{"models/tokens": 5}}); status.Code(err) != codes.Unimplemented {
-			t.Errorf("the error is %v", err)
-		}
-		if err := hold.Settle(t.Context(), 5); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 func TestAnItemizedSettlementHasOneHold(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)

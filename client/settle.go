@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"time"
 
@@ -36,7 +35,6 @@ const (
 
 var (
 	errTooManyPending = status.Error(codes.Unavailable, "no enforcer answers, and too many settlements are waiting for one: try again later")
-	errNotItemized    = status.Error(codes.Unimplemented, "the enforcer is of an earlier release, and knows only one cost for a hold: call Settle")
 	errSettleTimeout  = fmt.Errorf("no enforcer has accepted it within %v", maxSettleTime)
 )
 
@@ -61,8 +59,7 @@ func (s *settlement) message() *limitsv1.SettleRequest {
 	}
 	itemized := proto.CloneOf(s.itemized)
 	itemized.Hold = s.hold
-	// An earlier release would say that it does not know the hold, and get another reservation. It rejects a negative cost first.
-	return &limitsv1.SettleRequest{Itemized: itemized, Cost: -1}
+	return &limitsv1.SettleRequest{Itemized: itemized}
 }
 
 // settler delivers settlements. Each gets one attempt at once. A single goroutine repeats those that fail, so a pool that
@@ -243,9 +240,6 @@ func (t *settler) attempt(s *settlement) (again bool, err error) {
 		}
 	}
 	_, err = t.enforcer.Settle(ctx, s.message())
-	if s.itemized != nil && strings.HasPrefix(status.Convert(err).Message(), "cost is negative") {
-		return false, errNotItemized
-	}
 	if status.Code(err) == codes.NotFound && s.request != nil && s.hasCost() { // the pool may have restarted without its holds
 		s.hold = ""
 		return true, err

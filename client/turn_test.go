@@ -20,7 +20,7 @@ type fakeQueue struct {
 }
 
 func (e *fakeEnforcer) queue(ctx context.Context, r *limitsv1.Request) error {
-	if r.GetWait() == nil || e.earlierRelease.Load() {
+	if r.GetWait() == nil {
 		return nil
 	}
 	e.waiting.Add(1)
@@ -160,12 +160,5 @@ func TestANewRequestDoesNotWaitForAnEnforcerThatHangs(t *testing.T) {
 		if o := <-begin(t.Context(), n.waitingClient(testWait)); !o.Admitted || !o.Alone || o.took > 3*DefaultTimeout {
 			t.Errorf("got %+v, want the fallback", o)
 		}
-	})
-}
-
-func TestAnEarlierReleaseAnswersWithoutAWait(t *testing.T) {
-	eachCall(t, func(t *testing.T, n *fakeNetwork, begin func(context.Context, *Client) <-chan outcome) {
-		n.start("a").earlierRelease.Store(true)
-		(<-begin(t.Context(), n.waitingClient(testWait))).expectAnswerAfter(t, 0)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"github.com/sluice-dev/sluice/internal/format/report"
 )
@@ -42,7 +43,6 @@ type policyReports struct {
 	policies []reportedPolicy
 	limits   []limitID
 	counts   []limitCounters // in the order of limits
-	hasCalls bool            // the enforcer counts calls
 }
 
 type reportedPolicy struct {
@@ -56,11 +56,7 @@ func (r *policyReports) add(p *report.Policy) {
 	})
 	for _, l := range p.Limits {
 		r.limits = append(r.limits, limitID{types.UID(p.UID), l.Name})
-		calls := report.Calls{Admitted: l.Admitted, Limited: l.Limited} // of an older enforcer: tokens
-		if l.Calls != nil {
-			calls = *l.Calls
-			r.hasCalls = true
-		}
+		calls := ptr.Deref(l.Calls, report.Calls{})
 		var waiting int32
 		if l.Queue != nil {
 			waiting = int32(min(l.Queue.Waiting, math.MaxInt32))

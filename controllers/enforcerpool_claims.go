@@ -9,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -30,7 +29,7 @@ func (a *applier) pendingClaims(ctx context.Context, w *workloadState) ([]corev1
 	}
 	var claims corev1.PersistentVolumeClaimList
 	err := a.live.List(ctx, &claims, client.InNamespace(set.Namespace), client.MatchingLabels(set.Spec.Selector.MatchLabels))
-	if err != nil && !apierrors.IsForbidden(err) { // the Role of an earlier release lacks this right
+	if err != nil {
 		return nil, fmt.Errorf("list the PersistentVolumeClaims of the pool: %w", err)
 	}
 	if slices.ContainsFunc(claims.Items, func(c corev1.PersistentVolumeClaim) bool {

@@ -61,7 +61,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	}
 	s.memory.removals.expire(r.now())
 	s.memory.removals.warn(results, s.memory.document())
-	s.noteIncident(results, observed, r.now())
+	s.noteIncident(results, r.now())
 
 	s.memory.records = s.memory.records.update(s.memory.published)
 	s.memory.following = followers.describe(counts, s.memory.published, s.memory.following)
@@ -97,9 +97,7 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 		Previous: s.memory.document(), Cache: s.memory.compiled, Database: database && !apart, Paused: s.pool.Spec.LimitsPaused,
 		Tables: &assemble.Tables{Database: database, Guests: hasGuests(s.pool, observed), Budgets: s.pool.Spec.Tables, AnyNamespace: !s.pool.BuiltByOperator()},
 	})
-	if !ignoresPauses(observed) { // its digest would differ
-		result.Document.ResumedAt = resumedAt(s.memory.document(), result.Document, r.now())
-	}
+	result.Document.ResumedAt = resumedAt(s.memory.document(), result.Document, r.now())
 	if apart {
 		pointToThePool(result.Outcomes, s.pool.Name)
 	}

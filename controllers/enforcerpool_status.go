@@ -248,7 +248,7 @@ func (f *poolFacts) disconnected() (all []string) {
 // howToConnect names the port between the enforcers.
 func (f *poolFacts) howToConnect() string {
 	const defaultPort = 7946
-	return fmt.Sprintf("let TCP port %d pass between the enforcers, and with release 0.6 or earlier also UDP", cmp.Or(f.enforcers[0].gossipPort, defaultPort))
+	return fmt.Sprintf("let TCP port %d pass between the enforcers", cmp.Or(f.enforcers[0].gossipPort, defaultPort))
 }
 
 // lagging describes the enforcers that do not run the published document.

@@ -82,7 +82,7 @@ func TestPoolStatus(t *testing.T) {
 			want: want{
 				"True Published: the document is in ConfigMap sluice-default",
 				"False Apart: 2 of 2 enforcers run the published document; b receives nothing from 1 of 1 other enforcers; " +
-					"let TCP port 7946 pass between the enforcers, and with release 0.6 or earlier also UDP", "2/2", 2,
+					"let TCP port 7946 pass between the enforcers", "2/2", 2,
 			},
 		},
 		"a pool without enforcers": {

@@ -155,7 +155,7 @@ func guestsOf(states map[string]*report.State) []enforcer {
 	}
 	var all []enforcer
 	for _, g := range latest {
-		all = append(all, enforcer{name: g.Node, namespace: g.Namespace, version: g.Version, digest: g.Document, rejected: g.Refused, keys: strings.Join(g.GossipKeys, " ")})
+		all = append(all, enforcer{name: g.Node, namespace: g.Namespace, version: g.Version, maxVersion: g.MaxVersion, digest: g.Document, rejected: g.Refused, keys: strings.Join(g.GossipKeys, " ")})
 	}
 	slices.SortFunc(all, func(a, b enforcer) int { return cmp.Compare(a.name, b.name) })
 	return all

@@ -15,20 +15,11 @@ import (
 // None affects Ready, so that no tool rolls anything back because of them.
 
 // describePause returns the warning of a pool whose published document is paused, and of its policies. It is "" otherwise.
-func describePause(pool *v1alpha1.EnforcerPool, published *policy.Document, observed *observation) string {
+func describePause(pool *v1alpha1.EnforcerPool, published *policy.Document) string {
 	if !published.Paused {
 		return ""
 	}
-	text := fmt.Sprintf("EnforcerPool %s has spec.limitsPaused, so its limits only count, and only overrides with deny still deny: remove that field to resume", pool.Name)
-	if ignoresPauses(observed) {
-		text += fmt.Sprintf("; but enforcers or guests of version %s do not know the field, and go on limiting: upgrade them", observed.oldest.release)
-	}
-	return text
-}
-
-// ignoresPauses reports whether a pool has a node of a release without the switch.
-func ignoresPauses(observed *observation) bool {
-	return observed != nil && observed.oldest.maxVersion != 0 && observed.oldest.maxVersion < policy.PauseVersion
+	return fmt.Sprintf("EnforcerPool %s has spec.limitsPaused, so its limits only count, and only overrides with deny still deny: remove that field to resume", pool.Name)
 }
 
 // resumedAt returns Document.ResumedAt for the successor of a document, which may be nil.
@@ -43,12 +34,12 @@ func resumedAt(last, next *policy.Document, now time.Time) int64 {
 }
 
 // noteIncident adds these warnings to the results of the published policies, and to the facts of their pool.
-func (s *poolScope) noteIncident(results map[types.NamespacedName]policyResult, observed *observation, now time.Time) {
+func (s *poolScope) noteIncident(results map[types.NamespacedName]policyResult, now time.Time) {
 	published := s.memory.document()
 	if published == nil {
 		return
 	}
-	s.facts.pause = describePause(s.pool, published, observed)
+	s.facts.pause = describePause(s.pool, published)
 	ended := map[types.NamespacedName]string{}
 	suspended := map[types.NamespacedName]string{}
 	resumed := limit.InstantOf(time.Unix(published.ResumedAt, 0))

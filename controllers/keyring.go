@@ -52,7 +52,7 @@ type keyring struct {
 // keyringOf reads the annotations of a Secret. The result has no keys.
 func keyringOf(secret metav1.Object) keyring {
 	a := secret.GetAnnotations()
-	since, _ := time.Parse(time.RFC3339, a[sinceAnnotation]) // an older manager wrote none: the time for guests is over
+	since, _ := time.Parse(time.RFC3339, a[sinceAnnotation]) // without one, the time for guests is over
 	return keyring{
 		rotation: a[rotationAnnotation], step: a[stepAnnotation], since: since,
 		holders: parseGuests(a[holdersAnnotation]), removed: parseGuests(a[removedAnnotation]),

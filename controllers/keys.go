@@ -191,7 +191,7 @@ func (u keyUsers) waitsFor(ring keyring, spec *v1alpha1.EnforcerPoolSpec) string
 	}
 	unwanted := ring.unwanted(spec)
 	wanted := slices.DeleteFunc(slices.Clone(u.guests), func(g enforcer) bool {
-		if g.namespace == "" { // of an older release
+		if g.namespace == "" { // it does not know its namespace
 			return len(unwanted) > 0 && len(spec.Guests) == 0
 		}
 		return hasNamespace(unwanted, g.namespace)

@@ -163,12 +163,12 @@ func TestWhichGuestsARotationWaitsFor(t *testing.T) {
 		after     time.Duration
 		want      string
 	}{
-		"a late guest":                       {"edge", asks("", "edge"), guestDeadline - time.Second, removed + waits + "edge/envoy"},
-		"after the deadline":                 {"edge", asks("", "edge"), guestDeadline, removed + next},
-		"a removed guest":                    {"old", asks("", "edge"), 0, removed + next},
-		"it was added again":                 {"old", asks("", "old"), 0, waits + "old/envoy"},
-		"an older release, and other guests": {"", asks("", "edge"), 0, removed + waits + "envoy"},
-		"an older release, and no guests":    {"", asks(""), 0, removed + next},
+		"a late guest":                   {"edge", asks("", "edge"), guestDeadline - time.Second, removed + waits + "edge/envoy"},
+		"after the deadline":             {"edge", asks("", "edge"), guestDeadline, removed + next},
+		"a removed guest":                {"old", asks("", "edge"), 0, removed + next},
+		"it was added again":             {"old", asks("", "old"), 0, waits + "old/envoy"},
+		"no namespace, and other guests": {"", asks("", "edge"), 0, removed + waits + "envoy"},
+		"no namespace, and no guests":    {"", asks(""), 0, removed + next},
 	} {
 		ring := keyring{keys: []gossipkey.Key{key}, step: stepAdded, since: stepTime, removed: asks("", "old").Guests}
 		users := keyUsers{deployment(3, 3, 3), slices.Repeat([]enforcer{{keys: key.String()}}, 3), []enforcer{{name: "envoy", namespace: tc.namespace}}, stepTime.Add(tc.after)}

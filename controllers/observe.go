@@ -43,9 +43,6 @@ type observation struct {
 	oldest    reader // of the enforcers and guests
 	origin    countsOrigin
 
-	recordsOff   bool // an old node keeps the pool from recording
-	approvalsOff bool // an old enforcer keeps small limits from asking their owner
-
 	traffic traffic
 	calls   map[types.NamespacedName]callProblems // by policy
 	tables  map[types.NamespacedName]tableState   // by the namespace and name of the table
@@ -81,7 +78,7 @@ type enforcer struct {
 type policyVersion struct {
 	uid        types.UID
 	generation int64
-	digest     report.Digest // of the content; 0 if the enforcer is too old to report it
+	digest     report.Digest // of the content
 }
 
 // sameAs reports whether two versions have the same generation of the same policy.
@@ -92,7 +89,7 @@ func (v policyVersion) sameAs(other policyVersion) bool {
 // differsFrom reports whether v is the same generation as other, with different content. Either
 // the defaults of the pool changed in between, or an old enforcer does not know all fields.
 func (v policyVersion) differsFrom(other policyVersion) bool {
-	return v.sameAs(other) && v.digest != 0 && other.digest != 0 && v.digest != other.digest
+	return v.sameAs(other) && v.digest != other.digest
 }
 
 // policyVersions has the version of each policy in a document. It is immutable.
@@ -131,7 +128,6 @@ type enforcerRecord struct {
 	lastAnswer        time.Time     // zero: it never answered
 	disconnectedSince time.Time     // zero: it is connected to all others
 	state             *report.State // of the last answer
-	maxVersion        int           // see maxVersionOf
 	counters          *counters     // of the last answer with policies
 }
 
@@ -172,7 +168,10 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		if r.state != nil {
 			t.record(record, now, r)
 		}
-		e := enforcer{name: displayName(m, record.state), node: m.Node, gossipPort: m.Ports["gossip"], maxVersion: record.maxVersion}
+		e := enforcer{name: displayName(m, record.state), node: m.Node, gossipPort: m.Ports["gossip"]}
+		if record.state != nil {
+			e.maxVersion = record.state.MaxVersion
+		}
 		if record.state != nil && now.Sub(record.lastAnswer) < r.grace() {
 			unanswered = unanswered || r.state == nil
 			complete = complete && r.policies != nil
@@ -189,13 +188,10 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	}
 	o.guests = guestsOf(states)
 	o.origin = originOf(states)
-	o.recordsOff = recordsOff(states)
-	o.approvalsOff = approvalsOff(states)
 	o.traffic = trafficOf(states)
 	o.calls = callProblemsOf(states)
 	o.tables = tablesOf(now, states, t.tables)
 	t.tables = o.tables
-	setMaxVersions(o.guests, states)
 	o.oldest = t.oldest.update(now, o.enforcers, o.guests)
 	t.enforcers = records // without members that left
 	t.dropDocuments()
@@ -208,12 +204,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 
 // record stores an answer in the history of an enforcer.
 func (t *tracker) record(e *enforcerRecord, now time.Time, r response) {
-	if e.state != nil && !e.state.Started.Equal(r.state.Started) {
-		e.maxVersion = 0 // it may be another release now
-	}
 	e.lastAnswer = now
 	e.state = r.state
-	e.maxVersion = max(e.maxVersion, maxVersionOf(r))
 	if r.policies == nil {
 		return
 	}
@@ -326,8 +318,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		})
 		calledDifferently := arrived[name.Namespace] || !o.calls[name].equal(next.calls[name])
 		tableChanged := o.tables[policy.table] != next.tables[policy.table]
-		releaseChanged := o.recordsOff != next.recordsOff || o.approvalsOff != next.approvalsOff || o.oldest != next.oldest
-		if runsDifferently || calledDifferently || tableChanged || releaseChanged || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
+		if runsDifferently || calledDifferently || tableChanged || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
 			policies = append(policies, name)
 		}
 	}

@@ -163,7 +163,6 @@ func TestPolicyVersionDiffers(t *testing.T) {
 		"another generation":                     {policyVersion{"u1", 3, 6}, false},
 		"another policy of the same name":        {policyVersion{"u2", 4, 6}, false},
 		"the same generation with other content": {policyVersion{"u1", 4, 6}, true},
-		"an old enforcer reports no content":     {policyVersion{"u1", 4, 0}, false},
 	} {
 		if got := tc.runs.differsFrom(published); got != tc.want {
 			t.Errorf("%s: got %v", why, got)

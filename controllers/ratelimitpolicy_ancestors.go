@@ -14,7 +14,6 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
 	"github.com/sluice-dev/sluice/internal/format/report"
-	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 // maxAncestors is the highest number of entries in status.ancestors, as in the Gateway API.
@@ -51,22 +50,6 @@ func (f *policyFacts) setAncestors(status *v1alpha1.RateLimitPolicyStatus, accep
 		return new(first.Condition(v1alpha1.ConditionReady, ""))
 	}
 	return nil
-}
-
-// withOldest returns the ancestors of a policy in a pool whose oldest enforcer may not understand its hooks. Guests get no
-// calls of hooks.
-func withOldest(ancestors []attach.Ancestor, oldest reader) []attach.Ancestor {
-	if oldest.guest || oldest.maxVersion == 0 || oldest.maxVersion >= policy.HookVersion {
-		return ancestors
-	}
-	ancestors = slices.Clone(ancestors)
-	for i := range ancestors {
-		if a := &ancestors[i]; a.Needs != "" {
-			a.Programmed = cmp.Or(a.Programmed, attach.Problem{Reason: v1alpha1.ReasonEnforcersTooOld, Message: fmt.Sprintf(
-				"%s needs newer enforcers than release %q: upgrade them, or wait for the end of the rollout", a.Needs, shorten(oldest.release, maxRelease))})
-		}
-	}
-	return ancestors
 }
 
 // listedAncestors returns at most maxAncestors. If there are more, those with a problem come first.

@@ -119,12 +119,9 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.usage = state.observation.usage[policy.UID]
 	facts.following = state.result.following[name]
 	facts.records = state.result.records[state.result.versions[name]]
-	facts.recordsOff = state.observation.recordsOff
-	facts.approvalsOff = state.observation.approvalsOff
 	facts.traffic = state.observation.traffic
 	facts.callProblems = state.observation.calls[name]
 	facts.table = state.observation.tables[result.table]
-	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}
 		if version := e.versions[name]; version.uid == policy.UID {

@@ -28,8 +28,6 @@ type policyFacts struct {
 	traffic      traffic                 // of the pool
 	records      []limitRecords          // of the version in force
 	following    following               // of this generation
-	recordsOff   bool                    // an old node keeps the pool from recording
-	approvalsOff bool                    // an old enforcer keeps small limits from asking their owner
 	table        tableState              // of spec.table
 	callProblems
 

@@ -41,12 +41,3 @@ func TestAWarningHasAConditionAndOneEvent(t *testing.T) {
 		}
 	}
 }
-
-func TestOldEnforcersDoNotCountAsProgrammedForNewHooks(t *testing.T) {
-	ancestors := []attach.Ancestor{{}, {Needs: "trustedHops"}}
-	for oldest, want := range map[reader]string{{maxVersion: 8}: v1alpha1.ReasonEnforcersTooOld, {maxVersion: 9}: "", {maxVersion: 8, guest: true}: ""} {
-		if got := withOldest(ancestors, oldest); got[0].Programmed.Reason != "" || got[1].Programmed.Reason != want {
-			t.Errorf("with %+v, the ancestors are %+v", oldest, got)
-		}
-	}
-}

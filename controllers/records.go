@@ -6,7 +6,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/format/report"
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
@@ -42,50 +41,14 @@ func (known recordsByVersion) update(published *publication) recordsByVersion {
 	return next
 }
 
-// recordsOff reports whether an old node keeps a pool from recording. Enforcers of release 0.3 do not report that, so the
-// newest version of documents that a node reads stands for its release.
-func recordsOff(states map[string]*report.State) bool {
-	const versionOf02 = 5
-	for _, s := range states {
-		if s.RecordsOff || s.MaxVersion <= versionOf02 || slices.ContainsFunc(s.Guests, func(g report.Guest) bool { return g.MaxVersion <= versionOf02 }) {
-			return true
-		}
-	}
-	return false
-}
-
-// approvalsOff reports whether an old enforcer keeps small limits from asking their owner.
-func approvalsOff(states map[string]*report.State) bool {
-	for _, s := range states {
-		if !s.AsksOwners {
-			return true
-		}
-	}
-	return false
-}
-
-// countingOf returns how a limit is counted now. It is empty if the version in force lacks the limit.
-func (f *policyFacts) countingOf(limit string) policy.Counting {
-	i := slices.IndexFunc(f.records, func(r limitRecords) bool { return r.limit == limit })
-	switch {
-	case i < 0:
-		return policy.Counting{}
-	case f.approvalsOff:
-		return f.records[i].counting.BesideOldNode()
-	}
-	return f.records[i].counting
-}
-
 // withRecords returns the status of a limit with its current records, and with how it is counted.
 func (f *policyFacts) withRecords(status v1alpha1.LimitStatus) v1alpha1.LimitStatus {
-	status.Counting = f.countingOf(status.Name).Text
+	status.Counting = ""
 	status.Records = nil
 	status.RecordsReason = ""
 	if i := slices.IndexFunc(f.records, func(r limitRecords) bool { return r.limit == status.Name }); i >= 0 {
-		r := f.records[i].Records
-		if f.recordsOff {
-			r = r.BesideOldNode()
-		}
+		r := f.records[i]
+		status.Counting = r.counting.Text
 		status.Records = &r.Kept
 		status.RecordsReason = r.Reason
 	}

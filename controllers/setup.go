@@ -193,7 +193,7 @@ func poolReconcilerFor(mgr ctrl.Manager, o *Options, states *poolCache, recorder
 		namespace:      o.Namespace,
 		cache:          states,
 		discover:       o.Discover,
-		fetch:          newVersionProbe(clients, o.Now).fetch,
+		fetch:          clients.fetch,
 		now:            o.Now,
 		policyRequests: policyRequests,
 		poolRequests:   poolRequests,

@@ -44,7 +44,7 @@ func (f *policyFacts) sharingAdvice(limits []v1alpha1.Limit) string {
 			continue
 		}
 		asks := func(r limitRecords) bool { return r.limit == l.Name && r.counting.AsksOwner }
-		if slices.ContainsFunc(f.records, asks) { // if an old enforcer prevents that, the upgrade will end it
+		if slices.ContainsFunc(f.records, asks) {
 			continue
 		}
 		names = append(names, l.Name)

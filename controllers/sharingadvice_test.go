@@ -11,7 +11,6 @@ import (
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // The advice is part of a message, so that kubectl wait, Flux and Argo CD still see a ready
@@ -90,13 +89,9 @@ func TestALimitThatAsksItsOwnerNeedsNoAdvice(t *testing.T) {
 	p.Spec.Limits = []v1alpha1.Limit{{Name: "a", Rate: v1alpha1.Rate{Requests: 3, Per: "1m"}}}
 	asks := limitRecords{limit: "a"}
 	asks.counting.AsksOwner = true
-	for _, hasOld := range []bool{false, true} {
-		facts := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4), records: []limitRecords{asks}}
-		facts.approvalsOff = approvalsOff(map[string]*report.State{"a": {AsksOwners: true}, "b": {AsksOwners: !hasOld}})
-		s := policyStatus(p, facts, day)
-		message := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).Message
-		if strings.Contains(message, "Exact") || strings.Contains(s.Limits[0].Counting, "release 0.5") != hasOld {
-			t.Errorf("with an old enforcer: %t; the message is %q, and the limit is counted %s", hasOld, message, s.Limits[0].Counting)
-		}
+	facts := policyFacts{pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4), records: []limitRecords{asks}}
+	s := policyStatus(p, facts, day)
+	if message := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady).Message; strings.Contains(message, "Exact") {
+		t.Errorf("the message is %q", message)
 	}
 }

@@ -98,8 +98,7 @@ func TestRates(t *testing.T) {
 	}
 }
 
-// A policy has three limits, and all apply to each of 20 calls a second. Enforcers of older releases
-// report tokens only.
+// A policy has three limits, and all apply to each of 20 calls a second.
 func TestCallsPerSecond(t *testing.T) {
 	sample := func(seconds int, calls ...*report.Calls) map[string]*counters {
 		var r policyReports
@@ -118,7 +117,6 @@ func TestCallsPerSecond(t *testing.T) {
 			sample(10, &report.Calls{Admitted: 200}, &report.Calls{}, &report.Calls{}),
 			sample(15, &report.Calls{Admitted: 280}, &report.Calls{Admitted: 20}, &report.Calls{}), 20,
 		},
-		"an older enforcer": {sample(10, nil, nil, nil), sample(15, nil, nil, nil), 60},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sum := int64(0)

@@ -119,12 +119,12 @@ func (c configCommand) fromFiles(ctx context.Context, o *Options) (*limitSource,
 			continue
 		}
 		if c.Policy == "" || p.Name == c.Policy {
-			pools = append(pools, origin.pool)
+			pools = append(pools, origin.Pool)
 		}
 		if o.Namespace != "" && p.Namespace != o.Namespace {
 			o.note(fmt.Sprintf("Note: policy %s is in the namespace %s, so -n does not apply to it.", p.Name, p.Namespace))
 		}
-		if origin.guessedDomain && o.Namespace == "" && c.Domain == "" {
+		if origin.GuessedDomain && o.Namespace == "" && c.Domain == "" {
 			if contextErr != nil {
 				return nil, fmt.Errorf("policy %s has no namespace, and the context cannot be read: %w; add -n", p.Name, contextErr)
 			}

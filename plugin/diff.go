@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/source/files"
+	"github.com/sluice-dev/sluice/internal/source"
 	"github.com/sluice-dev/sluice/plugin/internal/changes"
 )
 
@@ -49,7 +49,7 @@ func (c Diff) run(ctx context.Context, o *Options) error {
 }
 
 // read allows invalid old policies, because the pull request that repairs one must be able to pass.
-func (c Diff) read(ctx context.Context, o *Options) (old, next *files.Manifests, err error) {
+func (c Diff) read(ctx context.Context, o *Options) (old, next *source.Manifests, err error) {
 	if err := checkStdinOnce(slices.Concat(c.Old, c.New)); err != nil {
 		return nil, nil, err
 	}
@@ -70,8 +70,8 @@ func (c Diff) read(ctx context.Context, o *Options) (old, next *files.Manifests,
 	return old, next, nil
 }
 
-func (c Diff) readVersion(ctx context.Context, o *Options, paths []string) (*files.Manifests, error) {
-	m, err := files.Read(ctx, o.clusterInput(paths, c.Recursive))
+func (c Diff) readVersion(ctx context.Context, o *Options, paths []string) (*source.Manifests, error) {
+	m, err := source.Read(ctx, o.clusterInput(paths, c.Recursive))
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (c Diff) readVersion(ctx context.Context, o *Options, paths []string) (*fil
 }
 
 // diffText returns a paragraph for each change, and a summary.
-func diffText(found []changes.Change, old, next *files.Manifests) string {
+func diffText(found []changes.Change, old, next *source.Manifests) string {
 	var out strings.Builder
 	for _, c := range found {
 		fmt.Fprintf(&out, "%s %s: %s\n  %s\n\n", c.Effect, printable(c.Object), printable(c.Cause), printable(c.Advice))
@@ -95,7 +95,7 @@ func diffText(found []changes.Change, old, next *files.Manifests) string {
 	return out.String()
 }
 
-func countLimits(m *files.Manifests) (n int) {
+func countLimits(m *source.Manifests) (n int) {
 	for _, d := range m.Documents {
 		for i := range d.Policies {
 			n += len(d.Policies[i].Limits)

@@ -97,7 +97,7 @@ func (e Explain) readFiles(ctx context.Context, o *Options) (*policyFiles, error
 	if e.Files == "" {
 		return &policyFiles{}, nil
 	}
-	read, err := readForDomain(ctx, o, []string{e.Files}, e.Recursive, e.Request.Domain)
+	read, err := readPolicies(ctx, o, []string{e.Files}, e.Recursive)
 	if err != nil {
 		return nil, fmt.Errorf("-f %s:\n%w", e.Files, err)
 	}
@@ -135,10 +135,6 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 		return nil, nil, err
 	}
 	explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", e.asSent(request))
-	if err != nil && strings.Contains(err.Error(), `unknown field "`) {
-		o.note("Note: the enforcers are older than this plugin, and do not say whether they would refuse the request.")
-		explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,7 +151,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 	return explanation, slices.Compact(warnings), nil
 }
 
-// asSent returns a copy of a request with the fields that releases up to 0.5 reject.
+// asSent returns a copy of a request with its front end and its conflicting headers.
 func (e Explain) asSent(r *inspect.Request) *inspect.Request {
 	sent := *r
 	sent.FrontEnd = e.FrontEnd

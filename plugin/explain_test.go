@@ -206,10 +206,8 @@ func TestExplainSaysWhichRequestBeginsABan(t *testing.T) {
 
 func TestADomainFindsAPolicyWithoutANamespace(t *testing.T) {
 	e := plugin.Explain{Files: files(t, withoutNamespace+"[{name: l, rate: {requests: 5, per: 1h}}]")}
-	for _, namespace := range []string{"default", "shop"} { // as in release 0.5, and as in 0.6
-		e.Request.Domain = namespace + ".api"
-		mustPrint(t, plugin.Options{Namespace: "shop"}, e, namespace+"/api/l applies")
-	}
+	e.Request.Domain = "shop.api"
+	mustPrint(t, plugin.Options{Namespace: "shop"}, e, "shop/api/l applies")
 }
 
 func TestExplainByFiles(t *testing.T) {

@@ -32,11 +32,8 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 	}
 	client := inspect.Client{Name: inspect.Name{Namespace: t.namespace, Policy: t.policy, Limit: k.Limit}, Key: k.Key}
 	counters, problem := askCounters(ctx, t.enforcers, http.MethodPost, client)
-	if at := slices.IndexFunc(counters, spellsKeys); at >= 0 && !slices.Equal(counters[at].Key, client.Key) {
-		client.Key = counters[at].Key
-		if slices.ContainsFunc(counters, takesKeysAsTyped) {
-			counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)
-		}
+	if len(counters) > 0 {
+		client.Key = counters[0].Key // as the limit spells it
 	}
 	if slices.ContainsFunc(k.Key, clientname.IsHash) {
 		if len(counters) == 0 {
@@ -47,7 +44,6 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 		}
 		counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)
 	}
-	defer o.noteOldKeys(counters)
 	if k.Reset {
 		return o.reset(ctx, t.enforcers, client, counters, problem == nil)
 	}
@@ -64,17 +60,6 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 func askCounters(ctx context.Context, enforcers []enforcer, method string, client inspect.Client) ([]*inspect.Counter, error) {
 	answers, problem := askAll[inspect.Counter](ctx, enforcers, method, "/v1/keys", client)
 	return slices.DeleteFunc(answers, func(c *inspect.Counter) bool { return c == nil }), problem
-}
-
-func spellsKeys(c *inspect.Counter) bool { return c.Hashes != nil }
-
-func takesKeysAsTyped(c *inspect.Counter) bool { return !spellsKeys(c) }
-
-// noteOldKeys warns if no enforcer could have found the key for a client's own value.
-func (o *Options) noteOldKeys(counters []*inspect.Counter) {
-	if len(counters) > 0 && !slices.ContainsFunc(counters, spellsKeys) {
-		o.writeNote("These enforcers need the exact key, such as 2001:db8::/64, and do not show bans: " + olderEnforcers + ".")
-	}
 }
 
 // writeCounters writes the counter of a client, as each enforcer knows it. With exact sharing,

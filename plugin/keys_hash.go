@@ -14,7 +14,7 @@ import (
 // resolve finds the one recent client that has the hashes in k.Key. A key may also just look like a hash: literal is the client
 // with that key, and counters are its counters.
 func (k Keys) resolve(ctx context.Context, o *Options, enforcers []enforcer, literal inspect.Client, counters []*inspect.Counter) (inspect.Client, error) {
-	recent, older, problem := askRecent(ctx, enforcers)
+	recent, dropIns, problem := askRecent(ctx, enforcers)
 	own := clientname.OfKey(literal.Key)
 	isLiteral := !standingOf(counters).isEmpty()
 	var found []inspect.RecentClient
@@ -35,8 +35,8 @@ func (k Keys) resolve(ctx context.Context, o *Options, enforcers []enforcer, lit
 	switch {
 	case len(found) == 0 && isLiteral:
 		return literal, nil
-	case len(older) > 0:
-		reason = fmt.Sprintf("these enforcers cannot find a client by its hash, because %s: %s; write the client's own value", olderEnforcers, strings.Join(older, ", "))
+	case len(dropIns) > 0:
+		reason = fmt.Sprintf("these enforcers cannot find a client by its hash, because they run the rules of envoyproxy/ratelimit: %s; write the client's own value", strings.Join(dropIns, ", "))
 	case len(found) == 0 && problem == nil:
 		o.writeNote("Note: no recent client has this hash, so it is taken as the client's own value. kubectl sluice top lists the hashes.")
 		return literal, nil

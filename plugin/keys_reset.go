@@ -95,7 +95,7 @@ func outcomeOfReset(before []*inspect.Counter, complete bool) string {
 		removed = append(removed, "a ban until "+utcText(s.bannedUntil))
 	}
 	hidesUsage := func(c *inspect.Counter) bool {
-		return c.Rate != nil && (c.Rate.FairShare && approximate(c) || takesKeysAsTyped(c) && c.Remaining == 0)
+		return c.Rate != nil && c.Rate.FairShare && approximate(c)
 	}
 	switch {
 	case removed != nil:

@@ -251,7 +251,7 @@ func TestKeysNeverGuessesAClient(t *testing.T) {
 		o := asking(e)
 		mustPrint(t, o, plugin.Top{Interval: plugin.MinInterval, Once: true}, "'"+long+"'   "+twin, clientname.Of(long).String()+"'   -")
 		fails(t, o, resetOf(shared), "several clients match")
-		mustPrint(t, o, resetOf("#12345678"), "Nothing to reset") // as in release 0.5
+		mustPrint(t, o, resetOf("#12345678"), "Nothing to reset")
 		mustPrint(t, o, resetOf("#ff00ff00"), "The reset removed")
 		mustPrint(t, o, resetOf(long), "The reset removed")
 		for name, want := range map[string]bool{twin: true, otherTwin: false, long: false, "#ff00ff00": true} {
@@ -260,19 +260,4 @@ func TestKeysNeverGuessesAClient(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestThePluginSaysWhatOlderEnforcersLack(t *testing.T) {
-	const unused = `{"namespace": "shop", "policy": "web", "limit": "l", "key": ["a"], "rate": {"requests": 5, "per": "1m", "burst": 5}, "remaining": 5}`
-	s := serve(t, map[string]string{
-		"GET /v1/state": `{"policies": [{"namespace": "shop", "name": "web"}]}`, "GET /v1/shares": `{"clients": []}`, "POST /v1/keys": unused, "PUT /v1/keys": unused,
-	})
-	var notes strings.Builder
-	o := plugin.Options{Enforcers: []string{s.URL}, Err: &notes}
-	fails(t, o, resetOf("#12345678"), "release 0.5 or earlier")
-	mustPrint(t, o, resetOf("a"), "Nothing to reset")
-	mustPrint(t, o, plugin.Top{Interval: plugin.MinInterval, Once: true})
-	if got := notes.String(); !strings.Contains(got, "need the exact key") || !strings.Contains(got, "do not list denied clients") {
-		t.Errorf("notes: %s", got)
-	}
 }

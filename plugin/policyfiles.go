@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/source/files"
+	"github.com/sluice-dev/sluice/internal/source"
 )
 
 // standardInput is the path that stands for Options.In.
@@ -22,16 +22,9 @@ const standardInput = "-"
 // policyFiles is what a command has read from its files.
 type policyFiles struct {
 	policies       []policy.Policy
-	origins        []policyOrigin // of each policy
-	subfolders     []string       // that were skipped
-	unusedDefaults bool           // a skipped pool has defaults
-}
-
-// policyOrigin is what a manifest says beyond its policy. It mirrors the values of files.Manifests.Origins, whose type is
-// internal to the enforcer.
-type policyOrigin struct {
-	pool          string
-	guessedDomain bool // the manifest has neither a namespace nor a domain
+	origins        []source.Origin // of each policy
+	subfolders     []string        // that were skipped
+	unusedDefaults bool            // a skipped pool has defaults
 }
 
 // readPolicies reads files and folders. With -R or standard input, they are the manifests of a cluster. Otherwise each path is
@@ -45,34 +38,16 @@ func readPolicies(ctx context.Context, o *Options, paths []string, recursive boo
 		return f, f.add(ctx, o.clusterInput(paths, recursive))
 	}
 	for _, path := range paths {
-		if err := f.add(ctx, files.Input{Paths: []string{path}, Namespace: o.Namespace}); err != nil {
+		if err := f.add(ctx, source.Input{Paths: []string{path}, Namespace: o.Namespace}); err != nil {
 			return nil, err
 		}
 	}
 	return f, nil
 }
 
-// readForDomain is readPolicies for a command with --domain. Up to release 0.5, policies without a namespace were in default
-// even with -n. They still are if no policy would have the domain otherwise.
-func readForDomain(ctx context.Context, o *Options, paths []string, recursive bool, domain string) (*policyFiles, error) {
-	read, err := readPolicies(ctx, o, paths, recursive)
-	if err != nil || domain == "" || o.Namespace == "" || read.hasDomain(domain) || slices.Contains(paths, standardInput) {
-		return read, err
-	}
-	if inDefault, err := readPolicies(ctx, &Options{}, paths, recursive); err == nil && inDefault.hasDomain(domain) {
-		o.note("Note: policies without a namespace were read as in the namespace default, because --domain names one of them.")
-		return inDefault, nil
-	}
-	return read, nil
-}
-
-func (f *policyFiles) hasDomain(domain string) bool {
-	return slices.ContainsFunc(f.policies, func(p policy.Policy) bool { return p.Domain == domain })
-}
-
 // clusterInput selects the manifests of a cluster.
-func (o *Options) clusterInput(paths []string, recursive bool) files.Input {
-	return files.Input{Paths: paths, Stdin: o.In, Recursive: recursive, Namespace: o.Namespace, UsePools: true}
+func (o *Options) clusterInput(paths []string, recursive bool) source.Input {
+	return source.Input{Paths: paths, Stdin: o.In, Recursive: recursive, Namespace: o.Namespace, UsePools: true}
 }
 
 func checkStdinOnce(paths []string) error {
@@ -83,8 +58,8 @@ func checkStdinOnce(paths []string) error {
 }
 
 // add reads an input, which must have policies, and only valid ones.
-func (f *policyFiles) add(ctx context.Context, in files.Input) error {
-	m, err := files.Read(ctx, in)
+func (f *policyFiles) add(ctx context.Context, in source.Input) error {
+	m, err := source.Read(ctx, in)
 	switch {
 	case err != nil:
 		return err
@@ -100,7 +75,7 @@ func (f *policyFiles) add(ctx context.Context, in files.Input) error {
 		f.policies = append(f.policies, d.Policies...)
 		for i := range d.Policies {
 			origin := m.Origins[types.NamespacedName{Namespace: d.Policies[i].Namespace, Name: d.Policies[i].Name}]
-			f.origins = append(f.origins, policyOrigin{origin.Pool, origin.GuessedDomain})
+			f.origins = append(f.origins, origin)
 		}
 	}
 	f.subfolders = append(f.subfolders, m.Subfolders...)

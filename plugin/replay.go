@@ -117,7 +117,7 @@ func (c Replay) loadTables(ctx context.Context, o *Options, snapshot *policy.Sna
 
 // loadPolicies compiles the policies of all Files together.
 func (c Replay) loadPolicies(ctx context.Context, o *Options) (*policy.Snapshot, error) {
-	read, err := readForDomain(ctx, o, c.Files, c.Recursive, c.Domain)
+	read, err := readPolicies(ctx, o, c.Files, c.Recursive)
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func sumClients(samples []*inspect.Shares) map[inspect.Name][]inspect.Share {
 			sum := &all[c.Name][i]
 			sum.Asked += c.Asked
 			sum.Denied += c.Denied
-			if sum.PlainKey == nil { // enforcers of older releases send none
+			if sum.PlainKey == nil {
 				sum.PlainKey = c.PlainKey
 			}
 		}

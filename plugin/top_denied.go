@@ -14,42 +14,36 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
 )
 
-// olderEnforcers is the reason why some enforcers know no recent clients.
-const olderEnforcers = "they run release 0.5 or earlier, or the rules of envoyproxy/ratelimit"
-
 // askRecent returns the recent clients of a pool, and the names of the enforcers that keep none.
-func askRecent(ctx context.Context, enforcers []enforcer) (_ *inspect.Recent, older []string, _ error) {
+func askRecent(ctx context.Context, enforcers []enforcer) (_ *inspect.Recent, dropIns []string, _ error) {
 	answers, problem := askAll[inspect.Shares](ctx, enforcers, http.MethodGet, "/v1/shares?recent=true", nil)
 	var all []*inspect.Recent
 	for i, a := range answers {
 		switch {
 		case a == nil:
 		case a.Recent == nil:
-			older = append(older, enforcers[i].name)
+			dropIns = append(dropIns, enforcers[i].name)
 		default:
 			all = append(all, a.Recent)
 		}
 	}
-	return inspect.JoinRecent(all...), older, problem
+	return inspect.JoinRecent(all...), dropIns, problem
 }
 
 // recentClients returns those of the selected limits, and a note for each reason why some may be missing.
 func recentClients(ctx context.Context, scopes []scope) (_ *inspect.Recent, notes []string) {
 	var all []*inspect.Recent
-	var older []string
+	var dropIns []string
 	var problem error
 	for _, s := range scopes {
 		recent, names, err := askRecent(ctx, s.enforcers)
 		all = append(all, recent.Of(func(n inspect.Name) bool { return s.selects(n.Namespace, n.Policy) }))
-		older = append(older, names...)
+		dropIns = append(dropIns, names...)
 		problem = errors.Join(problem, err)
 	}
 	joined := inspect.JoinRecent(all...)
-	if len(older) > 0 {
-		notes = append(notes, fmt.Sprintf("These enforcers do not list denied clients, because %s: %s.", olderEnforcers, strings.Join(older, ", ")))
-	}
-	if joined.OldGuests > 0 {
-		notes = append(notes, fmt.Sprintf("The denied clients of %s are missing: release 0.5 and earlier do not list them.", counted(joined.OldGuests, "Envoy module")))
+	if len(dropIns) > 0 {
+		notes = append(notes, fmt.Sprintf("These enforcers do not list denied clients, because they run the rules of envoyproxy/ratelimit: %s.", strings.Join(dropIns, ", ")))
 	}
 	if problem != nil && ctx.Err() == nil {
 		notes = append(notes, fmt.Sprintf("Denied clients may be missing: %v", problem))

@@ -11,8 +11,8 @@ import (
 var blockersCommand = command{
 	name:    "blockers",
 	summary: "list the objects that block a rollback",
-	usage: `Lists the policies, pools and Gateways that block a rollback, because they use something
-that the earlier release lacks. After a rollback, such a policy can stay Ready without any
+	usage: `Lists the policies that block a rollback, because they use something that
+the earlier release lacks. After a rollback, such a policy can stay Ready without any
 effect. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API
 server hides those fields.
 
@@ -21,9 +21,9 @@ Usage:
 
 Examples:
   kubectl sluice blockers 0.9
-  kubectl sluice blockers 0.7 -n shop
+  kubectl sluice blockers 0.9 -n shop
 `,
-	namespace: "`namespace` of the policies (default: all, and the pools and Gateways)",
+	namespace: "`namespace` of the policies (default: all)",
 	read: func(*pflag.FlagSet) func([]string) (plugin.Command, error) {
 		return func(args []string) (plugin.Command, error) {
 			if len(args) != 1 {

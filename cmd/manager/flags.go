@@ -85,7 +85,7 @@ func parse(args []string, out io.Writer) (*flags, error) {
 	if set.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q: the manager takes flags only", strings.Join(set.Args(), " "))
 	}
-	// A patch that was written for release 0.5 may replace all variables of config/manager. The kubelet
+	// A patch may replace all variables of config/manager. The kubelet
 	// then leaves the reference as it is.
 	if f.namespace == "$(MANAGER_NAMESPACE)" {
 		f.namespace = defaultNamespace

@@ -26,7 +26,7 @@ type reviewers struct {
 	log       logr.Logger
 }
 
-// NeedLeaderElection is false, because in an upgrade from release 0.5 the leader does not do this.
+// NeedLeaderElection is false, because new enforcers need this before their manager leads.
 func (reviewers) NeedLeaderElection() bool { return false }
 
 // Start implements manager.Runnable.

@@ -21,8 +21,6 @@ data:
       return {status = "Progressing", message = message.Reconciling}
     elseif status.Ready == "True" then
       return {status = "Healthy", message = message.Ready}
-    elseif status.Accepted == "False" then -- up to release 0.5, policies have no condition Stalled
-      return {status = "Degraded", message = message.Ready}
     end
     return {status = "Progressing", message = message.Ready}
   resource.customizations.health.sluice.dev_EnforcerPool: *health

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 func TestTheCurrentFormatsAreThoseOfTheCode(t *testing.T) {
@@ -17,10 +16,11 @@ func TestTheCurrentFormatsAreThoseOfTheCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := regexp.MustCompile(`(?m)^\| (\d+\.\d+) \|`).FindStringSubmatch(read(t, "docs/releasing.md"))[1]
+	revision := regexp.MustCompile(`\trevision = (\d+)`).FindStringSubmatch(read(t, "enforcer/internal/cluster/membership/revision.go"))[1]
 	page := read(t, "docs/formats.md")
 	for _, want := range []string{
-		fmt.Sprintf("| messages between nodes | revision %d | %s can share a pool", gossip.NewestRevision(), last),
-		fmt.Sprintf("| the policy document | up to version %d,", policy.NewestVersion()),
+		fmt.Sprintf("| messages between nodes | revision %s | %s can share a pool", revision, last),
+		fmt.Sprintf("| the policy document | version %d |", policy.NewestVersion),
 		fmt.Sprintf("| the PostgreSQL schema | version %d |", len(migrations)),
 	} {
 		if !strings.Contains(page, want) {

@@ -9,23 +9,21 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 )
 
 // addSilentPeer adds a node that seems to be alive, and never answers.
-func addSilentPeer(f *Frontend, revision uint8) {
-	peer := gossip.Member{Name: "b", Address: "b", State: gossip.Alive, Revision: revision}
+func addSilentPeer(f *Frontend) {
+	peer := gossip.Member{Name: "b", Address: "b", State: gossip.Alive}
 	f.Engine.SetView(f.Runner.now(), gossip.View{Expected: 2, Members: []gossip.Member{peer}})
 }
 
 func TestNoBalanceWithoutAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, req := alone(t, perYear(100))
-		addSilentPeer(f, gossip.NewestRevision())
+		addSilentPeer(f)
 		began := time.Now()
 		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) != updateTimeout.Duration() {
 			t.Errorf("%v, %v after %v", all, err, time.Since(began))
@@ -36,7 +34,7 @@ func TestNoBalanceWithoutAnAnswer(t *testing.T) {
 func TestNoBalanceOfSlotsWithoutTheirOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, req := alone(t, slices.Repeat([]policy.Limit{oneSlot("1h")}, hold.MaxSlots)...) // the peer owns some
-		addSilentPeer(f, gossip.NewestRevision())
+		addSilentPeer(f)
 		began := time.Now()
 		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) > updateTimeout.Duration() {
 			t.Errorf("%v, %v after %v", all, err, time.Since(began))
@@ -55,18 +53,6 @@ func TestABalanceDoesNotClaimAFairShare(t *testing.T) {
 	}
 	if shares := slices.Collect(maps.Values(f.Engine.Report().Shares)); len(shares) != 1 || shares[0].Active != 0 {
 		t.Errorf("the capacities are %+v, want one without clients", shares)
-	}
-}
-
-func TestAMixedPoolHasNoRecords(t *testing.T) {
-	f, req := alone(t, perYear(100))
-	addSilentPeer(f, 1)
-	if all, err := f.Balances(req); err != nil || len(all) != 1 || !all[0].Approximate || all[0].Left != 100 {
-		t.Errorf("the balances are %+v, %v", all, err)
-	}
-	_, restored := f.Engine.RestoreRecords(f.Runner.now(), f.Engine.Seed().Value, nil)
-	if adopted := f.Engine.AdoptSeed(f.Runner.now(), match.Seed{1}); !errors.Is(adopted, engine.ErrMixedPool) || !errors.Is(restored, engine.ErrMixedPool) {
-		t.Errorf("adopting a seed: %v; restoring: %v", adopted, restored)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // logIn starts some logins at once, spread over some nodes. All that are admitted then end at once with a status.
@@ -56,7 +55,7 @@ func TestFiveFailedLoginsBanAClientAtEveryNode(t *testing.T) {
 			p.Run(limit.Minute) // the quota has reset
 			p.add(snapshot)
 			p.add(snapshot)
-			p.announce(gossip.NewestRevision(), limit.Second)
+			p.announce(limit.Second)
 			if banned := p.logIn(p.nodes, 100, 200); failed != 5 || banned != 0 {
 				t.Errorf("%d wrong passwords were tried, and %d logins during the ban; want 5 and 0", failed, banned)
 			}

@@ -11,7 +11,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 )
 
@@ -61,7 +60,7 @@ func (p *simulatedPool) setPolicy(limits ...policy.Limit) {
 // crashLast stops the last node, and lets the others notice that.
 func (p *simulatedPool) crashLast() {
 	p.nodes = p.nodes[:len(p.nodes)-1]
-	p.announce(gossip.NewestRevision(), 4*limit.Second)
+	p.announce(4 * limit.Second)
 }
 
 // expectUsed compares the balances at the first node. No hold may be open.
@@ -199,7 +198,7 @@ func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
 		"more nodes": func(p *simulatedPool, _ policy.Limit) {
 			for range 3 {
 				p.add(p.nodes[0].Snapshot())
-				p.announce(gossip.NewestRevision(), 2*limit.Second)
+				p.announce(2 * limit.Second)
 			}
 		},
 		"another cost": func(p *simulatedPool, l policy.Limit) {
@@ -211,10 +210,6 @@ func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
 			p.setPolicy(l, other)
 		},
 		"another limit loses its records": func(p *simulatedPool, l policy.Limit) { p.setPolicy(l, short) },
-		"a rollback and an upgrade": func(p *simulatedPool, _ policy.Limit) {
-			p.announce(1, limit.Second)
-			p.announce(gossip.NewestRevision(), 4*limit.Second)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			forSharings(t, daily(1000, "usage.output"), func(t *testing.T, l policy.Limit) {
@@ -254,7 +249,7 @@ func TestAKeptEstimateReachesTheRecordThatItsLimitHasLost(t *testing.T) {
 	})
 }
 
-// Neither FairShare nor a pool with an earlier release has records.
+// FairShare has no records, unlike the limit beside it.
 func TestResponseCostsWithoutRecords(t *testing.T) {
 	fair := policy.Limit{Algorithm: policy.FairShare, Rate: policy.Rate{Requests: 1000, Per: "24h"}, Key: []string{"request.host"}, Cost: "usage.output * 2"}
 	for name, end := range map[string]func(*simulatedPool, *Reserve){
@@ -269,7 +264,6 @@ func TestResponseCostsWithoutRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newSimulatedPool(t, 3, compile(t, daily(1000, "usage.output"), fair, policy.Limit{InFlight: &policy.InFlight{Requests: 2, Timeout: "1m"}}))
-			p.announce(1, limit.Second)
 			end(p, p.open(0))
 			p.Run(2 * limit.Second)
 			var ans request.Answer

@@ -241,7 +241,7 @@ func TestALocalLimitCannotHaveAResponseCost(t *testing.T) {
 	l := daily(5, failedLogin)
 	l.Name = "logins"
 	l.Sharing = "Local"
-	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
+	_, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
 	if err == nil || !strings.Contains(err.Error(), "remove sharing: Local") {
 		t.Errorf("the error is %v", err)
 	}

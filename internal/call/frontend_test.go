@@ -22,7 +22,7 @@ func compile(t *testing.T, limits ...policy.Limit) *policy.Snapshot {
 	for i := range limits {
 		limits[i].Name = fmt.Sprint("limit-", i)
 	}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Limits: limits, Usage: policy.OpenAI,
 	}}})
 	if err != nil {

@@ -33,7 +33,7 @@ func newSeededPool(t *testing.T, seed uint64, size int, snapshot *policy.Snapsho
 	for range size {
 		p.add(snapshot)
 	}
-	p.announce(gossip.NewestRevision(), 4*limit.Second)
+	p.announce(4 * limit.Second)
 	return p
 }
 
@@ -83,16 +83,16 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 	})
 }
 
-// announce makes the nodes see each other with a revision, and lets some time pass.
-func (p *simulatedPool) announce(revision uint8, wait limit.Span) {
+// announce makes the nodes see each other, and lets some time pass.
+func (p *simulatedPool) announce(wait limit.Span) {
 	for i := range p.nodes {
-		p.announceTo(i, revision)
+		p.announceTo(i)
 	}
 	p.Run(wait)
 }
 
 // announceTo makes one node see all others, of which some may be leaving.
-func (p *simulatedPool) announceTo(node int, revision uint8, leaving ...int) {
+func (p *simulatedPool) announceTo(node int, leaving ...int) {
 	v := gossip.View{Expected: len(p.nodes), Leaving: slices.Contains(leaving, node)}
 	for i := range p.nodes {
 		state := gossip.Alive
@@ -100,7 +100,7 @@ func (p *simulatedPool) announceTo(node int, revision uint8, leaving ...int) {
 			state = gossip.Leaving
 		}
 		if name := fmt.Sprint(i); i != node {
-			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: state, Revision: revision})
+			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: state})
 		}
 	}
 	p.nodes[node].SetView(p.Now(), v)

@@ -10,7 +10,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -162,7 +161,7 @@ func TestAFullPoolHandsOverTheCountsOfOthers(t *testing.T) {
 		p.flood("other." + kind)
 	}
 	p.add(p.nodes[0].Snapshot())
-	p.announce(gossip.NewestRevision(), 5*limit.Second)
+	p.announce(5 * limit.Second)
 	p.wantUsedUp("shop", "old")
 	p.use("shop", "new")
 }

@@ -33,7 +33,7 @@ func silentOwner(t *testing.T, unreachable string) (*Frontend, *request.Request)
 // silentAfter is silentOwner for an owner that answers for a second, and then until a condition holds.
 func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, limit.Instant) bool) (*Frontend, *request.Request) {
 	t.Helper()
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: []policy.Limit{{
 			Name: "client", Key: []string{"request.headers['x-api-key']"}, Algorithm: policy.TokenBucket,
 			Rate: policy.Rate{Requests: 1000, Per: "1h"}, Sharing: "Exact", OnUnreachable: unreachable,

@@ -57,3 +57,13 @@ func TestAHealthyPoolKnowsThatAHoldDoesNotExist(t *testing.T) {
 		}
 	}
 }
+
+// settleEverywhere repeats a settlement at each node.
+func (p *simulatedPool) settleEverywhere(holds Holds, cost limit.Amount, want error) {
+	p.t.Helper()
+	for i, e := range p.nodes {
+		if err := p.run(NewSettle(e, holds, cost, p.Rand().Uint64())); !errors.Is(err, want) {
+			p.t.Errorf("the settlement at node %d: %v, want %v", i, err, want)
+		}
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // besideOwner returns a pool with a limit of one login, and the front end of a node that does not own its counter. The key of
@@ -66,14 +65,5 @@ func TestACallerThatLeavesKeepsNoApprovedToken(t *testing.T) {
 		if ans.Outcome != request.Admitted {
 			t.Errorf("%s: the next login is %v", name, ans.Outcome)
 		}
-	}
-}
-
-func TestAPoolWithRelease05AsksNobody(t *testing.T) {
-	p, f, login := besideOwner(t)
-	p.announce(gossip.MaxRevision+1, limit.Second)
-	var ans request.Answer
-	if !f.decideDirectly(login, &ans) || ans.Outcome != request.Admitted || f.Engine.Report().Approvals.NoOwner != 1 {
-		t.Errorf("the login is %v, and the questions are %+v", ans.Outcome, f.Engine.Report().Approvals)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
@@ -79,7 +78,7 @@ func TestARolloutKeepsWhatACostlyRequestHasSaved(t *testing.T) {
 				leaving = append(leaving, c.owner())
 			}
 			for _, node := range c.Rand().Perm(len(c.nodes)) {
-				c.announceTo(node, gossip.NewestRevision(), leaving...)
+				c.announceTo(node, leaving...)
 				c.Run(limit.Span(c.Rand().Int64N(int64(120 * ms))))
 			}
 		}
@@ -265,7 +264,7 @@ func TestRevisedEstimatesKeepTheRateThroughACrash(t *testing.T) {
 	for _, ownerCrashes := range []bool{true, false} {
 		p := &population{crowd: crowdWhoseLastNodeOwns(t, ownerCrashes, modelRate(10_000, 40_000))}
 		p.in(20, func() { p.nodes = p.nodes[:2] })
-		p.in(22, func() { p.announce(gossip.NewestRevision(), 0) })
+		p.in(22, func() { p.announce(0) })
 		g := &group{name: "a", rate: 20, length: 3, usage: 2000, expected: 4000}
 		p.play(0, 60, g)
 		if used := 60 * g.tokens / 640_000; used > 1.07 || used < .8 { // a new owner may begin with a full bucket

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
@@ -48,7 +47,7 @@ func TestWaitingRequestsSurviveACrash(t *testing.T) {
 		}
 		c.nodes = c.nodes[:2]
 		c.Run(2 * limit.Second)
-		c.announce(gossip.NewestRevision(), 0)
+		c.announce(0)
 		parts := c.measure(10*limit.Second, 20)
 		if busy := 20 * (parts["greedy"] + parts["modest"]); busy < float64(20-lost)-1.5 || c.mostInUse > 20 || len(c.denied("modest")) > 0 {
 			t.Errorf("owner crashes: %v: %.1f slots are busy after %d were lost, %d at most, and %d modest requests failed",
@@ -114,19 +113,6 @@ func TestWaitingRequestsCostOneMessageForEachNode(t *testing.T) {
 	}
 }
 
-// Nodes of an earlier release drop a whole frame with an entry that they don't know.
-func TestAnOlderOwnerDeniesAtOnce(t *testing.T) {
-	c := waitingCrowd(t, capacity(1))
-	c.announce(gossip.Revision, 4*limit.Second)
-	c.send("a", 0, limit.Minute, nil)
-	c.Run(10 * ms)
-	v := c.send("b", (c.owner()+1)%3, ms, nil)
-	c.Run(10 * ms)
-	if !v.over || v.Answer.Outcome != request.Denied || v.Answer.Unavailable() {
-		t.Errorf("the request is still waiting, or got %+v", v.Answer.Verdict)
-	}
-}
-
 func TestAWaitWithoutTheOwner(t *testing.T) {
 	for mode, admits := range map[string]bool{"Deny": false, "Admit": true, "LocalShare": true} {
 		l := capacity(3)
@@ -180,7 +166,7 @@ func TestASlotThatACrashHasTakenIsNotItsClientsShare(t *testing.T) {
 		c.Run(limit.Second)
 		c.nodes = c.nodes[:2]
 		c.Run(2 * limit.Second)
-		c.announce(gossip.NewestRevision(), 0)
+		c.announce(0)
 		if parts := c.measure(5*limit.Second, 3); parts["plain"] < .2 || parts["gold"] < .6 {
 			t.Errorf("owner crashes: %v: the parts of the other slots are %v", ownerCrashes, parts)
 		}
@@ -193,7 +179,7 @@ func TestAShortWaitOutlastsAHandOver(t *testing.T) {
 	c.maxWait = 100 * ms
 	claims := c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == hold.Version })
 	c.nodes = c.nodes[:2]
-	c.announce(gossip.NewestRevision(), 10*ms)
+	c.announce(10 * ms)
 	first := c.send("a", 0, limit.Minute, nil)
 	c.Run(200 * ms)
 	claims.Stop()
@@ -214,7 +200,7 @@ func TestARequestWaitsLongerWhileAnEnforcerIsMissing(t *testing.T) {
 	for expected, want := range map[int]limit.Span{2: lease.Patience, 3: busyTimeout} {
 		c := newCrowd(newSimulatedPool(t, 2, compile(t, capacity(1))))
 		c.maxWait = 0
-		peer := gossip.Member{Name: "1", Address: "1", State: gossip.Alive, Revision: gossip.NewestRevision()}
+		peer := gossip.Member{Name: "1", Address: "1", State: gossip.Alive}
 		c.nodes[0].SetView(c.Now(), gossip.View{Expected: expected, Members: []gossip.Member{peer}})
 		c.Run(5 * limit.Second)
 		c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == hold.Version })
@@ -244,7 +230,7 @@ func TestACrashEndsNoWaitEarly(t *testing.T) {
 			c.Run(300 * ms)
 			c.nodes = c.nodes[:2]
 			c.Run(1500 * ms)
-			c.announce(gossip.NewestRevision(), 6*limit.Second)
+			c.announce(6 * limit.Second)
 			early := slices.DeleteFunc(c.ended, func(v *visit) bool { return v.granted || v.took >= 5*limit.Second })
 			if len(early) > 0 {
 				t.Errorf("%s, seed %d: %d waits end early, the first after %v: %+v", name, seed, len(early), early[0].took.Duration(), early[0].Answer.Verdict)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
@@ -271,25 +270,10 @@ func TestRequestsThatWaitForARateSurviveACrash(t *testing.T) {
 		c.Run(2 * limit.Second)
 		c.nodes = c.nodes[:2]
 		c.Run(2 * limit.Second)
-		c.announce(gossip.NewestRevision(), 0)
+		c.announce(0)
 		rate := c.tokens(5*limit.Second, (*visit).name)["greedy"]
 		if rate < 49 || c.busiestSecond() > 56 || len(c.denied("greedy")) > 0 {
 			t.Errorf("owner crashes: %v: %.1f a second afterwards, %d at most, and %d denials", ownerCrashes, rate, c.busiestSecond(), len(c.denied("greedy")))
 		}
-	}
-}
-
-// Nodes of release 0.4 get their tokens by leases, so each node keeps its own line until they have gone.
-func TestARateHoldsWhileAnOlderReleaseComesAndGoes(t *testing.T) {
-	c := waitingCrowd(t, bucket("Exact"))
-	c.loops("a", anyNode, 6, ms)
-	for _, revision := range []uint8{gossip.MaxRevision, gossip.NewestRevision(), gossip.MaxRevision} {
-		c.announce(revision, 0)
-		if rate := c.tokens(5*limit.Second, (*visit).name)["a"]; math.Abs(rate-10) > .7 {
-			t.Errorf("revision %d: %.1f requests a second", revision, rate)
-		}
-	}
-	if most := c.busiestSecond(); most > 15 {
-		t.Errorf("one second has %d requests", most)
 	}
 }

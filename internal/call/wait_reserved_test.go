@@ -5,7 +5,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 func reserved(client string, minimum int64) policy.Override {
@@ -54,7 +53,7 @@ func TestSlotsStayReservedWhenThePoolChanges(t *testing.T) {
 	c.loops("streams", anyNode, 10, 5*limit.Minute)
 	for range 3 {
 		c.add(compile(t, l))
-		c.announce(gossip.NewestRevision(), 4*limit.Second)
+		c.announce(4 * limit.Second)
 		c.expectInUse("with another enforcer", 7)
 	}
 	c.setPolicy(capacity(8))

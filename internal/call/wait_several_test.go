@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -20,18 +19,14 @@ func slotsOfEach(slots int64) policy.Limit {
 }
 
 func TestBurstsWaitAtBothLimits(t *testing.T) {
-	for _, revision := range []uint8{gossip.NewestRevision(), gossip.MaxRevision} {
-		for _, limits := range [][]policy.Limit{{capacity(8), slotsOfEach(2)}, {slotsOfEach(2), capacity(8)}} {
-			c := waitingCrowd(t, limits...)
-			c.announce(revision, limit.Second)
-			for i := range 40 {
-				c.send(fmt.Sprint(i/8), anyNode, shortWork, nil)
-			}
-			c.Run(5 * limit.Second)
-			admitted := len(c.waits())
-			if c.mostInUse > 8 || admitted < 40 && revision == gossip.NewestRevision() || admitted < 20 {
-				t.Errorf("revision %d: %d of 40 requests are admitted, up to %d at once", revision, admitted, c.mostInUse)
-			}
+	for _, limits := range [][]policy.Limit{{capacity(8), slotsOfEach(2)}, {slotsOfEach(2), capacity(8)}} {
+		c := waitingCrowd(t, limits...)
+		for i := range 40 {
+			c.send(fmt.Sprint(i/8), anyNode, shortWork, nil)
+		}
+		c.Run(5 * limit.Second)
+		if admitted := len(c.waits()); c.mostInUse > 8 || admitted < 40 {
+			t.Errorf("%d of 40 requests are admitted, up to %d at once", admitted, c.mostInUse)
 		}
 	}
 }
@@ -197,21 +192,6 @@ func TestEquallyTightLimitsRarelyMoveALongQueue(t *testing.T) {
 		t.Logf("%.1f moves for each grant; %.1f and %.1f calls a second", moves, a.calls, b.calls)
 		if moves > 1.5 || min(a.calls, b.calls) < .7*78/2 || a.denials+b.denials > 0 || p.mostInUse > 16 {
 			t.Errorf("seed %d: %.1f moves for each grant, and up to %d slots: %+v, %+v", seed, moves, p.mostInUse, a, b)
-		}
-	}
-}
-
-// Nodes of release 0.5 always stop for tokens first, so all others must do the same.
-func TestLoadsDecideOnlyWhileAllNodesKnowThem(t *testing.T) {
-	const revisionOfRelease5 = 10
-	p := trial{t, 1}.pool(capacity(8), callRate(50, 5))
-	for _, revision := range []uint8{gossip.NewestRevision(), revisionOfRelease5, gossip.NewestRevision()} {
-		p.announce(revision, 12*limit.Second)
-		short := &group{name: "short", length: .4, workers: 20, end: 30}
-		long := &group{name: "long", length: 4, workers: 20, end: 30}
-		p.play(15, 30, short, long)
-		if isFair := short.slots > 3.5; isFair == (revision == revisionOfRelease5) || short.slots+long.slots < 7.5 || p.mostInUse > 8 {
-			t.Errorf("revision %d: the clients have %.1f and %.1f slots, and up to %d together", revision, short.slots, long.slots, p.mostInUse)
 		}
 	}
 }

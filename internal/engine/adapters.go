@@ -84,21 +84,13 @@ func (p hitProtocol) Receive(now limit.Instant, from string, frame []byte, out p
 	return p.Node.Receive(now, from, frame, out)
 }
 
-// recordProtocol wraps the protocol of package record. It hides the peers whose release has no records, and tells package
-// lease when a record that it waits for has arrived.
+// recordProtocol wraps the protocol of package record. It tells package lease when a record that it waits for has arrived.
 type recordProtocol struct {
 	*record.Node
 	engine *Engine
 }
 
-func (p recordProtocol) SetView(now limit.Instant, v *pool.View) {
-	p.Node.SetView(now, p.engine.upgrade.viewOfRecords(v, p.engine.meters.rules().Bans != nil))
-}
-
 func (p recordProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
-	if p.engine.upgrade.mixed && p.Len() == 0 && p.engine.meters.rules().Bans == nil {
-		return limit.Forever
-	}
 	defer p.passKnown(now, out)
 	return p.Node.Tick(now, out)
 }

@@ -22,9 +22,8 @@ type slowQuota struct {
 	others []int
 }
 
-func newSlowQuota(t *testing.T, seed uint64, revision uint8) *slowQuota {
+func newSlowQuota(t *testing.T, seed uint64) *slowQuota {
 	q := &slowQuota{exactQuota: newExactQuota(t, seed, 3, lossless)}
-	q.revision = revision
 	for i, e := range q.nodes {
 		e.SetView(q.Now(), q.view(i))
 	}
@@ -71,27 +70,22 @@ func (q *slowQuota) wantUsedUp() {
 }
 
 func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
-	for _, c := range []struct {
-		revision    uint8
-		least, most int
-	}{{gossip.NewestRevision(), 0, 20}, {lastRevision, 120, 120}} {
-		q := newSlowQuota(t, 1, c.revision)
-		waits := 0
-		for i := range 180 {
-			if _, waited := q.spend(i%3, 1); waited {
-				waits++
-			}
-			q.Run(limit.Second)
+	q := newSlowQuota(t, 1)
+	waits := 0
+	for i := range 180 {
+		if _, waited := q.spend(i%3, 1); waited {
+			waits++
 		}
-		if waits < c.least || waits > c.most {
-			t.Errorf("revision %d: %d of 180 requests waited, want %d to %d", c.revision, waits, c.least, c.most)
-		}
-		q.finish()
+		q.Run(limit.Second)
 	}
+	if waits > 20 {
+		t.Errorf("%d of 180 requests waited, want at most 20", waits)
+	}
+	q.finish()
 }
 
 func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q := newSlowQuota(t, 1)
 	q.Run(2 * limit.Minute)
 	for request := range 4 {
 		q.spend(q.others[request%2], 1)
@@ -104,44 +98,6 @@ func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
 		q.Run(10 * limit.Second)
 	}
 	q.finish()
-}
-
-// lastRevision is that of release 0.5, in which each request of a rare client asks the owner.
-const lastRevision = 10
-
-// After midnight, and after a change of the pool, each client asks once at each enforcer. That must cost less than a lease.
-func TestAWaveOfQuestionsCostsLessThanLeases(t *testing.T) {
-	const clients = 300
-	l := perClient("client", 100_000, "8760h", 0)
-	l.Sharing = "Exact"
-	traffic := func(revision uint8, between func(*pool)) (frames, bytes uint64) {
-		p := newPool(t, 1, 3, lossless, compile(t, l))
-		p.setRevision(revision)
-		p.Run(5 * limit.Second)
-		callAll := func() {
-			for i := range 3 * clients {
-				p.askAndWait(i/clients, client(fmt.Sprint(i%clients)), func(*request.Answer, limit.Span) {})
-				p.Run(2 * limit.Millisecond)
-			}
-			p.Run(8 * limit.Second)
-		}
-		callAll()
-		callAll()
-		between(p)
-		p.Run(limit.Second)
-		frames = p.Frames
-		bytes = p.Bytes
-		callAll()
-		return p.Frames - frames, p.Bytes - bytes
-	}
-	newView := func(p *pool) { p.setRevision(p.revision) }
-	leaseFrames, leaseBytes := traffic(lastRevision, newView)
-	frames, bytes := traffic(gossip.NewestRevision(), newView)
-	calmFrames, calmBytes := traffic(gossip.NewestRevision(), func(*pool) {})
-	t.Logf("frames and bytes: leases %d, %d; wave %d, %d; calm %d, %d", leaseFrames, leaseBytes, frames, bytes, calmFrames, calmBytes)
-	if frames > leaseFrames || bytes > leaseBytes || calmFrames >= frames {
-		t.Error("want the most traffic with leases, and the least in a calm pool")
-	}
 }
 
 // Slow clients have allowances at all nodes. During an event, each suddenly asks one node for the whole rest of its quota, and
@@ -210,7 +166,7 @@ func TestAllowancesWithholdNothingFromASuddenClient(t *testing.T) {
 	for node := range 3 {
 		for _, cost := range []limit.Amount{1, 300, dailyQuota} {
 			t.Run(fmt.Sprintf("cost %d at node %d", cost, node), func(t *testing.T) {
-				q := newSlowQuota(t, 1, gossip.NewestRevision())
+				q := newSlowQuota(t, 1)
 				for q.admitted < dailyQuota {
 					if admitted, _ := q.spend(node, min(cost, dailyQuota-q.admitted)); !admitted {
 						t.Fatalf("denied after %d tokens", q.admitted)
@@ -223,7 +179,7 @@ func TestAllowancesWithholdNothingFromASuddenClient(t *testing.T) {
 }
 
 func TestALostRecallIsRepeated(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q := newSlowQuota(t, 1)
 	q.Split([]string{q.addrs[q.others[0]]})
 	q.At(q.Now().Add(lease.Patience/3), q.Heal)
 	q.spend(q.owner, dailyQuota-q.admitted)
@@ -232,7 +188,7 @@ func TestALostRecallIsRepeated(t *testing.T) {
 
 func TestACrashLosesNoOlderUsageOfAnAllowance(t *testing.T) {
 	for i := range 2 {
-		q := newSlowQuota(t, 1, gossip.NewestRevision())
+		q := newSlowQuota(t, 1)
 		if _, waited := q.spend(q.others[i], 1); waited {
 			t.Fatal("the node has no allowance")
 		}
@@ -248,7 +204,7 @@ func TestACrashLosesNoOlderUsageOfAnAllowance(t *testing.T) {
 
 // Membership does not notice that the node is cut off, so it goes on using its allowance.
 func TestAnAllowanceThatCannotBeRecalledStaysWithheld(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q := newSlowQuota(t, 1)
 	q.Split([]string{q.addrs[q.others[0]]})
 	q.send(3*limit.Second, q.owner, q.others[1])
 	q.send(100*limit.Millisecond, q.others[0])
@@ -259,7 +215,7 @@ func TestAnAllowanceThatCannotBeRecalledStaysWithheld(t *testing.T) {
 
 func TestAllowancesWithANewOwner(t *testing.T) {
 	forSeeds(t, 3, func(t *testing.T, seed uint64) {
-		q := newSlowQuota(t, seed, gossip.NewestRevision())
+		q := newSlowQuota(t, seed)
 		q.kill(q.owner)
 		q.send(2*limit.Second, q.others...)
 		q.boot(q.owner)
@@ -271,7 +227,7 @@ func TestAllowancesWithANewOwner(t *testing.T) {
 // A settlement or another pool can use up a quota without any request for the owner.
 func TestUsageThatOnlyTheRecordShowsEndsAllowances(t *testing.T) {
 	for node := range 3 {
-		q := newSlowQuota(t, 1, gossip.NewestRevision())
+		q := newSlowQuota(t, 1)
 		q.nodes[node].Records().Add(q.Now(), q.key, q.rule, dailyQuota-q.admitted)
 		q.admitted = dailyQuota
 		q.Run(100 * limit.Millisecond)
@@ -307,7 +263,7 @@ func TestAnAllowanceEndsWithItsWindow(t *testing.T) {
 }
 
 func TestUnusedAllowancesDoNotBecomeUsageWithoutRecords(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q := newSlowQuota(t, 1)
 	typo := perClient("client", dailyQuota, "1m", 0)
 	typo.Algorithm = policy.FixedWindow
 	for _, snapshot := range []*policy.Snapshot{withExactSharing(compile(t, typo)), q.snapshot} {

@@ -79,11 +79,8 @@ func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *ma
 func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchResult, ban *record.Rule) decide.Reading {
 	p := e.paramsOf(r)
 	cost := min(m.Cost, p.Burst())
-	var state decide.State
-	if r.rule != nil {
-		state = e.records.Look(now, m.Key, r.rule)
-	}
-	hasAllUsage := r.kind == ruleset.Recorded || r.rule != nil && e.records.Keeps(m.Key)
+	state := e.records.Look(now, m.Key, r.rule)
+	hasAllUsage := r.kind == ruleset.Recorded || e.records.Keeps(m.Key)
 	if !hasAllUsage { // at worst, the client has used all its tokens just before the ban
 		began := now.Add(r.banLeft - ban.Params.Per())
 		if empty := p.Debit(decide.State{}, began, p.Burst()); p.RetryAfter(empty, now, cost) > p.RetryAfter(state, now, cost) {
@@ -121,10 +118,6 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		}
 		switch charged := r.isCharged(m, allowed); {
 		case r.admits && !ban.BansAtLastToken(e.paramsOf(r)):
-		case r.rule == nil:
-			if e.looksUsedUp(now, s, m, r, charged) {
-				r.banLeft = e.records.BanDenied(now, m.Key, r.rule, ban)
-			}
 		case charged && r.reading.Remaining == 0:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
 		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
@@ -144,20 +137,6 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 		}
 		showBan(r)
 	}
-}
-
-// looksUsedUp reports whether to ban a client in a mixed pool, where there is no record to check. charged says whether the
-// limit has charged the request. If so, a cost that is not an estimate must have emptied a counter in the store. If not, the
-// limit must have denied the request for lack of tokens. Open holds look like usage here, so they can cause a ban too.
-func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r *matchResult, charged bool) bool {
-	if charged {
-		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)
-	}
-	lacksTokens := !r.admits && r.reading.RetryAfter != limit.Forever // a cost above the burst uses nothing up
-	if !lacksTokens {
-		return false
-	}
-	return r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost)
 }
 
 // paramsOf returns the rate and burst under which a match was decided. The match's limit must count tokens, not slots.

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -174,7 +173,6 @@ type banningPool struct{ *pool }
 
 func newBanningPool(t *testing.T, seed uint64, nodes int, l policy.Limit) banningPool {
 	p := newPoolFor(t, 2000, seed, nodes, lan, compile(t, l))
-	p.revision = gossip.NewestRevision()
 	for i, e := range p.nodes {
 		e.SetView(p.Now(), p.view(i))
 	}

@@ -5,11 +5,14 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
+
+// lateGossipTime is how long a node ignores gossip about limits that have just got records, because their usage has moved there.
+// It must be longer than all nodes take to get a policy, and longer than the 2 s that record.Node.Raise looks back.
+const lateGossipTime = 2500 * limit.Millisecond
 
 // applyRulesLocked switches the engine to a new rule set, and moves the usage of limits that gain or lose records. Engine.mu must
 // be held.
@@ -28,7 +31,7 @@ func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 		case moveToRecords:
 			e.beginRecording(now, gained(old, next))
 		case ignoreLate:
-			e.upgrade.ignoreLateGossip(now)
+			e.ignoresGossipUntil = now.Add(lateGossipTime)
 		case moveToStore, moveToLeases:
 			e.endRecording(now, gained(next, old), s == moveToLeases)
 		case updateLeases:
@@ -42,8 +45,8 @@ func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 // beginRecording carries usage from plain counters over to records when limits start to have records. The function begins selects
 // those limits.
 func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
-	e.upgrade.changes++
-	e.upgrade.quietUntil = 0
+	e.recordingsBegun++
+	e.ignoresGossipUntil = 0
 	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
@@ -71,12 +74,10 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 	// Nodes get a new policy at different times. So no node waits for the record's owner: each node starts its plain counter
 	// from its own copy of the record.
 	joined := e.gossip.Joined()
-	byCopies := !exact && !e.upgrade.mixed
 	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
 		// For an Exact limit, the backup also starts from its own copy of the record. The owner may have sent it the ledger
 		// before the new policy arrived here, and that usage then went into the record.
-		keepsLedger := exact && s.Kept
-		continuesHere := s.Owned || byCopies || keepsLedger
+		continuesHere := !exact || s.Owned || s.Kept
 		comesFromPool := !joined && !s.Written
 		if !continuesHere || comesFromPool || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
@@ -87,13 +88,11 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 			continue
 		}
 		params, _ := e.store.Rule(ref)
-		switch state := decide.Rescale(s.State, now, &s.Rule.Params, params); {
-		case exact:
+		state := decide.Rescale(s.State, now, &s.Rule.Params, params)
+		if exact {
 			e.lease.Adopt(now, id, &m.Params, state)
-		case byCopies:
+		} else {
 			e.store.Raise(now, id.Key, ref, state)
-		default:
-			e.store.Charge(now, []account.Charge{{Key: id.Key, Meter: ref, Cost: params.Used(state, now), Work: account.Again}})
 		}
 	}
 }

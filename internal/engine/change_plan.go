@@ -7,8 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-// This file puts new rules in force, and moves the counters of the limits that get or lose their records. That happens
-// with a new policy, and when a node of an earlier release joins or leaves the pool.
+// This file puts new rules in force, and moves the counters of the limits that get or lose their records.
 
 // changeStep is one step in putting new rules in force. planChange orders the steps, and applyRulesLocked runs them.
 type changeStep string
@@ -39,26 +38,23 @@ func gained(from, to *ruleset.Rules) meterSelection {
 func planChange(old, next *ruleset.Rules) (steps []changeStep) {
 	anyGained := func(from, to *ruleset.Rules) bool { // a deleted limit has no counters to move
 		gains := gained(from, to)
-		poolBeginsRecording := to.Recording && !from.Recording
-		return poolBeginsRecording || slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
+		return slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
 	}
-	begins, ends := anyGained(old, next), anyGained(next, old)
-	// If the meters stay the same, the usage can move to the store before the new rules take effect. Then no request finds a
-	// counter there that wrongly has all its tokens left.
-	storeFirst := old.Snapshot == next.Snapshot
+	isFirst := old.Snapshot == nil
+	begins := isFirst || anyGained(old, next)
+	ends := anyGained(next, old)
 	for _, s := range []struct {
 		step   changeStep
 		needed bool
 	}{
 		{noteMove, ends},
-		{moveToStore, ends && storeFirst},
 		{startAdopting, ends},
 		{publish, true},
 		{moveToRecords, begins},
-		// old.Snapshot is nil when this node has just started. Gossip about limits with records is not late then: it comes from
-		// a rollback, and must count.
-		{ignoreLate, begins && old.Snapshot != nil},
-		{moveToStore, ends && !storeFirst},
+		// At a node that has just started, gossip about limits with records is not late: it comes from a policy that has been
+		// rolled back, and must count.
+		{ignoreLate, begins && !isFirst},
+		{moveToStore, ends},
 		{updateLeases, ends},
 		{moveToLeases, ends && next.MayWait},
 		{moveHolds, ends},

@@ -54,7 +54,7 @@ func TestAQuotaSurvivesAPeriodThatIsShortForAMoment(t *testing.T) {
 		monthly := compile(t, l)
 		l.Rate.Per = c.per
 		p := newPool(t, 1, 3, lan, monthly)
-		p.useCurrentRevision()
+		p.Run(4 * limit.Second)
 		p.Run(5 * limit.Second)
 		send := func(group string, requests float64) (admitted int) {
 			for i := range 8 {
@@ -142,11 +142,10 @@ func TestUsageSurvivesALowerLimitInARequest(t *testing.T) {
 // An owner asks a new enforcer for its records before it grants, although that one owns nothing yet.
 func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
 	p := newPool(t, 1, 3, lan, compile(t, yearly("quota", 100, "Exact")))
-	p.setRevision(gossip.NewestRevision())
 	p.Run(10 * limit.Second)
 	for _, guest := range []bool{true, false} {
 		v := p.view(0)
-		v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(fmt.Sprint(guest)), Address: fmt.Sprint(guest), State: gossip.Alive, Revision: gossip.NewestRevision(), Guest: guest})
+		v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(fmt.Sprint(guest)), Address: fmt.Sprint(guest), State: gossip.Alive, Guest: guest})
 		p.nodes[0].SetView(p.Now(), v)
 		if p.nodes[0].HandingOver(p.Now()) == guest {
 			t.Errorf("with a new node (guest: %v), HandingOver is %v", guest, guest)
@@ -157,7 +156,6 @@ func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
 // A leaving enforcer answers no Ask. Its peers must know that before their requests give up.
 func TestALostLeaveFrameIsRepeatedInTime(t *testing.T) {
 	p := newPool(t, 1, 3, sim.Link{Max: limit.Millisecond}, compile(t, yearly("quota", 100, "Exact")))
-	p.setRevision(gossip.NewestRevision())
 	p.Run(10 * limit.Second)
 	v := p.view(0)
 	v.Leaving = true

@@ -75,7 +75,7 @@ func (c counters) Reset(limit.Instant) {
 // meter if necessary. It returns false if this node does not share the counter by gossip, which can happen while the policies
 // of two nodes differ.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
-	if now < c.upgrade.quietUntil {
+	if now < c.ignoresGossipUntil {
 		if rule := c.RecordRule(id, variant); rule != nil && !rule.Exact {
 			return 0, false
 		}

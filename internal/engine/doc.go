@@ -68,10 +68,6 @@
 // corrects the counters. For the others it calls SettleTicket, which adds a receipt to the record, and waits until a second node has it.
 // If a limit loses its records, its open tickets become token holds, see moved.go.
 //
-// # Mixed pools
-//
-// A pool is mixed while it has a node of a release without records. Only bans are records then, see upgrade.go.
-//
 // # Locks
 //
 // Engine.mu guards the protocols, and methods that end in Locked need it. The store, the leases and the records have locks of

@@ -136,7 +136,9 @@ type Engine struct {
 	hitCounts *hitcount.Node
 	records   *record.Node   // most methods do not need mu
 	approvals *approval.Node // the same
-	upgrade   upgradeProgress
+
+	recordingsBegun    uint64        // see RecordingsBegun; guarded by mu
+	ignoresGossipUntil limit.Instant // see lateGossipTime; guarded by mu
 
 	costs                     costs.Averages
 	peaks                     costs.Peaks                  // of the clients of queues for a model's tokens

@@ -49,7 +49,6 @@ func (q *exactQuota) setView(node int, leaving ...int) {
 	v.Leaving = slices.Contains(leaving, node)
 	for i := range v.Members {
 		m := &v.Members[i]
-		m.Revision = record.Revision
 		if slices.ContainsFunc(leaving, func(j int) bool { return nameOf(j) == m.Name }) {
 			m.State = gossip.Leaving
 		}

@@ -21,7 +21,6 @@ type idleRun struct {
 // newIdleRun lets each client use the same part of its bucket.
 func newIdleRun(t *testing.T, seed uint64, nodes, clients int, part float64) *idleRun {
 	r := &idleRun{capacityRun: newCapacityRun(t, seed, nodes, capacityOf(1_000_000, "8760h", 0))}
-	r.revision = gossip.NewestRevision()
 	r.showRunning()
 	r.Run(3 * limit.Second)
 	for i := range 3 * clients { // until the water level divides the capacity among all, although frames get lost

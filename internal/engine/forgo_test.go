@@ -19,7 +19,7 @@ func TestADeniedRequestReturnsTheLastTokenOfAnotherLimit(t *testing.T) {
 	paths.Key = []string{"request.path"}
 	paths.Rate.Requests = 1
 	p := newPool(t, 1, 3, sim.Link{Min: limit.Millisecond / 10, Max: limit.Millisecond}, compile(t, quota, paths))
-	p.useCurrentRevision()
+	p.Run(4 * limit.Second)
 	admits := func(node int, key, path string) (admitted bool) {
 		req := client(key)
 		req.HTTP.Path = path

@@ -14,12 +14,12 @@ import (
 func withGuests(t testing.TB) (e *engine.Engine, join func(guests int)) {
 	slots := policy.Limit{Name: "slots", InFlight: &policy.InFlight{Requests: 5, Timeout: "1m"}}
 	p := newPool(t, 1, 3, lan, compile(t, yearly("quota", 10, "Exact"), slots))
-	p.useCurrentRevision()
+	p.Run(4 * limit.Second)
 	return p.nodes[0], func(guests int) {
 		v := p.view(0)
 		for i := range guests {
 			name := fmt.Sprint("envoy-", i)
-			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: gossip.NewestRevision(), Guest: true})
+			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Guest: true})
 		}
 		p.nodes[0].SetView(p.Now(), v)
 	}

@@ -21,7 +21,7 @@ func compile(t testing.TB, limits ...policy.Limit) *policy.Snapshot {
 
 func compileAll(t testing.TB, policies ...policy.Policy) *policy.Snapshot {
 	t.Helper()
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: policies})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: policies})
 	if err != nil {
 		t.Fatal(err)
 	}

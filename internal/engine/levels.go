@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy"
@@ -14,19 +12,6 @@ import (
 )
 
 // This file passes the levels of counters without records to the storage, and merges stored ones. It needs Options.KeepLevels.
-
-// levelRevision is the first revision of the protocols whose enforcers store levels.
-const levelRevision = 8
-
-// BesideOwnCounts reports whether the pool has an enforcer of an earlier release, which stores only the usage of its own
-// clients, and adds that to the counters after a restart. A stored level would count those tokens twice, so the storage must
-// then use TakeCharges in place of TakeLevels.
-func (e *Engine) BesideOwnCounts() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	older := func(m pool.Member) bool { return m.Reachable && !m.Guest && m.Revision < levelRevision }
-	return e.upgrade.mixed || slices.ContainsFunc(e.protocols.view.Peers, older)
-}
 
 // levelList collects changes of counters for the storage. Counters with the same rate share one record.Rule.
 type levelList struct {

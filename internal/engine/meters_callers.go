@@ -80,7 +80,7 @@ func (o *callerMeters) rule(r callerrate.Rate) *record.Rule {
 // callerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
 func (t *meterTable) callerRule(rules *ruleset.Rules, q *request.Quota) *record.Rule {
 	isShort := q.Per <= limit.Minute && q.Calendar == "" && q.Requests <= decide.MaxRequests // the common case needs no rate
-	if isShort || !rules.Recording {
+	if isShort || rules.Snapshot == nil {
 		return nil
 	}
 	if r, ok := callerrate.Of(q); ok && r.IsLong() {

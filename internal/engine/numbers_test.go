@@ -86,7 +86,7 @@ func TestAPoolFollowsTheNumberOfAClient(t *testing.T) {
 		for _, holds := range []bool{false, true} {
 			for seed := range seeds(4) {
 				p := newPool(t, seed, 4, lan, compile(t, ownNumbers(sharing)))
-				p.useCurrentRevision()
+				p.Run(4 * limit.Second)
 				total := 0
 				excess := map[string]int{"Gossip": 10}[sharing]
 				step := func(what string, want int, quotaAt func(int) int) {

@@ -28,7 +28,6 @@ type livePool struct {
 // newLivePool returns a pool of three nodes, with addresses for three more.
 func newLivePool(t testing.TB, seed uint64, snapshot *policy.Snapshot) *livePool {
 	p := &livePool{pool: newPool(t, seed, 3, sim.Link{Min: 100_000, Max: 2 * limit.Millisecond}, snapshot), alone: newEngine(t, snapshot)}
-	p.revision = gossip.NewestRevision()
 	p.serving = []int{0, 1, 2}
 	p.states = []gossip.MemberState{gossip.Alive, gossip.Alive, gossip.Alive, 0, 0, 0}
 	for i := 3; i < len(p.states); i++ {
@@ -47,7 +46,7 @@ func (p *livePool) showView(i int) {
 	v := gossip.View{Leaving: p.states[i] == gossip.Leaving}
 	for j, state := range p.states {
 		if j != i && state != 0 {
-			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: p.addrs[j], State: state, Revision: p.revision})
+			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: p.addrs[j], State: state})
 		}
 	}
 	if e := p.nodes[i]; e != nil {

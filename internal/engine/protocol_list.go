@@ -37,14 +37,6 @@ func (ps *protocolList) register(view *pool.View, all ...listedProtocol) {
 	ps.all = all
 }
 
-// showView passes a view of the pool to a single protocol, if it is running. version identifies the protocol: it is the first
-// byte of its frames.
-func (ps *protocolList) showView(now limit.Instant, version byte, v *pool.View) {
-	if p := ps.find(version); p.running {
-		p.SetView(now, v)
-	}
-}
-
 // find returns the protocol whose frames begin with the byte version. It returns nil for an unknown byte, and for gossip,
 // which is not in the list.
 func (ps *protocolList) find(version byte) *listedProtocol {

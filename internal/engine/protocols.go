@@ -89,9 +89,6 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 		}
 	}
 	e.gossip.Heard(now, from)
-	if p.version == record.Version && e.upgrade.followPeer(now, e.meters.rules().Bans != nil) {
-		e.setMixedLocked(now, false)
-	}
 	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
 }
 

@@ -16,12 +16,11 @@ import (
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
 func (e *Engine) Records() *record.Node { return e.records }
 
-// Recording reports whether long limits have records, which is true except in a mixed pool. The second result increases
-// whenever a limit starts using records.
-func (e *Engine) Recording() (recording bool, changes uint64) {
+// RecordingsBegun returns a number that increases whenever a limit starts using records.
+func (e *Engine) RecordingsBegun() uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.upgrade.mixed, e.upgrade.changes
+	return e.recordingsBegun
 }
 
 // SettleTicket replaces a ticket's estimate with the real cost. Only the first settlement counts. The returned Query is done
@@ -65,7 +64,7 @@ func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 }
 
 // MergeStoredRecords merges encoded entries from a database into the records. Their keys were hashed with seed. The call
-// returns ErrMixedPool or ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
+// returns ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
 func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -127,11 +126,8 @@ func (e *Engine) keepNames(s *scratch, ans *request.Answer, waits bool) {
 	})
 }
 
-// The reasons why a pool takes no records from a backup.
-var (
-	ErrMixedPool = errors.New("the pool has enforcers or guests of an earlier release, so it keeps no usage records: finish the upgrade first")
-	ErrOtherSeed = errors.New("the pool hashes its keys with another seed than the backup: restore it again")
-)
+// ErrOtherSeed is why a pool takes no records from a backup.
+var ErrOtherSeed = errors.New("the pool hashes its keys with another seed than the backup: restore it again")
 
 // Members is the pool as one node sees it.
 type Members struct {
@@ -154,16 +150,12 @@ func (e *Engine) Members() Members {
 
 // AdoptSeed makes the pool use the hash seed of a backup file, so that the keys in that file match their clients again. If the
 // seed is new, all nodes delete their counters, records and holds.
-func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
+func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.upgrade.mixed {
-		return ErrMixedPool
-	}
 	e.gossip.AdoptSeed(now, seed)
 	e.updateViewLocked(now)
 	e.requestTick()
-	return nil
 }
 
 // RestoreRecords merges encoded entries from a backup file into the records, and returns how many records gained something
@@ -179,12 +171,9 @@ func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []by
 }
 
 // acceptRecordsLocked checks that the pool can use entries from a database or a backup, and starts the record protocol. It
-// fails in a mixed pool, or if the entries have another hash seed.
+// fails if the entries have another hash seed.
 func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
-	switch {
-	case e.upgrade.mixed:
-		return ErrMixedPool
-	case seed != e.gossip.Seed().Value:
+	if seed != e.gossip.Seed().Value {
 		return ErrOtherSeed
 	}
 	e.protocols.start(now, record.Version)

@@ -15,7 +15,7 @@ var steadyLink = sim.Link{Min: limit.Millisecond, Max: limit.Millisecond}
 // newQuotaPool returns three nodes with the given limit, which must be named "client".
 func newQuotaPool(t *testing.T, l policy.Limit, others ...policy.Limit) *exactQuota {
 	q := &exactQuota{pool: newPool(t, 1, 3, steadyLink, compile(t, append(others, l)...))}
-	q.useCurrentRevision()
+	q.Run(4 * limit.Second)
 	return q
 }
 

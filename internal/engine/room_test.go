@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // crowdedKeys is the MaxKeys of the pools in this file.
@@ -46,7 +45,6 @@ func eachSharingWithRecords(t *testing.T, test func(t *testing.T, p *pool)) {
 			link := lan
 			link.Loss = 0 // or onUnreachable would admit some requests
 			p := newPoolFor(t, crowdedKeys, 1, 3, link, compileAll(t, oncePer("Month", sharing), oncePer("1h", sharing)))
-			p.revision = gossip.NewestRevision()
 			p.announce()
 			p.Run(15 * limit.Second)
 			test(t, p)

@@ -42,20 +42,16 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.startProtocolsLocked(now, e.meters.rules())
 }
 
-// setRulesLocked makes the engine decide by a new rule set. It first chooses each meter's backend, which depends on whether the
-// pool can use records, and refreshes what the engine derives from the policies.
+// setRulesLocked makes the engine decide by a new rule set. It first chooses each meter's backend, and refreshes
+// what the engine derives from the policies.
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
-	old := e.meters.rules()
-	rules.ChooseBackends(!e.upgrade.mixed)
+	rules.ChooseBackends()
 	rules.FindApprovals(e.records)
 	e.approvals.SetRules(now, rules.Approvals)
 	e.index.Clear()
 	e.costs.SetLimits(rules.Snapshot)
 	e.setNamedLimitsLocked(now, rules)
 	e.applyRulesLocked(now, rules)
-	if e.upgrade.mixed && (old.Bans == nil) != (rules.Bans == nil) {
-		e.protocols.showView(now, record.Version, e.gossip.PoolView())
-	}
 }
 
 // setCapacitiesLocked configures the FairShare limits of a snapshot: shared slots in package hold, and rates that count prices
@@ -150,35 +146,10 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 	e.updateViewLocked(now)
 }
 
-// updateViewLocked passes gossip's current view of the pool to the other protocols. It also stops or starts using records when
-// nodes of a release without them have come or gone.
+// updateViewLocked passes gossip's current view of the pool to the other protocols.
 func (e *Engine) updateViewLocked(now limit.Instant) {
-	v := e.gossip.PoolView()
-	if v != e.protocols.view {
-		e.upgrade.see(now, v)
-	}
-	if mixed := e.upgrade.staysMixed(now); mixed != e.upgrade.mixed {
-		e.setMixedLocked(now, mixed)
-	}
-	if near, changed := e.upgrade.prepare(now); changed && near {
-		e.store.ReportAll(record.Covers)
-		e.gossip.ReportUsage()
-	} else if changed {
-		e.store.ReportAll(nil)
-	}
-	e.protocols.setView(now, v)
+	e.protocols.setView(now, e.gossip.PoolView())
 	if e.records.Len() > 0 { // such as imported ones, which no policy needs
 		e.protocols.start(now, record.Version)
 	}
-}
-
-// setMixedLocked notes whether the pool has to work with nodes of a release without usage records. Setting mixed moves the
-// usage of all limits from records to plain counters, and clearing it moves the usage back.
-func (e *Engine) setMixedLocked(now limit.Instant, mixed bool) {
-	e.upgrade.mixed = mixed
-	if rules := *e.meters.rules(); rules.Snapshot != nil {
-		e.setRulesLocked(now, &rules)
-		e.startProtocolsLocked(now, &rules)
-	}
-	e.protocols.showView(now, record.Version, e.gossip.PoolView())
 }

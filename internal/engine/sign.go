@@ -31,7 +31,7 @@ func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
 }
 
 // Tag returns a keyed hash of some bytes. All enforcers of a pool compute the same one, and callers cannot.
-// It is cheaper than Sign, whose format earlier releases depend on.
+// It is cheaper than Sign, whose format stored handles depend on.
 func (e *Engine) Tag(b []byte) (tag [16]byte) {
 	// Tags have their own secret, which is the hash of the label "tag". The text that is hashed for a counter's key is always
 	// longer than that label, so no counter's key can reveal the secret.

@@ -27,8 +27,7 @@ type pool struct {
 	nodes    []*engine.Engine
 	boots    byte
 	maxKeys  int
-	guests   int   // how many of the last nodes are guests
-	revision uint8 // that the nodes announce
+	guests   int // how many of the last nodes are guests
 }
 
 // lan is the network of a cluster on a bad day.
@@ -114,7 +113,7 @@ func (p *pool) view(i int) gossip.View {
 	v := gossip.View{Expected: len(p.addrs)}
 	for j, addr := range p.addrs {
 		if j != i {
-			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive, Revision: p.revision, Guest: p.isGuest(j)})
+			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive, Guest: p.isGuest(j)})
 		}
 	}
 	return v

@@ -129,15 +129,6 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	}
 }
 
-// IsLocal reports whether a counter is private to this node, rather than shared with the pool. id may come from an earlier
-// policy. The method is kept for programs that store counts themselves.
-func (e *Engine) IsLocal(id estimate.ID) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	_, ref, ok := e.meters.currentMeterLocked(id)
-	return ok && e.store.Local(ref)
-}
-
 // TakeHolds calls f for each hold that has changed since the last call, so that the caller can store it. value is the encoded
 // hold, or nil if it should be deleted from storage. It needs Options.KeepOwn.
 func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) {

@@ -9,7 +9,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -20,17 +19,8 @@ import (
 func newCurrentPool(t *testing.T, nodes int, l policy.Limit) *pool {
 	t.Helper()
 	p := newPool(t, 1, nodes, lan, compile(t, l))
-	p.useCurrentRevision()
-	return p
-}
-
-// useCurrentRevision makes all nodes announce this release, and waits until they use its protocols.
-func (p *pool) useCurrentRevision() {
-	p.revision = gossip.NewestRevision()
-	for i, e := range p.nodes {
-		e.SetView(p.Now(), p.view(i))
-	}
 	p.Run(4 * limit.Second)
+	return p
 }
 
 func window(algorithm, sharing string, rate policy.Rate) policy.Limit {

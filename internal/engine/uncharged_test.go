@@ -65,7 +65,7 @@ func swarmCaps() map[string]policy.Limit {
 // newPoolWithGuest returns a pool of two enforcers, and a guest as its last node.
 func newPoolWithGuest(t *testing.T, limits ...policy.Limit) *pool {
 	p := newPoolOf(t, 10_000, 1, 3, 1, sim.Link{Min: 100_000, Max: limit.Millisecond}, compile(t, limits...))
-	p.useCurrentRevision()
+	p.Run(4 * limit.Second)
 	return p
 }
 

@@ -27,7 +27,6 @@ func newRevisedPool(t *testing.T, n int, l policy.Limit) *pool {
 func (p *pool) seePeersAs(node int, state gossip.MemberState) {
 	v := p.view(node)
 	for i := range v.Members {
-		v.Members[i].Revision = gossip.NewestRevision()
 		v.Members[i].State = state
 	}
 	p.nodes[node].SetView(p.Now(), v)

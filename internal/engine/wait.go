@@ -61,12 +61,12 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 		return nowhere
 	case m.Cost > m.Quota.Burst:
 		return nowhere
-	case kind == ruleset.Exact && q.backends.holds.AllKeep():
+	case kind == ruleset.Exact:
 		return atOwner
 	case m.Cost == 0: // waiting is pointless, because a line at this node would set no tokens aside for it
 		return nowhere
 	}
-	return atThisNode // nodes of an earlier release would get no tokens from an owner with a queue
+	return atThisNode
 }
 
 // awaitTurn moves a request through the queues of its limits. The outcome is admitted once its turn has come at all of them,
@@ -225,12 +225,10 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 		return false
 	}
 	s.turn.Stage = queueing.Arriving // the denial has returned the slots
-	switch {
-	case q.placeOf(s, denier) == atThisNode:
+	if q.placeOf(s, denier) == atThisNode {
 		return q.awaitTokens(now, s, denier, w) == outcomePending
-	case s.results[denier].kind == ruleset.InFlight:
-		s.turn.FullLimit = s.matched[denier].Limit
-	default:
+	}
+	if s.results[denier].kind != ruleset.InFlight {
 		s.turn.StopsForTokens = true
 	}
 	return q.beginAgain(now, s, w) == outcomePending

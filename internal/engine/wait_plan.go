@@ -111,24 +111,9 @@ func (q *queues) planStops(s *scratch) {
 		a, b := &s.matched[i], &s.matched[j]
 		return cmp.Or(cmp.Compare(rankOf(s, i), rankOf(s, j)), cmp.Compare(a.Limit, b.Limit), cmp.Compare(a.Key.Hi, b.Key.Hi))
 	})
-	if len(s.stopPlan) > 1 && !q.backends.holds.AllKeep() {
-		s.stopPlan = append(s.stopPlan[:0], onlyStop(s))
-	}
 	for _, i := range s.stopPlan {
 		s.results[i].fromQueue = s.results[i].kind == ruleset.Exact
 	}
-}
-
-// onlyStop returns the index of the one match at which a request may queue while the pool has nodes of an earlier release.
-// Those nodes cannot set anything aside while a request waits elsewhere. It prefers the limit that was last found full, and
-// otherwise takes the last one at which the request would have queued.
-func onlyStop(s *scratch) int {
-	for _, i := range s.stopPlan {
-		if s.matched[i].Limit == s.turn.FullLimit {
-			return i
-		}
-	}
-	return s.stopPlan[len(s.stopPlan)-1]
 }
 
 // rankOf returns the sort key for the stop of match i. Per-client limits come first, and then the shared limits, starting with

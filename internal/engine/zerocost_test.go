@@ -60,7 +60,7 @@ func TestACostOfZeroPassesTwoExactQuotas(t *testing.T) {
 	second := first
 	second.Name = "second"
 	p := newPool(t, 1, 3, sim.Link{Min: limit.Millisecond / 10, Max: limit.Millisecond}, compile(t, first, second))
-	p.useCurrentRevision()
+	p.Run(4 * limit.Second)
 	admitted := 0
 	for i := range 30 {
 		req := client(fmt.Sprint("client-", i))

@@ -46,7 +46,6 @@ func (l *CompiledLimit) spelled(o *Override) *Override {
 		right, _ := parsePattern(text, o.Networks).spelling(l.Key[i])
 		if right != text && !strings.HasSuffix(right, "*") {
 			out.Key[i] = right
-			l.overrides.respelled = true
 		}
 	}
 	return &out

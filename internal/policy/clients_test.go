@@ -64,10 +64,7 @@ func TestTheFirstOverrideWinsWithHashesToo(t *testing.T) {
 			t.Errorf("%+v: alice gets override %d, and bob %d", pair, alice, bob)
 		}
 	}
-	p := policyWithOverrides("jwt['sub']", hash)
-	if version, _ := p.Needs(policy.Size{}); version != 15 {
-		t.Errorf("a hash needs version %d, want 15", version)
-	}
+
 }
 
 func policyWithOverrides(key string, overrides ...policy.Override) policy.Policy {

@@ -151,7 +151,7 @@ func (c *compiler) add(p *Policy) error {
 }
 
 func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *CompiledLimit {
-	out := &CompiledLimit{ID: LimitID(p, l), Group: 2*c.policies + 1, PlainKey: l.KeyVisibility == KeyPlain, hasWait: l.Wait != nil}
+	out := &CompiledLimit{ID: LimitID(p, l), Group: 2*c.policies + 1, PlainKey: l.KeyVisibility == KeyPlain}
 	if l.Mode == Shadow {
 		out.Group++
 	}

@@ -61,33 +61,6 @@ func TestCostsFromTheResponseThatCannotWork(t *testing.T) {
 	}
 }
 
-func TestOlderEnforcersGetNoNewVariables(t *testing.T) {
-	for cost, want := range map[string]int{"size('jwt.sub')": 1, "size(jwt.sub)": 7, "size(route.name)": 7, "size(request.cookies.a)": 7, "response.status": 7, "usage.total": 7} {
-		p := plain()
-		p.Limits[0].Cost = cost
-		size, err := new(policy.Measurer).Measure(&p)
-		if got, part := p.Needs(size); got != want || err != nil {
-			t.Errorf("%s needs version %d for %s, want %d: %v", cost, got, part, want, err)
-		}
-	}
-}
-
-func TestOlderEnforcersGetNoSubstringThatTheyReject(t *testing.T) {
-	for key, want := range map[string]int{
-		"request.path.substring(7)":                                    15,
-		"request.path.substring(0, request.path.indexOf('@'))":         15,
-		"request.path.substring(0, 7)":                                 1,
-		"request.path.size() > 7 ? request.path.substring(7) : 'none'": 1,
-	} {
-		p := plain()
-		p.Limits[0].Key = []string{key}
-		size, err := new(policy.Measurer).Measure(&p)
-		if got, part := p.Needs(size); got != want || err != nil {
-			t.Errorf("%s needs version %d for %s, want %d: %v", key, got, part, want, err)
-		}
-	}
-}
-
 // issued has one token.
 type issued struct{ issuer, subject string }
 

@@ -17,14 +17,6 @@ type Counting struct {
 	Text string
 }
 
-// BesideOldNode returns what applies while an enforcer of a release without approvals is in the pool.
-func (c Counting) BesideOldNode() Counting {
-	if !c.AsksOwner {
-		return c
-	}
-	return Counting{Text: "approximately, because the pool has an enforcer of release 0.5 or earlier"}
-}
-
 // AsksOwner reports whether an enforcer asks the key's owner before it admits a request. That is a step of sharing Gossip for
 // small limits whose author has not chosen a sharing.
 func (m *Meter) AsksOwner() bool { return m.Counting().AsksOwner }

@@ -18,30 +18,6 @@ import (
 	"slices"
 )
 
-// NewestVersion returns the highest version of the wire form. A reader ignores unknown fields, and rejects
-// documents with a higher version. So a new field needs a new version if a limit would be
-// counted wrongly without it.
-//
-// Version 2 added Limit.Sharing and Limit.OnUnreachable. Version 3 added Limit.Charge
-// and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
-// and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds. Version 7 added
-// targets, costs from the response, bans, and the other features that version.go lists for it.
-// Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9: an enforcer reports it to
-// say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
-// Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
-// Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
-// Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
-// Version 15 added Override.Reserved, Override.Until and Limit.Formerly. Its readers also know Document.Paused, and accept
-// Limit.Wait with a cost from the response. Version 16 added InFlight.KeepAbandoned, and its readers know replace().
-func NewestVersion() int { return 16 }
-
-// MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
-const MaxVersion = 8
-
-// Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
-// Use New to give a document the version that it needs.
-const Version = 4
-
 // MaxDocument is the highest size of a document that Decode accepts, in bytes of JSON.
 const MaxDocument = 64 << 20
 
@@ -256,10 +232,11 @@ func (p *Policy) String() string { return p.Namespace + "/" + p.Name }
 // version that supports all its fields. So enforcers of an earlier release can read it until a
 // policy uses a new field.
 func New(pool string, policies []Policy) *Document {
-	d := &Document{Version: 1, Pool: pool, Policies: policies}
+	d := &Document{Version: BaseVersion, Pool: pool, Policies: policies}
 	slices.SortFunc(d.Policies, func(a, b Policy) int { return a.Compare(&b) })
 	for i := range d.Policies {
-		d.Version = max(d.Version, d.Policies[i].newestFeature().version)
+		needed, _ := d.Policies[i].Needs()
+		d.Version = max(d.Version, needed)
 	}
 	return d
 }
@@ -354,8 +331,8 @@ func Decode(encoded []byte) (*Document, error) {
 	if err := json.Unmarshal(text, d); err != nil {
 		return nil, fmt.Errorf("the document is not valid JSON: %w", err)
 	}
-	if d.Version < 1 || d.Version > NewestVersion() {
-		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, NewestVersion())
+	if d.Version < 1 || d.Version > NewestVersion {
+		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, NewestVersion)
 	}
 	for _, p := range d.Policies {
 		for i := range p.Limits {

@@ -48,7 +48,7 @@ func TestDecodeRejectsInvalidDocuments(t *testing.T) {
 // enforcers of the next and the previous release must still find them. You may add new fields
 // to the file of their version, but not remove or rename fields.
 func TestTheReleasedFormStays(t *testing.T) {
-	for version := 1; version <= policy.NewestVersion(); version++ {
+	for version := 1; version <= policy.NewestVersion; version++ {
 		if version == 9 {
 			continue // no document has it
 		}
@@ -64,7 +64,9 @@ func TestTheReleasedFormStays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := json.MarshalIndent(policy.New(read.Pool, read.Policies), "", "  ")
+		written := policy.New(read.Pool, read.Policies)
+		written.Version = read.Version
+		again, err := json.MarshalIndent(written, "", "  ")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +84,7 @@ func TestTheDigestIsThatOfPlainJSON(t *testing.T) {
 	angled := plain()
 	angled.Limits[0].When = []string{"request.path < '\u2028&'"}
 	for _, policies := range [][]policy.Policy{nil, {}, {plain()}, {plain(), angled}} {
-		d := &policy.Document{Version: policy.Version, Pool: "<pool>", Policies: policies}
+		d := &policy.Document{Version: policy.NewestVersion, Pool: "<pool>", Policies: policies}
 		var text bytes.Buffer
 		if err := json.NewEncoder(&text).Encode(d); err != nil {
 			t.Fatal(err)

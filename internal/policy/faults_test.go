@@ -191,7 +191,7 @@ func TestErrorsNameTheirField(t *testing.T) {
 			}
 			// The manager compiles a policy, and the enforcer the document. Both find the same
 			// errors.
-			_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{p}})
+			_, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{p}})
 			if diff := cmp.Diff(faults, policy.Errors(err)); diff != "" {
 				t.Errorf("Compile and CompilePolicy differ:\n%s", diff)
 			}
@@ -202,7 +202,7 @@ func TestErrorsNameTheirField(t *testing.T) {
 func TestADocumentCannotHaveAPolicyTwice(t *testing.T) {
 	a, b := plain(), plain()
 	b.Domain = "other"
-	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{a, b}})
+	_, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{a, b}})
 	if err == nil || !strings.Contains(err.Error(), "shop/web: metadata.name: the document has two policies of this name") {
 		t.Errorf("error %v", err)
 	}

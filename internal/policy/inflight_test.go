@@ -12,14 +12,13 @@ func TestOptionsOfInFlight(t *testing.T) {
 	for name, c := range map[string]struct {
 		onUnreachable string
 		overrides     []policy.Override
-		version       int
 		want          policy.OnUnreachable
 		slots         limit.Amount // of the last meter
 	}{
-		"none":        {"", nil, 3, policy.Deny, 2},
-		"Deny":        {"Deny", nil, 5, policy.Deny, 2},
-		"an override": {"", gold, 5, policy.Deny, 9},
-		"both":        {"LocalShare", gold, 5, policy.LocalShare, 9},
+		"none":        {"", nil, policy.Deny, 2},
+		"Deny":        {"Deny", nil, policy.Deny, 2},
+		"an override": {"", gold, policy.Deny, 9},
+		"both":        {"LocalShare", gold, policy.LocalShare, 9},
 	} {
 		p := plain()
 		l := &p.Limits[0]
@@ -30,9 +29,6 @@ func TestOptionsOfInFlight(t *testing.T) {
 		s, err := policy.Compile(d)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
-		}
-		if d.Version != c.version {
-			t.Errorf("%s: version %d, want %d", name, d.Version, c.version)
 		}
 		m := s.Meters[len(s.Meters)-1]
 		if m.OnUnreachable != c.want || m.OnUnreachableUnset != (c.onUnreachable == "") {

@@ -18,7 +18,7 @@ func TestOnlyAKeyThatReadsNothingButTheRowHasListedClients(t *testing.T) {
 		{[]string{"jwt['sub']"}, false},
 		{nil, false},
 	} {
-		snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{{
+		snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 			Namespace: "shop", Name: "web", Domain: "web", Table: &policy.Table{Name: "customers", Key: "jwt['sub']"},
 			Limits: []policy.Limit{{Name: "quota", When: []string{"row['plan'] != ''"}, Key: tc.key, Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 1, Per: "Month"}}},
 		}}})

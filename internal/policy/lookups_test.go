@@ -17,7 +17,7 @@ func domainWith(t *testing.T, limits ...policy.Limit) *policy.Domain {
 			limits[i].Rate = policy.Rate{Requests: 1, Per: "1s"}
 		}
 	}
-	s, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: limits}}})
+	s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: limits}}})
 	if err != nil {
 		t.Fatal(err)
 	}

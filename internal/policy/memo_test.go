@@ -44,7 +44,7 @@ func TestACompilerReusesExpressionsOfTheLastDocument(t *testing.T) {
 // BenchmarkCompileThousand compiles a thousand policies of which one has changed: with a
 // Compiler that compiled the others before, and from the beginning.
 func BenchmarkCompileThousand(b *testing.B) {
-	d := &policy.Document{Version: policy.Version, Pool: "default"}
+	d := &policy.Document{Version: policy.NewestVersion, Pool: "default"}
 	for i := range 1000 {
 		p := plain()
 		p.Name = fmt.Sprint("policy-", i)

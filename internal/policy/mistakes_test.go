@@ -76,26 +76,6 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-func TestInNetworkNeedsNewerEnforcers(t *testing.T) {
-	p := plain()
-	p.Limits[0].When = []string{"source.address.inNetwork('10.0.0.0/8')"}
-	size, err := new(policy.Measurer).Measure(&p)
-	if version, part := p.Needs(size); err != nil || version != 9 || part != "inNetwork()" {
-		t.Errorf("the policy needs version %d for %q; %v", version, part, err)
-	}
-}
-
-func TestAnIdentityNeedsNewerEnforcers(t *testing.T) {
-	for _, variable := range []string{"source.principal", "source.namespace", "source.serviceAccount"} {
-		p := plain()
-		p.Limits[0].When = []string{variable + " != ''"}
-		size, err := new(policy.Measurer).Measure(&p)
-		if version, _ := p.Needs(size); err != nil || version != 15 {
-			t.Errorf("%s needs version %d; %v", variable, version, err)
-		}
-	}
-}
-
 func TestAnOverrideWithoutItsLimitsCalendarGetsAWarning(t *testing.T) {
 	const zone = "America/New_York"
 	type rate = policy.Rate

@@ -23,7 +23,6 @@ type overrides struct {
 
 	addressParts [MaxKey]bool // parts of the key that some override compares with a network
 	hashedPlans  bool         // an override has a hash and conditions
-	respelled    bool         // see CompiledLimit.spelled
 
 	pausedQuota *request.Quota // of a paused limit, if one of these denies
 }

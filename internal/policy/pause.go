@@ -11,9 +11,6 @@ import (
 // access control, and stays enforced. So its limit must go on refusing what it cannot read: otherwise a denied client could
 // pass by sending its name twice.
 
-// PauseVersion is the lowest version whose readers know Document.Paused.
-const PauseVersion = version15
-
 // pausedMode is the mode of an enforced limit while a paused document is compiled. Unlike Shadow, it keeps the limit's ID and
 // counters, so nodes agree on them although they get the switch one after another.
 const pausedMode = "Paused"

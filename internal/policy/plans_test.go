@@ -62,7 +62,7 @@ func TestErrorsInPlans(t *testing.T) {
 	}
 }
 
-// Callers send only what limits read, and the manager must know which enforcers can compile it.
+// Callers send only what limits read.
 func TestALimitReadsWhatItsPlansAndItsTableRead(t *testing.T) {
 	p := paid()
 	p.Limits[0].Overrides = []policy.Override{{When: []string{"request.headers['x-plan'] == 'pro'"}, Unlimited: true}}
@@ -74,12 +74,7 @@ func TestALimitReadsWhatItsPlansAndItsTableRead(t *testing.T) {
 	if !d.Limits[0].Reads.JWT || !d.Lookups().Has(expression.Lookup{From: expression.Claim, Name: "sub"}) || d.HeaderReader("x-plan") == nil {
 		t.Errorf("the limit reads %+v and %v", d.Limits[0].Reads, d.Lookups())
 	}
-	hashed := plain()
-	hashed.Limits[0].Key = []string{"sha256(request.path)"}
-	size, err := new(policy.Measurer).Measure(&hashed)
-	if version, part := hashed.Needs(size); err != nil || version != 12 || part != "sha256()" {
-		t.Errorf("%s needs version %d (%v), want sha256() and 12", part, version, err)
-	}
+
 }
 
 // The compiler reuses expressions with the same source, also from the last document.

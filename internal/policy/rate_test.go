@@ -38,7 +38,7 @@ func TestOverridesAreStrictTooAndHaveTheirOwnCalendar(t *testing.T) {
 	spend.Name = "spend"
 	spend.Algorithm = policy.FixedWindow
 	spend.Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 1e15, Per: "Month", TimeZone: "Asia/Kolkata", StartDay: 15}}}
-	s, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Policies: []policy.Policy{p}})
+	s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{p}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,14 +16,6 @@ type Records struct {
 	Reason string
 }
 
-// BesideOldNode returns what applies while a node of a release without records is in the pool.
-func (r Records) BesideOldNode() Records {
-	if !r.Kept {
-		return r
-	}
-	return Records{Reason: "the pool has an enforcer or guest of release 0.2 or earlier, or just had one; it gets records afterwards, since " + r.Reason}
-}
-
 // Records decides which limits have usage records, by LimitID. The engine, the status of a policy and explanations all follow it.
 //
 // A client may move between the rates of a limit, so one override that needs records gives them to all clients.

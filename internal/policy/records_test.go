@@ -48,8 +48,6 @@ func TestWhichLimitsHaveRecordsAndWhy(t *testing.T) {
 		got, err := new(policy.Measurer).Records(&p)
 		if want := (policy.Records{Kept: c.kept, Reason: reason}); err != nil || got[0] != want {
 			t.Errorf("records %+v, error %v; want %+v", got, err, want)
-		} else if old := got[0].BesideOldNode(); old.Kept || (old.Reason != reason) != c.kept {
-			t.Errorf("%s: beside an old node %+v", reason, old)
 		}
 	}
 }

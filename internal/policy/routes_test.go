@@ -220,7 +220,7 @@ func TestRoutesArePartOfTheDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := policy.Decode(encoded)
-	if err != nil || got.Digest() != d.Digest() || len(got.Routes) != len(d.Routes) || got.Version != 7 {
+	if err != nil || got.Digest() != d.Digest() || len(got.Routes) != len(d.Routes) {
 		t.Errorf("Decode returns %+v, %v", got, err)
 	}
 }

@@ -87,11 +87,3 @@ func TestOverridesHaveTheScopeOfTheirLimit(t *testing.T) {
 		}
 	}
 }
-
-func TestTheNewestFieldOfAPolicySetsItsVersion(t *testing.T) {
-	p := global()
-	p.Issuer = "https://login.example.com" // needs version 7
-	if version, part := p.Needs(policy.Size{NewVariables: true}); version != 8 || part != "scope: Global" {
-		t.Errorf("the policy needs version %d for %q, want 8 for its scope", version, part)
-	}
-}

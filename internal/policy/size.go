@@ -69,10 +69,6 @@ type Size struct {
 	// takes kilobytes for its statistics and metrics.
 	Rates int64
 
-	// Respelled means that a denying override has a client's own value instead of its key. Releases up to 0.5 accept such an
-	// override, but it matches nobody there.
-	Respelled bool
-
 	// Largest is the highest memory of one expression, and LargestField the field of that expression.
 	Largest      int64
 	LargestField string
@@ -80,12 +76,6 @@ type Size struct {
 	// EveryCall is the cost of the limits that each call of the domain is checked against, for a request with short texts and
 	// one descriptor. SomeCalls is the highest cost of further limits that an index selects together. Both are in steps.
 	EveryCall, SomeCalls int64
-
-	// These are true if they are for an expression, see expression.Size.
-	Extended, NewVariables, InNetwork, EntryQuery, Identity, Today, JSON, SHA256, OpenSubstring, Replace bool
-
-	// WaitsForResponseCost means that a limit has wait and a cost from the response.
-	WaitsForResponseCost bool
 
 	// Warnings has the first of the limits' Warnings, and counts the others.
 	Warnings string
@@ -178,8 +168,6 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.Memory += partBytes + 2*int64(len(w)) // the expression has the text too
 	}
 	s.Memory += l.indexMemory()
-	s.Respelled = s.Respelled || l.overrides != nil && l.overrides.respelled
-	s.WaitsForResponseCost = s.WaitsForResponseCost || l.hasWait && l.ResponseCost != nil
 	for field, e := range l.expressions() {
 		size := e.Size()
 		s.Memory += partBytes
@@ -191,16 +179,6 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Largest = size.Memory
 			s.LargestField = fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
-		s.Extended = s.Extended || size.Extended
-		s.NewVariables = s.NewVariables || size.NewVariables
-		s.InNetwork = s.InNetwork || size.InNetwork
-		s.Replace = s.Replace || size.Replace
-		s.EntryQuery = s.EntryQuery || size.EntryQuery
-		s.Identity = s.Identity || size.Identity
-		s.Today = s.Today || size.Today
-		s.JSON = s.JSON || size.JSON
-		s.SHA256 = s.SHA256 || size.SHA256
-		s.OpenSubstring = s.OpenSubstring || size.OpenSubstring
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed

@@ -237,8 +237,8 @@ type CompiledLimit struct {
 	// AddsStreamOptions means that a stream of completions is asked for the usage that ResponseCost reads.
 	AddsStreamOptions bool
 
-	oneRate, dependsOnRequest, hasWait, readsPath bool
-	features                                      capability.Feature
+	oneRate, dependsOnRequest, readsPath bool
+	features                             capability.Feature
 
 	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
 	From  *From

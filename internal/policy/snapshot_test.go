@@ -13,7 +13,7 @@ import (
 func document(limits ...policy.Limit) *policy.Document {
 	p := plain()
 	p.Limits = limits
-	return &policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{p}}
+	return &policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{p}}
 }
 
 func TestASnapshotHasAMeterForEachRate(t *testing.T) {

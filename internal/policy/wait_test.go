@@ -46,7 +46,7 @@ func TestOnlyAnEnforcedLimitHasAQueue(t *testing.T) {
 	for mode, want := range map[string]int{Enforce: 1, Shadow: 0} {
 		l := Limit{Name: "l", Mode: mode, Algorithm: TokenBucket, Rate: Rate{Requests: 1, Per: "1s"}, Wait: &Wait{UpTo: "1s"}}
 		d := New("default", []Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []Limit{l}}})
-		if s, err := Compile(d); err != nil || len(s.Queues) != want || s.Meters[0].Waits != (want > 0) || d.Version != 10 {
+		if s, err := Compile(d); err != nil || len(s.Queues) != want || s.Meters[0].Waits != (want > 0) {
 			t.Errorf("%s: version %d, error %v", mode, d.Version, err)
 		}
 	}

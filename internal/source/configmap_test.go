@@ -24,7 +24,7 @@ const namespace = "sluice-system"
 // document holds one policy; names of random bytes make it large.
 func document(requests int64, policies int) *policy.Document {
 	random := rand.New(rand.NewPCG(1, 1))
-	d := &policy.Document{Version: policy.Version, Pool: "default"}
+	d := &policy.Document{Version: policy.NewestVersion, Pool: "default"}
 	for range policies {
 		d.Policies = append(d.Policies, policy.Policy{
 			Namespace: "shop", Name: fmt.Sprintf("web-%x-%x-%x", random.Uint64(), random.Uint64(), random.Uint64()), Generation: 1, Domain: "d",
@@ -103,7 +103,7 @@ func TestTheDocumentOfConfigMapsIsFollowed(t *testing.T) {
 	want("the large document again", large, "")
 
 	future := document(1, 1)
-	future.Version = policy.NewestVersion() + 1
+	future.Version = policy.NewestVersion + 1
 	publish(t, client, future)
 	want("a document of a later version", nil, "upgrade the enforcers")
 

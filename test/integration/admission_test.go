@@ -23,7 +23,7 @@ func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 		defer e.mu.Unlock()
 		e.maxVersion = version
 	}
-	reads(6)
+	reads(15)
 	w.stop()
 	rival := w.createNamespace("rival")
 	banning := w.newPolicy(rival, "banning", "banning", byKey)
@@ -35,18 +35,18 @@ func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 	squatter := w.policy(rival, "squatter", w.shop+".orders", byKey)
 	w.awaitPolicy(large, v1alpha1.ConditionAccepted, isFalse, v1alpha1.ReasonBudgetExceeded)
 	w.awaitPolicy(squatter, v1alpha1.ConditionAccepted, isFalse, "belongs to namespace "+w.shop)
-	w.awaitPolicy(banning, v1alpha1.ConditionAccepted, isFalse, `has an enforcer of release "v0.9.0" that is only known to read version 6`)
-	w.awaitReady(w.policy(w.shop, "orders", "", byKey))
+	w.awaitPolicy(banning, v1alpha1.ConditionAccepted, isFalse, `has an enforcer of release "v0.9.0" that reads only version 15`)
 	if w.enforcers[0].runs(client.ObjectKeyFromObject(banning)) != nil {
 		t.Error("the document has a policy that an enforcer cannot read")
 	}
 
 	reads(0)
 	w.awaitReady(banning)
+	w.awaitReady(w.policy(w.shop, "orders", "", byKey))
 
 	// A rollback, and a new manager, leave the policy in force.
 	w.stop()
-	reads(6)
+	reads(15)
 	w.startManager()
 	wait.For(w, "the policy has a warning", func() error {
 		w.read(banning)

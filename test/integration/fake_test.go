@@ -247,7 +247,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	state.Unsupplied = e.unsupplied
 	state.Storage = e.storage
 	state.Tables = e.tables
-	state.MaxVersion = cmp.Or(e.maxVersion, policy.NewestVersion())
+	state.MaxVersion = cmp.Or(e.maxVersion, policy.NewestVersion)
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}
 	}

@@ -31,12 +31,6 @@ func TestTheStatusSaysWhetherALimitHasRecords(t *testing.T) {
 	})
 	await(true, "overrides[0] takes more than a minute to refill")
 
-	e := w.enforcers[0]
-	e.mu.Lock()
-	e.maxVersion = 5
-	e.mu.Unlock()
-	await(false, "the pool has an enforcer or guest of release 0.2 or earlier")
-
 	pool := &v1alpha1.EnforcerPool{}
 	pool.Namespace = w.operator
 	pool.Name = "default"

@@ -26,7 +26,6 @@ type Ancestor struct {
 
 	Hook      string           // describes the hook that is in place
 	Ambiguous string           // which requests the enforcers confuse, or ""
-	Needs     string           // the feature for which the targets need enforcers of policy.HookVersion, or ""
 	Traffic   []report.Traffic // the entry in the report of an enforcer, after a request for each target
 
 	// Warnings say where the policy does not do at this Gateway what its author expects.
@@ -64,7 +63,7 @@ func (p *pass) ancestors(policy *v1alpha1.RateLimitPolicy) []Ancestor {
 			}
 			byKey[next.Key] = Ancestor{
 				Key: next.Key, Accepted: cmp.Or(a.Accepted, next.Accepted), Programmed: cmp.Or(a.Programmed, next.Programmed),
-				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Needs: cmp.Or(a.Needs, next.Needs),
+				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous),
 				Traffic: append(a.Traffic, next.Traffic...), Warnings: a.Warnings, IfNoTraffic: next.IfNoTraffic, DeployedByHand: next.DeployedByHand,
 			}
 		}
@@ -130,9 +129,6 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	if !slices.ContainsFunc(g.object.Spec.Listeners, servesHTTP) {
 		a.Accepted = Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has no listener for HTTP or HTTPS, so there are no requests to limit: add one, or remove the target", a.Key)}
 		return a
-	}
-	if g.TrustedHops > 0 {
-		a.Needs = "trustedHops"
 	}
 	switch g.implementation {
 	case traefik:

@@ -29,7 +29,7 @@ const enablePatches = "set extensionApis.enableEnvoyPatchPolicy to true in its c
 func (p *pass) patchEnvoyGateway(g *gateway) Problem {
 	confirmationKey := g.hookKey(hook.EnvoyPatchPolicyKind.Kind)
 	p.kept[confirmationKey] = true
-	before := cmp.Or(p.stored(g.patchKey()), p.stored(confirmationKey)) // up to release 0.4, the second had the filter
+	before := p.stored(g.patchKey())
 	site := hook.EnvoyGateway{Gateway: g.object}
 	if p.isMerged(g, before) {
 		site.Merged = p.gatewaysOfClass(g.object.Spec.GatewayClassName)

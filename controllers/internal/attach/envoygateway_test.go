@@ -126,17 +126,3 @@ func TestTheHookFollowsMergeGateways(t *testing.T) {
 		}
 	}
 }
-
-func TestThePatchesOfEarlierReleasesAreReplaced(t *testing.T) {
-	w := newWorld(t)
-	w.Pools[0].CA = "PEM"
-	w.Pools[0].Spec.TLS = &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
-	for _, name := range []string{"sluice-envoy", "sluice.http3-envoy"} {
-		w.Hooks["EnvoyPatchPolicy"] = with(w, w.Hooks["EnvoyPatchPolicy"], HookOf, `{kind: EnvoyPatchPolicy, spec: {transport_socket: {trusted_ca: {}}}, metadata: {namespace: shop, name: `+name+`,
-			labels: {app.kubernetes.io/managed-by: sluice-manager}, ownerReferences: [{kind: Gateway, name: envoy}]}}`)
-	}
-	w.plan()
-	if w.hook("EnvoyPatchPolicy", "sluice.http3-envoy") != nil || !strings.Contains(w.patch().Spec, "PEM") || strings.Contains(w.confirmation().Spec, "transport_socket") {
-		t.Errorf("the hooks are %q, and the patch is %s", w.hookNames(), w.patch().Spec)
-	}
-}

@@ -195,7 +195,6 @@ func (p *pass) keepHooks(g *gateway) {
 	p.kept[g.hookKey(hook.EnvoyFilterKind.Kind)] = true
 	p.kept[g.hookKey(hook.EnvoyPatchPolicyKind.Kind)] = true
 	p.kept[g.patchKey()] = true
-	p.kept[Key{hook.EnvoyPatchPolicyKind.Kind, g.Name.Namespace, hook.FormerHTTP3Name(g.Name.Name)}] = true
 }
 
 func (g *gateway) hookKey(kind string) Key {

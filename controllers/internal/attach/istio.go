@@ -39,9 +39,7 @@ func (p *pass) addIstioRoutes(routes []*Route) {
 	for name, list := range byPool {
 		shared := policy.SharedNames(list)
 		for i := range list {
-			if r := &list[i]; shared[r] {
-				p.sharesNames[Key{r.Kind, r.Namespace, r.Name}] = true
-			} else {
+			if r := &list[i]; !shared[r] {
 				r.Created = 0
 				r.Matches = nil
 			}
@@ -136,9 +134,6 @@ func (p *pass) throughIstio(a *Ancestor, g *gateway, t target) {
 	}
 	a.IfNoTraffic = fmt.Sprintf("if clients do send requests, check that the pods of %s have the label %s=%s, and that istioctl proxy-status shows no error",
 		a.Key, gatewayv1.GatewayNameLabelKey, a.Name)
-	if p.sharesNames[t.Key] {
-		a.Needs = cmp.Or(a.Needs, "a rule with the same name as one of another route")
-	}
 	for _, c := range p.collisions[t.Key] {
 		if c.Route.Gateway != a.name().String() || t.rule != "" && t.rule != c.Rule {
 			continue

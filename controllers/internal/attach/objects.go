@@ -146,7 +146,7 @@ func SpecOf(u *unstructured.Unstructured) string {
 func hookNames(owner Key) []string {
 	switch owner.Kind {
 	case KindGateway:
-		return []string{hook.Name(owner.Name), hook.PatchName(owner.Name), hook.FormerHTTP3Name(owner.Name)}
+		return []string{hook.Name(owner.Name), hook.PatchName(owner.Name)}
 	case KindHTTPRoute, KindGRPCRoute:
 		return []string{hook.MiddlewareName(owner.Kind, owner.Name)}
 	}

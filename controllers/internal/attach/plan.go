@@ -82,7 +82,6 @@ type pass struct {
 	gateways    map[types.NamespacedName]*gateway             // of all pools
 	middlewares map[Key]middleware                            // by route
 	collisions  map[Key][]collision                           // by route
-	sharesNames map[Key]bool                                  // routes, see policy.SharedNames
 	kept        map[Key]bool                                  // hooks that are not obsolete
 	merged      map[gatewayv1.ObjectName][]*gatewayv1.Gateway // by class, see gatewaysOfClass
 
@@ -97,7 +96,7 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 		Cluster: c, writer: w, reads: &pl.reads,
 		plan:     &Plan{Pools: map[string]PoolPlan{}, Policies: map[types.NamespacedName]PolicyPlan{}, HookKinds: map[string]bool{}},
 		gateways: map[types.NamespacedName]*gateway{}, middlewares: map[Key]middleware{},
-		collisions: map[Key][]collision{}, sharesNames: map[Key]bool{}, kept: map[Key]bool{}, byTarget: map[Key][]*v1alpha1.RateLimitPolicy{},
+		collisions: map[Key][]collision{}, kept: map[Key]bool{}, byTarget: map[Key][]*v1alpha1.RateLimitPolicy{},
 		merged: map[gatewayv1.ObjectName][]*gatewayv1.Gateway{}, settings: newSettingIndex(c.Settings), surroundings: map[targetAt]*surroundings{},
 	}
 	for i := range c.Policies {

@@ -46,13 +46,10 @@ func (p *pass) attachAllToTraefik(a *Ancestor, g *gateway, t target) {
 func (p *pass) attachToTraefik(a *Ancestor, g *gateway, t target, r *Route) Problem {
 	m := p.middlewares[r.Key]
 	forGateway := t.Kind == KindGateway
-	switch at := slices.Index(m.gateways, g); {
-	case at < 0 && (forGateway || g.pool != m.gateways[0].pool || g.TrustedHops > 0):
+	if !slices.Contains(m.gateways, g) && (forGateway || g.pool != m.gateways[0].pool || g.TrustedHops > 0) {
 		a.Accepted = cmp.Or(a.Accepted, Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has several Gateways of Traefik, and its Middleware %s, so it names %s: use one route for each Gateway",
 			r.Key, g.whyApartFrom(m.gateways), gatewayKey(m.gateways[0].Name))})
 		return Problem{}
-	case at > 0 && forGateway:
-		a.Needs = cmp.Or(a.Needs, "a route of Traefik with several Gateways")
 	}
 	if other := p.otherTraefik(g, r); forGateway && other != (Key{}) {
 		a.Ambiguous = cmp.Or(a.Ambiguous, fmt.Sprintf("Traefik does not report the Gateway of a request, so the policy also counts those that %s gets through %s: "+

@@ -28,7 +28,7 @@ func inKubernetes(t *testing.T, server string) enforcer.Options {
 	kubeconfig, folder := filepath.Join(dir, "kubeconfig"), filepath.Join(dir, "journal")
 	writePolicy(t, kubeconfig, `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
 clusters: [{name: c, cluster: {server: "`+server+`"}}], users: [{name: u, user: {}}]}`)
-	encoded, err := policy.Encode(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	encoded, err := policy.Encode(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", UID: "u", Generation: 3, Domain: "web",
 		Limits: []policy.Limit{{Name: "all", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1h"}}},
 	}}})

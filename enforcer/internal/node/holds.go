@@ -19,7 +19,7 @@ func (h httpHolder) Settle(ctx context.Context, hold string, cost int64) error {
 	return withHTTPStatus(h.Frontend.Settle(ctx, hold, cost))
 }
 
-// SettleItemized implements httpcheck.ItemizedHolder.
+// SettleItemized implements httpcheck.Holder.
 func (h httpHolder) SettleItemized(ctx context.Context, hold string, s *request.Settlement) error {
 	return withHTTPStatus(h.Frontend.SettleItemized(ctx, hold, s))
 }

@@ -18,7 +18,7 @@ const (
 	// counts needs the CPU, so it uses the second one.
 	askWhileStarting, askWhileOpen = 100 * time.Millisecond, 2 * time.Second
 
-	// answerTime is how long a starting enforcer waits to hear about the stored counts and the files. Release 0.3 never answers.
+	// answerTime is how long a starting enforcer waits to hear about the stored counts and the files.
 	answerTime = 2 * time.Second
 )
 
@@ -103,9 +103,8 @@ func (e *Enforcer) hearOfCounts() {
 	if !e.engine.Records().Lacking() {
 		return
 	}
-	joined := e.engine.Joined() // read it first: once it is true, the seed is that of the pool
 	seed := e.engine.Seed().Value
-	if e.peerData.HaveCounts(peerdata.SeedTag(seed), joined) {
+	if e.peerData.HaveCounts(peerdata.SeedTag(seed)) {
 		e.engine.NoteStoredRecords(seed)
 	}
 }

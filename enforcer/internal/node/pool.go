@@ -8,9 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/internal/process/discovery"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // listedPeers returns the source for a value of --peers: dns:NAME:PORT, or a list of addresses.
@@ -40,7 +38,7 @@ func (e *Enforcer) join() (err error) {
 	e.peerData.Send = func(node string, message []byte) error { return e.membership.Send(node, message) }
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
-		Revision: gossip.NewestRevision(), Guest: e.opts.PoliciesFromPeers,
+		Guest:  e.opts.PoliciesFromPeers,
 		Clocks: e.clocks, Restarts: e.restarts, Changed: e.membersChanged, Message: e.receive, Log: e.opts.Log,
 		Report: func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) },
 	})
@@ -58,14 +56,11 @@ func (e *Enforcer) meet(ctx context.Context) error {
 
 // membersChanged takes a view from membership. The transport gets it at once, because membership itself may need TCP.
 func (e *Enforcer) membersChanged(v membership.View) {
-	var all, probed []string
+	var all []string
 	for _, m := range v.Members {
 		all = append(all, m.Address)
-		if m.Revision >= transport.FallbackRevision {
-			probed = append(probed, m.Address)
-		}
 	}
-	e.transport.SetPeers(all, probed)
+	e.transport.SetPeers(all)
 	e.peers.Views.Changed(v)
 }
 

@@ -44,7 +44,7 @@ type Coverage struct {
 	unnamed  map[string]bool   // the addresses whose lines lack a name, as in release 0.4
 }
 
-// event is the start or the stop of an enforcer. Release 0.4 does not name the one that stops.
+// event is the start or the stop of an enforcer. Lines of an old log may not name the one that stops.
 type event struct {
 	node string
 	at   time.Time // in UTC

@@ -35,9 +35,6 @@ type EnvoyGateway struct {
 // PatchName returns the name of a Gateway's Patch. No result of Name begins like it.
 func PatchName(gateway string) string { return shortened("sluice.filter-" + gateway) }
 
-// FormerHTTP3Name returns the name of the policy in which releases up to 0.4 had the patches for HTTP/3.
-func FormerHTTP3Name(gateway string) string { return shortened("sluice.http3-" + gateway) }
-
 // Patch returns the policy that adds the cluster, and inserts the filter before each router of each port with HTTP or HTTPS.
 func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 	patches := list{fields{

@@ -79,7 +79,7 @@ type Finding struct {
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
 
-	// Needs names what the limit needs of a front end, such as claims or slots. It is nil in the answers of releases up to 0.4.
+	// Needs names what the limit needs of a front end, such as claims or slots.
 	Needs []string `json:"needs"`
 
 	// BeyondForwardAuth means that the limit needs a verified identity or claims, the body, the response, or the end of the request.
@@ -128,12 +128,12 @@ type Finding struct {
 	// Refunds is "Deny" if the limit refuses negative costs, and otherwise "".
 	Refunds string `json:"refunds,omitempty"`
 
-	// Records and RecordsReason are those of policy.Records. Releases up to 0.3 report neither.
+	// Records and RecordsReason are those of policy.Records.
 	Records       bool   `json:"records,omitempty"`
 	RecordsReason string `json:"recordsReason,omitempty"`
 
 	// AsksOwner and Counting are those of policy.Counting, for the client's rate. Advice is a hint about that rate, which is not a
-	// warning. Releases up to 0.5 report none of them.
+	// warning.
 	AsksOwner bool   `json:"asksOwner,omitempty"`
 	Counting  string `json:"counting,omitempty"`
 	Advice    string `json:"advice,omitempty"`

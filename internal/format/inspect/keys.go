@@ -29,8 +29,7 @@ type Counter struct {
 	Node string `json:"node,omitempty"` // the enforcer's name
 	Client
 
-	// Hashes has the long hash of each part of the key. It is nil if the enforcer takes keys exactly as they are typed and
-	// reports no bans, as up to release 0.5.
+	// Hashes has the long hash of each part of the key.
 	Hashes []string `json:"hashes,omitzero"`
 
 	// BannedUntil is the end of the client's ban, if it has one.
@@ -52,7 +51,7 @@ type Counter struct {
 	KeptBy string `json:"keptBy,omitempty"`
 	Lent   int64  `json:"lent,omitempty"`
 
-	// Balance is nil for an override, and in the answers of earlier releases.
+	// Balance is nil for an override.
 	Balance *Balance `json:"balance,omitempty"`
 
 	// Deny and Unlimited are overrides. With them, the client has no counter.

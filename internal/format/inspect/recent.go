@@ -14,9 +14,6 @@ const DeniedMinutes = 5
 type Recent struct {
 	Clients []RecentClient `json:"clients"`
 	Bans    []BanCount     `json:"bans,omitempty"`
-
-	// OldGuests is the number of guests whose release does not report its clients.
-	OldGuests int `json:"oldGuests,omitempty"`
 }
 
 // RecentClient is a client of a limit.
@@ -50,7 +47,6 @@ func JoinRecent(all ...*Recent) *Recent {
 		if r == nil {
 			continue
 		}
-		out.OldGuests += r.OldGuests
 		for _, b := range r.Bans {
 			bans[b.Name] = max(bans[b.Name], b.Count) // each enforcer has a copy of a ban
 		}
@@ -91,7 +87,7 @@ func (c *RecentClient) add(other *RecentClient) {
 
 // Of returns the part of r that is about some limits.
 func (r *Recent) Of(wanted func(Name) bool) *Recent {
-	out := &Recent{Clients: []RecentClient{}, OldGuests: r.OldGuests}
+	out := &Recent{Clients: []RecentClient{}}
 	for i := range r.Clients {
 		if wanted(r.Clients[i].Name) {
 			out.Clients = append(out.Clients, r.Clients[i])

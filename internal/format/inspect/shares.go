@@ -7,8 +7,8 @@ type Shares struct {
 	Clients []Share `json:"clients"`
 	Queues  []Queue `json:"queues,omitempty"`
 
-	// Recent is the only content of the answer to GET /v1/shares?recent=true, which starts no sample. It is nil up to release 0.5,
-	// and with the rules of envoyproxy/ratelimit.
+	// Recent is the only content of the answer to GET /v1/shares?recent=true, which starts no sample. It is nil
+	// with the rules of envoyproxy/ratelimit.
 	Recent *Recent `json:"recent,omitempty"`
 }
 

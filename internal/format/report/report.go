@@ -21,11 +21,10 @@ type State struct {
 	Started time.Time `json:"started"` // identifies this run of the enforcer
 	Now     time.Time `json:"now"`     // time of the answer, by the enforcer's clock
 
-	// MaxVersion is the highest version of the policy document that the enforcer reads. Releases
-	// before version 6 do not report it.
+	// MaxVersion is the highest version of the policy document that the enforcer reads.
 	MaxVersion int `json:"maxVersion,omitempty"`
 
-	// Protection is Baseline or Restricted. It is empty for Open, and for older releases.
+	// Protection is Baseline or Restricted. It is empty for Open.
 	Protection string `json:"protection,omitempty"`
 
 	// Ready reports whether the enforcer has a document, its peers' counts, and the tables that it can get.
@@ -57,17 +56,13 @@ type State struct {
 	// may include this one, and those that cannot join. Releases up to 0.9 do not report it.
 	WrongClocks map[string]int64 `json:"wrongClocks,omitempty"`
 
-	// RecordsOff means that no limit has usage records, because of a node of release 0.2 or earlier. Release 0.3 does not report it.
-	RecordsOff bool `json:"recordsOff,omitempty"`
-
-	// AsksOwners means that small limits ask their owner, because no enforcer of the pool has release 0.5 or earlier.
+	// AsksOwners is always true. Without it, a manager of release 0.9 says that small limits do not ask their owner.
 	AsksOwners bool `json:"asksOwners,omitempty"`
 
 	// Warnings name proxies whose requests may not be limited as intended, and what to correct. They may include CutOffWarning.
-	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`
 
-	// SidecarDenies means that the enforcer's Istio sidecar has denied a call in the last minute. Releases up to 0.5 do not report it.
+	// SidecarDenies means that the enforcer's Istio sidecar has denied a call in the last minute.
 	SidecarDenies bool `json:"sidecarDenies,omitempty"`
 
 	// Traffic has the targets for which requests have arrived. Unsupplied has the limits that lack a value in their calls.
@@ -75,7 +70,7 @@ type State struct {
 	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
 
 	// SlotsTaken has the LimitName of each limit whose slots were taken in the last ten minutes, as far as this enforcer and its
-	// guests have seen. Releases up to 0.4 do not report it.
+	// guests have seen.
 	SlotsTaken []string `json:"slotsTaken,omitempty"`
 
 	// Policies are the policies of the document. It is nil if the caller knows the document, see
@@ -87,7 +82,7 @@ type State struct {
 	Guests []Guest `json:"guests,omitempty"`
 
 	// CountsID identifies the hash seed of the counts, without revealing it. CountsSince is when counting began from zero, as far as
-	// this enforcer knows. Releases up to 0.6 report neither.
+	// this enforcer knows.
 	CountsID    string    `json:"countsID,omitempty"`
 	CountsSince time.Time `json:"countsSince,omitzero"`
 
@@ -141,11 +136,11 @@ type Database struct {
 	// Problem is the reason why the last sync failed, or "". It never contains the password.
 	Problem string `json:"problem,omitempty"`
 
-	// NeverSynced means that all attempts have failed since the start. Releases up to 0.5 do not report it.
+	// NeverSynced means that all attempts have failed since the start.
 	NeverSynced bool `json:"neverSynced,omitempty"`
 
 	// Migration is the reason why the last migration of the schema failed, with the remedy, or "". The enforcer works with the
-	// older schema meanwhile. Releases up to 0.5 do not report it.
+	// older schema meanwhile.
 	Migration string `json:"migration,omitempty"`
 
 	// LacksCounts means that the pool has started without its stored counts, and has not read them yet.
@@ -177,7 +172,7 @@ func (d *Database) Stale() bool { return d.SyncAge > MaxSyncAge.Seconds() }
 
 // Known is a parameter of GET /v1/state: the digest of a document that the caller knows. It may
 // be repeated. If that document is in force, the answer omits the policies, which keeps it
-// short. Older enforcers ignore the parameter.
+// short.
 const Known = "known"
 
 // Document identifies a policy document.
@@ -194,7 +189,7 @@ type Policy struct {
 	Generation int64  `json:"generation"`
 
 	// Digest identifies the content of the policy, as this enforcer understands it. Fields that
-	// it does not know are not included. Enforcers of older releases have no digest.
+	// it does not know are not included.
 	Digest Digest `json:"digest,omitzero"`
 
 	// Targets are in the policy's namespace: gateway/NAME, httproute/NAME, grpcroute/NAME, or a route and /RULE.
@@ -234,8 +229,7 @@ type Usage struct {
 	Limited  int64 `json:"limited"`  // tokens denied on this enforcer; in mode Shadow: that would have been denied
 
 	// Calls counts requests. Only one limit of a policy counts each request, so sum Calls over the
-	// limits of a policy. Limits in mode Shadow count apart from the others. Enforcers of older
-	// releases have no Calls.
+	// limits of a policy. Limits in mode Shadow count apart from the others.
 	Calls *Calls `json:"calls,omitempty"`
 
 	// OverAdmitted is how many thousandths of a token the pool admitted above the limit, for the
@@ -247,7 +241,7 @@ type Usage struct {
 	Uncounted int64 `json:"uncounted,omitempty"`
 
 	// HasTraffic means that requests have arrived for the limit's domain, and Matched that it has applied to one. Read the
-	// latter with HasMatched. Releases up to 0.6 set neither.
+	// latter with HasMatched.
 	HasTraffic bool `json:"hasTraffic,omitempty"`
 	Matched    bool `json:"matched,omitempty"`
 
@@ -339,10 +333,10 @@ type Guest struct {
 	Refused    string   `json:"refused,omitempty"`    // why the newest policies are not in force
 	GossipKeys []string `json:"gossipKeys,omitempty"` // as in State
 
-	// Namespace is that of the guest's pod. It is empty if the guest does not know it, or is of an older release.
+	// Namespace is that of the guest's pod. It is empty if the guest does not know it.
 	Namespace string `json:"namespace,omitempty"`
 
-	// MaxVersion is as in State. For an older guest, its host may report a lower bound.
+	// MaxVersion is as in State.
 	MaxVersion int `json:"maxVersion,omitempty"`
 
 	// These lists are only for its host, which adds them to its own State. Traffic and SlotsTaken may be samples.

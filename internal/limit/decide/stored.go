@@ -7,14 +7,11 @@ import (
 )
 
 // Words returns the state as numbers for a file or a frame. Their meaning is part of those formats. They have the
-// counts of a small sliding window but not its times, so all releases can read them.
+// counts of a small sliding window but not its times.
 func (s State) Words() [3]uint64 { return s.withoutTimes().TimedWords() }
 
-// TimedWords is like Words, but keeps the times of a small sliding window. Releases up to 0.5 reject words with times.
+// TimedWords is like Words, but keeps the times of a small sliding window.
 func (s State) TimedWords() [3]uint64 { return [3]uint64{s.first, s.second, s.third} }
-
-// WithoutTimes converts the result of State.TimedWords to that of State.Words.
-func WithoutTimes(words [3]uint64) [3]uint64 { return State{words[0], words[1], words[2]}.Words() }
 
 // StateOf reverses State.Words and State.TimedWords. It returns false if p could not have made such a state.
 func (p *Params) StateOf(words [3]uint64) (State, bool) {

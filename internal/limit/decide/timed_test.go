@@ -104,7 +104,7 @@ func TestOnlySmallWindowsHaveTimedWords(t *testing.T) {
 		p := params(t)
 		state, _ := history(t, &p)
 		words := state.TimedWords()
-		if got, ok := p.StateOf(words); !ok || got != state || decide.WithoutTimes(words) != state.Words() {
+		if got, ok := p.StateOf(words); !ok || got != state {
 			t.Fatalf("the words %x do not give the same state", words)
 		}
 		if words == state.Words() {

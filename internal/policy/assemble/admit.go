@@ -98,13 +98,13 @@ func (in *Input) checkFit(c *candidate, used *ledger) {
 			return
 		}
 	}
-	needs, part := c.version.Needs(c.version.size)
+	needs, part := c.version.Needs()
 	if in.Oldest.MaxVersion == 0 || needs <= in.Oldest.MaxVersion {
 		return
 	}
 	why := fmt.Sprintf("%s needs enforcers that read version %d of the policy document, but %s: %s, or do without it", part, needs, in.Oldest.Problem, in.Oldest.Remedy)
 	if c.last != nil {
-		if needed, _ := c.last.Needs(c.last.size); needs <= needed { // taking it back would not help any enforcer
+		if needed, _ := c.last.Needs(); needs <= needed { // taking it back would not help any enforcer
 			c.outcome.Warning = why
 			return
 		}

@@ -1,7 +1,6 @@
 package assemble
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -171,52 +170,30 @@ func TestAFullPoolFitsIntoItsConfigMaps(t *testing.T) {
 }
 
 func TestEnforcersThatAreTooOld(t *testing.T) {
-	always := func(name string, generation int64) v1alpha1.RateLimitPolicy {
-		p := resource(name, generation, 1, "", good)
-		p.Spec.Limits[0].Charge = v1alpha1.ChargeAlways
-		return p
-	}
-	plain, network := resource("a/x", 1, 1, "", good), resource("a/network", 1, 1, "", "source.address.network(64)")
+	first := resource("a/x", 1, 1, "", good)
+	edited := resource("a/x", 2, 1, "", good)
+	other := resource("a/y", 1, 1, "", good)
 	for name, tc := range map[string]struct {
 		reads              int
-		protection         v1alpha1.Protection
 		previous, policies resources
 		want               wants
 	}{
-		"new fields and functions wait": {
-			2, "",
-			resources{plain},
-			resources{always("a/x", 2), network, resource("b/x", 1, 1, "", good)},
-			wants{
-				"a/x":       {tooOld, "charge: Always needs enforcers that read version 3 of the policy document, but one is old: replace it, or do without it; generation 1 stays", "", 1},
-				"a/network": {tooOld, "network(), values() or request.rawPath needs", "", 0}, "b/x": {accepted, "", "", 1},
-			},
+		"a new policy waits": {
+			policy.BaseVersion - 1, nil,
+			resources{first},
+			wants{"a/x": {tooOld, "the policy needs enforcers that read version 16 of the policy document, but one is old: replace it", "", 0}},
 		},
-		"until the enforcers read them": {
-			3, "",
-			resources{plain},
-			resources{always("a/x", 2), network},
-			wants{"a/x": {accepted, "", "", 2}, "a/network": {accepted, "", "", 1}},
-		},
+		"until the enforcers read it": {policy.BaseVersion, nil, resources{first}, wants{"a/x": {accepted, "", "", 1}}},
 		"a rollback ends no policy": {
-			2, "",
-			resources{always("a/x", 1), always("a/y", 1)},
-			resources{always("a/x", 1), always("a/y", 2), always("a/z", 1)},
-			wants{"a/x": {accepted, "one is old", "", 1}, "a/y": {accepted, "one is old", "", 2}, "a/z": {tooOld, "", "", 0}},
-		},
-		"the default of a protected pool waits too": {
-			5, v1alpha1.ProtectionBaseline,
-			resources{plain},
-			resources{plain},
-			wants{"a/x": {tooOld, "refunds: Deny needs enforcers that read version 6", "", 1}},
+			policy.BaseVersion - 1,
+			resources{first},
+			resources{edited, other},
+			wants{"a/x": {accepted, "one is old", "", 2}, "a/y": {tooOld, "", "", 0}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := Input{Policies: tc.policies, Previous: published(tc.previous...), Protection: cmp.Or(tc.protection, v1alpha1.ProtectionOpen), Oldest: Reader{tc.reads, "one is old", "replace it"}}
+			in := Input{Policies: tc.policies, Previous: published(tc.previous...), Protection: v1alpha1.ProtectionOpen, Oldest: Reader{tc.reads, "one is old", "replace it"}}
 			outcomes(t, in, tc.want)
-			if got := Document(in).Document.Version; got > max(tc.reads, in.Previous.Version) {
-				t.Errorf("the document has version %d", got)
-			}
 		})
 	}
 }

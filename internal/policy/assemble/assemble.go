@@ -160,9 +160,9 @@ func Document(in Input) Result {
 		result, _ = in.assemble()
 	}
 	result.Document.Paused = in.Paused
-	if targeted := targetedObjects(result.Document.Policies); len(targeted) > 0 { // otherwise older enforcers would have another digest
+	if targeted := targetedObjects(result.Document.Policies); len(targeted) > 0 {
 		result.Document.Gateways = slices.Sorted(slices.Values(in.Gateways))
-		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Oldest.readable(in.Routes))
+		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Routes)
 	}
 	return result
 }

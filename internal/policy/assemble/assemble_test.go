@@ -284,26 +284,24 @@ func TestDefaultsOfSharing(t *testing.T) {
 		limit    v1alpha1.Limit // only the fields about sharing
 		defaults *v1alpha1.LimitDefaults
 		want     policy.Limit
-		version  int
 		message  string
 	}{
-		"no defaults":               {v1alpha1.Limit{}, nil, policy.Limit{FirstBurst: "Full"}, 1, "the policy is valid"},
-		"Local by default":          {v1alpha1.Limit{}, local, policy.Limit{Sharing: "Local"}, 2, taken + "sharing Local"},
-		"Local in the limit":        {v1alpha1.Limit{Sharing: "Local"}, nil, policy.Limit{Sharing: "Local"}, 2, "the policy is valid"},
-		"Local in both":             {v1alpha1.Limit{Sharing: "Local"}, local, policy.Limit{Sharing: "Local"}, 2, "the policy is valid"},
-		"Gossip in the limit":       {v1alpha1.Limit{Sharing: "Gossip"}, local, policy.Limit{Sharing: "Gossip", FirstBurst: "Share"}, 2, taken + "firstBurst Share"},
-		"Gossip by default":         {v1alpha1.Limit{}, gossip, policy.Limit{Sharing: "Gossip", FirstBurst: "Full"}, 2, taken + "sharing Gossip"},
-		"firstBurst implies Gossip": {v1alpha1.Limit{FirstBurst: "Full"}, local, policy.Limit{FirstBurst: "Full"}, 1, "the policy is valid"},
+		"no defaults":               {v1alpha1.Limit{}, nil, policy.Limit{FirstBurst: "Full"}, "the policy is valid"},
+		"Local by default":          {v1alpha1.Limit{}, local, policy.Limit{Sharing: "Local"}, taken + "sharing Local"},
+		"Local in the limit":        {v1alpha1.Limit{Sharing: "Local"}, nil, policy.Limit{Sharing: "Local"}, "the policy is valid"},
+		"Local in both":             {v1alpha1.Limit{Sharing: "Local"}, local, policy.Limit{Sharing: "Local"}, "the policy is valid"},
+		"Gossip in the limit":       {v1alpha1.Limit{Sharing: "Gossip"}, local, policy.Limit{Sharing: "Gossip", FirstBurst: "Share"}, taken + "firstBurst Share"},
+		"Gossip by default":         {v1alpha1.Limit{}, gossip, policy.Limit{Sharing: "Gossip", FirstBurst: "Full"}, taken + "sharing Gossip"},
+		"firstBurst implies Gossip": {v1alpha1.Limit{FirstBurst: "Full"}, local, policy.Limit{FirstBurst: "Full"}, "the policy is valid"},
 		"firstBurst and Local is invalid": {
 			v1alpha1.Limit{Sharing: "Local", FirstBurst: "Full"},
 			nil,
 			policy.Limit{},
-			1,
 			"spec.limits[0].firstBurst: firstBurst belongs to sharing Gossip: remove firstBurst or sharing",
 		},
-		"Exact by default":       {v1alpha1.Limit{}, exact, policy.Limit{Sharing: "Exact", OnUnreachable: "Deny"}, 2, taken + "sharing Exact and onUnreachable Deny"},
-		"Exact in the limit":     {v1alpha1.Limit{Sharing: "Exact"}, nil, policy.Limit{Sharing: "Exact", OnUnreachable: "LocalShare"}, 2, "the policy is valid"},
-		"the limit's values win": {v1alpha1.Limit{Sharing: "Exact", OnUnreachable: "Admit"}, exact, policy.Limit{Sharing: "Exact", OnUnreachable: "Admit"}, 2, "the policy is valid"},
+		"Exact by default":       {v1alpha1.Limit{}, exact, policy.Limit{Sharing: "Exact", OnUnreachable: "Deny"}, taken + "sharing Exact and onUnreachable Deny"},
+		"Exact in the limit":     {v1alpha1.Limit{Sharing: "Exact"}, nil, policy.Limit{Sharing: "Exact", OnUnreachable: "LocalShare"}, "the policy is valid"},
+		"the limit's values win": {v1alpha1.Limit{Sharing: "Exact", OnUnreachable: "Admit"}, exact, policy.Limit{Sharing: "Exact", OnUnreachable: "Admit"}, "the policy is valid"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := resource("a/x", 1, 0, "", good)
@@ -314,9 +312,6 @@ func TestDefaultsOfSharing(t *testing.T) {
 			r := Document(Input{Pool: "edge", Policies: []v1alpha1.RateLimitPolicy{p}, Defaults: tc.defaults, Protection: v1alpha1.ProtectionOpen})
 			if got := r.Outcomes[types.NamespacedName{Namespace: "a", Name: "x"}].Message; got != tc.message {
 				t.Errorf("message %q, want %q", got, tc.message)
-			}
-			if r.Document.Version != tc.version {
-				t.Errorf("version %d, want %d", r.Document.Version, tc.version)
 			}
 			for _, p := range r.Document.Policies {
 				got := policy.Limit{Sharing: p.Limits[0].Sharing, OnUnreachable: p.Limits[0].OnUnreachable, FirstBurst: p.Limits[0].FirstBurst}

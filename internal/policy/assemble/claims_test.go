@@ -84,15 +84,6 @@ func TestOnlyOneLimitHasTheCountsOfAName(t *testing.T) {
 	}
 }
 
-// An enforcer that ignored the field would count from zero.
-func TestAFormerNameWaitsForNewEnforcers(t *testing.T) {
-	all := []v1alpha1.RateLimitPolicy{resource("shop/old", 1, 50, "api", good), renamed("shop/new", 1, "api", good)}
-	wants{
-		"shop/old": {v1alpha1.ReasonAccepted, "", "api", 1},
-		"shop/new": {v1alpha1.ReasonEnforcersTooOld, "formerly", "api", 0},
-	}.check(t, Input{Pool: "default", Policies: all, Oldest: Reader{MaxVersion: 14}})
-}
-
 func TestAnEditAfterARevertKeepsTheRenamedLimitInForce(t *testing.T) {
 	reverted := resource("shop/old", 1, 50, "api", good)
 	edited := resource("shop/old", 2, 50, "web", good)

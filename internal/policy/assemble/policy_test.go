@@ -54,8 +54,8 @@ func TestOnlyACostFromTheResponseKeepsWhenAdmitted(t *testing.T) {
 		p.Spec.Limits[0].Charge = v1alpha1.ChargeWhenAdmitted
 		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}, Protection: v1alpha1.ProtectionOpen})
 		for _, o := range result.Outcomes {
-			if o.Reason != reason || result.Document.Version != 1 {
-				t.Errorf("%s: %+v in a document of version %d, want %s and 1", cost, o, result.Document.Version, reason)
+			if o.Reason != reason {
+				t.Errorf("%s: %+v, want %s", cost, o, reason)
 			}
 		}
 	}

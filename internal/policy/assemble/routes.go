@@ -48,19 +48,6 @@ func selectRoutes(targeted map[string]bool, routes []policy.Route) (kept, omitte
 	return kept, omitted
 }
 
-// readable returns routes without the fields that the reader lacks, which would give it another digest.
-func (r Reader) readable(routes []policy.Route) []policy.Route {
-	if r.MaxVersion == 0 || r.MaxVersion >= policy.HookVersion {
-		return routes
-	}
-	routes = slices.Clone(routes)
-	for i := range routes {
-		routes[i].Matches = nil
-		routes[i].Created = 0
-	}
-	return routes
-}
-
 // targetedObjects returns the keys of the Gateways and routes that policies name, as a whole or by a rule.
 func targetedObjects(policies []policy.Policy) map[string]bool {
 	keys := map[string]bool{}

@@ -33,15 +33,13 @@ func TestADocumentHasOnlyRoutesWithPolicies(t *testing.T) {
 	rule.Spec.TargetRefs[0].SectionName = new(gatewayv1.SectionName("main"))
 	for name, c := range map[string]struct {
 		policy v1alpha1.RateLimitPolicy
-		oldest int
 		want   []string
 	}{
-		"no target":     {plain, 0, nil},
-		"a rule":        {rule, 0, []string{"edge/inner cart", "edge/public cart"}},
-		"a Gateway":     {targeting(resource("edge/p", 1, 0, "", good), request.Gateway, "public"), 0, []string{"edge/public cart", "edge/public web"}},
-		"old enforcers": {rule, 6, nil},
+		"no target": {plain, nil},
+		"a rule":    {rule, []string{"edge/inner cart", "edge/public cart"}},
+		"a Gateway": {targeting(resource("edge/p", 1, 0, "", good), request.Gateway, "public"), []string{"edge/public cart", "edge/public web"}},
 	} {
-		in := Input{Pool: "default", Policies: []v1alpha1.RateLimitPolicy{c.policy}, Oldest: Reader{MaxVersion: c.oldest}}
+		in := Input{Pool: "default", Policies: []v1alpha1.RateLimitPolicy{c.policy}}
 		without := Document(in).Document
 		in.Gateways = []string{"edge/public", "edge/inner"}
 		in.Routes = routes

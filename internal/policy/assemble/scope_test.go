@@ -51,19 +51,13 @@ func TestAGlobalLimitIgnoresTheDefaultLocal(t *testing.T) {
 	}
 }
 
-func TestOnlyGlobalAndPlainNeedNewEnforcers(t *testing.T) {
-	old := Input{Oldest: Reader{MaxVersion: 7}}
+func TestTheDefaultsOfScopeAndVisibilityChangeNoDigest(t *testing.T) {
 	p := resource("shop/p", 1, 0, "", good)
 	before := document(p)
 	p.Spec.Limits[0].Scope = v1alpha1.ScopePool
 	p.Spec.Limits[0].KeyVisibility = v1alpha1.KeyVisibilityHash
-	if d, o := only(old, p); !o.Accepted() || d.Digests().Policies[0] != before.Digests().Policies[0] {
+	if d, o := only(Input{}, p); !o.Accepted() || d.Digests().Policies[0] != before.Digests().Policies[0] {
 		t.Errorf("with the default values: %+v in %+v", o, d)
 	}
-	p.Spec.Limits[0].KeyVisibility = v1alpha1.KeyVisibilityPlain
-	for part, p := range map[string]v1alpha1.RateLimitPolicy{"keyVisibility: Plain": p, "scope: Global": global(1, good)} {
-		if _, o := only(old, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part) {
-			t.Errorf("%s: %+v", part, o)
-		}
-	}
+
 }

@@ -1,7 +1,6 @@
 package assemble
 
 import (
-	"strings"
 	"testing"
 
 	"k8s.io/utils/ptr"
@@ -10,7 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-func TestWaitNeedsNewEnforcers(t *testing.T) {
+func TestTheDocumentHasWait(t *testing.T) {
 	p := resource("shop/p", 1, 0, "", good)
 	p.Spec.Limits[0] = v1alpha1.Limit{
 		Name: "capacity", Algorithm: v1alpha1.AlgorithmFairShare, Key: []v1alpha1.Expression{good},
@@ -18,14 +17,12 @@ func TestWaitNeedsNewEnforcers(t *testing.T) {
 		Wait:      &v1alpha1.Wait{UpTo: "5s", Requests: ptr.To[int64](7)},
 		Overrides: []v1alpha1.Override{{Key: []v1alpha1.KeyPattern{"batch"}, Priority: v1alpha1.PriorityLow}},
 	}
-	d, o := only(Input{Oldest: Reader{MaxVersion: 10}}, p)
+	d, o := only(Input{}, p)
 	if !o.Accepted() {
-		t.Fatalf("with new enforcers: %+v", o)
+		t.Fatalf("the outcome is %+v", o)
 	}
 	if l := d.Policies[0].Limits[0]; *l.Wait != (policy.Wait{UpTo: "5s", Requests: 7}) || l.Overrides[0].Priority != policy.PriorityLow {
 		t.Errorf("the document has wait %+v and overrides %+v", l.Wait, l.Overrides)
 	}
-	if _, o := only(Input{Oldest: Reader{MaxVersion: 9}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, "wait needs") {
-		t.Errorf("with old enforcers: %+v", o)
-	}
+
 }

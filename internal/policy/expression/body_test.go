@@ -17,7 +17,7 @@ func TestFieldsOfTheBody(t *testing.T) {
 		var c Compiler
 		e, err := c.String(source)
 		interpreted, _, _ := c.ProperString(source)
-		if err != nil || !e.Reads().JSON || !e.Size().JSON {
+		if err != nil || !e.Reads().JSON {
 			t.Fatalf("%s does not read the body: %v", source, err)
 		}
 		for _, e := range []*String{e, interpreted} {

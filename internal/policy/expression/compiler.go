@@ -95,7 +95,6 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	e.native = native(root)
 	if e.native == nil {
 		e.size.interpreted(c.estimates, tree)
-		e.size.OpenSubstring = c.hasOpenSubstring(tree)
 		e.cel, err = interpret[T](c.env, tree)
 	}
 	if reads.JWT {

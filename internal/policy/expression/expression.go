@@ -172,21 +172,6 @@ func (i *Int) BeforeResponse(in *Input) (n int64, known bool) {
 	return 0, false
 }
 
-// CompileBool is Compiler.Bool for a single expression.
-//
-// Deprecated: use Compiler.Bool.
-func CompileBool(source string) (*Bool, error) { return new(Compiler).Bool(source) }
-
-// CompileString is Compiler.String for a single expression.
-//
-// Deprecated: use Compiler.String.
-func CompileString(source string) (*String, error) { return new(Compiler).String(source) }
-
-// CompileInt is Compiler.Int for a single expression.
-//
-// Deprecated: use Compiler.Int.
-func CompileInt(source string) (*Int, error) { return new(Compiler).Int(source) }
-
 // compiled is an expression in one of two forms.
 type compiled[T any] struct {
 	source  string

@@ -199,8 +199,8 @@ func TestReadsOfClaimsRoutesAndResponses(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", source, err)
 		}
-		if diff := cmp.Diff(want, e.Reads()); diff != "" || e.Size().NewVariables == strings.Contains(source, "filter") {
-			t.Errorf("%s: NewVariables is %t, and the reads differ (-want +got):\n%s", source, e.Size().NewVariables, diff)
+		if diff := cmp.Diff(want, e.Reads()); diff != "" {
+			t.Errorf("%s: the reads differ (-want +got):\n%s", source, diff)
 		}
 	}
 }

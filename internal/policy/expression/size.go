@@ -19,38 +19,6 @@ type Size struct {
 
 	// Typical estimates the steps that a Budget counts for a request with short texts.
 	Typical int64
-
-	// Extended means that the expression uses network(), values() or request.rawPath. The first releases
-	// do not know them.
-	Extended bool
-
-	// NewVariables means that the expression reads request.cookies, jwt, route.*, response.* or usage.*, or calls keys()
-	// or anyCase(). They came with version 7 of the policy document.
-	NewVariables bool
-
-	// InNetwork means that the expression calls inNetwork(), which came with version 9.
-	InNetwork bool
-
-	// EntryQuery means that the expression calls descriptor.query(), which came with version 15.
-	EntryQuery bool
-
-	// Identity means that the expression reads source.principal or one of its parts, which came with version 15.
-	Identity bool
-
-	// Today means that it reads period.today, which came with the same version.
-	Today bool
-
-	// JSON means that the expression reads request.json, which came with version 11.
-	JSON bool
-
-	// SHA256 means that the expression calls sha256(), which came with version 12.
-	SHA256 bool
-
-	// OpenSubstring means that each evaluation calls substring() without a literal end, which compiles since version 15.
-	OpenSubstring bool
-
-	// Replace means that the expression calls replace(), which came with version 16.
-	Replace bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -83,11 +51,6 @@ func sizeOf(tree *cel.Ast) Size {
 		case ast.IdentKind:
 			place := placeIn(tree.NativeRep(), e)
 			s.Cost.Add(CostOf(place))
-			s.Extended = s.Extended || place == RawPath
-			s.NewVariables = s.NewVariables || place >= Cookie
-			s.Identity = s.Identity || place.IsIdentity()
-			s.Today = s.Today || place == PeriodToday
-			s.JSON = s.JSON || place == JSON
 			if place == Cookie {
 				s.Typical += typicalCookies
 			}
@@ -109,24 +72,12 @@ func (s *Size) addCall(call ast.CallExpr) {
 			}
 		}
 		s.Cost.Fixed += textSteps
-	case networkFunction, valuesFunction:
-		s.Extended = true
-		s.Cost.Fixed += textSteps
-	case replaceFunction:
-		s.Replace = true
 	case queryFunction:
-		s.EntryQuery = true
 		s.Cost.Fixed += CostOf(Query).Fixed
-	case inNetworkFunction:
-		s.InNetwork = true
-		s.Cost.Fixed += textSteps
 	case sha256Function:
-		s.SHA256 = true
 		s.Cost.Fixed += 3 * textSteps
-	case keysFunction, anyCaseFunction:
-		s.NewVariables = true
-		s.Cost.Fixed += textSteps
-	case overloads.Contains, overloads.Size, operators.Add, "lowerAscii", "upperAscii":
+	case networkFunction, inNetworkFunction, valuesFunction, keysFunction, anyCaseFunction,
+		overloads.Contains, overloads.Size, operators.Add, "lowerAscii", "upperAscii":
 		s.Cost.Fixed += textSteps
 	}
 }

@@ -35,10 +35,3 @@ func estimateSubstring(estimator checker.CostEstimator, target *checker.AstNode,
 	scan := text.MultiplyByCostFactor(common.StringTraversalCostFactor)
 	return &checker.CallEstimate{CostEstimate: checker.FixedCostEstimate(1).Add(scan).Add(result.AsCost()), ResultSize: &result}
 }
-
-// hasOpenSubstring reports whether CEL's own estimate rejects a valid expression, as enforcers up to 0.5 do. They accept
-// any substring that an evaluation can skip, such as one in a branch.
-func (c *Compiler) hasOpenSubstring(tree *cel.Ast) bool {
-	cost, _ := c.env.EstimateCost(tree, sizes{}) // check has reported the error
-	return cost.Min > MaxCost
-}

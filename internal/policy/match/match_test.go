@@ -31,7 +31,7 @@ func compile(t interface{ Fatal(...any) }, limits ...policy.Limit) *policy.Snaps
 			Limits: limits[i*policy.MaxLimits : min(len(limits), (i+1)*policy.MaxLimits)],
 		})
 	}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: policies})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: policies})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,11 +21,6 @@ type Unreadable struct {
 	Repeated bool // parameters have too many values; otherwise the cost does not allow Value
 }
 
-// Unreadable returns such a value of the last request. If it has one, Match has reported a failed expression.
-//
-// Deprecated: use Charge.Doubt, which shadow limits have too.
-func (m *Matcher) Unreadable() Unreadable { return m.unreadable }
-
 // Refused returns the charge of a limit that refuses the whole request.
 func Refused(l *policy.CompiledLimit, why *request.Refusal) Charge {
 	return Charge{

@@ -60,11 +60,6 @@ const (
 	Again                    // like Done, for tokens that were counted before a restart of the pool
 )
 
-// ToDo is the former name of Reserved.
-//
-// Deprecated: use Reserved.
-const ToDo = Reserved
-
 // SetVerdict marks the charge of a limit that has asked its owner, and notes what that has said. It lasts until the next SetCost.
 func (c *Charge) SetVerdict(v approval.Verdict, left limit.Amount) {
 	c.asksOwner = true

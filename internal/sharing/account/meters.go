@@ -86,7 +86,6 @@ type usageBase struct {
 	nodes   int // that share the counters, including this one
 	delay   limit.Span
 	leaving bool
-	precise func(*decide.Params) bool // see ReportAll
 }
 
 // rule returns how the counters of a row are shared. mu must be held.
@@ -104,7 +103,7 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 	if row.noRefunds && !r.Alone() {
 		r = estimate.WithoutRefunds(r)
 	}
-	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
+	if b.leaving && !r.Alone() {
 		r = r.Leaving()
 	}
 	return r
@@ -249,13 +248,6 @@ func (s *Store) Usage(f func(limit uint64, u Usage)) {
 	for id, u := range totals {
 		f(id, u)
 	}
-}
-
-// Tally is TallyCall without counting the request.
-//
-// Deprecated: use TallyCall.
-func (s *Store) Tally(ref Ref, admitted bool, cost limit.Amount) {
-	s.TallyCall(ref, admitted, cost, false)
 }
 
 // TallyCall counts the tokens of a request that was decided without a counter. It also counts the

@@ -26,14 +26,6 @@ func (s *Store) Leave() {
 	s.renewRules()
 }
 
-// ReportAll makes the node report every token of some meters, as after Leave. Nil ends that.
-func (s *Store) ReportAll(of func(*decide.Params) bool) {
-	s.base.mu.Lock()
-	defer s.base.mu.Unlock()
-	s.base.precise = of
-	s.renewRules()
-}
-
 // renewRules computes the sharing rules of all meters again. base.mu must be held.
 func (s *Store) renewRules() {
 	old := s.meters.Load()

@@ -27,7 +27,6 @@
 //   - A repeated or overtaken message counts nothing twice.
 //   - In doubt, the owner forgets: when the owners change, after a freeze, and when its table is full. So nothing is
 //     handed over, and the worst outcome is that of sharing Gossip.
-//   - No node asks while an enforcer of an earlier release is in the pool, because the owner would miss its refunds.
 //
 // The owner's counter for a short limit has only the tokens that it has approved, because estimates may contain forecasts. For one
 // period after it has forgotten its counters, it also limits each burst to the most that any asking node expects to be left.

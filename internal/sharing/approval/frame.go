@@ -21,9 +21,6 @@ const Version = 134
 // IsFrame reports whether a frame belongs to this protocol. A Flush then does all the work that it causes, without a Tick.
 func IsFrame(frame []byte) bool { return len(frame) > 0 && frame[0] == Version }
 
-// revision is the first revision of the protocols that has these frames.
-const revision = 11
-
 var errMalformed = errors.New("malformed frame about approvals")
 
 type kind uint8

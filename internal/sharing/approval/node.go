@@ -1,7 +1,6 @@
 package approval
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -133,7 +132,7 @@ func (n *Node) SetView(now limit.Instant, members *pool.View) {
 			next.peers[m.Number] = newPeer(n)
 		}
 	}
-	if len(members.Peers) > 0 && !members.Minority && !HasOldEnforcer(members.Peers) {
+	if len(members.Peers) > 0 && !members.Minority {
 		next.table = members.Table()
 	}
 	if next.table != old.table { // refunds may have gone to another owner
@@ -141,13 +140,6 @@ func (n *Node) SetView(now limit.Instant, members *pool.View) {
 	}
 	n.members = members
 	n.view.Store(next)
-}
-
-// HasOldEnforcer reports whether a node of an earlier release may own keys or make refunds. No node asks for approval then.
-func HasOldEnforcer(peers []pool.Member) bool {
-	return slices.ContainsFunc(peers, func(m pool.Member) bool {
-		return m.Reachable && m.Revision < revision && (m.Owns || !m.Guest)
-	})
 }
 
 // Receive implements pool.Protocol.

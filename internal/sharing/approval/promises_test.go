@@ -37,7 +37,7 @@ func newPair(t *testing.T) *pair {
 func viewOf(owns bool) *pool.View {
 	return &pool.View{
 		Self:  pool.Member{Name: "self", Owns: owns, Reachable: true},
-		Peers: []pool.Member{{Name: "peer", Number: 1, Address: "peer", Revision: revision, Owns: !owns, Reachable: true}},
+		Peers: []pool.Member{{Name: "peer", Number: 1, Address: "peer", Owns: !owns, Reachable: true}},
 	}
 }
 
@@ -269,17 +269,12 @@ func TestALongLimitFollowsTheOwnersRecord(t *testing.T) {
 }
 
 func TestOnlyAPoolThatAgreesAsks(t *testing.T) {
-	old := pool.Member{Number: 2, Revision: revision - 1, Reachable: true}
-	oldGuest := old
-	oldGuest.Guest = true
 	for name, tc := range map[string]struct {
 		change func(*pair, *pool.View)
 		want   Verdict
 	}{
-		"an old enforcer": {func(_ *pair, v *pool.View) { v.Peers = append(v.Peers, old) }, NoOwner},
-		"an old guest":    {func(_ *pair, v *pool.View) { v.Peers = append(v.Peers, oldGuest) }, Approved},
-		"a minority":      {func(_ *pair, v *pool.View) { v.Minority = true }, NoOwner},
-		"another rate":    {func(p *pair, _ *pool.View) { p.setRate(p.owner, 1, nil) }, NoOwner},
+		"a minority":   {func(_ *pair, v *pool.View) { v.Minority = true }, NoOwner},
+		"another rate": {func(p *pair, _ *pool.View) { p.setRate(p.owner, 1, nil) }, NoOwner},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPair(t)

@@ -15,7 +15,7 @@ const (
 	Undecided Verdict = iota
 	Approved
 	Rejected
-	NoOwner // the owner is silent or has another policy, or the pool is split or has an earlier release
+	NoOwner // the owner is silent or has another policy, or the pool is split
 	Late    // no answer has come in time
 	Flood   // the node has too many questions
 )

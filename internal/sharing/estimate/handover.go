@@ -49,7 +49,7 @@ func (h HandOver) AsReport() Report {
 		OthersDemand: h.Demand,
 		Used:         h.Late,
 		Age:          h.LateAge,
-	}.withShareFields()
+	}
 }
 
 // HandOverIn is the reverse of [HandOver.AsReport], for a report with the HandOver flag.

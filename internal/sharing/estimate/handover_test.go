@@ -10,14 +10,13 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 )
 
-// Earlier releases and users of package share expect a hand-over in exactly these fields.
+// Nodes of release 0.9 expect a hand-over in exactly these fields.
 func TestAHandOverRoundTripsThroughAReport(t *testing.T) {
 	window := estimate.Window{At: start, State: [3]uint64{8, 9, 10}}
 	handOver := estimate.HandOver{Level: 1, Window: window, Past: 2, AsideCode: 3, Rate: 4, Demand: 5, Late: 6, LateAge: 7}
 	report := estimate.Report{
 		HandOver: true, Register: true,
 		Level: 1, Window: window, Generation: 2, Unreported: 3, OthersRate: 4, OthersDemand: 5, Used: 6, Age: 7,
-		Era: 2, Untold: 3, Taken: 6,
 	}
 	if got := handOver.AsReport(); got != report {
 		t.Errorf("AsReport() = %+v, want %+v", got, report)

@@ -41,10 +41,6 @@ type Report struct {
 
 	// Raise is a Register whose Level counts even after a hand-over, if it is lower. See Counter.Raise.
 	Raise bool
-
-	// Copies of Generation, Used and Unreported for users of package share. Enforcers ignore them.
-	Era           uint16
-	Taken, Untold int64
 }
 
 // Report makes the report of a settled counter. It assumes that the report is sent.
@@ -85,7 +81,7 @@ func (c *Counter) Report(now limit.Instant) Report {
 		rep.Raise = v.raising
 	}
 	v.markReported(&rep)
-	return rep.withShareFields()
+	return rep
 }
 
 // Register makes a report for a new owner. All reports register until that owner has answered,

@@ -94,7 +94,6 @@ func (n *Node) report(now limit.Instant, c *estimate.Counter, owner int32, rep *
 		return
 	}
 	if p := n.byNumber(owner); p != nil {
-		rep.Raise = rep.Raise && !n.beforeLevels
 		n.addEntry(now, p, out, sentEntry{ID: c.ID}, wait)
 		p.out.report(&c.ID, rep, now)
 		n.stats.Reports++

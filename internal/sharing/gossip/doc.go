@@ -19,8 +19,8 @@
 //
 //	hello    name, seed of the pool's hash; every second to every peer
 //	counts   reports from nodes to owners, and updates from owners to nodes
-//	pull     a joining node requests the counters that its peers know
-//	page     part of the answer to a pull
+//	fetch    a joining node requests the counters that its peers know
+//	page     part of the answer to a fetch
 //	leave    the sender hands its counters over; faster than membership
 //	probe    whether a silent peer answers, see probe.go
 //	tunnel   a frame of another protocol, on its way around a broken link

@@ -46,9 +46,9 @@ func NewPage(h Header, number, index, pages uint32, entries ...Entry) []byte {
 	return h.write(kindPage, b, entries)
 }
 
-// NewPull encodes a pull frame.
-func NewPull(h Header, number uint32) []byte {
-	return h.write(kindPull, binary.BigEndian.AppendUint32(nil, number), nil)
+// NewFetch encodes a fetch frame.
+func NewFetch(h Header, number, index uint32) []byte {
+	return h.write(kindFetch, binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, number), index), nil)
 }
 
 // NewHello encodes a hello frame.
@@ -117,8 +117,8 @@ func Reencode(b []byte) ([]byte, error) {
 	switch f.kind {
 	case kindHello:
 		return NewHello(h, f.seed, string(f.name)), nil
-	case kindPull:
-		return NewPull(h, f.number), nil
+	case kindFetch:
+		return NewFetch(h, f.number, f.index), nil
 	case kindPage:
 		return NewPage(h, f.number, f.index, f.pages, entries...), nil
 	}

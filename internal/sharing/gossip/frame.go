@@ -15,7 +15,6 @@ import (
 //	version 1 | kind 1 | flags 1 | incarnation 8 | seq 4 | seed tag 4 | ack 4, mask 4 |
 //	  hello:  seed 16 | born 8 | name
 //	  counts: entries
-//	  pull:   number 4
 //	  page:   number 4 | index 4 | pages 4 | entries
 //	  fetch:  number 4 | index 4
 //	  tunnel: a frame of another protocol
@@ -33,9 +32,7 @@ import (
 // Numbers are varints, and levels have units of 1/64 token. Rates are the upper 24 bits of a
 // float32. Ages are milliseconds and always take three bytes, because they grow while the entry
 // waits. Flags mark the optional fields. From and to are in relayed frames: the hashes of both
-// names (ring.Hash). A decoder rejects a frame that deviates from this form. So the kinds after page
-// go only to nodes of revision 1 or later, windows only to pools of windowRevision, and flagAwaits and
-// entryRaise only to those of levelRevision.
+// names (ring.Hash). A decoder rejects a frame that deviates from this form.
 const (
 	// MaxFrame is the size of the largest frame in bytes.
 	MaxFrame = wire.MaxFrame
@@ -77,7 +74,7 @@ const (
 	entryKnowsNode = entryRegister
 	entryBackup    = entryHandOver
 
-	entryRaise = entryRegister | entryHandOver | entryFresh // no hand-over is fresh; only for pools of levelRevision
+	entryRaise = entryRegister | entryHandOver | entryFresh // no hand-over is fresh
 	windowMark = entryUpdate | entryAge                     // no entry has these flags
 )
 
@@ -86,7 +83,7 @@ type kind uint8
 const (
 	kindHello kind = 1 + iota
 	kindCounts
-	kindPull
+	_ // not in use
 	kindPage
 	kindFetch
 	kindTunnel
@@ -112,7 +109,7 @@ type frame struct {
 	name []byte // hello
 	seed Seed
 
-	number, index, pages uint32 // pull, fetch, page
+	number, index, pages uint32 // fetch, page
 
 	payload []byte // tunnel; a part of the argument of decode
 
@@ -186,9 +183,6 @@ func (f *frame) decodeBody(b []byte) error {
 		return nil
 	case f.kind == kindCounts:
 		return f.decodeEntries(b)
-	case f.kind == kindPull && len(b) == 4:
-		f.number = binary.BigEndian.Uint32(b)
-		return nil
 	case f.kind == kindFetch && len(b) == 8:
 		f.number, f.index = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])
 		if f.index < maxPages {

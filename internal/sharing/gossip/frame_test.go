@@ -48,15 +48,15 @@ func samples() map[string]struct {
 			gossip.NewCounts(gossip.Header{Incarnation: 1, Seq: 2, Tag: 3, Acks: true, Ack: 4, Mask: 5}),
 			"020202" + "0000000000000001" + "00000002" + "00000003" + "00000004" + "00000005",
 		},
-		"a pull over a silent link": {
-			gossip.NewPull(gossip.Header{Incarnation: 1, SilentLink: true}, 7),
-			"020308" + "0000000000000001" + "00000000" + "00000000" + "00000007",
+		"a fetch over a silent link": {
+			gossip.NewFetch(gossip.Header{Incarnation: 1, SilentLink: true}, 7, 2),
+			"020508" + "0000000000000001" + "00000000" + "00000000" + "00000007" + "00000002",
 		},
 		"a relayed acknowledgement": {
 			gossip.NewCounts(gossip.Header{Incarnation: 1, Acks: true, Ack: 4, Mask: 5, Route: gossip.RouteOf("node-a", "node-b")}),
 			"020206" + "0000000000000001" + "00000000" + "00000000" + "00000004" + "00000005" + "82995e46723a0e5f" + "7bb04e6943b8d85c",
 		},
-		"a pull": {gossip.NewPull(header, 7), head("03") + "00000007"},
+		"a fetch": {gossip.NewFetch(header, 7, 2), head("05") + "00000007" + "00000002"},
 		"a short report": {
 			gossip.NewCounts(header, report(id, estimate.Report{Used: 1, Level: 2})),
 			head("02") + "02" + lim + key + "02" + "8002" + "00",
@@ -215,8 +215,8 @@ func TestMalformedFramesAreRejected(t *testing.T) {
 		{"no incarnation", edit(counts, 3, make([]byte, 8)...)},
 		{"a hello without a name", hello[:len(hello)-6]},
 		{"a name that is too long", append(append([]byte(nil), hello...), strings.Repeat("n", 250)...)},
-		{"a pull with trailing bytes", append(append([]byte(nil), all["a pull"].frame...), 0)},
-		{"a pull with an acknowledgement", edit(append(append([]byte(nil), all["a pull"].frame...), 0, 0, 0, 0, 0, 0, 0, 0), 2, 3)},
+		{"a fetch with trailing bytes", append(append([]byte(nil), all["a fetch"].frame...), 0)},
+		{"a fetch with an acknowledgement", edit(append(append([]byte(nil), all["a fetch"].frame...), 0, 0, 0, 0, 0, 0, 0, 0), 2, 3)},
 		{"a page beyond the last", edit(page, 23, 0, 0, 0, 3)},
 		{"too many pages", edit(page, 27, 0, 0x20)},
 		{"a counter without a key", gossip.NewCounts(header, report(zero, estimate.Report{}))},
@@ -248,7 +248,7 @@ func TestTruncatedFramesAreRejected(t *testing.T) {
 			valid[19] = true
 			valid[len(c.frame)-29] = true
 			valid[len(c.frame)-29-20] = true
-		case strings.Contains(name, "pull"), strings.Contains(name, "acknowledgement"):
+		case strings.Contains(name, "fetch"), strings.Contains(name, "acknowledgement"):
 		case strings.Contains(name, "page"):
 			valid[31] = true
 		default:

@@ -96,7 +96,7 @@ type Options struct {
 	Room *memquota.Plan
 
 	// Guest makes this node use the counters of the pool without counting for the majority, so it may stop
-	// at any time. It owns no counters, unless the pool has nodes of revision 0.
+	// at any time. It owns no counters.
 	Guest bool
 
 	// KeepLevels lists the changes of ledgers, for TakeLevels.
@@ -119,10 +119,6 @@ type Node struct {
 	keepsSeed, yields, confirmed, established, foundRunningPool bool // see seed.go
 
 	// The pool, as of the last SetView.
-	mixed         bool    // it has nodes of revision 0
-	omitsWindows  bool    // it has nodes before windowRevision
-	omitsTimes    bool    // it has nodes before timesRevision
-	beforeLevels  bool    // it has nodes before levelRevision
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer
 	frameNumbers  pool.FrameNumbers
@@ -274,7 +270,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	}
 	switch f.kind {
 	case kindHello: // noteSender has applied it
-	case kindPull, kindFetch:
+	case kindFetch:
 		n.startServing(p, f)
 	case kindPage:
 		n.applyPage(now, p, f)

@@ -11,7 +11,7 @@ import (
 // newPoolWithGuests returns a pool of the enforcers 0 to 2, and the guests 3 to 6.
 func newPoolWithGuests(t *testing.T) *pool {
 	t.Helper()
-	return newRevisedPool(t, 1, 7, map[int]bool{3: true, 4: true, 5: true, 6: true})
+	return newTracedPool(t, 1, 7, map[int]bool{3: true, 4: true, 5: true, 6: true})
 }
 
 func TestGuestsOwnNothing(t *testing.T) {
@@ -34,23 +34,6 @@ func TestGuestsOwnNothing(t *testing.T) {
 				t.Errorf("node %d sees %s with Owns %v and Guest %v", i, m.Name, m.Owns, m.Guest)
 			}
 		}
-	}
-}
-
-// A node of revision 0 learns the incarnation of a peer only when that peer can own.
-func TestGuestsOwnUntilThePoolIsUpgraded(t *testing.T) {
-	p := newRevisedPool(t, 1, 3, map[int]bool{2: true}, 0)
-	for _, mixed := range []bool{true, false} {
-		for i, n := range p.nodes[1:] {
-			v := n.PoolView()
-			for _, m := range append(slices.Clone(v.Peers), v.Self) {
-				if m.Guest && m.Owns != mixed {
-					t.Errorf("node %d sees the guest with Owns %v, want %v", i+1, m.Owns, mixed)
-				}
-			}
-		}
-		p.revisions[0] = gossip.NewestRevision()
-		p.updateViews()
 	}
 }
 

@@ -126,8 +126,7 @@ type pool struct {
 	stateOf func(i, j int) gossip.MemberState
 	leaving map[int]bool // nodes that are leaving
 
-	revisions map[int]uint8 // of the protocols, by node
-	guests    map[int]bool
+	guests map[int]bool
 }
 
 // lan is a network without loss, with a delay of at most 1 ms.
@@ -230,7 +229,7 @@ func (p *pool) view(i int) gossip.View {
 		}
 		if j != i && state != 0 {
 			v.Members = append(v.Members, gossip.Member{
-				Name: nameOf(j), Address: addr, State: state, Revision: min(p.revisions[i], p.revisions[j]), Guest: p.guests[j],
+				Name: nameOf(j), Address: addr, State: state, Guest: p.guests[j],
 			})
 		}
 	}

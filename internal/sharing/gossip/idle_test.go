@@ -34,7 +34,7 @@ func (p *pool) wantLedgers(keys uint64, want limit.Amount) {
 // The last node has used a part of each counter itself, within its leeway, and goes on while it is alone.
 func TestASingleNodeKeepsTheLevelsOfItsLedgers(t *testing.T) {
 	const keys = 100
-	p := newRevisedPool(t, 1, 3, nil)
+	p := newTracedPool(t, 1, 3, nil)
 	for k := range uint64(keys) {
 		p.charge(0, key(k), 10)
 		p.charge(1, key(k), 100)
@@ -60,7 +60,7 @@ func TestASingleNodeKeepsTheLevelsOfItsLedgers(t *testing.T) {
 func TestANodeIsSingleForAMoment(t *testing.T) {
 	const keys = 100
 	for _, alone := range []limit.Span{0, 2 * gossip.Interval} {
-		p := newRevisedPool(t, 1, 2, nil)
+		p := newTracedPool(t, 1, 2, nil)
 		for k := range uint64(keys) {
 			p.charge(1, key(k), 100)
 		}
@@ -75,7 +75,7 @@ func TestANodeIsSingleForAMoment(t *testing.T) {
 // Membership drops a paused node, and lists it again later. Both nodes know the same usage.
 func TestUsageCountsOnceAfterBothNodesWereSingle(t *testing.T) {
 	const keys = 100
-	p := newRevisedPool(t, 1, 2, nil)
+	p := newTracedPool(t, 1, 2, nil)
 	for k := range uint64(keys) {
 		p.charge(int(k%2), key(k), 200)
 	}
@@ -93,7 +93,7 @@ func TestUsageCountsOnceAfterBothNodesWereSingle(t *testing.T) {
 // does not take for the owner yet.
 func TestABackupWithALateViewKeepsItsCopy(t *testing.T) {
 	const keys = 200
-	p := newRevisedPool(t, 1, 4, nil)
+	p := newTracedPool(t, 1, 4, nil)
 	for k := range uint64(keys) {
 		p.charge(0, key(k), 200)
 	}

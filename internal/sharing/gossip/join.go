@@ -27,12 +27,6 @@ func (j *join) restartFlush() {
 	j.outdated = j.flushing
 }
 
-// ReportUsage makes the node report the usage that its leeway has kept back.
-func (n *Node) ReportUsage() {
-	n.join.restartFlush()
-	n.join.flushing = true
-}
-
 // Joined reports whether the node has its peers' counts, or has waited long enough for them. It
 // stays true when a peer goes or returns, since that is no reason to redirect requests.
 func (n *Node) Joined() bool { return n.join.joined }

@@ -185,7 +185,7 @@ func TestAnswerToJoiningNode(t *testing.T) {
 	}
 	n.out.drain()
 	for range 3 { // the peer repeats its request before the answer
-		if err := n.receive(start, "c", gossip.NewPull(n.header(8), 1)); err != nil {
+		if err := n.receive(start, "c", gossip.NewFetch(n.header(8), 1, 0)); err != nil {
 			t.Fatal(err)
 		}
 	}

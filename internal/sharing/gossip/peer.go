@@ -75,7 +75,7 @@ func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	p.greetAt = now.Add(greetEvery)
 	if p.greetings > 0 {
 		p.greetAt = now.Add(greetAgain)
-		if n.leaving && p.Revision > 0 && p.greetings == joinGreetings {
+		if n.leaving && p.greetings == joinGreetings {
 			p.greetAt = now.Add(leaveAgain)
 		}
 		p.greetings--
@@ -85,12 +85,12 @@ func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	}
 	w := &n.scratch
 	n.begin(w, kindHello)
-	w.buf[2] |= flagIf(n.volumes.awaits() && !n.beforeLevels, flagAwaits)
+	w.buf[2] |= flagIf(n.volumes.awaits(), flagAwaits)
 	w.buf = append(w.buf, n.seed.Value[:]...)
 	w.buf = binary.BigEndian.AppendUint64(w.buf, uint64(n.seed.Born))
 	w.buf = append(w.buf, n.name...)
 	n.send(now, p, w, out)
-	if n.leaving && p.Revision > 0 {
+	if n.leaving {
 		n.begin(w, kindLeave)
 		n.send(now, p, w, out)
 	}
@@ -149,8 +149,6 @@ func (p *peer) silentSince(now limit.Instant) limit.Instant {
 // begin starts a frame of this node.
 func (n *Node) begin(w *writer, k kind) {
 	w.begin(k, n.mayOwn(), n.incarnation, n.sentTag(k))
-	w.omitsWindows = n.omitsWindows
-	w.omitsTimes = n.omitsTimes
 }
 
 // addEntry makes room for one more entry in the next frame to a peer. Wait is how long the entry

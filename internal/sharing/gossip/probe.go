@@ -9,7 +9,7 @@ import "github.com/sluice-dev/sluice/internal/limit"
 //   - If most of the pool answers no probe, this node is cut off. It knows that before membership lets
 //     the others take over its keys, so it stops granting in time.
 //
-// While all peers answer, there are no probes. Peers of revision 0 get none.
+// While all peers answer, there are no probes.
 
 // probing is the state of the probes to one peer.
 type probing struct {
@@ -31,7 +31,7 @@ type Carrier struct {
 func (c *Carrier) Send(to string, frame []byte) {
 	n := c.Node
 	p := c.Node.byAddr[to]
-	if p == nil || p.Revision == 0 || p.State == Unreachable {
+	if p == nil || p.State == Unreachable {
 		c.Out.Send(to, frame)
 		return
 	}
@@ -51,7 +51,7 @@ func (c *Carrier) Send(to string, frame []byte) {
 func (n *Node) Heard(now limit.Instant, from string) {
 	switch p := n.byAddr[from]; {
 	case p == nil:
-	case !p.heard && p.Revision > 0 && p.State != Unreachable:
+	case !p.heard && p.State != Unreachable:
 		n.await(now.Add(-probeAfter), p) // the other protocols drop its frames until an answer tells its incarnation
 	default:
 		p.probing = probing{heardAt: now}
@@ -118,13 +118,13 @@ func (n *Node) sendProbe(now limit.Instant, p *peer, out Outbox) (lost bool) {
 // probeAll probes all enforcers, because one is silent: the fault may be at this node.
 func (n *Node) probeAll(now limit.Instant) {
 	for _, p := range n.peers {
-		if p != nil && p.Revision > 0 && !p.Guest && p.State != Unreachable {
+		if p != nil && !p.Guest && p.State != Unreachable {
 			n.await(now.Add(-probeAfter), p)
 		}
 	}
 }
 
-// receiveSignal handles the frames that revision 1 has added.
+// receiveSignal handles probes, their answers, tunnels and leave frames.
 func (n *Node) receiveSignal(now limit.Instant, p *peer, f *frame, out Outbox) {
 	switch f.kind {
 	case kindProbe:

@@ -9,8 +9,7 @@ import (
 )
 
 // This file copies the counters of the pool to a joining node. The node pulls them from each peer in
-// pages. It asks for pageWindow pages at a time, and again for those that get lost. Peers of revision 0
-// send all pages after one request, and start anew if one gets lost.
+// pages. It asks for pageWindow pages at a time, and again for those that get lost.
 
 // pull is this node's request for the counters of one peer.
 type pull struct {
@@ -19,7 +18,6 @@ type pull struct {
 	received []bool // by page
 	done     bool
 
-	// With a peer of revision 1.
 	missing, until uint32        // the first page that has not arrived, and the end of the last window
 	askedAt        limit.Instant // for that window; 0: the request has not begun
 	backoff        pool.Backoff
@@ -44,13 +42,6 @@ const perPage = (MaxFrame - headerSize - pageSize - routeSize - maxWindowSize) /
 func (n *Node) requestPages(now limit.Instant, p *peer, out Outbox) {
 	w := &n.scratch
 	r := &p.pull
-	if p.Revision == 0 {
-		*r = pull{number: r.number + 1, repeatAt: now.Add(pullAgain)}
-		n.begin(w, kindPull)
-		w.buf = binary.BigEndian.AppendUint32(w.buf, r.number)
-		n.send(now, p, w, out)
-		return
-	}
 	if r.askedAt == 0 {
 		r.number++
 	}
@@ -63,16 +54,14 @@ func (n *Node) requestPages(now limit.Instant, p *peer, out Outbox) {
 	n.send(now, p, w, out)
 }
 
-// startServing notes a peer's request. A repeated pull changes nothing.
+// startServing notes a peer's request.
 func (n *Node) startServing(p *peer, f *frame) {
 	s := &p.serving
 	if f.number != s.number {
-		*s = serving{number: f.number, requested: true, until: maxPages}
+		*s = serving{number: f.number, requested: true}
 	}
-	if f.kind == kindFetch {
-		s.page = f.index
-		s.until = f.index + pageWindow
-	}
+	s.page = f.index
+	s.until = f.index + pageWindow
 }
 
 // hasPages reports whether there is something to send.
@@ -116,7 +105,7 @@ func (n *Node) serve(now limit.Instant, p *peer, out Outbox) {
 		first := min(int(s.page)*perPage, len(s.ledgers))
 		ledgers := s.ledgers[first:min(first+perPage, len(s.ledgers))]
 		for j, l := range ledgers {
-			w.omitsWindows = n.omitsWindows || len(w.buf)+maxWindowSize+(len(ledgers)-j)*maxUpdateSize+routeSize > MaxFrame
+			w.omitsWindows = len(w.buf)+maxWindowSize+(len(ledgers)-j)*maxUpdateSize+routeSize > MaxFrame
 			if params, rule, ok := n.counters.Rule(now, l.Limit, l.Variant); ok {
 				u := l.NewUpdate(params, rule, now)
 				w.update(&l.ID, &u)
@@ -151,12 +140,8 @@ func (n *Node) applyPage(now limit.Instant, p *peer, f *frame) {
 	}
 	r.done = r.missing == f.pages
 	r.backoff.Answered(now, r.askedAt)
-	switch {
-	case p.Revision == 0:
-		r.repeatAt = now.Add(pullAgain)
-	case r.missing >= r.until:
-		r.repeatAt = now
-	default: // the rest of the window follows at once, unless it is lost
+	r.repeatAt = now
+	if r.missing < r.until { // the rest of the window follows at once, unless it is lost
 		r.repeatAt = now.Add(r.backoff.Timeout(now, fetchAgain))
 	}
 	n.checkJoined(now)

@@ -272,7 +272,7 @@ func FuzzReceive(f *testing.F) {
 		report(mine, estimate.Report{Level: 200, Register: true, OthersRate: 5, OthersDemand: 5, HandOver: true}))
 	states := gossip.NewCounts(h, update(theirs, estimate.Update{Level: 3, Rate: 10, Demand: 10, Others: 2, Precise: true}))
 	f.Add(reports, states)
-	f.Add(states, gossip.NewPull(h, 1))
+	f.Add(states, gossip.NewFetch(h, 1, 0))
 	f.Add(gossip.NewPage(h, 1, 0, 2, update(mine, estimate.Update{Level: 5})), gossip.NewHello(h, gossip.Seed{Value: [16]byte{1}}, "b"))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		n := newJoined(t)

@@ -71,7 +71,7 @@ func (n *Node) relay(now limit.Instant, p *peer) *peer {
 func (n *Node) findRelay(now limit.Instant, p *peer, guest bool) *peer {
 	for range n.peers {
 		q := n.peers[(int(p.number)+p.link.relayIndex)%len(n.peers)]
-		if q != nil && q != p && q.Guest == guest && q.canRelay(now, p) {
+		if q != nil && q != p && q.Guest == guest && q.canRelay(now) {
 			return q
 		}
 		p.link.relayIndex++
@@ -79,11 +79,9 @@ func (n *Node) findRelay(now limit.Instant, p *peer, guest bool) *peer {
 	return nil
 }
 
-// canRelay reports whether p can pass this node's frames on to another peer.
-func (p *peer) canRelay(now limit.Instant, to *peer) bool {
-	reachedDirectly := p.State == Alive && p.heard && !p.link.isBroken(now)
-	understandsFrames := p.Revision >= min(1, to.Revision) // otherwise it rejects them
-	return reachedDirectly && understandsFrames
+// canRelay reports whether p can pass this node's frames on to other peers.
+func (p *peer) canRelay(now limit.Instant) bool {
+	return p.State == Alive && p.heard && !p.link.isBroken(now)
 }
 
 // originalSender returns the node that sent a frame, which may have arrived through the peer p. If

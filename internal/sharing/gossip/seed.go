@@ -8,13 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 )
 
-// establishRevision is the first Revision whose nodes take the seed of an established one. With others the oldest seed
-// must win, or they would never agree.
-const establishRevision = 2
-
-// confirmRevision is the same for a confirmed node.
-const confirmRevision = 12
-
 // Seed is a proposal for the secret that the pool hashes its keys with. Nodes with different seeds
 // have no key in common. The zero Seed is predictable: use it in tests only.
 type Seed struct {
@@ -89,8 +82,8 @@ func (n *Node) Establish(now limit.Instant) {
 	}
 }
 
-// sentTag returns the tag for a frame. A hello has the whole seed, and no release reads its tag as one. So an
-// established node inverts the tag there, and a confirmed one its last bit. Earlier releases ignore that.
+// sentTag returns the tag for a frame. A hello has the whole seed, and no node reads its tag as one. So an
+// established node inverts the tag there, and a confirmed one its last bit.
 func (n *Node) sentTag(k kind) uint32 {
 	switch {
 	case k != kindHello:
@@ -145,16 +138,16 @@ func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
 	otherKeys := f.seed.Value != n.seed.Value
 	older := f.seed.before(n.seed)
 	switch {
-	case n.guest && !n.mixed && !f.joined && n.otherOwners > 0:
+	case n.guest && !f.joined && n.otherOwners > 0:
 		return false, false // a guest's frames do not say that it has joined, so the owners convince the sender
 	case otherKeys && f.fromEstablished() && !n.established:
 		return true, false
-	case otherKeys && n.established && !f.fromEstablished() && p.Revision >= establishRevision:
+	case otherKeys && n.established && !f.fromEstablished():
 		p.greetAt = 0 // in the next Interval
 		return false, false
 	case f.fromConfirmed() && f.seed.succeeds(n.seed) && !n.established:
 		return true, false
-	case n.confirmed && n.seed.succeeds(f.seed) && !f.fromEstablished() && p.Revision >= confirmRevision:
+	case n.confirmed && n.seed.succeeds(f.seed) && !f.fromEstablished():
 		p.greetAt = 0
 		return false, false
 	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn() && !n.yieldsTo(p, f):

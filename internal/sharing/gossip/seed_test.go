@@ -174,16 +174,14 @@ func TestStoredUsageKeepsItsSeed(t *testing.T) {
 func TestAnEstablishedNodeMeetsAnOlderSeed(t *testing.T) {
 	older := gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born - 1}
 	for name, c := range map[string]struct {
-		revision uint8
-		tag      uint32
-		adopts   bool
+		tag    uint32
+		adopts bool
 	}{
-		"of this release":       {gossip.NewestRevision(), older.Tag(), false},
-		"that is established":   {gossip.NewestRevision(), ^older.Tag(), true},
-		"of an earlier release": {1, older.Tag(), true}, // that node would never give way
+		"that is neither":     {older.Tag(), false},
+		"that is established": {^older.Tag(), true},
 	} {
 		n := newJoining(t)
-		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive, Revision: c.revision}}})
+		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive}}})
 		n.Establish(start)
 		h := n.header(7)
 		h.Joined = true
@@ -224,17 +222,15 @@ func TestGuestsOfAnEstablishedPoolFollowTheNextOne(t *testing.T) {
 func TestAConfirmedNodeMeetsAnOlderSeed(t *testing.T) {
 	older := gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born - 1}
 	for name, c := range map[string]struct {
-		revision uint8
-		tag      uint32
-		adopts   bool
+		tag    uint32
+		adopts bool
 	}{
-		"of this release":     {gossip.NewestRevision(), older.Tag(), false},
-		"that is confirmed":   {gossip.NewestRevision(), older.Tag() ^ 1, false},
-		"that is established": {gossip.NewestRevision(), ^older.Tag(), true},
-		"of release 0.5":      {10, older.Tag(), true}, // that node would never give way
+		"that is neither":     {older.Tag(), false},
+		"that is confirmed":   {older.Tag() ^ 1, false},
+		"that is established": {^older.Tag(), true},
 	} {
 		n := newJoining(t)
-		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive, Revision: c.revision}}})
+		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive}}})
 		n.Confirm(start)
 		h := n.header(7)
 		h.Joined = true
@@ -248,27 +244,22 @@ func TestAConfirmedNodeMeetsAnOlderSeed(t *testing.T) {
 	}
 }
 
-func TestAConfirmedSeedSurvivesAnUpgradeBesideAGuest(t *testing.T) {
+func TestAConfirmedSeedSurvivesARolloutBesideAGuest(t *testing.T) {
 	const guest = 3
-	p := newRevisedPool(t, 1, 4, map[int]bool{guest: true})
-	for i := range p.nodes {
-		p.revisions[i] = 10 // release 0.5
-	}
-	p.updateViews()
+	p := newTracedPool(t, 1, 4, map[int]bool{guest: true})
 	want := p.nodes[0].Seed()
 	resets := p.nodes[guest].counters.resets
 	for i := range guest {
 		p.crash(i)
 		p.updateViews()
 		p.Run(limit.Second)
-		p.revisions[i] = gossip.NewestRevision()
 		p.boot(i, p.Now())
 		p.updateViews()
 		p.join()
 		p.nodes[i].Confirm(p.Now())
 		p.Run(limit.Second)
 		if !p.sameSeed() || p.nodes[i].Seed() != want || p.nodes[guest].counters.resets != resets {
-			t.Errorf("the upgrade of node %d has changed a seed", i)
+			t.Errorf("the restart of node %d has changed a seed", i)
 		}
 	}
 	if p.nodes[guest].ProtectsSeed() {

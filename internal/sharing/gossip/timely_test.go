@@ -8,7 +8,7 @@ import (
 )
 
 func TestAPullDoesNotBackOffWhilePagesArrive(t *testing.T) {
-	p := newRevisedPool(t, 1, 2, nil)
+	p := newTracedPool(t, 1, 2, nil)
 	p.crash(1)
 	p.updateViews()
 	for k := range uint64(9900) {

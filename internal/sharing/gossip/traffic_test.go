@@ -9,7 +9,7 @@ import (
 
 func TestAPullInWindowsSurvivesLoss(t *testing.T) {
 	const keys, used, pageWindow = 3000, 400, 24
-	p := newRevisedPool(t, 1, 2, nil)
+	p := newTracedPool(t, 1, 2, nil)
 	p.crash(1)
 	p.updateViews()
 	for k := range uint64(keys) {
@@ -49,7 +49,7 @@ func TestAPullInWindowsSurvivesLoss(t *testing.T) {
 
 func TestAnIdlePoolWithUsedUpQuotasSendsOnlyHeartbeats(t *testing.T) {
 	const keys = 20
-	p := newRevisedPool(t, 1, 3, nil)
+	p := newTracedPool(t, 1, 3, nil)
 	for range 50 {
 		for k := range uint64(keys) {
 			for i := range p.nodes {

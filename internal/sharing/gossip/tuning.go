@@ -45,10 +45,6 @@ const (
 	// one, a node behind a slow network starts with full quotas.
 	joinWait = 3 * limit.Second
 
-	// pullAgain is the time after which a joining node repeats a request for counters. It is
-	// far above a round trip, so that a peer is not asked twice while its answer is under way.
-	pullAgain = 200 * limit.Millisecond
-
 	// maxPulledLevel is the part of the burst below which a counter is sent to a joining node.
 	// The node treats all others as full: a larger part costs traffic, a smaller one accuracy.
 	maxPulledLevel = .75

@@ -1,8 +1,6 @@
 package gossip
 
 import (
-	"slices"
-
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
@@ -29,37 +27,9 @@ type Member struct {
 	State   MemberState
 	Zone    string // empty if unknown
 
-	// Revision says which messages the node understands, see NewestRevision.
-	Revision uint8
-
 	// Guest means that the node does not count for the majority, see Options.Guest.
 	Guest bool
 }
-
-// NewestRevision returns the revision of the protocols in this release. Nodes announce theirs, and get only messages
-// that they understand. Revision 1 added probes, tunnels, fetches and leave frames, and the claims of
-// package hold. Revision 2 added usage records, and revision 3 long leases. Revision 4 added records with strict
-// windows, time zones, start days and amounts above 10^9. Revision 5 added the windows of entries, revision 6
-// the queues of package hold, and revision 7 long leases of limits with records. Revision 8 stores levels, and
-// waits for volumes. Revision 9 added the numbers of clients to package lease, and revision 10 queues for tokens and
-// for several limits to package hold. Revision 11 added package approval, and the times of small sliding windows.
-// Revision 12 added remarks, loads and real costs to the queues of package hold. Revision 13 replaced the long leases of limits
-// with records by allowances. Revision 14 lets the transport use TCP where UDP does not pass, and package hold recognize
-// a late Take.
-func NewestRevision() uint8 { return 14 }
-
-// MaxRevision is the revision of release 0.4. It stays at 9 for programs that depend on its value.
-const MaxRevision = 9
-
-// Revision is the revision of release 0.3. It stays at 4 for programs that depend on its value.
-const Revision = 4
-
-// windowRevision is the first Revision whose nodes read the window of an entry. All members need it,
-// because any of them may relay a frame.
-const windowRevision = 5
-
-// timesRevision is the first Revision whose nodes read the times of a small sliding window, see decide.State.TimedWords.
-const timesRevision = 11
 
 // View is the pool, as membership knows it. A member that is missing from a View has gone.
 type View struct {
@@ -93,15 +63,6 @@ func (n *Node) SetView(now limit.Instant, v View) {
 		}
 	}
 	n.zone = v.Zone
-	if mixed := slices.ContainsFunc(v.Members, func(m Member) bool { return m.Revision == 0 && m.State != Unreachable }); mixed != n.mixed {
-		n.mixed = mixed
-		if n.guest {
-			n.greetAll(now)
-		}
-	}
-	n.omitsWindows = slices.ContainsFunc(v.Members, func(m Member) bool { return m.Revision < windowRevision && m.State != Unreachable })
-	n.omitsTimes = slices.ContainsFunc(v.Members, func(m Member) bool { return m.Revision < timesRevision && m.State != Unreachable })
-	n.beforeLevels = slices.ContainsFunc(v.Members, func(m Member) bool { return m.Revision < levelRevision && m.State != Unreachable })
 	n.expected = max(v.Expected, len(n.byAddr)+1)
 	if v.Leaving && !n.leaving {
 		n.leaving = true
@@ -169,7 +130,7 @@ func (n *Node) rebuildRing(now limit.Instant) {
 	owners := 1
 	nodes := make([]ring.Node, 0, len(n.byAddr)+1)
 	for _, p := range n.peers {
-		if p != nil && p.State != Unreachable && n.peerMayOwn(p) && !p.isLeaving() {
+		if p != nil && p.State != Unreachable && p.mayOwn() && !p.isLeaving() {
 			owners++
 			nodes = append(nodes, ring.Node{Name: p.Name, Number: p.number})
 		}
@@ -209,11 +170,10 @@ func (n *Node) reachableGuests() (nodes []ring.Node) {
 }
 
 // mayOwn reports whether this node can own counters unless it leaves. Its frames carry this as flagJoined.
-// Guests own only beside nodes of revision 0, because those nodes answer only peers that can own.
-func (n *Node) mayOwn() bool { return n.join.joined && (!n.guest || n.mixed) }
+func (n *Node) mayOwn() bool { return n.join.joined && !n.guest }
 
-// peerMayOwn is mayOwn for a peer.
-func (n *Node) peerMayOwn(p *peer) bool { return p.joined && (!p.Guest || n.mixed) }
+// mayOwn is Node.mayOwn for a peer.
+func (p *peer) mayOwn() bool { return p.joined && !p.Guest }
 
 // quorum counts the nodes that decide which side of a partition goes on: all but guests.
 type quorum struct{ expected, reachable int }

@@ -10,9 +10,6 @@ import (
 // have no owner yet. So the view for the other protocols says Minority until all are back.
 
 const (
-	// levelRevision is the first Revision whose nodes read flagAwaits and entryRaise. All members need it, because any may relay a frame.
-	levelRevision = 8
-
 	// volumeWait is how long a node waits for missing volumes. Larger: a lost pod leaves exact limits to onUnreachable
 	// for longer. Smaller: slow pods return to a pool that has granted their tokens and slots again.
 	volumeWait = 30 * limit.Second

@@ -10,7 +10,7 @@ import (
 // The volume is from a time when the pool had three enforcers. A guest's frames do not say whether its pool is running.
 func TestARunningPoolNeedsNoVolumeIfAGuestAnswersFirst(t *testing.T) {
 	const running, returning, guest = 0, 1, 2
-	p := newRevisedPool(t, 1, 3, map[int]bool{guest: true})
+	p := newTracedPool(t, 1, 3, map[int]bool{guest: true})
 	p.Link = func(from, to string) sim.Link {
 		if from == p.addrs[running] {
 			return sim.Link{Min: 100 * limit.Millisecond, Max: 101 * limit.Millisecond}

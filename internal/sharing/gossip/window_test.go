@@ -36,45 +36,31 @@ func (p *pool) windowsSent() (windows []estimate.Window) {
 	return windows
 }
 
-// A node of revision 4 rejects a frame with a window, even one that it only relays.
-func TestOnlyAPoolOfRevision5SendsWindows(t *testing.T) {
-	for revision, want := range map[uint8]bool{4: false, 5: true} {
-		p := newRevisedPool(t, 1, 3, nil)
-		p.revisions[2] = revision
-		p.updateViews()
-		p.request(1, p.keyOwnedBy(0, 1), daily, 900)
-		p.Run(limit.Second)
-		if got := len(p.windowsSent()) > 0; got != want {
-			t.Errorf("beside a node of revision %d, others send windows: %t, want %t", revision, got, want)
-		}
+// Without the times, a node would count all tokens of a small sliding window as just used.
+func TestSmallWindowsTravelWithTheirTimes(t *testing.T) {
+	params := must(decide.SlidingWindow(5, limit.Minute))
+	hasTimes := func(w estimate.Window) bool {
+		state, _ := params.StateOf(w.State)
+		return state.Words() != w.State
 	}
-}
-
-// A node of revision 10 would ignore a window with times, and count all its tokens as just used.
-func TestOnlyAPoolOfRevision11SendsTimes(t *testing.T) {
-	hasTimes := func(w estimate.Window) bool { return w.State != decide.WithoutTimes(w.State) }
-	for revision, want := range map[uint8]bool{10: false, 11: true} {
-		p := newRevisedPool(t, 1, 3, nil)
-		p.revisions[2] = revision
-		p.updateViews()
-		for _, n := range p.nodes {
-			n.counters.setLimits(p.Now(), map[uint64]decide.Params{daily: must(decide.SlidingWindow(5, limit.Minute))})
-		}
-		k := p.keyOwnedBy(0, 1)
-		p.request(1, k, daily, 5)
-		p.Run(limit.Second)
-		if got := slices.ContainsFunc(p.windowsSent(), hasTimes); got != want {
-			t.Errorf("beside a node of revision %d, others send times: %t, want %t", revision, got, want)
-		}
-		if left := p.nodes[2].counters.level(p.Now(), k, daily); left != 0 {
-			t.Errorf("a node of revision %d has %d tokens left, want 0", revision, left)
-		}
+	p := newTracedPool(t, 1, 3, nil)
+	for _, n := range p.nodes {
+		n.counters.setLimits(p.Now(), map[uint64]decide.Params{daily: params})
+	}
+	k := p.keyOwnedBy(0, 1)
+	p.request(1, k, daily, 5)
+	p.Run(limit.Second)
+	if !slices.ContainsFunc(p.windowsSent(), hasTimes) {
+		t.Error("no window has times")
+	}
+	if left := p.nodes[2].counters.level(p.Now(), k, daily); left != 0 {
+		t.Errorf("another node has %d tokens left, want 0", left)
 	}
 }
 
 func TestEachCounterOfAPageHasItsWindow(t *testing.T) {
 	const counters = 100
-	p := newRevisedPool(t, 1, 2, nil)
+	p := newTracedPool(t, 1, 2, nil)
 	p.crash(1)
 	p.updateViews()
 	for k := range uint64(counters) {

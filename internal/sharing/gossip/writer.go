@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/wire"
 )
@@ -18,7 +17,6 @@ type writer struct {
 	ages    []age
 
 	omitsWindows bool // of the next entries
-	omitsTimes   bool // of their windows
 }
 
 // age is the place of an age in the frame, and the time that it counts from.
@@ -30,6 +28,7 @@ type age struct {
 // begin writes the header. The caller appends what comes before the entries.
 func (w *writer) begin(k kind, joined bool, incarnation uint64, tag uint32) {
 	w.entries = 0
+	w.omitsWindows = false
 	w.last = estimate.ID{}
 	w.ages = w.ages[:0]
 	w.buf = append(w.buf[:0], version, byte(k), flagIf(joined, flagJoined))
@@ -77,11 +76,7 @@ func (w *writer) window(window *estimate.Window) {
 		return
 	}
 	w.buf = binary.BigEndian.AppendUint64(append(w.buf, windowMark), uint64(window.At))
-	words := window.State
-	if w.omitsTimes {
-		words = decide.WithoutTimes(words)
-	}
-	for _, word := range words {
+	for _, word := range window.State {
 		w.buf = binary.AppendUvarint(w.buf, word)
 	}
 }

@@ -37,8 +37,7 @@ const (
 	kindPage
 )
 
-// capsNext is the number of a Copy whose hit count is the Hit.Cap of the next message. Earlier releases ignore the number of
-// a Copy, and add all hits.
+// capsNext is the number of a Copy whose hit count is the Hit.Cap of the next message.
 const capsNext = 1
 
 // capOf returns the cap of an Add, or nil. Before has the earlier messages of its frame.

@@ -3,12 +3,13 @@ package hitcount_test
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/sharing/hitcount"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
+	sharing "github.com/sluice-dev/sluice/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
@@ -45,11 +46,12 @@ func (p *pool) boot(nodes ...int) {
 		p.numbers[i] += 3
 	}
 	for i, n := range p.nodes {
-		view := lease.Pool{Owns: true}
+		view := &sharing.View{Self: sharing.Member{Name: limit.NodeID(fmt.Sprint(i)), Owns: true, Reachable: true}}
 		for _, j := range []int{(i + 1) % 3, (i + 2) % 3} {
-			view.Peers = append(view.Peers, lease.Peer{Name: limit.NodeID(fmt.Sprint(j)), Number: p.numbers[j], Address: fmt.Sprint(j), Owns: true, Reachable: true})
+			view.Peers = append(view.Peers, sharing.Member{Name: limit.NodeID(fmt.Sprint(j)), Number: p.numbers[j], Address: fmt.Sprint(j), Owns: true, Reachable: true})
 		}
-		n.SetView(p.Now(), view.View(limit.NodeID(fmt.Sprint(i))))
+		slices.SortFunc(view.Peers, func(a, b sharing.Member) int { return int(a.Number - b.Number) })
+		n.SetView(p.Now(), view)
 	}
 }
 

@@ -23,7 +23,6 @@ func TestAnAbandonedSlotStaysTakenForItsTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newTrio(t)
-			p.revision = hold.StillWantedRevision
 			announce(changes{}, p.nodes...)
 			for _, m := range p.nodes {
 				m.node.SetKeepAbandoned(map[uint64]limit.Span{1: keep})

@@ -45,7 +45,6 @@ func (n *Node) HasShare(a Ask) bool {
 // GrantAlone creates the hold that a asks for at this node, when the owner cannot be reached. The owner gets the hold later.
 // It returns false if the limit's memory quota has no room.
 func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
-	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
 	needsNoHold := a.Op == Count || a.Op == Keep

@@ -19,7 +19,7 @@ const (
 	Keep                  // wait for a slot or for tokens, which the owner then keeps for a Take or Reserve with the same ID
 )
 
-// Remark tells the owner why an Ask was sent. Owners of earlier releases do not get it.
+// Remark tells the owner why an Ask was sent.
 type Remark uint8
 
 // The remarks. The first three change only the order of waiting requests.
@@ -32,22 +32,6 @@ const (
 
 	lastRemark = Abandoned
 )
-
-// stillWantedRevision is the first revision of the protocols with that remark, and with Abandoned.
-const stillWantedRevision = 14
-
-// knownTo returns the closest remark that a peer of some revision knows.
-func (r Remark) knownTo(revision uint8) Remark {
-	switch {
-	case revision >= stillWantedRevision:
-		return r
-	case revision < loadRevision, r == stillWanted:
-		return 0
-	case r == Abandoned:
-		return Unanswered
-	}
-	return r
-}
 
 // Ask is an operation on one hold, which the hold's owner performs. The Number identifies the Ask, so that repeating it
 // has no further effect.
@@ -78,7 +62,7 @@ type Ask struct {
 }
 
 // CouldWait sets how long a Take at a shadow limit would be allowed to wait if the limit were enforced. The owner uses that to
-// simulate the queue. Owners of earlier releases ignore it.
+// simulate the queue.
 func (a *Ask) CouldWait(d limit.Span) { a.couldWait = d }
 
 // HasWaited sets how long the request of an Ask has waited before, which gives it an earlier place. Set Wait first.
@@ -90,7 +74,7 @@ func (a *Ask) HasWaited(d limit.Span) {
 }
 
 // KeepEstimate returns a Settle that ends a hold and leaves the reserved tokens charged. The caller must set Ask.Hold and
-// Ask.Number. An owner running an earlier release charges 1 token instead, which is right for a limit that counts requests.
+// Ask.Number.
 func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, keepsEstimate: true} }
 
 // WithoutMemory returns a copy of a Settle or Renew that leaves no trace at an owner without the hold. So the owner still accepts
@@ -176,10 +160,6 @@ func (s *asks) relist(a *pendingAsk) {
 // when Do should be called again with the same Ask. With a nil w the caller gives up: the result is
 // then NoAnswer or Queued, but the node goes on asking. A caller also gives up if it repeats an Ask that may wait without its Wait.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
-	a.Parts = a.Terms.cutMarks(a.Parts) // from the deprecated functions
-	if a.Op == Count && a.Wait > 0 {    // this is how release 0.5 expressed a Keep
-		a.Op = Keep
-	}
 	n.lastAsk = now
 	pending := n.asks.byNumber[a.Number]
 	if pending == nil {
@@ -332,16 +312,13 @@ func (n *Node) sendAsks(now limit.Instant) {
 			n.finish(now, a, NoAnswer, 0)
 		case n.owns(a.Hold):
 			n.applyOwn(now, a)
-		case p != nil && p.Revision < keepRevision && a.needsKeepRevision():
-			n.finish(now, a, Full, 0)
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
 			a.sentTo = p
 			a.sentAt = now
 			a.sends++
 			p.asks++
 			p.backoff.Sent(now)
-			a.Remark = a.Remark.knownTo(p.Revision)
-			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
+			n.send(p, appendAsk(n.message[:0], &a.Ask))
 		}
 	}
 }

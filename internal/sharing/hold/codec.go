@@ -35,14 +35,12 @@ import (
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may encode Terms.
 //
-// Some options travel in fields that their operation does not use, where earlier releases ignore them. In a Settle, a
+// Some options travel in fields that their operation does not use. In a Settle, a
 // timeout above 0 means KeepEstimate. In a Settle or Renew, "most" above 0 means WithoutMemory. In a Take, the cost is the
 // time of CouldWait. A Keep travels as a Wait with the operation Count.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
-// if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
-// and the entries from Wait to Poll and the result PushedOut only to those of waitRevision. A Wait that is not a Take needs keepRevision.
-// The later entries and a Remark need loadRevision.
+// if any part of it does not have this form.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
@@ -261,7 +259,8 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 	return binary.AppendUvarint(wire.AppendKey(append(b, byte(kindAck)), limit.Key(id)), uint64(revision))
 }
 
-func appendAsk(b []byte, a *Ask, waits bool) []byte {
+func appendAsk(b []byte, a *Ask) []byte {
+	waits := a.Wait > 0
 	k := kindAsk
 	op := a.Op
 	cost := uint64(a.Cost)

@@ -28,15 +28,15 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		"header": {newHeader(0x0102030405060708, 0x21222324), "82" + "0102030405060708" + "21222324"},
 		"a Put":  {appendPut(nil, now, &put), "01" + holdID + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
 		"an Ack": {appendAck(nil, id, 300), "02" + holdID + "ac02"},
-		"an Ask": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + holdID + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
-		"a Wait": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + holdID + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
+		"an Ask": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}), "03" + holdID + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
+		"a Wait": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, Wait: limit.Second, round: 2, age: limit.Second}), "07" + holdID + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
 		"a Wait for tokens": {
-			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Reserve, Parts: parts, Wait: limit.Second, round: 2}, true),
+			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Reserve, Parts: parts, Wait: limit.Second, round: 2}),
 			"07" + holdID + "0000000000000009" + "01" + "00" + "00" + "00" + "01" + counter + "f403" + "02" + "00" + "e807",
 		},
 		"a Queued": {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
 		"a Keep with a remark": {
-			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Keep, Remark: Moved, Wait: limit.Second}, true),
+			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Keep, Remark: Moved, Wait: limit.Second}),
 			"07" + holdID + "0000000000000009" + "35" + "00" + "00" + "00" + "00" + "00" + "00" + "e807",
 		},
 		"a Load":    {appendLoad(nil, 9, 20), "0b" + "0000000000000009" + "14"},
@@ -66,7 +66,7 @@ func TestTheMarksOfAnAskOnTheWire(t *testing.T) {
 	} {
 		a.Hold = ID{Hi: 1, Lo: 2}
 		a.Number = 9
-		b := appendAsk(nil, &a, false)
+		b := appendAsk(nil, &a)
 		if got := hex.EncodeToString(b[1+16+8:]); got != want {
 			t.Errorf("%+v is encoded as %s, want %s", a, got, want)
 		}

@@ -115,8 +115,8 @@
 // Each node with a hold sends it to the present owner, and the owner to the present backup. Another
 // node deletes its copy when the owner has acknowledged it in the present view. A new owner grants no
 // slots and ends no expired hold until all reachable nodes have confirmed its Claim, or a deadline
-// passes (see pool.TakeoverDeadline). Nodes of protocol revision 0 cannot confirm, and get settleTime
-// instead. A node that has confirmed has handed over its holds of those keys, and no longer acts as
+// passes (see pool.TakeoverDeadline).
+// A node that has confirmed has handed over its holds of those keys, and no longer acts as
 // their owner. The holds of any other node may still be missing. After a freeze, an owner claims its
 // keys again. So does an owner that others have wrongly declared down: the new owner tells it by an empty Claim.
 //

@@ -21,11 +21,8 @@ const (
 
 // The constants that tests of the protocol depend on.
 const (
-	KeepRevision        = keepRevision
-	StillWantedRevision = stillWantedRevision
-	SettleTime          = settleTime
-	CallTime            = callTime
-	PollTime            = pollTime
+	CallTime = callTime
+	PollTime = pollTime
 )
 
 // Carries reports whether a frame has a message of the given kind.

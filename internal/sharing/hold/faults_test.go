@@ -17,7 +17,7 @@ type changes struct{ leaving, cutOff []*member }
 func (m *member) viewWith(c changes) *sharing.View {
 	describe := func(o *member) sharing.Member {
 		return sharing.Member{
-			Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number), Revision: m.revision,
+			Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number),
 			Owns: !slices.Contains(c.leaving, o), Reachable: slices.Contains(c.cutOff, o) == slices.Contains(c.cutOff, m),
 		}
 	}

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/internal/sharing/ring"
@@ -103,8 +101,6 @@ type Node struct {
 	ownersMovedAt limit.Instant // last change of the digest
 	hadGuests     bool          // in any view
 
-	hasOlderPeer atomic.Bool // a reachable peer is too old to let a Keep or Reserve wait
-
 	takeover takeover
 	watchdog pool.Watchdog
 
@@ -167,13 +163,7 @@ func (n *Node) forget() {
 	n.dropQueues()
 }
 
-// SetPool replaces the view of the pool with p, in which name is the local node.
-func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
-	n.SetView(now, p.View(name))
-}
-
-// SetView replaces the view of the pool, and starts to move holds to their new owners and backups. Unlike SetPool, it takes
-// the pool.View that all protocols of an engine share.
+// SetView replaces the view of the pool, and starts to move holds to their new owners and backups.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.seedTag { // all counters start from zero, so no hold can be corrected
 		n.seedTag = v.SeedTag
@@ -209,7 +199,6 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		n.byAddr[m.Address] = p
 		p.Member = m
 	}
-	n.hasOlderPeer.Store(slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Reachable && p.Revision < keepRevision }))
 	n.owners = pool.Alone().Table()
 	n.digest = v.Digest()
 	n.minority = v.Minority

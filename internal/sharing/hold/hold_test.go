@@ -2,6 +2,7 @@ package hold_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
+	sharing "github.com/sluice-dev/sluice/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
@@ -28,8 +29,6 @@ type pool struct {
 	t     *testing.T
 	world *sim.World
 	nodes []*member
-
-	revision uint8 // of all nodes, in the views of announce
 
 	// corrected has the sum of all corrections by hold: the key of its counter is that of the hold.
 	corrected map[limit.Key]limit.Amount
@@ -50,7 +49,7 @@ var lossy = sim.Link{Loss: .05, Repeat: .05, Min: limit.Millisecond / 5, Max: 3 
 
 func newPool(t *testing.T, seed uint64, n int) *pool {
 	t.Helper()
-	p := &pool{t: t, world: sim.New(seed, start), revision: 1, corrected: map[limit.Key]limit.Amount{}}
+	p := &pool{t: t, world: sim.New(seed, start), corrected: map[limit.Key]limit.Amount{}}
 	p.world.Link = func(string, string) sim.Link { return lossy }
 	for i := range n {
 		m := &member{pool: p, name: fmt.Sprint("node-", i), number: int32(i + 1)}
@@ -86,17 +85,23 @@ func (m *member) correct() {
 	}
 }
 
+// viewOf returns the view of a node that can own holds.
+func viewOf(name string, expected int, peers ...sharing.Member) *sharing.View {
+	slices.SortFunc(peers, func(a, b sharing.Member) int { return int(a.Number - b.Number) })
+	return &sharing.View{Self: sharing.Member{Name: limit.NodeID(name), Owns: true, Reachable: true}, Peers: peers, Expected: expected}
+}
+
 // setViews gives each node the present view of the pool.
 func (p *pool) setViews() {
 	for _, m := range p.nodes {
-		view := lease.Pool{Owns: true, Parts: len(p.nodes)}
+		var peers []sharing.Member
 		for _, o := range p.nodes {
 			if o != m && !o.down {
-				view.Peers = append(view.Peers, lease.Peer{Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Life: uint64(o.number), Owns: true, Reachable: true})
+				peers = append(peers, sharing.Member{Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number), Owns: true, Reachable: true})
 			}
 		}
 		if !m.down {
-			m.node.SetPool(m.now(), limit.NodeID(m.name), view)
+			m.node.SetView(m.now(), viewOf(m.name, len(p.nodes), peers...))
 		}
 	}
 }
@@ -261,7 +266,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add([]byte{hold.Version, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		n := hold.New(hold.Options{Life: 1, MaxHolds: 10})
-		n.SetPool(start, "a", lease.Pool{Owns: true, Peers: []lease.Peer{{Name: "b", Number: 2, Address: "b", Life: 2, Owns: true, Reachable: true}}})
+		n.SetView(start, viewOf("a", 2, sharing.Member{Name: "b", Number: 2, Address: "b", Incarnation: 2, Owns: true, Reachable: true}))
 		out := sim.New(1, start).Outbox("a")
 		_ = n.Receive(start, "b", frame, out)
 		n.Tick(start.Add(sec), out)

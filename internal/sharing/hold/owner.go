@@ -33,7 +33,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		if now.Sub(r.endedAt) < lateTime {
 			return Waiting
 		}
-		if p := n.peers[from]; p != nil && p.Revision >= stillWantedRevision && a.Remark != stillWanted {
+		if n.peers[from] != nil && a.Remark != stillWanted {
 			return Settled
 		}
 		return n.takeSlot(now, a, from)

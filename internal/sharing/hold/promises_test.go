@@ -47,7 +47,6 @@ func TestARepeatedMessageReopensNoHold(t *testing.T) {
 // A Take for a slot that has returned is granted only if it is still wanted.
 func TestALateTakeGetsNoSlot(t *testing.T) {
 	p := newTrio(t)
-	p.revision = hold.StillWantedRevision
 	announce(changes{}, p.nodes...)
 	a := take(p.key, 1, 1)
 	late := p.world.Capture(t, p.third.sends(hold.KindAsk))
@@ -212,20 +211,15 @@ func TestAConfirmOfAnEarlierViewDoesNotCount(t *testing.T) {
 	p.owner.begin(take(p.key, 2, 1)).expectSoon("with the earlier Confirms", hold.Waiting)
 }
 
-// A new owner waits only until a deadline. Nodes of protocol revision 0 cannot confirm, and get settleTime instead.
+// A new owner waits only until a deadline.
 func TestATakeoverWithoutConfirmsEndsAtItsDeadline(t *testing.T) {
-	for revision, deadline := range map[uint8]limit.Span{0: hold.SettleTime, 1: sharing.TakeoverTimeout} {
-		p := newTrioBeforeTakeover(t)
-		p.revision = revision
-		if revision > 0 {
-			p.world.Withhold(t, p.owner.sends(hold.KindClaim))
-		}
-		announce(changes{}, p.nodes...)
-		request := p.owner.begin(take(p.key, 1, 1))
-		p.world.Run(deadline - moment - 1)
-		request.expectSoon("just before the deadline", hold.Waiting)
-		request.expectSoon("after the deadline", hold.Done)
-	}
+	p := newTrioBeforeTakeover(t)
+	p.world.Withhold(t, p.owner.sends(hold.KindClaim))
+	announce(changes{}, p.nodes...)
+	request := p.owner.begin(take(p.key, 1, 1))
+	p.world.Run(sharing.TakeoverTimeout - moment - 1)
+	request.expectSoon("just before the deadline", hold.Waiting)
+	request.expectSoon("after the deadline", hold.Done)
 }
 
 // A node that has confirmed has handed over its holds of those keys.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
+	sharing "github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // The backup comes back with an open copy, later than an owner usually remembers the end of a hold.
@@ -42,13 +42,13 @@ func TestAPausedOwnerWaitsForItsPeers(t *testing.T) {
 // The network may deliver a Take after the return of its slot. After a crash, the owner remembers that return for longer.
 func TestALateTakeGetsNoSlotAfterACrash(t *testing.T) {
 	n := hold.New(hold.Options{Life: 1, MaxHolds: 10})
-	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
+	n.SetView(start, viewOf("a", 1))
 	take := hold.Ask{Op: hold.Take, Hold: hold.ID{Hi: 1, Lo: 1}, Number: 2, Most: 1, Timeout: limit.Hour}
 	if got := n.Do(start, take, nil); got != hold.Done {
 		t.Fatalf("the first Take: %v", got)
 	}
-	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1, Peers: []lease.Peer{{Name: "b", Number: 1, Address: "b"}}})
-	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
+	n.SetView(start, viewOf("a", 1, sharing.Member{Name: "b", Number: 1, Address: "b"}))
+	n.SetView(start, viewOf("a", 1))
 	n.Do(start, hold.Ask{Op: hold.Settle, Hold: take.Hold, Number: 3}, nil)
 	n.Do(start.Add(limit.Millisecond), take, nil)
 	if n.InUse(take) != 0 {

@@ -74,7 +74,7 @@ func (p *peer) mustConfirm() bool { return p.Reachable && !p.confirmed }
 // sendClaims does both sides of a takeover with one peer. It sends or repeats this node's Claim until the peer confirms. It
 // confirms the peer's Claim once both agree on the owners, and the peer has acknowledged the holds that move to it.
 func (n *Node) sendClaims(now limit.Instant, p *peer) {
-	if t := &n.takeover; t.partitions != nil && p.mustConfirm() && p.Revision > 0 && now >= p.claimAt {
+	if t := &n.takeover; t.partitions != nil && p.mustConfirm() && now >= p.claimAt {
 		p.claimAt = now.Add(max(resendAfter, now.Sub(t.changedAt)/4))
 		n.send(p, appendClaim(n.message[:0], t.epoch, n.digest))
 	}
@@ -89,7 +89,7 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 
 // depose tells a peer that counts as unreachable that others own its keys now. It may be running, and not know that.
 func (n *Node) depose(now limit.Instant, p *peer) {
-	if !p.Reachable && p.Owns && p.Revision > 0 && now >= p.claimAt {
+	if !p.Reachable && p.Owns && now >= p.claimAt {
 		p.claimAt = now.Add(resendAfter)
 		n.send(p, appendClaim(n.message[:0], 0, 0))
 	}
@@ -109,8 +109,7 @@ func (n *Node) receiveClaim(now limit.Instant, p *peer, e *entry) {
 	p.digest = e.digest
 }
 
-// finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline. Peers of protocol revision
-// 0 cannot confirm, so the node gives them a fixed time to hand over their holds.
+// finishTakeover ends the takeover when all reachable peers have confirmed it, or at its deadline.
 func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {
@@ -118,10 +117,8 @@ func (n *Node) finishTakeover(now limit.Instant) {
 		t.afterFreeze = 0
 		return
 	}
-	missing := slices.ContainsFunc(n.sorted, func(p *peer) bool {
-		return p.mustConfirm() && (p.Revision > 0 || now.Sub(max(t.changedAt, t.handedOverAt)) < settleTime)
-	})
-	if !slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.confirmed && p.Revision > 0 }) {
+	missing := slices.ContainsFunc(n.sorted, (*peer).mustConfirm)
+	if !slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.confirmed }) {
 		t.confirmedAt = t.changedAt
 	}
 	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt, t.afterFreeze)) {

@@ -22,8 +22,8 @@ type Terms struct {
 	abandoned bool
 }
 
-// Frames and files have no field for Terms. So each term travels as a mark after the last Part: a Part that names no limit,
-// which earlier releases ignore. Only this file knows the marks. These are the low halves of their keys.
+// Frames and files have no field for Terms. So each term travels as a mark after the last Part: a Part that names no limit.
+// Only this file knows the marks. These are the low halves of their keys.
 const (
 	staysChargedMark = 1 + iota // a frame with a zero key is malformed
 	limitMark
@@ -77,14 +77,3 @@ func (t *Terms) cutMarks(parts []Part) []Part {
 	}
 	return nil
 }
-
-// StaysCharged returns a Part to append to Ask.Parts, so that their tokens stay charged if the hold expires.
-//
-// Deprecated: set Terms.StaysCharged.
-func StaysCharged() Part { return mark(staysChargedMark, 0) }
-
-// OfLimit returns a placeholder Part for a reservation that has charged nothing, so that its hold counts toward the memory
-// quota of limit id.
-//
-// Deprecated: set Terms.Limit.
-func OfLimit(id uint64) Part { return mark(limitMark, id) }

@@ -22,7 +22,6 @@ func newTrio(t *testing.T) *trio {
 	t.Helper()
 	p := newPool(t, 1, 3)
 	p.world.Link = func(string, string) sim.Link { return sim.Link{Min: limit.Millisecond} }
-	p.revision = hold.KeepRevision
 	announce(changes{}, p.nodes...)
 	p.world.Run(moment)
 	return &trio{pool: p, key: countersOf(p.nodes[0], p.nodes[1], 1)[0], owner: p.nodes[0], backup: p.nodes[1], third: p.nodes[2]}

@@ -71,11 +71,6 @@ const (
 	// wakes up more often. Smaller: callers that come less often wait up to 1 ms longer.
 	promptTime = limit.Second
 
-	// settleTime is how long a new owner waits for peers that cannot confirm it, because they are of an
-	// earlier release. Larger: callers are denied for longer after a change of the pool. Smaller than the
-	// difference between the views of two nodes: both may act as owners.
-	settleTime = limit.Second / 2
-
 	// searchTime is how long the owner looks for a hold that it lacks. Larger than silentAfter: the node that asks takes
 	// the owner for unreachable. Smaller: in a slow pool, callers are told to try again.
 	searchTime = 200 * limit.Millisecond

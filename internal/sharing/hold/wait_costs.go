@@ -13,10 +13,10 @@ func (n *Node) ReportCost(now limit.Instant, c Correction) {
 	}
 }
 
-// tellOwner sends a notice to the owner of a capacity, if that understands it. It returns false if this node is the owner.
+// tellOwner sends a notice to the owner of a capacity. It returns false if this node is the owner.
 func (n *Node) tellOwner(limitID uint64, message []byte) (isPeer bool) {
 	owner, _ := n.keepers(ID(Capacity(limitID)))
-	if p := n.peers[owner]; p != nil && p.Revision >= loadRevision {
+	if p := n.peers[owner]; p != nil {
 		n.sendNotice(p, message)
 	}
 	return owner != self

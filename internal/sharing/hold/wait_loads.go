@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/sharing/queueing"
 )
 
@@ -30,14 +29,6 @@ type announcement struct {
 // load, and the waiting requests are then woken. It is safe for concurrent use.
 func (n *Node) Loads() *queueing.Loads { return n.agreed.Load() }
 
-// measurable has the method of Buckets that loads need. Adding it there would break programs for release 0.5.
-type measurable interface {
-	// FullAt returns when a bucket has refilled its used tokens.
-	FullAt(key limit.Key) limit.Instant
-}
-
-var _ measurable = (*lease.Node)(nil)
-
 // measure tells a queue's gauge what fraction of the limit is in use, starting at the time since. Slots and tokens that are only
 // kept for a request do not count.
 func (n *Node) measure(since limit.Instant, q *queue) {
@@ -50,8 +41,8 @@ func (n *Node) measure(since limit.Instant, q *queue) {
 			inUse += reserved
 		}
 		q.gauge.Use(float64(inUse)/float64(q.mostOf(q.counter)), since, limit.Never)
-	} else if buckets, ok := n.buckets.(measurable); ok {
-		q.gauge.Use(1, since, buckets.FullAt(q.counter.Key))
+	} else if n.buckets != nil {
+		q.gauge.Use(1, since, n.buckets.FullAt(q.counter.Key))
 	}
 }
 
@@ -70,7 +61,7 @@ func (n *Node) announceLoad(now limit.Instant, q *queue) {
 	}
 	n.receiveLoad(now, q.limit, load)
 	for _, p := range n.sorted {
-		if p.Reachable && p.Revision >= loadRevision {
+		if p.Reachable {
 			n.send(p, appendLoad(n.message[:0], q.limit, load))
 		}
 	}
@@ -98,15 +89,7 @@ func (n *Node) expireLoads(now limit.Instant) {
 
 // publishLoads updates the result of Loads, if the order within a group has changed.
 func (n *Node) publishLoads(group string) {
-	// Nodes of an earlier release know no loads, and order the limits as if all loads were equal. While the pool has such a
-	// node, this node must do the same, or their requests could block each other.
-	isMixed := slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Reachable && p.Revision < loadRevision })
-	loadOf := func(id uint64) queueing.Load {
-		if isMixed {
-			return 0
-		}
-		return n.announced[id].load
-	}
+	loadOf := func(id uint64) queueing.Load { return n.announced[id].load }
 	old := n.Loads()
 	if isSameOrder(n.groups[group], old.Of, loadOf) {
 		return

@@ -10,20 +10,6 @@ import (
 
 // This file has the messages of Asks that wait, see the package comment.
 
-// waitRevision is the first revision of the protocols in which a Take can wait in a queue. From keepRevision on, a Keep or
-// Reserve can wait too. Nodes of loadRevision know remarks, and the messages Load, Cost and Loss.
-const waitRevision, keepRevision, loadRevision = 6, 10, 12
-
-// AllKeep reports whether all reachable peers run a release that lets a Keep or Reserve wait in a queue. It can be false
-// during a rolling upgrade. It is safe for concurrent use.
-func (n *Node) AllKeep() bool { return !n.hasOlderPeer.Load() }
-
-// needsKeepRevision reports whether an Ask is a Keep, or wants tokens from a queue. An owner with an older
-// protocol revision would reject or misread such an Ask.
-func (a *Ask) needsKeepRevision() bool {
-	return a.Op == Keep || a.Terms.fromQueue
-}
-
 // waits is the state of the waiting Asks between this node and one peer.
 type waits struct {
 	// As the owner.

@@ -172,7 +172,7 @@ func newBucketTrio(t *testing.T, refill limit.Span) (p *trio, level func() limit
 	if err != nil {
 		t.Fatal(err)
 	}
-	buckets.SetPool(start, lease.Pool{Owns: true, Parts: 1})
+	buckets.SetView(start, viewOf("owner", 1))
 	p = newTrio(t)
 	p.owner.node.SetBuckets(buckets)
 	p.owner.node.SetQueues(p.owner.now(), map[uint64]hold.QueueRule{1: {Rule: shortQueue}})

@@ -24,6 +24,9 @@ type Buckets interface {
 
 	// Spent returns how many tokens a bucket has given out. The count may begin again at 0.
 	Spent(key limit.Key) limit.Amount
+
+	// FullAt returns when a bucket has refilled its used tokens.
+	FullAt(key limit.Key) limit.Instant
 }
 
 // SetBuckets sets the token buckets from which queued requests get their tokens. Call it before SetQueues.

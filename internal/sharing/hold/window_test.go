@@ -37,7 +37,7 @@ func (r *recorder) count(t *testing.T, k kind) (n int) {
 func viewOfTwo(name, peer string, owns bool) *pool.View {
 	return &pool.View{
 		Self:     pool.Member{Name: limit.NodeID(name), Owns: owns, Reachable: true},
-		Peers:    []pool.Member{{Name: limit.NodeID(peer), Number: 1, Address: peer, Incarnation: 1, Revision: 1, Owns: !owns, Reachable: true}},
+		Peers:    []pool.Member{{Name: limit.NodeID(peer), Number: 1, Address: peer, Incarnation: 1, Owns: !owns, Reachable: true}},
 		Expected: 2,
 	}
 }
@@ -141,7 +141,8 @@ func TestABackupWithoutRoomDelaysNoOtherLimit(t *testing.T) {
 		a.Do(now, takeOfClient(i), nil)
 	}
 	other := takeOfClient(3 * putWindow)
-	other.Parts = []Part{OfLimit(99)}
+	other.Parts = nil
+	other.Terms.Limit = 99
 	a.Do(now, other, nil)
 	a.SetView(now, viewOfTwo("a", "b", false))
 	b.SetView(now, viewOfTwo("b", "a", true))

@@ -70,7 +70,7 @@ func BenchmarkIdle(b *testing.B) {
 }
 
 // BenchmarkSetPool measures the time that a node needs for a change of a pool of 1000 nodes.
-func BenchmarkSetPool(b *testing.B) {
+func BenchmarkSetView(b *testing.B) {
 	p := newPool(b, 1, 1, bucket(1000, sec, 1000))
 	m := p.nodes[0]
 	for i := range 1000 {

@@ -62,10 +62,10 @@ const (
 	kindHandover                         // a ledger for its new owner
 	kindConfirm                          // the sender does not decide on the partitions of a Claim
 	kindClaim                            // the sender takes partitions over
-	kindRecordedAsk                      // an Ask, the size of some cells, and the cells; since record.Revision
-	kindLongAsk                          // from revisions 7 to 12, which want a long lease of a counter with a record; read as kindRecordedAsk
+	kindRecordedAsk                      // an Ask, the size of some cells, and the cells
+	_                                    // not in use
 	kindRecall                           // the owner wants a lease back, see recall.go
-	kindTerms                            // a client's own rate and start day, for the Ask that follows; since termsRevision
+	kindTerms                            // a client's own rate and start day, for the Ask that follows
 	kindAllowanceRequest                 // kindRecordedAsk, and an AllowanceRequest
 	kindAllowanceGrant                   // a Grant, and an AllowanceGrant
 )
@@ -145,14 +145,14 @@ func (r *reader) entry() (e entry) {
 		requests = r.amount()
 		startDay = r.Byte()
 		e.kind = kind(r.Byte())
-		hasRecord := e.kind == kindRecordedAsk || e.kind == kindLongAsk || e.kind == kindAllowanceRequest
+		hasRecord := e.kind == kindRecordedAsk || e.kind == kindAllowanceRequest
 		r.Require(requests > 0 && hasRecord)
 	}
 	switch e.kind {
 	case kindAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-	case kindRecordedAsk, kindLongAsk, kindAllowanceRequest:
+	case kindRecordedAsk, kindAllowanceRequest:
 		e.id = r.id()
 		e.ask = r.ask()
 		e.ask.Recorded = true

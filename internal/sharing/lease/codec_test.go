@@ -219,7 +219,10 @@ func FuzzReceive(f *testing.F) {
 			t.Fatal(err)
 		}
 		now := limit.Instant(limit.Hour)
-		n.SetPool(now, Pool{Owns: true, Tag: 0x21222324, Peers: []Peer{{Name: "b", Number: 1, Address: "b", Life: 0x0102030405060708, Owns: true, Reachable: true}}})
+		n.SetView(now, &pool.View{
+			Self: pool.Member{Name: "a", Owns: true, Reachable: true}, SeedTag: 0x21222324,
+			Peers: []pool.Member{{Name: "b", Number: 1, Address: "b", Incarnation: 0x0102030405060708, Owns: true, Reachable: true}},
+		})
 		n.Tick(now.Add(2*pool.TakeoverTimeout), void{})
 		now = now.Add(2 * pool.TakeoverTimeout)
 		_ = n.Receive(now, "b", data, void{}) // it may be malformed
@@ -243,14 +246,3 @@ func FuzzReceive(f *testing.F) {
 type void struct{}
 
 func (void) Send(string, []byte) {}
-
-func TestAnAskForALongLeaseIsReadAsAPlainOne(t *testing.T) {
-	b := frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: wireAsk, cells: []byte{9}})
-	b[headerSize] = 8 // as release 0.5 sends it
-	want := wireAsk
-	want.Recorded = true
-	var f frame
-	if err := f.decode(b); err != nil || f.entries[0].kind != kindRecordedAsk || f.entries[0].ask != want {
-		t.Errorf("decoded %+v, %v", f.entries, err)
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
+	sharing "github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // outbox keeps the frames of one node until the other one receives them.
@@ -36,8 +37,8 @@ func TestRequestsDuringTicks(t *testing.T) {
 	setPools := func(at limit.Instant) {
 		for i, n := range nodes {
 			o := 1 - i
-			n.SetPool(at, lease.Pool{Owns: true, Parts: 2, Peers: []lease.Peer{
-				{Name: limit.NodeID('a' + rune(o)), Number: 1, Address: "peer", Life: uint64(o + 1), Owns: true, Reachable: true},
+			n.SetView(at, &sharing.View{Self: sharing.Member{Name: limit.NodeID('a' + rune(i)), Owns: true, Reachable: true}, Expected: 2, Peers: []sharing.Member{
+				{Name: limit.NodeID('a' + rune(o)), Number: 1, Address: "peer", Incarnation: uint64(o + 1), Owns: true, Reachable: true},
 			}})
 		}
 	}

@@ -4,26 +4,18 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
-	"github.com/sluice-dev/sluice/internal/sharing/lease"
 )
 
 // makeGuest gives all nodes the view in which one of them is a guest: it owns nothing, and does not count for the
 // size of the pool.
 func (p *pool) makeGuest(guest *member) {
 	for _, m := range p.nodes {
-		view := lease.Pool{Owns: m != guest, Tag: 7, Parts: len(p.nodes) - 1}
-		for _, o := range p.nodes {
-			if o != m {
-				view.Peers = append(view.Peers, lease.Peer{
-					Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Life: o.start, Owns: o != guest, Reachable: true,
-				})
-			}
-		}
-		v := view.View(limit.NodeID(m.name))
+		v := m.view()
+		v.Expected--
+		v.Self.Owns = m != guest
 		v.Self.Guest = m == guest
 		for i := range v.Peers {
-			v.Peers[i].Revision = gossip.NewestRevision()
+			v.Peers[i].Owns = v.Peers[i].Number != guest.number
 			v.Peers[i].Guest = v.Peers[i].Number == guest.number
 		}
 		m.node.SetView(m.sim.Now(), v)

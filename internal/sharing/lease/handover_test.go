@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // A node that takes a counter over may get several versions of its ledger. A later version has
@@ -79,7 +80,7 @@ func newHeir(t *testing.T) *heir {
 		t.Fatal(err)
 	}
 	h := &heir{Node: n, now: limit.Instant(limit.Day), id: estimate.ID{Key: limit.Key{Hi: 1, Lo: 2}, Limit: 1}}
-	n.SetPool(h.now, Pool{Owns: true, Parts: 3, Peers: []Peer{
+	n.SetView(h.now, &pool.View{Self: pool.Member{Name: "heir", Owns: true, Reachable: true}, Expected: 3, Peers: []pool.Member{
 		{Name: "a", Number: 1, Address: "a", Reachable: true}, {Name: "b", Number: 2, Address: "b", Reachable: true},
 	}})
 	return h

@@ -16,9 +16,6 @@ import (
 //
 // A counter with a record gets no long lease, but it may get an allowance, see allowance.go.
 
-// longRevision is the first revision of the protocols whose nodes end a long lease with their view, see pool.Member.
-const longRevision = 3
-
 // longLease is a reminder to give the long lease of a counter back: at returnAt, or as soon as the view has another epoch.
 type longLease struct {
 	key      limit.Key
@@ -31,7 +28,7 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.
 	p := l.params
 	recurring := l.startedAt < now && (l.leased > 0 || now.Sub(l.usedAt) < holderTTL)
 	switch {
-	case to == nil, to.Revision < longRevision, !to.Owns: // a node that leaves could not use the tokens
+	case to == nil, !to.Owns: // a node that leaves could not use the tokens
 		return 0
 	case l.rule != nil, n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
 		return 0

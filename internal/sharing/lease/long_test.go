@@ -31,10 +31,9 @@ func TestSomeCountersGetNoLongLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*pool){
-		"nodes of an earlier release": func(p *pool) { p.revision = 2 },
-		"a window":                    func(p *pool) { p.params = window },
-		"a slow refill":               func(p *pool) { p.params = bucket(10_000, limit.Hour, 10_000) },
-		"a small burst":               func(p *pool) { p.params = bucket(20, sec, 20) },
+		"a window":      func(p *pool) { p.params = window },
+		"a slow refill": func(p *pool) { p.params = bucket(10_000, limit.Hour, 10_000) },
+		"a small burst": func(p *pool) { p.params = bucket(20, sec, 20) },
 	} {
 		p := newPool(t, 1, 3, bucket(1000, sec, 1000))
 		change(p)

@@ -47,7 +47,7 @@ func (a *Ask) onlyReport() *Ask {
 // Grant is the owner's answer to an Ask.
 //
 // An owner without space for the counter answers with Term 0 and a Deny above 0. It has not
-// registered the lease then. Nodes of earlier releases only deny for that time.
+// registered the lease then.
 type Grant struct {
 	Life    uint32       // generation of the lease, as in the Ask
 	Granted uint64       // cumulative, including the carried tokens

@@ -30,11 +30,6 @@ func (n *Node) Leased(now limit.Instant, k limit.Key) (tokens limit.Amount) {
 	return tokens
 }
 
-// Lent is the old name of Leased.
-//
-// Deprecated: use Leased.
-func (n *Node) Lent(now limit.Instant, k limit.Key) limit.Amount { return n.Leased(now, k) }
-
 // sendUrgent sends the Asks and Recalls that requests of a shard wait for.
 func (n *Node) sendUrgent(now limit.Instant, v *view, sh *shard, out Outbox) {
 	sh.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	sharing "github.com/sluice-dev/sluice/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
@@ -35,8 +34,7 @@ type pool struct {
 	keys   int    // Options.MaxKeys
 	starts uint64 // of nodes, so far
 
-	revision uint8        // of all nodes
-	rule     *record.Rule // nil: counters have no records
+	rule *record.Rule // nil: counters have no records
 
 	// lag is the longest delay with which a node receives a new view of the pool.
 	lag limit.Span
@@ -69,7 +67,7 @@ func newPool(t testing.TB, seed uint64, nodes int, p decide.Params) *pool {
 	}
 	w := sim.New(seed, start)
 	w.Link = func(string, string) sim.Link { return sim.Link{Min: ms / 2, Max: 3 * ms / 2} }
-	pl := &pool{t: t, world: w, params: p, keys: 1_000_000, revision: gossip.NewestRevision()}
+	pl := &pool{t: t, world: w, params: p, keys: 1_000_000}
 	for range nodes {
 		pl.join()
 	}
@@ -172,29 +170,26 @@ func (m *member) updateView() {
 
 // view returns the pool as a node should see it now.
 func (m *member) view() *sharing.View {
-	view := lease.Pool{Owns: !m.leaving, Tag: 7}
+	view := &sharing.View{Self: sharing.Member{Name: limit.NodeID(m.name), Owns: !m.leaving, Reachable: true}, SeedTag: 7}
 	reached := 0
 	for _, o := range m.nodes {
 		if !o.up {
 			continue
 		}
-		view.Parts++
+		view.Expected++
 		if o.side == m.side {
 			reached++
 		}
 		if o != m {
-			view.Peers = append(view.Peers, lease.Peer{
-				Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Life: o.start,
+			view.Peers = append(view.Peers, sharing.Member{
+				Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: o.start,
 				Owns: !o.leaving, Reachable: o.side == m.side,
 			})
 		}
 	}
-	view.Away = 2*reached <= view.Parts && reached < view.Parts
-	v := view.View(limit.NodeID(m.name))
-	for i := range v.Peers {
-		v.Peers[i].Revision = m.revision
-	}
-	return v
+	view.Minority = 2*reached <= view.Expected && reached < view.Expected
+	slices.SortFunc(view.Peers, func(a, b sharing.Member) int { return int(a.Number - b.Number) })
+	return view
 }
 
 // crash stops a node at once. The pool notices after the time detection.

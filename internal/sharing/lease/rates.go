@@ -13,9 +13,6 @@ import (
 // another, so for a moment this node may have another override at that position, or none. The Ask of a counter with a record
 // therefore carries the override's number of requests too.
 
-// termsRevision is the first revision of the protocols whose Asks carry a number of requests and a start day.
-const termsRevision = 9
-
 // maxVariant is policy.MaxOverrides.
 const maxVariant = 256
 

@@ -15,9 +15,6 @@ import (
 // A denial that finds the tokens used up makes the counter contended for contendedTime. The owner then recalls nothing, rations
 // the refill, and lets busy nodes deny on their own. So a flood gets its answers at once, and causes few messages.
 
-// recallRevision is the first revision of the protocols whose nodes can decode a Recall. Releases 0.6 to 0.8 ignore it.
-const recallRevision = 7
-
 // isContended reports whether the client has recently exceeded its limit.
 func (l *ledger) isContended(now limit.Instant) bool {
 	return l.denied && now.Sub(l.ranShortAt) < contendedTime
@@ -47,7 +44,7 @@ func (v *view) recallTarget(b *balance, began limit.Instant) *peer {
 		return nil
 	}
 	p := v.peers[b.node]
-	if p == nil || !v.reaches(b.node) || p.Revision < recallRevision {
+	if p == nil || !v.reaches(b.node) {
 		return nil
 	}
 	return p

@@ -69,7 +69,7 @@ func (l *ledger) withoutCells(now limit.Instant) decide.State {
 func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
 	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
 	l.state = n.records.Look(now, l.id.Key, rule)
-	if rule.IsLong() { // a release without records has joined, and nodes use their allowances until they notice that too
+	if rule.IsLong() { // nodes use their allowances until they get the new policy too
 		recallable, stranded := n.records.Granted(now, l.id.Key)
 		l.state = l.params.Debit(l.state, now, recallable.Add(stranded))
 	}
@@ -143,8 +143,7 @@ func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 }
 
 // recordReport writes into the counter's record whatever the sender of an Ask has not written to its own cell. A sender that
-// does not use records yet has written neither its used tokens nor its refunds. A sender that runs an earlier release has not
-// written its refunds.
+// does not use records yet has written neither its used tokens nor its refunds.
 func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded limit.Amount) {
 	if l.rule == nil {
 		if a.Recorded {
@@ -271,7 +270,7 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
 	reported := h.lastAsk.settled
 	a = h.newAsk(now)
-	if h.rule == nil || p.Revision < record.Revision {
+	if h.rule == nil {
 		n.frameFor(p, out).ask(h.id, &a)
 		return a
 	}
@@ -280,7 +279,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		a.allowance = n.records.RequestAllowance(now, h.id.Key, h.rule)
 		extra += maxAllowanceRequestSize
 	}
-	if (h.rule.PerClient || h.rule.Variant != 0) && p.Revision >= termsRevision {
+	if h.rule.PerClient || h.rule.Variant != 0 {
 		a.requests = h.rule.Params.Requests()
 		a.startDay = uint8(h.rule.Params.StartDay())
 		extra += maxTermsSize

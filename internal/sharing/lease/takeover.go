@@ -146,7 +146,7 @@ func (n *Node) sendClaims(now limit.Instant, v *view, out Outbox) {
 }
 
 // depose tells a peer that counts as unreachable that others own its keys now. It may be running, and not know that. The
-// notice is a Claim without an epoch. It names a partition only because older nodes reject an empty Claim.
+// notice is a Claim without an epoch. It names a partition only because an empty Claim is malformed.
 func (n *Node) depose(now limit.Instant, p *peer, partition uint16, out Outbox) {
 	if !p.Reachable && p.Owns && now >= p.nextClaim {
 		p.nextClaim = now.Add(maxClaimInterval)

@@ -28,7 +28,7 @@ func (c *Charge) denyUnknown() {
 }
 
 // lackingGrant returns the answer of an owner that does not know the count, because stored records have not been read yet.
-// The asking node then decides standalone. Earlier releases read the answer as "the limit is deleted".
+// The asking node then decides standalone.
 func lackingGrant(a *Ask) Grant {
 	g := fullGrant(a, 0)
 	g.Retry = maxDenial

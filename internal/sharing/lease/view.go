@@ -1,8 +1,6 @@
 package lease
 
 import (
-	"cmp"
-	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -11,45 +9,6 @@ import (
 )
 
 const self = pool.Self
-
-// Peer is another node of the pool.
-type Peer struct {
-	Name      limit.NodeID
-	Number    int32  // above 0; a restarted node gets another one
-	Address   string // for Outbox.Send and Receive
-	Zone      string // empty if unknown
-	Life      uint64 // incarnation, as in the node's frames
-	Owns      bool   // it has joined and is not leaving, so it can own counters
-	Reachable bool
-}
-
-// Pool describes the nodes that share counters.
-type Pool struct {
-	Peers []Peer // without this node
-	Zone  string // of this node
-	Owns  bool   // as Peer.Owns, for this node
-	Tag   uint32 // identifies the seed of the key hashes; all counters are lost when it changes
-
-	// Away means that this node may be in a minority partition of the network: it reaches at
-	// most half of the pool. It then owns no counter, asks no owner and decides standalone.
-	Away bool
-
-	// Parts is the expected number of nodes in the pool, this one included. A node that decides
-	// standalone with LocalShare gets 1/Parts of each limit.
-	Parts int
-}
-
-// View converts p to a pool.View, in which name is the local node.
-func (p *Pool) View(name limit.NodeID) *pool.View {
-	v := &pool.View{Self: pool.Member{Name: name, Zone: p.Zone, Owns: p.Owns, Reachable: true}, SeedTag: p.Tag, Expected: p.Parts, Minority: p.Away}
-	for _, o := range p.Peers {
-		v.Peers = append(v.Peers, pool.Member{
-			Name: o.Name, Number: o.Number, Address: o.Address, Zone: o.Zone, Incarnation: o.Life, Owns: o.Owns, Reachable: o.Reachable,
-		})
-	}
-	slices.SortFunc(v.Peers, func(a, b pool.Member) int { return cmp.Compare(a.Number, b.Number) })
-	return v
-}
 
 // ownership is the state of a partition at this node. The package comment has a table of the
 // states.
@@ -137,11 +96,8 @@ type peer struct {
 	nextProbe    limit.Instant // when to ask a silent peer again
 }
 
-// SetPool replaces the view of the pool, and starts to take over and to hand over partitions.
-func (n *Node) SetPool(now limit.Instant, p Pool) { n.SetView(now, p.View(n.name)) }
-
 // SetView replaces the view of the pool, and starts to take over and to hand over partitions. If the hash seed has changed,
-// it forgets all counters. Unlike SetPool, it takes the pool.View that all protocols of an engine share.
+// it forgets all counters.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchFreezes(now)
 	old := n.view.Load()

@@ -21,7 +21,6 @@ type Member struct {
 	Address     string // for Outbox.Send and Receive; empty for this node
 	Zone        string // empty if unknown
 	Incarnation uint64 // as in the node's frames; 0 before its first frame
-	Revision    uint8  // of the protocols that it understands
 	Guest       bool
 	Owns        bool // it can own counters: it has joined and is not leaving; for guests, see gossip.Options.Guest
 	Reachable   bool

@@ -31,8 +31,7 @@ type Turn struct {
 	Loads *Loads // that have ordered its stops
 	Moves bool   // new Loads have made it begin again, and it has not reached a shared limit since
 
-	StopsForTokens bool   // at all its buckets with exact sharing, usually because one has denied it
-	FullLimit      uint64 // the limit on requests in flight that has last denied it, or 0
+	StopsForTokens bool // at all its buckets with exact sharing, usually because one has denied it
 
 	atStop, inLine seat
 	lastDeadline   limit.Instant // of the latest seat, which it may have left

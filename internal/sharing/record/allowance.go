@@ -24,9 +24,6 @@ import (
 //
 // An allowance is void in another view, under another rule, and after a freeze. A holder may forget it at any time.
 
-// allowanceRevision is the first revision of the protocols with allowances, see pool.Member.
-const allowanceRevision = 13
-
 // allowance is the state of a holder. The zero value is the state "none".
 type allowance struct {
 	rule  *Rule  // of the AllowanceRequest

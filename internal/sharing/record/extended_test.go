@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit/timezone"
 )
 
-// This file tests the rules of extendedRevision.
+// This file tests the rules for which isExtended is true.
 
 const large = decide.MaxFixedRequests
 
@@ -167,22 +167,14 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 	})
 }
 
-// A node of an earlier release would drop each frame with such a rule, and with it the entries of other limits.
-func TestOnlyNewNodesGetExtendedRules(t *testing.T) {
-	for revision, want := range map[uint8]limit.Amount{extendedRevision - 1: 0, extendedRevision: 7} {
-		c := newCluster(t, 1, 2, goodLink)
-		c.revision = revision
-		c.sendViews()
-		rule := inZone(10, decide.Month, 15, "UTC")
-		from := c.members[0]
-		to := c.members[1]
-		from.Add(from.now(), key, rule, 7)
-		from.Add(from.now(), keyOf(1), monthly(10), 3)
-		c.Run(sec)
-		to.Fetch(to.now(), key, nil)
-		c.Run(sec)
-		if extended, plain := to.used(key, rule), to.used(keyOf(1), monthly(10)); extended != want || plain != 3 {
-			t.Errorf("a node of revision %d knows %d and %d tokens, want %d and 3", revision, extended, plain, want)
-		}
+func TestExtendedRulesReachOtherNodes(t *testing.T) {
+	c := newCluster(t, 1, 2, goodLink)
+	rule := inZone(10, decide.Month, 15, "UTC")
+	from := c.members[0]
+	to := c.members[1]
+	from.Add(from.now(), key, rule, 7)
+	c.Run(sec)
+	if got := to.used(key, rule); got != 7 {
+		t.Errorf("the other node knows %d tokens, want 7", got)
 	}
 }

@@ -37,7 +37,7 @@ const (
 	kindAnswer
 	kindSync
 	kindSynced
-	kindRecall // since allowanceRevision
+	kindRecall
 )
 
 type message struct {
@@ -191,10 +191,9 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries
 	n.putAwayEarly(now, sh, r)
 }
 
-// isNews reports whether to send r to a peer that has all entries up to the given stamp: the peer may lack r, and can decode
-// it. The stamp 0 means that the peer has no entries.
+// isNews reports whether to send r to a peer that has all entries up to the given stamp, because the peer may lack r.
+// The stamp 0 means that the peer has no entries.
 func (r *entry) isNews(p *peer, after uint64) bool {
 	changedElsewhere := r.stamp > after && r.from != p.Number
-	mayLack := after == 0 || changedElsewhere
-	return mayLack && r.rule.readableBy(p)
+	return after == 0 || changedElsewhere
 }

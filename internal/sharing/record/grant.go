@@ -212,7 +212,7 @@ func (n *Node) dropEndedGrants(now limit.Instant, v *view, r *record) (neededUnt
 // lack. The result is valid until the next call.
 func (n *Node) withGrants(r *record, p *peer, after uint64) entries {
 	isNews := func(g grant) bool { return after == 0 || g.stamp > after }
-	if p.Guest || p.Revision < allowanceRevision || len(r.entries) == 0 || !slices.ContainsFunc(r.grants, isNews) {
+	if p.Guest || len(r.entries) == 0 || !slices.ContainsFunc(r.grants, isNews) {
 		return r.entries
 	}
 	rule := r.entries.latestRule()

@@ -39,16 +39,11 @@ func (b *holders) mayRun(writer uint64) bool { return b.isReachable(writer) || b
 // mayGetAllowances reports whether a peer can get allowances. Guests come and go too often for that.
 func (p *peer) mayGetAllowances() bool { return p.Owns && !p.Guest }
 
-// sharersOf returns among how many enforcers the allowances of a counter are divided, or 0 if a view allows none. An enforcer
-// of an earlier release could become the owner, and would ignore the grants.
+// sharersOf returns among how many enforcers the allowances of a counter are divided, or 0 if a view allows none.
 func sharersOf(v *pool.View) int {
 	sharers := 1
 	for _, m := range v.Peers {
-		switch {
-		case m.Guest || !m.Reachable:
-		case m.Revision < allowanceRevision:
-			return 0
-		case m.Owns:
+		if m.Reachable && m.Owns && !m.Guest {
 			sharers++
 		}
 	}

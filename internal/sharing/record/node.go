@@ -13,9 +13,6 @@ import (
 
 const self = pool.Self
 
-// Revision is the first revision of the protocols with records, see pool.Member.
-const Revision = 2
-
 // Options configure a Node.
 type Options struct {
 	Name        limit.NodeID

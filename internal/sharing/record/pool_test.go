@@ -29,7 +29,6 @@ type cluster struct {
 	members    []*member // the running ones, and those that have crashed
 	starts     int32
 	maxRecords int
-	revision   uint8      // that the nodes announce
 	lag        limit.Span // longest delay of a new view
 }
 
@@ -48,7 +47,7 @@ type member struct {
 
 // newCluster returns a pool whose nodes have known each other for a second. A day ends half a minute later.
 func newCluster(t *testing.T, seed uint64, nodes int, link sim.Link) *cluster {
-	c := &cluster{World: sim.New(seed, start.Add(day-30*sec)), t: t, link: link, maxRecords: 1 << 20, revision: extendedRevision}
+	c := &cluster{World: sim.New(seed, start.Add(day-30*sec)), t: t, link: link, maxRecords: 1 << 20}
 	c.Link = func(string, string) sim.Link { return c.link }
 	for range nodes {
 		c.boot("", nil)
@@ -114,7 +113,7 @@ func (m *member) updateView() {
 	reached := 0
 	for _, o := range m.cluster.members {
 		e := pool.Member{
-			Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number), Revision: m.cluster.revision,
+			Name: limit.NodeID(o.name), Number: o.number, Address: o.name, Incarnation: uint64(o.number),
 			Guest: o.guest, Owns: !o.guest && !o.leaving, Reachable: !o.down && o.side == m.side,
 		}
 		if !o.guest {

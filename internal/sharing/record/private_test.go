@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // takeFive charges or reserves 5 tokens of the counter key.
@@ -76,7 +75,7 @@ func TestAnUndoCorrectsEveryKindOfCopy(t *testing.T) {
 		"a frame with grants": func(n *Node) (b []byte) {
 			n.with(key, func(_ *shard, r *record) {
 				r.grants = []grant{{writer: n.writer, tokens: 1, until: start.Add(hour)}}
-				all := n.withGrants(r, &peer{Member: pool.Member{Revision: allowanceRevision}}, 0)
+				all := n.withGrants(r, &peer{}, 0)
 				b = appendGroups(nil, key, all[:len(all)-1], nil)
 			})
 			return b

@@ -342,7 +342,7 @@ func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
 		last := len(b) - 1
-		n.buffer, rest = appendGroup(b, e.key, rest, func(r *entry) bool { return r.rule.readableBy(p) })
+		n.buffer, rest = appendGroup(b, e.key, rest, nil)
 		if len(rest) == 0 {
 			n.buffer[last] = 1
 		}

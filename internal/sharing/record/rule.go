@@ -13,11 +13,8 @@ func Covers(p *decide.Params) bool {
 	return p.Period() > limit.Minute || p.ChargesAlways() || isExtended(p)
 }
 
-// extendedRevision is the first revision of the protocols whose nodes can read all rules, see pool.Member.
-const extendedRevision = 4
-
-// isExtended reports whether a rate has a feature that nodes of older releases cannot decode: a strict window, a very large
-// quota, or its own start day or time zone.
+// isExtended reports whether a rate needs the longer encoding of a rule: it has a strict window, a very large quota, or its own
+// start day or time zone. Only records can count such a rate.
 func isExtended(p *decide.Params) bool {
 	return p.Algorithm() == decide.Strict || p.Requests() > decide.MaxRequests || hasOwnStart(p)
 }
@@ -59,13 +56,8 @@ func (r *Rule) equal(o *Rule) bool {
 	return o != nil && r.code == o.code
 }
 
-// readableBy reports whether a peer can decode the rule. It would drop a whole frame otherwise.
-func (r *Rule) readableBy(p *peer) bool {
-	return p.Revision >= extendedRevision || !isExtended(&r.Params)
-}
-
-// maxCount returns the most tokens that one entry may have charged or refunded. The bound is lower for rules that older nodes
-// can read, because those nodes reject larger counts.
+// maxCount returns the most tokens that one entry may have charged or refunded. The bound is part of the format, and is
+// higher for extended rules.
 func (r *Rule) maxCount() limit.Amount {
 	if isExtended(&r.Params) {
 		return maxExtendedTokens

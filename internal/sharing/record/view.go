@@ -47,8 +47,7 @@ func (v *view) keeps(k limit.Key) bool {
 // isAlone reports whether no other node can have entries for a key.
 func (v *view) isAlone(k limit.Key) bool { return v.nodes == 1 && !v.minority && v.owns(k) }
 
-// SetView replaces the view of the pool, and starts sending records to their new owners and backups. Pass pool.Alone while any
-// node runs a release that does not support records.
+// SetView replaces the view of the pool, and starts sending records to their new owners and backups.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchFreezes(now)
 	old := n.view.Load()

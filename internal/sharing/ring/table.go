@@ -1,8 +1,6 @@
 package ring
 
 import (
-	"iter"
-
 	"github.com/sluice-dev/sluice/internal/limit"
 )
 
@@ -67,21 +65,4 @@ func (t *Table) At(partition uint16) (owner, backup int32) {
 	}
 	p := &t.places[partition]
 	return p.owner, p.backup
-}
-
-// Changed yields the partitions whose owner or backup differs between two tables, in
-// ascending order. A member must have the same number in both.
-//
-// Deprecated: compare the results of At.
-func Changed(a, b *Table) iter.Seq[uint16] {
-	return func(yield func(uint16) bool) {
-		for i := range Partitions {
-			p := uint16(i)
-			ownerA, backupA := a.At(p)
-			ownerB, backupB := b.At(p)
-			if (ownerA != ownerB || backupA != backupB) && !yield(p) {
-				return
-			}
-		}
-	}
 }

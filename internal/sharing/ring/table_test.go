@@ -241,26 +241,6 @@ func takenOver(n, zones int) float64 {
 	return float64(took) / float64(had)
 }
 
-func TestChangedYieldsPartitionsWithAnotherOwnerOrBackup(t *testing.T) {
-	a, b := ring.NewTable(members(10, 2)), ring.NewTable(members(11, 2))
-	var want []uint16
-	for p := range ring.Partitions {
-		ao, as := a.At(uint16(p))
-		if bo, bs := b.At(uint16(p)); ao != bo || as != bs {
-			want = append(want, uint16(p))
-		}
-	}
-	if got := slices.Collect(ring.Changed(a, b)); !slices.Equal(got, want) {
-		t.Errorf("Changed() yields %d partitions, want %d", len(got), len(want))
-	}
-	for range ring.Changed(a, b) {
-		break // panics if the iterator continues
-	}
-	if got := len(slices.Collect(ring.Changed(&ring.Table{}, a))); got != ring.Partitions {
-		t.Errorf("Changed() from no members yields %d partitions, want all", got)
-	}
-}
-
 // BenchmarkNewTable also measures the result of takenOver, and the highest number of copies at
 // one member, compared with the mean.
 func BenchmarkNewTable(b *testing.B) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/source/files"
+	"github.com/sluice-dev/sluice/internal/source"
 )
 
 // The values of Change.Effect.
@@ -27,7 +27,7 @@ type Change struct {
 }
 
 // Between returns the changes of pools, and then those of limits. The list is not nil.
-func Between(old, next *files.Manifests, now time.Time) ([]Change, error) {
+func Between(old, next *source.Manifests, now time.Time) ([]Change, error) {
 	before, err := limitsOf(old)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ type limit struct {
 
 func (l *limit) String() string { return l.policy.String() + "/" + l.Name }
 
-func limitsOf(m *files.Manifests) (all []*limit, _ error) {
+func limitsOf(m *source.Manifests) (all []*limit, _ error) {
 	for _, d := range m.Documents {
 		snapshot, err := policy.Compile(d)
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/source/files"
+	"github.com/sluice-dev/sluice/internal/source"
 	"github.com/sluice-dev/sluice/plugin/internal/changes"
 )
 
@@ -32,9 +32,9 @@ spec:
   storage: {postgres: {secretRef: {name: db}, poolName: europe}}
 `
 
-func read(t *testing.T, text string) *files.Manifests {
+func read(t *testing.T, text string) *source.Manifests {
 	t.Helper()
-	m, err := files.Read(t.Context(), files.Input{Paths: []string{"-"}, Stdin: strings.NewReader(text), UsePools: true})
+	m, err := source.Read(t.Context(), source.Input{Paths: []string{"-"}, Stdin: strings.NewReader(text), UsePools: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func counterOf(t *testing.T, r *importer.Result, line string) string {
 	if len(r.Policies) == 0 {
 		t.Fatalf("no policy: %v", r.Notes)
 	}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Policies: []policy.Policy{assemble.Policy(&r.Policies[0], nil)}})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{assemble.Policy(&r.Policies[0], nil)}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/requestjson"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/source/files"
+	"github.com/sluice-dev/sluice/internal/source"
 	"github.com/sluice-dev/sluice/plugin"
 	"github.com/sluice-dev/sluice/plugin/internal/policytest"
 	"github.com/sluice-dev/sluice/plugin/internal/testfile"
@@ -43,7 +43,7 @@ func edited(t *testing.T, pairs ...string) version {
 	if err := os.WriteFile(path, []byte(strings.NewReplacer(pairs...).Replace(manifests)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m, err := files.Read(t.Context(), files.Input{Paths: []string{path}, UsePools: true})
+	m, err := source.Read(t.Context(), source.Input{Paths: []string{path}, UsePools: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRunReturnsTheFirstUnexpectedAnswerInVirtualTime(t *testing.T) {
-	s, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{
+	s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{{
 		Namespace: "shop", Name: "api", Domain: "web",
 		Limits: []policy.Limit{{Name: "a", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 2, Per: "1h"}}},
 	}}})

@@ -93,7 +93,7 @@ func (p *pool) run(t *testing.T) (newest func() string) {
 }
 
 func withDomain(domain string) *policy.Document {
-	return &policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: domain}}}
+	return &policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: domain}}}
 }
 
 func TestAGuestFollowsItsHost(t *testing.T) {

@@ -41,9 +41,6 @@ func (h *Host) Recent() *inspect.Recent {
 	all := &inspect.Recent{}
 	for _, g := range h.guests {
 		all.Clients = append(all.Clients, g.recent...)
-		if g.recent == nil {
-			all.OldGuests++
-		}
 	}
 	return all
 }

@@ -36,7 +36,7 @@ func NewRoster(self Member) *Roster {
 }
 
 func metaOf(m Member) meta {
-	return meta{leaving: m.State == Leaving, zone: m.Zone, revision: m.Revision, guest: m.Guest}
+	return meta{leaving: m.State == Leaving, zone: m.Zone, revision: revision, guest: m.Guest}
 }
 
 // List takes a list from discovery. Its hosts must be IP addresses.

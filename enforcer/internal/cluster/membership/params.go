@@ -80,6 +80,7 @@ func config(o Options, port uint16, t memberlist.Transport, d *delegate) *member
 	c.Delegate = d
 	c.Events = d
 	c.Conflict = d
+	c.Alive = d
 	c.Logger = debugLogger(o.Log)
 
 	c.ProbeInterval = probeInterval

@@ -195,7 +195,7 @@ func (r *roster) expiry(n *node, addressTaken bool, now time.Time) (expires time
 }
 
 func (n *node) member() Member {
-	m := Member{Name: n.name, Zone: n.zone, Revision: n.revision, Guest: n.guest}
+	m := Member{Name: n.name, Zone: n.zone, Guest: n.guest}
 	if n.address.IsValid() {
 		m.Address = n.address.String()
 	}

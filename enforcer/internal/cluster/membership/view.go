@@ -50,9 +50,8 @@ type Member struct {
 	// differs. In a pool with one zone, it stands for the enforcer's Kubernetes node.
 	Zone string
 
-	// Revision and Guest are those of its Options.
-	Revision uint8
-	Guest    bool
+	// Guest is that of its Options.
+	Guest bool
 }
 
 // View lists who belongs to the pool, as one enforcer sees it. The views of all enforcers agree

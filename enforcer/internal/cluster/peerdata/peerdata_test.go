@@ -125,14 +125,13 @@ func TestOnlyAReadyPeerWithTheSameSeedVouchesForTheCounts(t *testing.T) {
 		b    Status
 		want bool
 	}{
-		"has them":          {Status{Ready: true, Seed: "s"}, true},
-		"is of release 0.4": {Status{Ready: true}, true},
-		"is starting too":   {Status{Seed: "s"}, false},
-		"lacks them too":    {Status{Ready: true, Seed: "s", LacksCounts: true}, false},
-		"has other keys":    {Status{Ready: true, Seed: "t"}, false},
+		"has them":        {Status{Ready: true, Seed: "s"}, true},
+		"is starting too": {Status{Seed: "s"}, false},
+		"lacks them too":  {Status{Ready: true, Seed: "s", LacksCounts: true}, false},
+		"has other keys":  {Status{Ready: true, Seed: "t"}, false},
 	} {
 		a, _ := connect(&c.b)
-		have := a.HaveCounts("s", true)
+		have := a.HaveCounts("s")
 		answered := a.AllAnswered()
 		if have != c.want || !answered {
 			t.Errorf("the peer %s: the pool has its counts: %v; all have answered: %v", name, have, answered)
@@ -146,7 +145,7 @@ func TestAPeerThatHasMissedTwoOthersDoesNotVouch(t *testing.T) {
 		vouchesAfter := func(d time.Duration) bool {
 			time.Sleep(d)
 			a.Ask()
-			return a.HaveCounts("s", true)
+			return a.HaveCounts("s")
 		}
 		b.SetView(viewOf(membership.Member{Name: "a", State: membership.Unreachable}, membership.Member{Name: "c", State: membership.Unreachable}))
 		b.SetView(viewOf(membership.Member{Name: "a", State: membership.Alive}))

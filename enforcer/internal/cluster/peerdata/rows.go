@@ -75,7 +75,7 @@ func (p *Peers) Fetch(ctx context.Context, name table.Name, maxBytes int64) (Cop
 	return Copy{Name: name, Rows: editor.Table(), WrittenAt: first.WrittenAt, PolledAt: first.PolledAt}, nil
 }
 
-// bestFor returns the enforcer to ask for a table, or "". One of release 0.4 cannot send its rows.
+// bestFor returns the enforcer to ask for a table, or "".
 func (p *Peers) bestFor(name table.Name) (best string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

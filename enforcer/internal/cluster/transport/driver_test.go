@@ -40,7 +40,7 @@ func TestEventsThatCauseATick(t *testing.T) {
 		ta := run(t, a)
 		wait.Until(t, "the first tick", func() bool { return a.tickCount() == 1 })
 
-		ta.SetPeers([]string{"127.0.0.1:9"}, nil)
+		ta.SetPeers([]string{"127.0.0.1:9"})
 		wait.Until(t, "the list of peers", func() bool { list, _ := ta.Peers(); return len(list) == 1 })
 		if got := a.tickCount(); got != 1 {
 			t.Errorf("%d ticks after SetPeers, want only the first", got)

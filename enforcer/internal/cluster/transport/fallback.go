@@ -8,10 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 )
 
-// FallbackRevision is the first revision of the protocols whose nodes answer probes, and accept the packets of
-// membership by TCP.
-const FallbackRevision = 14
-
 // The first byte of a datagram of seal.Probe.
 const (
 	kindProbe  = 1
@@ -34,7 +30,7 @@ func (t *Transport) PeersOverTCP() (addresses []string) {
 	return addresses
 }
 
-// setProbed starts to probe some of the listed peers, and returns all others to UDP.
+// setProbed starts to probe the listed peers, and forgets the paths to all others.
 func (d *driver) setProbed(names []string) {
 	before := d.probed
 	d.probed = map[netip.AddrPort]*peer{}

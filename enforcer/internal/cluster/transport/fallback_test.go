@@ -25,8 +25,6 @@ func newPair(t *testing.T) *pair {
 	p.ta = run(t, p.a, keys(ring(t, 1)))
 	p.tb = run(t, p.b, keys(ring(t, 1)))
 	connect(p.ta, p.tb)
-	p.ta.SetPeers(addressOf(p.tb), addressOf(p.tb))
-	p.tb.SetPeers(addressOf(p.ta), addressOf(p.ta))
 	p.awaitFrames(time.Second)
 	return p
 }
@@ -130,24 +128,6 @@ func TestFramesArriveSoonAfterASplit(t *testing.T) {
 	})
 }
 
-// After a rollback, an enforcer of release 0.6 may have the address of a newer one.
-func TestAnOlderPeerGetsOnlyWhatItKnows(t *testing.T) {
-	memnet.Test(t, func(t *testing.T) {
-		p := newPair(t)
-		p.DropDatagrams(allDatagrams)
-		wait.Until(t, "the change to TCP", p.usesTCP)
-		connect(p.ta, p.tb)
-		wait.Until(t, "the return to UDP", func() bool { return p.ta.Connections()+len(p.ta.PeersOverTCP()) == 0 })
-		p.a.setPeers(nil)
-		p.b.setPeers(nil)
-		p.DropDatagrams(func(from, _ string, _ int) bool {
-			t.Errorf("%s has sent a probe", from)
-			return true
-		})
-		time.Sleep(5 * time.Second)
-	})
-}
-
 // With real sockets, because those in memory have no limit.
 func TestPacketsDoNotWaitBehindFrames(t *testing.T) {
 	slow := sender()
@@ -157,7 +137,6 @@ func TestPacketsDoNotWaitBehindFrames(t *testing.T) {
 	p := &pair{t: t, ta: run(t, busy), tb: run(t, slow)}
 	t.Cleanup(func() { close(slow.block) })
 	connect(p.ta, p.tb)
-	p.ta.SetPeers(addressOf(p.tb), addressOf(p.tb))
 	wait.Until(t, "a full queue", func() bool { return p.ta.Stats().Dropped["queue_full"] > 0 })
 	p.passPacket()
 }

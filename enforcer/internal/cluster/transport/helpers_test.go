@@ -265,7 +265,7 @@ func connect(all ...*transport.Transport) {
 	for i, t := range all {
 		others := slices.Delete(slices.Clone(list), i, i+1)
 		t.Node().(*node).setPeers(others)
-		t.SetPeers(others, nil)
+		t.SetPeers(others)
 	}
 }
 

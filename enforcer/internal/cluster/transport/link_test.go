@@ -86,7 +86,7 @@ func TestRemovedPeerIsDisconnected(t *testing.T) {
 	connect(ta, tb)
 	wait.Until(t, "frames from a at b", func() bool { return b.receivedFrom(ta.Addr(), transport.MaxFrame) > 0 })
 	a.setPeers(nil)
-	ta.SetPeers(nil, nil)
+	ta.SetPeers(nil)
 	wait.Until(t, "the end of all connections", func() bool { return ta.Connections() == 0 && tb.Connections() == 0 })
 }
 

@@ -13,10 +13,10 @@ import (
 
 func TestSetPeersWhileRunning(t *testing.T) {
 	ta := open(t, sender())
-	ta.SetPeers([]string{"127.0.0.1:1"}, nil) // works before Run
+	ta.SetPeers([]string{"127.0.0.1:1"}) // works before Run
 	start(t, ta)
 	for i := range 50 {
-		ta.SetPeers([]string{fmt.Sprintf("127.0.0.1:%d", i+1)}, nil)
+		ta.SetPeers([]string{fmt.Sprintf("127.0.0.1:%d", i+1)})
 	}
 	wait.Until(t, "the last list", func() bool {
 		list, total := ta.Peers()
@@ -34,7 +34,7 @@ func TestSendToUnlistedPeer(t *testing.T) {
 			wait.Until(t, "frames at the unlisted peer", func() bool { return b.receivedFrom(ta.Addr(), size) > 2 })
 		}
 		before := ta.Connections()
-		ta.SetPeers([]string{tb.Addr().String()}, nil)
+		ta.SetPeers([]string{tb.Addr().String()})
 		wait.Until(t, "frames at the listed peer", func() bool { return b.hasFrame(ta.Addr(), a.lastSent()-2) })
 		if got := ta.Connections(); got != before {
 			t.Errorf("%d connections after SetPeers, want %d as before", got, before)
@@ -91,7 +91,7 @@ func TestInvalidPeerAddressIsIgnored(t *testing.T) {
 	a, b := sender(8), sender()
 	ta, tb := run(t, a, logTo(&log)), run(t, b)
 	list := []string{"pod-1.sluice:7946", tb.Addr().String()}
-	ta.SetPeers(list, nil)
+	ta.SetPeers(list)
 	a.setPeers(list)
 	wait.Until(t, "frames at the other peer", func() bool { return b.receivedFrom(ta.Addr(), 8) > 2 })
 	if got := ta.Stats().Dropped["send_failed"]; got == 0 {

@@ -100,7 +100,7 @@ type Transport struct {
 	interrupted chan struct{}      // of size 1; filled by interrupt
 	ended       chan struct{}      // closed when the driver has ended
 
-	newPeers       atomic.Pointer[peerList] // from SetPeers, until the driver takes it
+	newPeers       atomic.Pointer[[]string] // from SetPeers, until the driver takes it
 	tickState      atomic.Int32             // tickSoon, tickLater or tickRequested
 	flushRequested atomic.Bool              // since the last Flush or Tick
 
@@ -186,15 +186,10 @@ func (t *Transport) Membership() *Channel { return t.channel }
 
 // SetPeers replaces the list of peers, each ip:port. It ends TCP connections to peers that are
 // no longer in the list. It does not block, and may be called before Run.
-//
-// Probed are those of the peers that have FallbackRevision. The others stay on UDP.
-func (t *Transport) SetPeers(all, probed []string) {
-	t.newPeers.Store(&peerList{slices.Clone(all), slices.Clone(probed)})
+func (t *Transport) SetPeers(addresses []string) {
+	t.newPeers.Store(new(slices.Clone(addresses)))
 	t.interrupt()
 }
-
-// peerList has the arguments of SetPeers.
-type peerList struct{ all, probed []string }
 
 // Values of Transport.tickState.
 const (

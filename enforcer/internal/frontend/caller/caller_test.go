@@ -68,7 +68,7 @@ func TestARouteBelongsToTheNamespaceOfItsGateway(t *testing.T) {
 		Limits: []policy.Limit{{Name: "all", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}}},
 	}
 	snapshot, err := policy.Compile(&policy.Document{
-		Version: policy.MaxVersion, Pool: "default", Policies: []policy.Policy{ledger}, Gateways: []string{"edge/public", "shop/public"},
+		Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{ledger}, Gateways: []string{"edge/public", "shop/public"},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -78,7 +78,7 @@ func runPolicy(t *testing.T, name string, web policy.Policy, test func(*stage)) 
 	web.Name = "web"
 	web.Domain = "web"
 	web.Usage = policy.OpenAI
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{web}})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{web}})
 	if err != nil {
 		t.Fatal(err)
 	}

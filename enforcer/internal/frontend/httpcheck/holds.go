@@ -26,6 +26,9 @@ type Holder interface {
 	// Settle replaces the charges of a hold by the real cost.
 	Settle(ctx context.Context, hold string, cost int64) error
 
+	// SettleItemized gives each limit of a hold its own cost.
+	SettleItemized(ctx context.Context, hold string, s *request.Settlement) error
+
 	// Renew lets a hold end after a timeout from now.
 	Renew(ctx context.Context, hold string, timeout time.Duration) error
 }

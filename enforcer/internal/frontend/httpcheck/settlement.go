@@ -12,11 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/request"
 )
 
-// ItemizedHolder is a Holder that can give each limit of a hold its own cost.
-type ItemizedHolder interface {
-	SettleItemized(ctx context.Context, hold string, s *request.Settlement) error
-}
-
 // usageReader is a Holder that knows whether any limit of a hold reads usage.
 type usageReader interface {
 	ReadsUsage(hold string) bool
@@ -145,13 +140,9 @@ func lowerNames(headers map[string]string) request.Lookup {
 }
 
 func (h *handler) settleItemized(ctx context.Context, hold string, in *Settlement) error {
-	holder, ok := h.options.Holder.(ItemizedHolder)
-	if !ok {
-		return errors.New(`this server knows only one cost for a hold: send it as {"cost": 123}`)
-	}
 	s, err := in.Parse()
 	if err != nil {
 		return err
 	}
-	return holder.SettleItemized(ctx, hold, s)
+	return h.options.Holder.SettleItemized(ctx, hold, s)
 }

@@ -22,7 +22,7 @@ import (
 // withOneSlot returns a Service whose domain web has one slot.
 func withOneSlot(t *testing.T) *Service {
 	t.Helper()
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{{Name: "all", InFlight: &policy.InFlight{Requests: 1, Timeout: "1h"}, Wait: &policy.Wait{UpTo: "30s"}}},
 	}}})
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // settleItemized is Settle for a request with an ItemizedSettlement.
 func (s *Service) settleItemized(ctx context.Context, outer *limitsv1.SettleRequest) error {
 	if outer.GetHold() != "" {
-		return status.Error(codes.InvalidArgument, "hold and itemized are both set: send only itemized.hold, because an earlier release would ignore itemized")
+		return status.Error(codes.InvalidArgument, "hold and itemized are both set: send only itemized.hold")
 	}
 	in := outer.GetItemized()
 	from := s.callers.GRPC(ctx)

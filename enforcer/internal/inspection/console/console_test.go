@@ -151,7 +151,7 @@ func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
 	}
 	shares := []console.Share{
 		{Clients: []console.Client{named("trial"), named("per-client")}},
-		{Clients: []console.Client{client("trial", "#a", 5, 1)}}, // of an older release
+		{Clients: []console.Client{client("trial", "#a", 5, 1)}},
 	}
 	for visibility, want := range map[string]string{policy.KeyPlain: "trial [alice] 6, per-client [] 1, ", "": "per-client [] 1, "} {
 		p := document.Policies[0]

@@ -6,7 +6,6 @@ import "github.com/sluice-dev/sluice/internal/format/inspect"
 type Denied struct {
 	Clients  []inspect.RecentClient `json:"clients,omitempty"`
 	MoreBans int                    `json:"moreBans,omitempty"`
-	Lacking  []string               `json:"lacking,omitempty"` // the enforcers that do not report their clients
 }
 
 func mergeDenied(shares []Share, plain map[inspect.Name]bool) *Denied {
@@ -16,11 +15,7 @@ func mergeDenied(shares []Share, plain map[inspect.Name]bool) *Denied {
 	d := &Denied{}
 	var all []*inspect.Recent
 	for i := range shares {
-		s := &shares[i]
-		all = append(all, s.Recent)
-		if s.Recent == nil && s.Document != "" {
-			d.Lacking = append(d.Lacking, s.Node)
-		}
+		all = append(all, shares[i].Recent)
 	}
 	d.Clients, d.MoreBans = inspect.JoinRecent(all...).Denied(maxClients)
 	for i := range d.Clients {

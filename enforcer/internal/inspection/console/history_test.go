@@ -31,8 +31,8 @@ type changingPool struct {
 
 type member struct {
 	*Console
-	stop          func()
-	older, silent bool
+	stop   func()
+	silent bool
 }
 
 func (p *changingPool) change(f func()) {
@@ -81,10 +81,6 @@ func (p *changingPool) send(node string, text []byte) error {
 	switch {
 	case to.silent:
 		return nil
-	case to.older && m.AskPast != nil:
-		p.t.Errorf("%s is of an older release, and was asked for its history", node)
-	case m.Share != nil:
-		m.Share.HasPast = !p.members[m.From].older
 	case m.Past != nil:
 		p.pasts++
 	}
@@ -131,7 +127,6 @@ func TestPlots(t *testing.T) {
 		"this one restarts":    {func(p *changingPool) { p.leave("a"); p.join("a") }, "60×some 10/1/0, 30×all 20/2/0"},
 		"all are replaced":     {func(p *changingPool) { p.leave("a"); p.leave("b"); p.join("a", "c") }, "60×none, 30×all 20/2/0"},
 		"one does not answer":  {func(p *changingPool) { p.change(func() { p.members["b"].silent = true }) }, "90×some 10/1/0"},
-		"an older release":     {func(p *changingPool) { p.join("c"); p.change(func() { p.members["c"].older = true }) }, "60×all 20/2/0, 30×some 20/2/0"},
 		"a limit is now tried": {func(p *changingPool) { p.change(func() { p.shadow = true }) }, "60×all 20/2/0, 30×all 20/0/2"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,7 +17,7 @@ type message struct {
 	From  string `json:"from"`
 	Share *Share `json:"share,omitempty"`
 
-	AskPast *pastQuestion `json:"askPast,omitempty"` // only to enforcers whose Share has HasPast
+	AskPast *pastQuestion `json:"askPast,omitempty"`
 	Past    *past         `json:"past,omitempty"`
 }
 

@@ -118,7 +118,7 @@ func (c *Console) currentRound(limits []Limit, shares []Share) (r *round, missin
 		c.roundAt = now
 	}
 	for i := range shares {
-		if shares[i].HasPast && c.round.lacks(shares[i].Node) {
+		if c.round.lacks(shares[i].Node) {
 			missing = append(missing, shares[i].Node)
 		}
 	}
@@ -203,7 +203,7 @@ func rates(sums *[steps]float64) []float32 {
 }
 
 // coverage returns what is known of each step. A step is Partial if an enforcer was seen in it, but
-// has told nothing about it: it has restarted or left since then, is of an older release, or does
+// has told nothing about it: it has restarted or left since then, or does
 // not answer. An enforcer that has joined later leaves earlier steps Complete.
 func (r *round) coverage() []Coverage {
 	oldest := math.Inf(1)

@@ -31,7 +31,7 @@ type Share struct {
 	Warnings []string `json:"warnings,omitempty"` // problems of proxies and limits, and with the API server
 	Peers    []Peer   `json:"peers"`              // the other enforcers, as this one sees them
 
-	// HasPast reports whether the enforcer keeps a history. Older releases keep none.
+	// HasPast reports that the enforcer keeps a history. Release 0.9 asks only for that of such enforcers.
 	HasPast bool `json:"hasPast,omitempty"`
 
 	// Measured reports whether the rates are known. It takes two questions.
@@ -40,7 +40,7 @@ type Share struct {
 	Clients  []Client `json:"clients"`
 
 	Queues []inspect.Queue `json:"queues,omitempty"`
-	Recent *inspect.Recent `json:"recent,omitempty"` // nil up to release 0.5
+	Recent *inspect.Recent `json:"recent,omitempty"` // nil without policies
 }
 
 // Peer is an enforcer, as another one sees it.
@@ -91,7 +91,7 @@ type Client struct {
 	// PlainKey is the key as text, if the limit has keyVisibility: Plain.
 	PlainKey []string `json:"plainKey,omitempty"`
 
-	// Hashes is as in inspect.RecentClient. It is nil for a very long key, and up to release 0.5.
+	// Hashes is as in inspect.RecentClient. It is nil for a very long key.
 	Hashes []string `json:"hashes,omitempty"`
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
 	"github.com/sluice-dev/sluice/internal/request"
-	"github.com/sluice-dev/sluice/internal/sharing/approval"
 )
 
 // Inspector implements admin.Inspector for an engine with policies.
@@ -46,22 +45,6 @@ func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 	}
 	if i.Unsupplied != nil {
 		addWarnings(e, i.Unsupplied())
-	}
-	if approval.HasOldEnforcer(i.Engine.Members().Peers) {
-		for n := range e.Limits {
-			f := &e.Limits[n]
-			f.Counting = policy.Counting{AsksOwner: f.AsksOwner, Text: f.Counting}.BesideOldNode().Text
-			f.AsksOwner = false
-		}
-	}
-	if recording, _ := i.Engine.Recording(); recording {
-		return e, nil
-	}
-	for n := range e.Limits {
-		f := &e.Limits[n]
-		records := policy.Records{Kept: f.Records, Reason: f.RecordsReason}.BesideOldNode()
-		f.Records = records.Kept
-		f.RecordsReason = records.Reason
 	}
 	return e, nil
 }

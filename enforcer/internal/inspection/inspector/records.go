@@ -35,9 +35,6 @@ func (i *Inspector) keeper() (engine.Members, error) {
 	if m.Self.Guest {
 		return m, errGuest
 	}
-	if recording, _ := i.Engine.Recording(); !recording {
-		return m, backup.Conflict(engine.ErrMixedPool.Error())
-	}
 	return m, nil
 }
 
@@ -109,9 +106,7 @@ func (i *Inspector) Adopt(a *backup.Adoption) (*backup.Status, error) {
 	case s.Records > 0 && !a.Replace:
 		return nil, backup.Conflict("the pool has usage records under another hash seed than the backup: set replace to delete them")
 	}
-	if err := i.Engine.AdoptSeed(i.Now(), match.Seed(a.Seed)); err != nil {
-		return nil, backup.Conflict(err.Error())
-	}
+	i.Engine.AdoptSeed(i.Now(), match.Seed(a.Seed))
 	i.Log.Warn("an operator gave the pool the hash seed of a backup, which deletes all counts", "records", s.Records)
 	if err := cmp.Or(i.flushFolder(), i.Checkpoints.SaveAll(context.Background(), false)); err != nil {
 		return nil, notSaved("restore", err)

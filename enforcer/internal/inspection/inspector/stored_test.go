@@ -17,7 +17,7 @@ import (
 
 // Operators see which limit each count belongs to, also after a change of the policies.
 func TestStoredCountsNameTheirLimits(t *testing.T) {
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web",
 		Limits: []policy.Limit{{Name: "l", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 100, Per: "Year"}}},
 	}}})

@@ -19,7 +19,7 @@ import (
 // Both run in turn, in short batches. The fastest batch of each counts, because other work on
 // the machine only adds time.
 func BenchmarkObserved(b *testing.B) {
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "storefront", Limits: []policy.Limit{{
 			Name: "l", When: []string{"request.path != '/free'"}, Key: []string{"request.headers['x-api-key']"},
 			Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1_000_000_000, Per: "1s"},

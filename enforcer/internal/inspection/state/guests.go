@@ -2,13 +2,10 @@ package state
 
 import (
 	"math"
-	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
 	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/inspect"
-	"github.com/sluice-dev/sluice/internal/format/report"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // GuestUsage returns what the enforcer has decided since its start, for its host.
@@ -32,18 +29,6 @@ func (e *Reporter) GuestUsage() guest.Usage {
 		}
 	}
 	return out
-}
-
-// withVersions fills in MaxVersion for older guests whose gossip proves one.
-func withVersions(guests []report.Guest, r *engine.Report) []report.Guest {
-	const versionOfRevision1 = 5
-	for i := range guests {
-		g := &guests[i]
-		if g.MaxVersion == 0 && slices.ContainsFunc(r.Peers, func(p gossip.Peer) bool { return string(p.Name) == g.Node && p.Revision >= 1 }) {
-			g.MaxVersion = versionOfRevision1
-		}
-	}
-	return guests
 }
 
 // Shares returns the sampled clients of capacities and of limits with keyVisibility: Plain, at this

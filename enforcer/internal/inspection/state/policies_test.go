@@ -6,22 +6,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/admin"
 	"github.com/sluice-dev/sluice/internal/engine"
-	"github.com/sluice-dev/sluice/internal/format/report"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
-
-func TestTheGossipOfAnOlderGuestTellsItsVersion(t *testing.T) {
-	r := &engine.Report{Peers: []gossip.Peer{
-		{Member: gossip.Member{Name: "first"}}, {Member: gossip.Member{Name: "later", Revision: 2}}, {Member: gossip.Member{Name: "new", Revision: 2}},
-	}}
-	got := withVersions([]report.Guest{{Node: "first"}, {Node: "later"}, {Node: "new", MaxVersion: 6}, {Node: "unknown"}}, r)
-	for i, want := range []int{0, 5, 6, 0} {
-		if got[i].MaxVersion != want {
-			t.Errorf("guest %s has MaxVersion %d, want %d", got[i].Node, got[i].MaxVersion, want)
-		}
-	}
-}
 
 // Prometheus rejects a whole scrape that has a series twice.
 func TestEachLimitHasItsRefundsOnce(t *testing.T) {

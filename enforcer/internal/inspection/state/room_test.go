@@ -15,7 +15,7 @@ func TestAQuotaThatResetsClientsSaysSo(t *testing.T) {
 	per := func(name, per string) policy.Limit {
 		return policy.Limit{Name: name, Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 1, Per: per}}
 	}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{per("quota", "Month"), per("rate", "1s"), per("holds", "Month")},
 	}}})
 	if err != nil {

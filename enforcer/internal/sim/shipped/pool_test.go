@@ -30,7 +30,7 @@ func startPool(t *testing.T, world *sim.World, size int, snapshot *policy.Snapsh
 		view := gossip.View{Expected: size}
 		for j := range size {
 			if j != i {
-				view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(name(j)), Address: name(j), State: gossip.Alive, Revision: gossip.NewestRevision()})
+				view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(name(j)), Address: name(j), State: gossip.Alive})
 			}
 		}
 		n := startNode(t, world, name(i))

@@ -137,7 +137,7 @@ func (p *testPool) updateViews() {
 		v := gossip.View{Expected: len(p.nodes), Leaving: n.leaves}
 		for _, o := range p.nodes {
 			if o != n && o.side == n.side {
-				m := gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: gossip.NewestRevision()}
+				m := gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive}
 				if o.leaves {
 					m.State = gossip.Leaving
 				}

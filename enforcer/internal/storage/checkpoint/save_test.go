@@ -92,9 +92,7 @@ func TestACrashUndoesNoRestoreWithAnotherSeed(t *testing.T) {
 	nodes := p.boot(3)
 	p.spend(100, 7)
 	p.run(round)
-	if err := nodes[0].engine.AdoptSeed(p.now, match.Seed{200}); err != nil {
-		t.Fatal(err)
-	}
+	nodes[0].engine.AdoptSeed(p.now, match.Seed{200})
 	nodes[0].spend("a", 0, 3)
 	if err := nodes[0].SaveAll(t.Context(), false); err != nil {
 		t.Fatal(err)
@@ -112,9 +110,7 @@ func TestAnEnforcerThatIsCutOffKeepsTheSeedOfTheMajority(t *testing.T) {
 	p.spend(100, 7)
 	nodes[2].side = 1
 	p.updateViews()
-	if err := nodes[0].engine.AdoptSeed(p.now, match.Seed{200}); err != nil {
-		t.Fatal(err)
-	}
+	nodes[0].engine.AdoptSeed(p.now, match.Seed{200})
 	p.run(5 * limit.Second)
 	for client := range 100 {
 		nodes[0].spend("a", client, 3)

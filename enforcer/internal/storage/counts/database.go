@@ -13,7 +13,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/postgres"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 const (
@@ -46,7 +45,6 @@ type database struct {
 	own             *volume // the last one that was open
 	read            []int64 // the volumes whose levels the Store has
 	checkAt, tidyAt limit.Instant
-	marked          gossip.Seed // see markCharged
 }
 
 func (d *database) newStore(ctx context.Context, maxCounts int, log *slog.Logger) *Store {
@@ -189,21 +187,6 @@ func (d *database) visit(now limit.Instant) (err error) {
 	if err == nil && now >= d.tidyAt {
 		d.tidyAt = now.Add(tidyEvery)
 		err = d.exec(tidyVolumes, d.pool, int64(now), d.read, v.id)
-	}
-	return err
-}
-
-// markCharged tells release 0.3 that the pool with a seed has the counts of the volumes that were read. Otherwise an
-// enforcer that joins in a rollback charges them again. Like that release, it keeps the last eight seeds.
-func (d *database) markCharged(seed gossip.Seed) error {
-	if seed == d.marked {
-		return nil
-	}
-	const mark = `UPDATE sluice.volumes SET charged_to = ($2::bigint || charged_to)[1:8]
-		WHERE id = ANY($1) AND backend <> 0 AND $2 <> ALL(charged_to)`
-	err := d.exec(mark, d.read, int64(seed.Born))
-	if err == nil {
-		d.marked = seed
 	}
 	return err
 }

@@ -43,6 +43,6 @@
 // A write is one transaction, and has an effect only if the volume has the write before. Otherwise the enforcer writes
 // everything again, which also repairs a restore of the database.
 //
-// The volumes of release 0.3 stay after an upgrade, and in a rollback it also claims those of this release. claimedLevelsAt and
-// database.markCharged keep the old counts from being added twice.
+// A database may still have volumes that release 0.3 has written or claimed. claimedLevelsAt keeps their counts from being
+// added twice.
 package counts

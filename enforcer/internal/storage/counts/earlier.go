@@ -50,9 +50,7 @@ func (s *Store) returnIfChosen(now limit.Instant) {
 	if last == (gossip.Seed{}) || last.Born >= s.engine.Seed().Born {
 		return
 	}
-	if err := s.engine.AdoptSeed(now, last.Value); err != nil {
-		s.log.Warn("cannot return to the earlier counts", "error", err)
-	}
+	s.engine.AdoptSeed(now, last.Value)
 }
 
 // lastSetAside returns the seed of the latest written file among those that are set aside for their seed, or the zero one.

@@ -250,9 +250,7 @@ func TestFlushIsNotDoneUntilARestartWouldResumeAnAdoptedSeed(t *testing.T) {
 		disk := &MemoryDisk{}
 		n := p.boot("a", disk)
 		seed := [16]byte{7}
-		if err := n.Engine.AdoptSeed(p.now, seed); err != nil {
-			t.Fatal(err)
-		}
+		n.Engine.AdoptSeed(p.now, seed)
 		for end := p.now.Add(maxWait); !n.Flush(p.now) && p.now < end; {
 			p.run(10 * limit.Millisecond)
 		}

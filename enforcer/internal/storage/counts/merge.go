@@ -220,7 +220,7 @@ func (s *Store) eachLevel(now limit.Instant, f func(limit.Key, *record.Level)) {
 
 // importRows moves the rows of the limits that have got records since its last call.
 func (s *Store) importRows(now limit.Instant, poolHasThem bool) {
-	if recording, changes := s.engine.Recording(); recording && changes != s.progress.imports {
+	if changes := s.engine.RecordingsBegun(); changes != s.progress.imports {
 		s.drain(now)
 		s.progress.imports = changes
 		s.importCounts(now, poolHasThem)
@@ -228,8 +228,8 @@ func (s *Store) importRows(now limit.Instant, poolHasThem bool) {
 	}
 }
 
-// drain copies the engine's changes to the Store. Beside an earlier release, these are the charges at this enforcer. When
-// the pool has settled without one, levels replace them all.
+// drain copies the engine's changes to the Store. While the Store has the counts of an old file, these are the charges at this
+// enforcer. When the pool has settled, levels replace them all.
 func (s *Store) drain(now limit.Instant) {
 	p := &s.progress
 	e := s.engine
@@ -245,15 +245,14 @@ func (s *Store) drain(now limit.Instant) {
 		p.refunds = nil
 	}
 	var changes []record.LevelChange
-	older := e.BesideOwnCounts()
-	replaces := !older && settled && s.hasOwnCounts()
-	if older || !settled && s.hasOwnCounts() {
+	replaces := settled && s.hasOwnCounts()
+	if !settled && s.hasOwnCounts() {
 		changes = e.TakeCharges(now)
 	} else {
 		changes = e.TakeLevels(now, replaces)
 	}
 	if e.Seed() == p.seed { // otherwise the engine has emptied its counters meanwhile
-		s.apply(now, changes, older, replaces)
+		s.apply(now, changes, replaces)
 		s.addHolds(now, e.TakeHolds)
 	}
 }
@@ -264,11 +263,10 @@ func (s *Store) hasOwnCounts() bool {
 	return s.table.own
 }
 
-// apply changes the table. Own says that it has the usage at this enforcer from now on, and dropsOwn that this ends.
-func (s *Store) apply(now limit.Instant, changes []record.LevelChange, own, dropsOwn bool) {
+// apply changes the table. With dropsOwn, it first deletes the counts of an old file.
+func (s *Store) apply(now limit.Instant, changes []record.LevelChange, dropsOwn bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.table.own = s.table.own || own
 	if dropsOwn {
 		s.table.dropOwn()
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -54,24 +53,21 @@ func TestRestartsLoseNoTokenAndCountNoneTwice(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	for _, sharing := range []string{"", "Exact"} {
 		for _, cost := range []limit.Amount{3, 20, 100} {
-			for _, revision := range []uint8{gossip.Revision, gossip.NewestRevision()} {
-				t.Run(fmt.Sprint(sharing, " cost ", cost, " revision ", revision), func(t *testing.T) {
-					eachDisk(t, minutely, func(t *testing.T, p *testPool) {
-						p.limit.Sharing = sharing
-						p.revision = revision
-						disks := p.crashedPool(cost)
-						for i := range limit.Amount(3) {
-							n := p.bootAll(disks)
-							n.spend(1)
-							p.wantStored(fmt.Sprint("after restart ", i+1), 7*cost+i+1)
-							if sharing == "Exact" || cost == 100 {
-								n.wantUsed(fmt.Sprint("after restart ", i+1), 7*cost+i+1)
-							}
-							p.crash(p.nodes[0], p.nodes[1], p.nodes[2])
+			t.Run(fmt.Sprint(sharing, " cost ", cost), func(t *testing.T) {
+				eachDisk(t, minutely, func(t *testing.T, p *testPool) {
+					p.limit.Sharing = sharing
+					disks := p.crashedPool(cost)
+					for i := range limit.Amount(3) {
+						n := p.bootAll(disks)
+						n.spend(1)
+						p.wantStored(fmt.Sprint("after restart ", i+1), 7*cost+i+1)
+						if sharing == "Exact" || cost == 100 {
+							n.wantUsed(fmt.Sprint("after restart ", i+1), 7*cost+i+1)
 						}
-					})
+						p.crash(p.nodes[0], p.nodes[1], p.nodes[2])
+					}
 				})
-			}
+			})
 		}
 	}
 }
@@ -123,27 +119,6 @@ func TestASlidingWindowKeepsTheTimesOfItsTokens(t *testing.T) {
 				t.Errorf("%d tokens are left at %v, want %d", got, p.now.Time(), left)
 			}
 		}
-	})
-}
-
-func TestRowsWithOwnUsageBecomeLevelsAfterAnUpgrade(t *testing.T) {
-	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
-		p.limit.Sharing = "Exact"
-		p.revision = gossip.Revision
-		disks := p.poolDisks(2)
-		p.bootAll(disks).spend(300)
-		p.nodes[0].spend(-100)
-		p.crash(p.nodes[0], p.nodes[1])
-		n := p.bootAll(disks)
-		p.revision = gossip.NewestRevision()
-		p.updateViews()
-		p.run(settleTime + limit.Second)
-		p.wantStored("after the upgrade", 200)
-		if n.hasOwnCounts() {
-			t.Error("the rows still have the usage at this enforcer")
-		}
-		p.crash(p.nodes[0], p.nodes[1])
-		p.bootAll(disks).wantUsed("after a restart", 200)
 	})
 }
 

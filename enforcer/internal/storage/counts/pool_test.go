@@ -24,20 +24,19 @@ var (
 
 // testPool runs enforcers with one limit in virtual time, on a network without delay.
 type testPool struct {
-	t        *testing.T
-	now      limit.Instant
-	limit    policy.Limit
-	others   []policy.Limit // further limits of the policy
-	nodes    []*testNode
-	starts   uint64
-	maxKeys  int
-	step     limit.Span // between two ticks
-	revision uint8      // that the nodes see of each other
-	frames   []func()
-	choice   Choice
-	tallies  bool          // the enforcers count hits, as in place of envoyproxy/ratelimit
-	yields   bool          // see YieldToRunningPool
-	db       *testDatabase // nil: its disks are not in PostgreSQL
+	t       *testing.T
+	now     limit.Instant
+	limit   policy.Limit
+	others  []policy.Limit // further limits of the policy
+	nodes   []*testNode
+	starts  uint64
+	maxKeys int
+	step    limit.Span // between two ticks
+	frames  []func()
+	choice  Choice
+	tallies bool          // the enforcers count hits, as in place of envoyproxy/ratelimit
+	yields  bool          // see YieldToRunningPool
+	db      *testDatabase // nil: its disks are not in PostgreSQL
 }
 
 type testNode struct {
@@ -53,7 +52,7 @@ func newPool(t *testing.T, l policy.Limit) *testPool {
 	if isNightly := suite.Length(false, true); !isNightly || suite.Selected() == suite.Test {
 		suite.WithoutRace(t, "a simulated pool is slow, so only the nightly run of the suite integration has it")
 	}
-	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.NewestRevision(), maxKeys: 1000, step: 10 * limit.Millisecond}
+	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, maxKeys: 1000, step: 10 * limit.Millisecond}
 }
 
 func (n *testNode) Send(to string, frame []byte) {
@@ -97,7 +96,7 @@ func (p *testPool) boot(name string, d disk) *testNode {
 }
 
 func (n *testNode) setLimit(l policy.Limit) {
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: append([]policy.Limit{l}, n.pool.others...),
 	}}})
 	if err != nil {
@@ -119,7 +118,7 @@ func (p *testPool) updateViews() {
 		var v gossip.View
 		for _, o := range p.nodes {
 			if o != n && o.side == n.side {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: p.revision})
+				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive})
 			}
 		}
 		n.Engine.SetView(p.now, v)

@@ -301,21 +301,11 @@ func (s *Store) Write(now limit.Instant) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	if d := s.database; d != nil && !s.closed && s.counts.file != nil && s.counts.problem == "" && s.counts.missing == 0 {
-		err := d.visit(now)
-		if err == nil && s.hasCharged(s.counts.seed) {
-			err = d.markCharged(s.counts.seed)
-		}
-		if err != nil {
+		if err := d.visit(now); err != nil {
 			s.counts.failWrite(now, err)
 		}
 		s.updateReport()
 	}
-}
-
-func (s *Store) hasCharged(seed gossip.Seed) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.charged == seed
 }
 
 // write is Write without a visit. It returns the seed that countsFile has afterwards.

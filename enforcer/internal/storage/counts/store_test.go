@@ -54,7 +54,7 @@ func use(s *Store, now limit.Instant, p *decide.Params, keys ...int) {
 	rule := record.NewRule(7, 1, *p, false)
 	for _, k := range keys {
 		state := p.Debit(s.table.parts[partOf(key(k))][key(k)].State, now, 1)
-		s.apply(now, []record.LevelChange{{Key: key(k), Level: record.Level{Rule: rule, State: state, At: now}}}, false, false)
+		s.apply(now, []record.LevelChange{{Key: key(k), Level: record.Level{Rule: rule, State: state, At: now}}}, false)
 	}
 }
 

@@ -110,7 +110,7 @@ func (n *node) setLimits(limits ...policy.Limit) {
 }
 
 func (n *node) setPolicies(policies ...policy.Policy) {
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Pool: "default", Policies: policies})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: policies})
 	if err != nil {
 		n.t.Fatal(err)
 	}

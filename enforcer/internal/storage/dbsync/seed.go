@@ -166,9 +166,7 @@ func (s *session) adopt(seed [16]byte, losesCounts bool, why string) error {
 	if s.engine.Seed().Value != s.seed { // another enforcer was first
 		return errChanged
 	}
-	if err := s.engine.AdoptSeed(s.Now(), seed); err != nil {
-		return err
-	}
+	s.engine.AdoptSeed(s.Now(), seed)
 	s.startedWithout = false
 	if losesCounts {
 		s.noteLoss(s.seed, why)

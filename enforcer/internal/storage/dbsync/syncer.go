@@ -184,16 +184,8 @@ func (s *Syncer) Run(ctx context.Context) {
 	}
 }
 
-// canSync reports whether the enforcer has the policies and the seed of its pool, and the pool has records.
-func (s *Syncer) canSync() bool {
-	recording, _ := s.engine.Recording()
-	if !recording {
-		s.mu.Lock()
-		s.status.Problem = engine.ErrMixedPool.Error()
-		s.mu.Unlock()
-	}
-	return recording && s.engine.Snapshot() != nil && s.engine.Joined()
-}
+// canSync reports whether the enforcer has the policies and the seed of its pool.
+func (s *Syncer) canSync() bool { return s.engine.Snapshot() != nil && s.engine.Joined() }
 
 const incompleteStop = "the enforcer stops before the database has its newest counts"
 

@@ -182,7 +182,7 @@ func shopPolicy(sharing, zone string) *policy.Document {
 	monthly := shopLimit(sharing, zone, "row['org']", "row['%s']")
 	byHeader := shopLimit(sharing, zone, "request.path", "request.headers['x-%s']")
 	rows := &policy.Table{Name: customerTable.Name, Key: "request.path"}
-	return &policy.Document{Version: policy.MaxVersion, Pool: "default", Policies: []policy.Policy{
+	return &policy.Document{Version: policy.NewestVersion, Pool: "default", Policies: []policy.Policy{
 		{Namespace: "shop", Name: "api", Domain: "rows", Table: rows, Limits: []policy.Limit{monthly}},
 		{Namespace: "shop", Name: "claims", Domain: "headers", Limits: []policy.Limit{byHeader}},
 	}}

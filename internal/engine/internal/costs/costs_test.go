@@ -11,7 +11,7 @@ import (
 
 func TestAnUnknownCostIsAtLeastTheReservation(t *testing.T) {
 	const id, reserved = 1, 50
-	s, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{
+	s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{{
 		Namespace: "shop", Name: "api", Domain: "web",
 		Limits: []policy.Limit{{Name: "a", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 100, Per: "1s"}, Cost: "usage.output"}},
 	}}})

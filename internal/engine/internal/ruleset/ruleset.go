@@ -38,7 +38,6 @@ type Rules struct {
 	Since     limit.Instant
 	Numbering *Numbering // see Succeed
 
-	Recording    bool           // long limits have records; false beside an earlier release
 	RecordRules  []*record.Rule // by position in Snapshot.Meters; nil for a meter without records
 	hasRecords   bool
 	fromOf       map[uint64]*policy.From // of the limits whose own rate has one
@@ -150,19 +149,15 @@ func (rules *Rules) SetRefs(refs []account.Ref) {
 	}
 }
 
-// ChooseBackends decides which meters have records, and so the backend of each. Without recording, none has any.
-func (rules *Rules) ChooseBackends(recording bool) {
+// ChooseBackends decides which meters have records, and so the backend of each.
+func (rules *Rules) ChooseBackends() {
 	meters := rules.Snapshot.Meters
 	records := rules.Snapshot.Records()
 	rules.RecordRules = make([]*record.Rule, len(meters))
-	rules.hasRecords = false
-	rules.Recording = recording
-	rules.Kinds = nil
-	rules.Plain = nil
 	rules.fromOf = map[uint64]*policy.From{}
 	for i := range meters {
 		m := &meters[i]
-		if records[m.Limit].Kept && recording {
+		if records[m.Limit].Kept {
 			rules.RecordRules[i] = RuleOfMeter(m)
 			rules.hasRecords = true
 		}
@@ -185,7 +180,7 @@ func RuleOfMeter(m *policy.Meter) *record.Rule {
 
 // RuleFor returns the rule for the record of a match with a meter, or nil if it has no record.
 func (rules *Rules) RuleFor(m *match.Charge) *record.Rule {
-	if m.Rule != nil && rules.Recording {
+	if m.Rule != nil {
 		return m.Rule
 	}
 	return rules.RecordRules[m.Meter]
@@ -214,8 +209,8 @@ func (rules *Rules) Claims() map[uint64]memquota.Claim {
 	return all
 }
 
-// NeedsRecords reports whether a limit has records or a ban.
-func (rules *Rules) NeedsRecords() bool { return rules.hasRecords || rules.Bans != nil }
+// NeedsRecords reports whether a limit has records.
+func (rules *Rules) NeedsRecords() bool { return rules.hasRecords }
 
 // RuleOf returns the rule for the records of a meter, or nil if it has none.
 func (rules *Rules) RuleOf(id uint64, variant uint16) *record.Rule {
@@ -228,7 +223,7 @@ func (rules *Rules) RuleOf(id uint64, variant uint16) *record.Rule {
 // Records reports whether the limit of a meter has records. The limit may be one that callers send.
 func (rules *Rules) Records(id uint64, variant uint16) bool {
 	if r, sent := callerrate.ByID(id, variant); sent {
-		return rules.Recording && r.IsLong()
+		return rules.Snapshot != nil && r.IsLong()
 	}
 	return rules.RuleOf(id, 0) != nil
 }
@@ -245,7 +240,7 @@ func (rules *Rules) Client(name policy.Name, key []string) (match.Charge, bool) 
 	return match.ForClient(l, rules.Seed, key), true
 }
 
-// BoundCost returns the nearest cost that the owner of a hold accepts. Nodes of earlier releases drop a frame with a cost
+// BoundCost returns the nearest cost that the owner of a hold accepts. Nodes drop a frame with a cost
 // above decide.MaxRequests. A limit with a higher quota shows that the pool has none of them.
 func (rules *Rules) BoundCost(cost limit.Amount) limit.Amount {
 	if cost > decide.MaxRequests && rules.Snapshot != nil &&

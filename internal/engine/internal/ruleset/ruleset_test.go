@@ -16,28 +16,26 @@ func TestEachLimitGetsItsBackend(t *testing.T) {
 	}
 	var cache IndexCache // shared, so that a stale index fails the test
 	for name, c := range map[string]struct {
-		limit     policy.Limit
-		recording bool
-		want      counting
+		limit policy.Limit
+		want  counting
 	}{
-		"short":                {policy.Limit{Rate: short}, true, counting{kind: InStore, plain: true}},
-		"short with a ban":     {policy.Limit{Rate: short, Ban: "1m"}, true, counting{kind: Recorded, record: true}},
-		"long":                 {policy.Limit{Rate: long, Sharing: "Gossip"}, true, counting{kind: Recorded, record: true}},
-		"long in a mixed pool": {policy.Limit{Rate: long, Sharing: "Gossip"}, false, counting{kind: InStore, plain: true}},
-		"short and Exact":      {policy.Limit{Rate: short, Sharing: "Exact"}, true, counting{kind: Exact, mayWait: true}},
-		"long and Exact":       {policy.Limit{Rate: long, Sharing: "Exact"}, true, counting{kind: Exact, record: true, mayWait: true}},
-		"in flight":            {policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"}}, true, counting{kind: InFlight, mayWait: true}},
+		"short":            {policy.Limit{Rate: short}, counting{kind: InStore, plain: true}},
+		"short with a ban": {policy.Limit{Rate: short, Ban: "1m"}, counting{kind: Recorded, record: true}},
+		"long":             {policy.Limit{Rate: long, Sharing: "Gossip"}, counting{kind: Recorded, record: true}},
+		"short and Exact":  {policy.Limit{Rate: short, Sharing: "Exact"}, counting{kind: Exact, mayWait: true}},
+		"long and Exact":   {policy.Limit{Rate: long, Sharing: "Exact"}, counting{kind: Exact, record: true, mayWait: true}},
+		"in flight":        {policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"}}, counting{kind: InFlight, mayWait: true}},
 	} {
 		c.limit.Name = "a"
 		c.limit.Algorithm = policy.TokenBucket
-		s, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{
+		s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Policies: []policy.Policy{
 			{Namespace: "shop", Name: "api", Domain: "web", Limits: []policy.Limit{c.limit}},
 		}})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		rules := New(0, s, match.Seed{})
-		rules.ChooseBackends(c.recording)
+		rules.ChooseBackends()
 		index := cache.Of(rules)
 		found := index.ByName("api/a")
 		if len(found) != 1 || found[0] != index.ByID(s.Meters[0].Limit) {

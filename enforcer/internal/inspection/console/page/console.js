@@ -227,13 +227,10 @@ function stateOfClient(c) {
 }
 
 function showDenied(f) {
-  const { clients = [], moreBans, lacking } = f.denied ?? {};
+  const { clients = [], moreBans } = f.denied ?? {};
   fill("denied", clients.map((c) => [...clientCells(c), { kind: "number", ...text(plain(c.denied)) }, stateOfClient(c)]));
-  $("denied-more").textContent = [
-    moreBans && `${count(moreBans, "more ban")} not shown. kubectl sluice top -o json lists all clients that the enforcers remember.`,
-    lacking && `The clients of ${lacking.join(", ")} are missing: release 0.5 and earlier do not report them.`,
-  ].filter(Boolean).join(" ");
-  $("denied-more").hidden = !moreBans && !lacking;
+  $("denied-more").textContent = `${count(moreBans ?? 0, "more ban")} not shown. kubectl sluice top -o json lists all clients that the enforcers remember.`;
+  $("denied-more").hidden = !moreBans;
   $("denied-note").hidden = clients.length === 0;
   $("denied-section").hidden = !f.denied;
 }
@@ -278,7 +275,7 @@ function showEnforcers(f) {
 function showProblems(f) {
   const silent = f.enforcers.filter((e) => !e.answers).map((e) => e.node);
   const problems = [
-    ...(silent.length ? [`The figures lack ${silent.join(", ")}: no answer, or a release without this page.`] : []),
+    ...(silent.length ? [`The figures lack ${silent.join(", ")}: no answer.`] : []),
     ...f.enforcers.filter((e) => e.refused).map((e) => `${e.node} keeps its older policies: ${e.refused}`),
     ...f.warnings,
   ];
@@ -333,7 +330,6 @@ async function update() {
     }
     if (!response.ok) throw new Error(`status ${response.status}`);
     latest = await response.json();
-    latest.history ??= { coverage: [] }; // kubectl sluice console may have moved to an enforcer of an older release
     latestAt = new Date();
     setStatus("");
     show(latest);

@@ -25,7 +25,6 @@ func Engine(s *Scenario) (System, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.revision = gossip.NewestRevision()
 	return askingEngines{e}, nil
 }
 
@@ -47,7 +46,7 @@ func newEngines(s *Scenario, sharing string) (*engines, error) {
 			Sharing: sharing, Refunds: policy.RefundsDeny, // as in a pool with the default protection
 		}},
 	}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "sim", Policies: []policy.Policy{p}})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "sim", Policies: []policy.Policy{p}})
 	if err != nil {
 		return nil, err
 	}
@@ -64,9 +63,6 @@ type engines struct {
 	snapshot *policy.Snapshot
 	requests []*request.Request // by key
 	queries  []*request.Request // the same without a cost
-
-	// revision is that of the peers' protocols. With 0, no limit has records, so scripts can show package gossip with slow limits.
-	revision uint8
 }
 
 // newRequest returns a request of a client.
@@ -152,7 +148,7 @@ func (n *engineNode) SetView(now limit.Instant, v View) {
 			view.Leaving = m.State == Leaving
 			continue
 		}
-		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State], Revision: n.revision})
+		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State]})
 	}
 	n.engine.SetView(now, view)
 }

@@ -1,7 +1,6 @@
 package processes_test
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -9,13 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
-	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
@@ -94,8 +91,7 @@ func (t *total) add(e stall.Excused) {
 // has them among its own.
 func generate(seed uint64) robustness.Script {
 	s := robustness.Generate(seed)
-	before07 := previousIs(release03, release04, release05, release06) // these need UDP, and lack keepAbandoned
-	s.Previous = *previous != "" && seed%4 == 0 && !*database && (*udp || !before07)
+	s.Previous = *previous != "" && seed%4 == 0 && !*database
 	if !*udp {
 		s.UDP = robustness.Closed
 	}
@@ -106,7 +102,7 @@ func generate(seed uint64) robustness.Script {
 	case seed%5 == 2 || *database:
 		return robustness.WithMixedFaults(s)
 	}
-	if s.Previous && !before07 && seed%8 == 0 { // Generate sets the field only in odd seeds
+	if s.Previous && seed%8 == 0 { // Generate sets the field only in odd seeds
 		for i := range s.Limits {
 			s.Limits[i].KeepsAbandoned = s.Limits[i].Kind == robustness.Slots
 		}
@@ -138,48 +134,11 @@ func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 	}
 }
 
-// The beginnings of the commits of releases.
-const (
-	release03 = "57c9df9"
-	release04 = "7a5e301"
-	release05 = "e99e177"
-	release06 = "27a39f6"
-)
-
-func previousIs(releases ...string) bool {
-	return slices.ContainsFunc(releases, func(commit string) bool { return strings.HasPrefix(*previous, commit) })
-}
-
-// adapt removes from a script what real processes cannot do, and what the previous release is known to get wrong.
+// adapt removes from a script what real processes cannot do.
 func adapt(s robustness.Script) robustness.Script {
 	s.Static = true
 	s.Staggered = !*wave
 	s.Slowdown = 0
-	if !s.Previous || !previousIs(release03, release04, release05) {
-		return s
-	}
-	lowers := func(f robustness.Fault) bool {
-		return f.Kind == robustness.Halve || (f.Kind == robustness.Policy && f.Millis > 0)
-	}
-	s.Faults = slices.DeleteFunc(slices.Clone(s.Faults), lowers)
-	s.Limits = slices.Clone(s.Limits)
-	for i := range s.Limits {
-		l := &s.Limits[i]
-		l.Reserved = false // it has neither
-		l.Usage = false
-		if l.Kind == robustness.Rate && l.Sharing == "" && l.Algorithm == policy.FixedWindow { // it exceeds windows of a second
-			l.PerMinute = cmp.Or(l.PerMinute, 600)
-		}
-		if l.Kind == robustness.FairRate && previousIs(release03, release04) { // it has no queue
-			l.Wait = false
-			l.OnUnreachable = ""
-		}
-		if previousIs(release03) {
-			l.Pace = 0     // it denies such clients, also without a fault
-			l.Wait = false // nor has it queues
-			l.Plans = ""   // or plans
-		}
-	}
 	return s
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/process/discovery"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 // member is the membership of one start of a node. It follows membership.Membership, with the model in swim.go
@@ -28,7 +27,7 @@ type member struct {
 
 // newMember starts the membership of a node, which passes its views to forward.
 func newMember(n *node, forward func(membership.View)) *member {
-	self := membership.Member{Name: string(n.name()), Address: addressOf(n.number), Revision: gossip.NewestRevision(), Guest: n.role == robustness.Guest}
+	self := membership.Member{Name: string(n.name()), Address: addressOf(n.number), Guest: n.role == robustness.Guest}
 	m := &member{node: n, roster: membership.NewRoster(self), gate: lifecycle.ViewGate{Forward: forward}}
 	m.startSWIM(self)
 	n.machine.After(0, func() { m.list(n.cluster.endpoints()) })

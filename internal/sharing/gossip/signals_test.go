@@ -25,18 +25,12 @@ const (
 	leaveKind    = 9
 )
 
-// newRevisedPool returns a pool whose nodes have the present revision, except for the old ones. It traces all frames.
-func newRevisedPool(t *testing.T, seed uint64, n int, guests map[int]bool, old ...int) *pool {
+// newTracedPool returns a pool that traces all frames.
+func newTracedPool(t *testing.T, seed uint64, n int, guests map[int]bool) *pool {
 	t.Helper()
 	p := startPool(t, seed, n)
-	p.revisions = map[int]uint8{}
 	p.guests = guests
 	p.trace = &bytes.Buffer{}
-	for i := range n {
-		if !slices.Contains(old, i) {
-			p.revisions[i] = gossip.NewestRevision()
-		}
-	}
 	for i := range n {
 		p.boot(i, p.Now().Add(limit.Span(i)))
 	}
@@ -70,22 +64,22 @@ func (p *pool) takeTrace() (all []tracedFrame) {
 	return all
 }
 
-// revisedView has two peers of the present revision.
-var revisedView = gossip.View{Members: []gossip.Member{
-	{Name: "node-b", Address: "b", State: gossip.Alive, Revision: gossip.NewestRevision()},
-	{Name: "node-c", Address: "c", State: gossip.Alive, Revision: gossip.NewestRevision()},
+// twoPeers has two peers.
+var twoPeers = gossip.View{Members: []gossip.Member{
+	{Name: "node-b", Address: "b", State: gossip.Alive},
+	{Name: "node-c", Address: "c", State: gossip.Alive},
 }}
 
-// newRevisedNode returns node-a, which is joining and has heard from its peers.
-func newRevisedNode(t *testing.T) *gossip.Node {
+// newNodeWithPeers returns node-a, which is joining and has heard from its peers.
+func newNodeWithPeers(t *testing.T) *gossip.Node {
 	t.Helper()
 	n, err := gossip.New(gossip.Options{Name: "node-a", Counters: newCounters(t, limits()), MaxHomes: 10, Seed: poolSeed, Incarnation: 0x0102030405060708})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.SetView(start, revisedView)
+	n.SetView(start, twoPeers)
 	n.Start(start)
-	for _, m := range revisedView.Members {
+	for _, m := range twoPeers.Members {
 		if err := n.Receive(start, m.Address, gossip.NewHello(peerHeader, poolSeed, string(m.Name)), &outbox{}); err != nil {
 			t.Fatal(err)
 		}
@@ -95,8 +89,8 @@ func newRevisedNode(t *testing.T) *gossip.Node {
 
 var peerHeader = gossip.Header{Incarnation: 0x0102030405060708, Tag: poolSeed.Tag()}
 
-// revisedFrame returns a frame with the header of newRevisedNode and its peers.
-func revisedFrame(kind, flags byte, body string) []byte {
+// rawFrame returns a frame with the header of newNodeWithPeers and its peers.
+func rawFrame(kind, flags byte, body string) []byte {
 	b, err := hex.DecodeString(fmt.Sprintf("02%02x%02x"+"0102030405060708"+"00000000"+"%08x%s", kind, flags, poolSeed.Tag(), body))
 	if err != nil {
 		panic(err)
@@ -115,34 +109,34 @@ func reportSilentLink(t *testing.T, n *gossip.Node) {
 }
 
 // Nodes of different releases run together during a rollout, so these bytes must not change.
-func TestBytesOfRevision1OnTheWire(t *testing.T) {
+func TestBytesOfSignalsOnTheWire(t *testing.T) {
 	const routed, fromAToB = 4, "82995e46723a0e5f" + "7bb04e6943b8d85c"
 	for name, c := range map[string]struct {
 		cause func(*gossip.Node, *outbox)
 		to    string
 		want  []byte
 	}{
-		"a fetch": {func(n *gossip.Node, out *outbox) { n.Tick(start, out) }, "b", revisedFrame(fetchKind, 0, "00000001"+"00000000")},
+		"a fetch": {func(n *gossip.Node, out *outbox) { n.Tick(start, out) }, "b", rawFrame(fetchKind, 0, "00000001"+"00000000")},
 		"a tunnel": {func(n *gossip.Node, out *outbox) {
 			reportSilentLink(t, n)
 			(&gossip.Carrier{Node: n, Now: start, Out: out}).Send("b", []byte{0x82, 0xff})
-		}, "c", revisedFrame(tunnelKind, routed, "82ff"+fromAToB)},
+		}, "c", rawFrame(tunnelKind, routed, "82ff"+fromAToB)},
 		"a probe": {func(n *gossip.Node, out *outbox) {
 			(&gossip.Carrier{Node: n, Now: start, Out: out}).Send("b", []byte{0x82, 0xff})
 			n.Tick(start.Add(100*limit.Millisecond), out)
-		}, "b", revisedFrame(probeKind, 0, "")},
+		}, "b", rawFrame(probeKind, 0, "")},
 		"a probe acknowledgement": {func(n *gossip.Node, out *outbox) {
-			if err := n.Receive(start, "b", revisedFrame(probeKind, 0, ""), out); err != nil {
+			if err := n.Receive(start, "b", rawFrame(probeKind, 0, ""), out); err != nil {
 				t.Error(err)
 			}
-		}, "b", revisedFrame(probeAckKind, 0, "")},
+		}, "b", rawFrame(probeAckKind, 0, "")},
 		"a leave": {func(n *gossip.Node, out *outbox) {
-			n.SetView(start, gossip.View{Members: revisedView.Members, Leaving: true})
+			n.SetView(start, gossip.View{Members: twoPeers.Members, Leaving: true})
 			n.Tick(start, out)
-		}, "b", revisedFrame(leaveKind, 0, "")},
+		}, "b", rawFrame(leaveKind, 0, "")},
 	} {
 		out := &outbox{}
-		c.cause(newRevisedNode(t), out)
+		c.cause(newNodeWithPeers(t), out)
 		var got []byte
 		for _, l := range out.drain() {
 			if l.to == c.to && l.frame[1] == c.want[1] {
@@ -156,7 +150,7 @@ func TestBytesOfRevision1OnTheWire(t *testing.T) {
 }
 
 func TestTheLargestPayloadFitsIntoATunnel(t *testing.T) {
-	n := newRevisedNode(t)
+	n := newNodeWithPeers(t)
 	out := &outbox{}
 	reportSilentLink(t, n)
 	(&gossip.Carrier{Node: n, Now: start, Out: out}).Send("b", make([]byte, wire.MaxPayload))
@@ -165,16 +159,16 @@ func TestTheLargestPayloadFitsIntoATunnel(t *testing.T) {
 	}
 }
 
-func TestMalformedFramesOfRevision1AreRejected(t *testing.T) {
-	n := newRevisedNode(t)
+func TestMalformedFramesOfSignalsAreRejected(t *testing.T) {
+	n := newNodeWithPeers(t)
 	for name, frame := range map[string][]byte{
-		"a short fetch":                       revisedFrame(fetchKind, 0, "00000001"),
-		"a fetch beyond the last page":        revisedFrame(fetchKind, 0, fmt.Sprintf("00000001%08x", gossip.MaxPages)),
-		"an empty tunnel":                     revisedFrame(tunnelKind, 0, ""),
-		"a probe with a body":                 revisedFrame(probeKind, 0, "00"),
-		"a probe acknowledgement with a body": revisedFrame(probeAckKind, 0, "00"),
-		"a leave with a body":                 revisedFrame(leaveKind, 0, "00"),
-		"the next kind":                       revisedFrame(leaveKind+1, 0, ""),
+		"a short fetch":                       rawFrame(fetchKind, 0, "00000001"),
+		"a fetch beyond the last page":        rawFrame(fetchKind, 0, fmt.Sprintf("00000001%08x", gossip.MaxPages)),
+		"an empty tunnel":                     rawFrame(tunnelKind, 0, ""),
+		"a probe with a body":                 rawFrame(probeKind, 0, "00"),
+		"a probe acknowledgement with a body": rawFrame(probeAckKind, 0, "00"),
+		"a leave with a body":                 rawFrame(leaveKind, 0, "00"),
+		"the next kind":                       rawFrame(leaveKind+1, 0, ""),
 	} {
 		if err := n.Receive(start, "b", frame, &outbox{}); !errors.Is(err, gossip.ErrMalformed) {
 			t.Errorf("%s: error %v, want ErrMalformed", name, err)
@@ -182,17 +176,17 @@ func TestMalformedFramesOfRevision1AreRejected(t *testing.T) {
 	}
 }
 
-// FuzzRevision1 checks that only a valid tunnel yields a payload, and that a rejected frame gets no answer.
-func FuzzRevision1(f *testing.F) {
-	f.Add(revisedFrame(fetchKind, 0, "00000001"+"00000018"))
-	f.Add(revisedFrame(tunnelKind, 0, "82ff"))
-	f.Add(revisedFrame(tunnelKind, 4, "82ff"+"7bb04e6943b8d85c"+"82995e46723a0e5f"))
+// FuzzSignals checks that only a valid tunnel yields a payload, and that a rejected frame gets no answer.
+func FuzzSignals(f *testing.F) {
+	f.Add(rawFrame(fetchKind, 0, "00000001"+"00000018"))
+	f.Add(rawFrame(tunnelKind, 0, "82ff"))
+	f.Add(rawFrame(tunnelKind, 4, "82ff"+"7bb04e6943b8d85c"+"82995e46723a0e5f"))
 	for _, kind := range []byte{probeKind, probeAckKind, leaveKind} {
-		f.Add(revisedFrame(kind, 0, ""))
+		f.Add(rawFrame(kind, 0, ""))
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		const headerSize = 19
-		n := newRevisedNode(t)
+		n := newNodeWithPeers(t)
 		out := &outbox{}
 		err := n.Receive(start, "b", frame, out)
 		if sent := out.drain(); err != nil && len(sent) > 0 {
@@ -203,34 +197,4 @@ func FuzzRevision1(f *testing.F) {
 		}
 		n.Tick(start, out)
 	})
-}
-
-// Node 0 joins, sends frames of another protocol over broken links, and leaves. Nodes 1 and 3 would reject the
-// new kinds, also as relays.
-func TestPeersOfRevision0GetNoNewKinds(t *testing.T) {
-	p := newRevisedPool(t, 1, 5, nil, 1, 3)
-	for _, i := range []int{1, 2} {
-		p.Break(p.addrs[0], p.addrs[i])
-		p.Break(p.addrs[i], p.addrs[0])
-	}
-	for range 20 {
-		for _, to := range p.addrs[1:] {
-			(&gossip.Carrier{Node: p.nodes[0].Node, Now: p.Now(), Out: p.outbox(0)}).Send(to, []byte{0x82, 0})
-		}
-		p.Run(100 * limit.Millisecond)
-	}
-	p.stop(0)
-
-	seen := map[byte]bool{}
-	for _, f := range p.takeTrace() {
-		seen[f.kind] = true
-		if f.kind > pageKind && p.revisions[f.to] == 0 {
-			t.Fatalf("node %d sends a frame of kind %d to node %d", f.from, f.kind, f.to)
-		}
-	}
-	for kind := byte(fetchKind); kind <= leaveKind; kind++ {
-		if !seen[kind] {
-			t.Errorf("no frame of kind %d went to the other nodes", kind)
-		}
-	}
 }

@@ -6,12 +6,11 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// rollback is a pool in a database that changes between release 0.3 and this one. It has one client.
+// rollback is a pool in a database whose volumes release 0.3 has written or claimed. It has one client.
 type rollback struct {
 	*testPool
 	disk  *database
@@ -22,7 +21,6 @@ type rollback struct {
 // newRollback returns a pool whose only enforcer stands for release 0.3, and has counted 300 tokens.
 func newRollback(t *testing.T) *rollback {
 	p, d := sharedPool(t, pgtest.Database(t))
-	p.revision = gossip.Revision
 	old := p.boot("old", &MemoryDisk{})
 	old.spend(300)
 	k, rule := old.onlyCounter()
@@ -43,23 +41,7 @@ func (r *rollback) stop() { r.crash(slices.Clone(r.nodes)...) }
 // restart stops all enforcers, and starts two of this release.
 func (r *rollback) restart() *testNode {
 	r.stop()
-	r.revision = gossip.NewestRevision()
 	return r.bootAll([]disk{r.disk, r.disk})
-}
-
-// rollOut replaces the old enforcer by two of this release.
-func (r *rollback) rollOut() *testNode {
-	n := r.bootAll([]disk{r.disk, r.disk})
-	r.crash(r.nodes[0])
-	r.seeRevision(gossip.NewestRevision())
-	return n
-}
-
-// seeRevision sets the release that the enforcers see in each other, and lets the pool settle.
-func (r *rollback) seeRevision(revision uint8) {
-	r.revision = revision
-	r.updateViews()
-	r.run(settleTime + limit.Second)
 }
 
 // claim does what an enforcer of 0.3 does at its start: it takes the latest free volume, and overwrites the time in its origin.
@@ -87,7 +69,6 @@ func (r *rollback) wantAfterUpgrade(want limit.Amount) {
 
 func TestAnUpgradeAfterARollbackCountsEachTokenOnce(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	upgrades := map[string]func(*rollback) *testNode{"a full stop": (*rollback).restart, "a rollout": (*rollback).rollOut}
 	for name, tc := range map[string]struct {
 		rollBack func(*rollback)
 		want     limit.Amount
@@ -108,62 +89,12 @@ func TestAnUpgradeAfterARollbackCountsEachTokenOnce(t *testing.T) {
 				r.claim(0)
 			}
 		}},
-		"one at a time": {want: 370, rollBack: func(r *rollback) {
-			r.claim(20)
-			r.seeRevision(gossip.Revision)
-			r.nodes[0].spend(10)
-		}},
 	} {
-		for first, upgrade := range upgrades {
-			t.Run(first+", and a rollback "+name, func(t *testing.T) {
-				r := newRollback(t)
-				upgrade(r).spend(40)
-				tc.rollBack(r)
-				r.wantAfterUpgrade(tc.want)
-			})
-		}
-	}
-}
-
-// An enforcer that leaves during the upgrade has stored its own usage, which later levels contain too.
-func TestARollbackDoesNotRepeatOwnUsage(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	r := newRollback(t)
-	n := r.boot("early", r.disk)
-	n.spend(40)
-	r.crash(n)
-	r.rollOut()
-	r.stop()
-	r.claim(0)
-	r.claim(0)
-	r.wantAfterUpgrade(340)
-}
-
-// Beside an earlier release, an enforcer stores only its own usage. So the old counts are still needed.
-func TestARollbackOfAnUnfinishedUpgradeLosesNoToken(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	r := newRollback(t)
-	r.boot("new", r.disk).spend(40)
-	r.stop()
-	r.claim(20)
-	r.wantAfterUpgrade(360)
-}
-
-// Release 0.3 charges each free volume that has another seed than the pool, unless charged_to names the pool's.
-func TestARollbackLearnsWhichOldVolumesThePoolHas(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	r := newRollback(t)
-	toCharge := func(n *testNode) int {
-		const lacking = "SELECT count(*) FROM sluice.volumes WHERE backend <> 0 AND born <> $1 AND $1 <> ALL(charged_to)"
-		return r.db.number(lacking, int64(n.Engine.Seed().Born))
-	}
-	for i := range 2 {
-		if toCharge(r.restart()) > 0 {
-			t.Errorf("after restart %d, release 0.3 would charge the old volume again", i+1)
-		}
-	}
-	r.db.number("UPDATE sluice.volumes SET charged_to = '{}'")
-	if toCharge(r.boot("next", r.disk)) == 0 {
-		t.Error("an enforcer that joins a running pool has marked a volume that it did not charge")
+		t.Run(name, func(t *testing.T) {
+			r := newRollback(t)
+			r.restart().spend(40)
+			tc.rollBack(r)
+			r.wantAfterUpgrade(tc.want)
+		})
 	}
 }
