@@ -34,11 +34,6 @@ func forbidden(err error) bool {
 	return errors.As(err, &r) && r.apiServer && r.code == http.StatusForbidden
 }
 
-func notFound(err error) bool {
-	var r *refusal
-	return errors.As(err, &r) && r.code == http.StatusNotFound
-}
-
 // call makes an HTTP call, with body as JSON unless it is nil, and decodes the JSON answer into
 // into.
 func call(ctx context.Context, client *http.Client, method, url string, body, into any) error {

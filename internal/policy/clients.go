@@ -31,10 +31,6 @@ func IsLongHash(pattern string) bool {
 	return hash.IsLong()
 }
 
-func (l *Limit) deniesByHash() bool {
-	return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Hashes })
-}
-
 // spelled returns a denying override with the keys of the clients that it names. Other overrides stay as they are.
 func (l *CompiledLimit) spelled(o *Override) *Override {
 	if !o.Deny || len(o.Key) != len(l.Key) {
