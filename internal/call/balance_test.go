@@ -17,7 +17,7 @@ import (
 // addSilentPeer adds a node that seems to be alive, and never answers.
 func addSilentPeer(f *Frontend) {
 	peer := gossip.Member{Name: "b", Address: "b", State: gossip.Alive}
-	f.Engine.SetView(f.Runner.now(), gossip.View{Expected: 2, Members: []gossip.Member{peer}})
+	f.Engine.Driver().SetView(f.Runner.now(), gossip.View{Expected: 2, Members: []gossip.Member{peer}})
 }
 
 func TestNoBalanceWithoutAnAnswer(t *testing.T) {
@@ -51,7 +51,7 @@ func TestABalanceDoesNotClaimAFairShare(t *testing.T) {
 	if all, err := f.Balances(req); err != nil || len(all) != 1 || all[0].Left != 1 || all[0].Approximate {
 		t.Errorf("the balances are %+v, %v", all, err)
 	}
-	if shares := slices.Collect(maps.Values(f.Engine.Report().Shares)); len(shares) != 1 || shares[0].Active != 0 {
+	if shares := slices.Collect(maps.Values(f.Engine.Inspector().Report().Shares)); len(shares) != 1 || shares[0].Active != 0 {
 		t.Errorf("the capacities are %+v, want one without clients", shares)
 	}
 }

@@ -57,7 +57,7 @@ func (c *Check) timing() Timing {
 // Step tries to decide the request, and fills in c.Answer. It is pending while the request waits for an owner or in a queue; w
 // is then woken for the next step. The error is always nil.
 func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
-	pending = c.Engine.DecideAsking(now, c.Request, c.Answer, c.start(now), &c.questions, w)
+	pending = c.Engine.Decide(now, c.Request, c.Answer, &engine.Attempt{Turn: c.start(now), Questions: &c.questions, Waiter: w})
 	c.noteAnswer(now, pending)
 	c.endTurn(now, pending)
 	return pending, nil
@@ -168,7 +168,7 @@ func (c *Check) missesEnforcer() bool {
 
 // Expire decides the request now, without waiting any longer for owners or for its turn. It always returns nil.
 func (c *Check) Expire(now limit.Instant) error {
-	c.Engine.DecideAsking(now, c.Request, c.Answer, c.start(now), &c.questions, c.lastWaiter(now))
+	c.Engine.Decide(now, c.Request, c.Answer, &engine.Attempt{Turn: c.start(now), Questions: &c.questions, Waiter: c.lastWaiter(now)})
 	c.endTurn(now, false)
 	return nil
 }

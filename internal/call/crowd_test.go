@@ -132,7 +132,7 @@ func (v *visit) setTimer() {
 	})
 }
 
-func (v *visit) flush() { v.Engine.Flush(v.Now(), v.Outbox(fmt.Sprint(v.node))) }
+func (v *visit) flush() { v.Engine.Driver().Flush(v.Now(), v.Outbox(fmt.Sprint(v.node))) }
 
 // leave is the end of a request whose caller has left.
 func (v *visit) leave() {

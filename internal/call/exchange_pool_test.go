@@ -53,7 +53,7 @@ func (p *simulatedPool) settleItemized(node int, handle string, s request.Settle
 
 func (p *simulatedPool) setPolicy(limits ...policy.Limit) {
 	for _, e := range p.nodes {
-		e.SetPolicy(p.Now(), compile(p.t, limits...))
+		e.Driver().SetPolicy(p.Now(), compile(p.t, limits...))
 	}
 }
 
@@ -68,7 +68,7 @@ func (p *simulatedPool) expectUsed(want ...limit.Amount) {
 	p.t.Helper()
 	p.Run(2 * limit.Second)
 	op := &Balance{Engine: p.nodes[0]}
-	op.Accounts, _ = op.Engine.Accounts(webRequest())
+	op.Accounts, _ = op.Engine.Inspector().Accounts(webRequest())
 	if err := p.run(op); err != nil {
 		p.t.Fatal(err)
 	}
@@ -348,7 +348,7 @@ func TestAnItemizedSettlementMayUseAFormerName(t *testing.T) {
 func TestAnItemizedSettlementWhileThePolicyChanges(t *testing.T) {
 	first, second := daily(1000, "usage.output"), daily(1000, "usage.output")
 	p := newSimulatedPool(t, 2, compile(t, first))
-	p.nodes[0].SetPolicy(p.Now(), compile(t, first, second))
+	p.nodes[0].Driver().SetPolicy(p.Now(), compile(t, first, second))
 	handle := p.reserveAll()
 	s := request.Settlement{Costs: map[string]limit.Amount{"web/limit-0": 5, "web/limit-1": 6}}
 	if err := p.settleItemized(1, handle, s); !errors.Is(err, ErrNoAnswer) {

@@ -29,7 +29,7 @@ func used(output int64) *request.Response {
 
 // balancesAt returns the balances of a request as one node knows them.
 func balancesAt(now limit.Instant, e *engine.Engine, req *request.Request) (all []request.Balance) {
-	accounts, _ := e.Accounts(req)
+	accounts, _ := e.Inspector().Accounts(req)
 	for i := range accounts {
 		all = append(all, e.Balance(now, &accounts[i]))
 	}
@@ -96,7 +96,7 @@ func TestWhatAResponseCosts(t *testing.T) {
 			x.End(c.resp)
 			expectUsed(t, f, req, c.want)
 			reason := ""
-			for e, count := range f.Engine.EstimatedCosts() {
+			for e, count := range f.Engine.Inspector().EstimatedCosts() {
 				reason = e.Reason.String()
 				if count != 1 {
 					t.Errorf("counted %d times", count)
@@ -227,7 +227,7 @@ func TestAnExchangeIsRenewedUntilItEnds(t *testing.T) {
 		x := open(t, f, req)
 		for range 20 {
 			time.Sleep(30 * time.Second)
-			f.Engine.Tick(f.Runner.now(), nil)
+			f.Engine.Driver().Tick(f.Runner.now(), nil)
 		}
 		if b := balancesAt(f.Runner.now(), f.Engine, req); b[0].Held != 1 || b[1].Used != 1 {
 			t.Errorf("after 10 minutes, %d tokens are held and %d slots in use", b[0].Held, b[1].Used)

@@ -39,8 +39,8 @@ func alone(t *testing.T, limits ...policy.Limit) (*Frontend, *request.Request) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(now(), gossip.View{Expected: 1})
-	e.SetPolicy(now(), compile(t, limits...))
+	e.Driver().SetView(now(), gossip.View{Expected: 1})
+	e.Driver().SetPolicy(now(), compile(t, limits...))
 	return &Frontend{Engine: e, Runner: NewRunner(now), Record: func(*request.Request, *request.Answer) {}},
 		&request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{}}
 }
@@ -106,7 +106,7 @@ func TestTheSlotOfACheckExpiresUnlessRenewed(t *testing.T) {
 		f, req := alone(t, policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1h"}})
 		takeAfter := func(d time.Duration) string {
 			time.Sleep(d)
-			f.Engine.Tick(f.Runner.now(), nil)
+			f.Engine.Driver().Tick(f.Runner.now(), nil)
 			p, handle := f.BeginWithSlots(req, new(request.Answer))
 			if p != nil {
 				return f.Finish(p)

@@ -41,7 +41,7 @@ func newSeededPool(t *testing.T, seed uint64, size int, snapshot *policy.Snapsho
 func (p *simulatedPool) tickEvery(period limit.Span) {
 	p.Every(p.Now(), period, func() bool {
 		for i, e := range p.nodes {
-			e.Tick(p.Now(), p.Outbox(fmt.Sprint(i)))
+			e.Driver().Tick(p.Now(), p.Outbox(fmt.Sprint(i)))
 		}
 		return true
 	})
@@ -66,17 +66,17 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 		}
 		p.frames++
 		wake()
-		_ = e.Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
-		e.Flush(p.Now(), out)
+		_ = e.Driver().Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
+		e.Driver().Flush(p.Now(), out)
 	})
-	e.SetPolicy(p.Now(), snapshot)
+	e.Driver().SetPolicy(p.Now(), snapshot)
 	p.Every(p.Now(), 5*limit.Millisecond, func() bool {
 		if !slices.Contains(p.nodes, e) {
 			return false
 		}
 		if p.Now() >= due {
 			due = limit.Never
-			next := p.Now().Add(e.Tick(p.Now(), out))
+			next := p.Now().Add(e.Driver().Tick(p.Now(), out))
 			due = min(due, next)
 		}
 		return true
@@ -103,7 +103,7 @@ func (p *simulatedPool) announceTo(node int, leaving ...int) {
 			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: state})
 		}
 	}
-	p.nodes[node].SetView(p.Now(), v)
+	p.nodes[node].Driver().SetView(p.Now(), v)
 }
 
 type polling struct{}

@@ -83,7 +83,7 @@ func TestWhatAModelWithoutAPriceCosts(t *testing.T) {
 		if slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Doubt.Refuses() }) {
 			got += "would be refused, "
 		}
-		got += fmt.Sprint(balancesAt(f.Runner.now(), f.Engine, req)[0].Used, " used, ", f.Engine.Report().Failed, " errors")
+		got += fmt.Sprint(balancesAt(f.Runner.now(), f.Engine, req)[0].Used, " used, ", f.Engine.Inspector().Report().Failed, " errors")
 		if got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

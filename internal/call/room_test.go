@@ -111,7 +111,7 @@ func (p *simulatedPool) wantUsedUp(namespace, clients string) {
 func (p *simulatedPool) short() []string {
 	names := map[string]bool{}
 	for _, e := range p.nodes {
-		r := e.Report()
+		r := e.Inspector().Report()
 		for _, m := range r.Snapshot.Meters {
 			if _, ok := r.Shortages[m.Limit]; ok {
 				names[m.Quota.Namespace+"."+m.Quota.Policy] = true
@@ -176,13 +176,13 @@ func TestTheRoomOfDeletedPoliciesIsFreeAtOnce(t *testing.T) {
 		_, _ = p.reservation(i, "other.exact-record", fmt.Sprint("last", i), 1).Step(p.Now(), nil)
 	}
 	for _, e := range p.nodes[1:] {
-		e.SetPolicy(p.Now(), teams(t, "shop"))
+		e.Driver().SetPolicy(p.Now(), teams(t, "shop"))
 	}
 	p.Run(limit.Second)
-	if silent := p.nodes[0].Report().Lease.Silent; silent > 0 {
+	if silent := p.nodes[0].Inspector().Report().Lease.Silent; silent > 0 {
 		t.Errorf("the node with the old policies takes %d owners for silent", silent)
 	}
-	p.nodes[0].SetPolicy(p.Now(), teams(t, "shop"))
+	p.nodes[0].Driver().SetPolicy(p.Now(), teams(t, "shop"))
 	for i := range 5 { // more holds than a second namespace gets
 		p.use("shop", fmt.Sprint(i, "-"))
 	}

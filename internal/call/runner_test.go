@@ -49,23 +49,23 @@ func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, lim
 		if nodes[i], err = engine.New(engine.Options{Node: limit.NodeID(name), Seed: match.Seed{byte(i)}, Born: now.Now(), MaxKeys: 1000}); err != nil {
 			t.Fatal(err)
 		}
-		nodes[i].SetView(now.Now(), gossip.View{Expected: 2, Members: []gossip.Member{{
+		nodes[i].Driver().SetView(now.Now(), gossip.View{Expected: 2, Members: []gossip.Member{{
 			Name: limit.NodeID(names[1-i]), Address: names[1-i], State: gossip.Alive,
 		}}})
-		nodes[i].SetPolicy(now.Now(), snapshot)
+		nodes[i].Driver().SetPolicy(now.Now(), snapshot)
 	}
 	for began := time.Now(); time.Since(began) < time.Second || !done(nodes[0], now.Now()); {
 		for i, node := range nodes {
 			var out outbox
-			node.Tick(now.Now(), &out)
+			node.Driver().Tick(now.Now(), &out)
 			for at := i; len(out) > 0; { // until both have nothing to answer
 				frames := out
 				out = nil
 				at = 1 - at
 				for _, frame := range frames {
-					_ = nodes[at].Receive(now.Now(), names[1-at], frame, &out)
+					_ = nodes[at].Driver().Receive(now.Now(), names[1-at], frame, &out)
 				}
-				nodes[at].Flush(now.Now(), &out)
+				nodes[at].Driver().Flush(now.Now(), &out)
 			}
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -73,7 +73,7 @@ func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, lim
 	var ans request.Answer
 	for i := range 100 {
 		req := &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Headers: request.Values{"x-api-key": fmt.Sprint(i)}}}
-		if nodes[0].DecideOrWait(now.Now(), req, &ans, &waiter{woken: make(chan struct{}, 1)}) {
+		if nodes[0].Decide(now.Now(), req, &ans, &engine.Attempt{Waiter: &waiter{woken: make(chan struct{}, 1)}}) {
 			return &Frontend{Engine: nodes[0], Runner: NewRunner(now.Now), Record: func(*request.Request, *request.Answer) {}}, req
 		}
 	}
@@ -162,7 +162,7 @@ func TestACallerThatLeavesIsNotCharged(t *testing.T) {
 			}
 		}
 		d.Decide(req, &ans)
-		for _, u := range d.Engine.Report().Usage {
+		for _, u := range d.Engine.Inspector().Report().Usage {
 			if u.Admitted+u.Limited != 0 {
 				t.Errorf("%d tokens admitted and %d limited", u.Admitted, u.Limited)
 			}

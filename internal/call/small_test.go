@@ -19,7 +19,7 @@ func besideOwner(t *testing.T) (p *simulatedPool, f *Frontend, login *request.Re
 	p = newSimulatedPool(t, 3, compile(t, small, large))
 	login = &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Path: "/login"}}
 	quota := p.nodes[0].Snapshot().Meters[0].Quota
-	counter, _, _ := p.nodes[0].Look(p.Now(), policy.Name{Namespace: quota.Namespace, Policy: quota.Policy, Limit: quota.Limit}, []string{""})
+	counter, _, _ := p.nodes[0].Inspector().Look(p.Now(), policy.Name{Namespace: quota.Namespace, Policy: quota.Policy, Limit: quota.Limit}, []string{""})
 	e := p.nodes[0]
 	if owner, _ := e.Members().Table.Owner(counter.Key); owner == 0 {
 		e = p.nodes[1]
@@ -41,7 +41,7 @@ func TestOnlyARequestThatNeedsApprovalLeavesTheFastPath(t *testing.T) {
 	if pending, _ := f.Step(&c, login, &ans, 0, polling{}); pending || ans.Outcome != request.Admitted {
 		t.Errorf("after the answer, the login is %v", ans.Outcome)
 	}
-	if r := f.Engine.Report(); r.Failed != 1 || r.Approvals.Answered != 1 {
+	if r := f.Engine.Inspector().Report(); r.Failed != 1 || r.Approvals.Answered != 1 {
 		t.Errorf("one login has %d failed expressions, and the questions %+v", r.Failed, r.Approvals)
 	}
 	if !f.decideDirectly(login, &ans) || ans.Outcome != request.Denied {

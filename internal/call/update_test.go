@@ -26,7 +26,7 @@ func perYear(requests int64) policy.Limit {
 // left returns what each limit has left.
 func left(f *Frontend) (all [2]limit.Amount) {
 	var ans request.Answer
-	f.Engine.Tick(f.Runner.now(), nil)
+	f.Engine.Driver().Tick(f.Runner.now(), nil)
 	f.Decide(&request.Request{Domain: "web", HTTP: &request.HTTP{}}, &ans)
 	for i, v := range ans.Applied {
 		all[i] = v.Remaining
@@ -143,7 +143,7 @@ func TestAHandleOfAnotherSeedIsRepeatedInAMinority(t *testing.T) {
 			t.Fatal(err)
 		}
 		now := f.Runner.now()
-		other.SetView(now, gossip.View{Expected: expected})
+		other.Driver().SetView(now, gossip.View{Expected: expected})
 		if _, err := ParseHandle(now.Add(limit.Minute), other, handle); !errors.Is(err, want) {
 			t.Errorf("in a pool of %d: %v, want %v", expected, err, want)
 		}

@@ -11,7 +11,7 @@ import (
 // setLimits gives all nodes a new policy.
 func (c *crowd) setLimits(t *testing.T, limits ...policy.Limit) {
 	for _, e := range c.nodes {
-		e.SetPolicy(c.Now(), compile(t, limits...))
+		e.Driver().SetPolicy(c.Now(), compile(t, limits...))
 	}
 }
 
@@ -77,7 +77,7 @@ func TestAPauseAdmitsAllWaitingRequests(t *testing.T) {
 			v := c.send("a", run%3, ms, nil)
 			for i := range c.nodes {
 				c.Run(200 * ms)
-				c.nodes[(run/3+i)%3].SetPolicy(c.Now(), paused)
+				c.nodes[(run/3+i)%3].Driver().SetPolicy(c.Now(), paused)
 			}
 			c.Run(200 * ms)
 			if !v.granted {

@@ -145,7 +145,7 @@ func TestRemovingALimitDeniesNobodyAtANodeThatLagsBehind(t *testing.T) {
 			c.Run(limit.Second)
 			for node, e := range c.nodes {
 				if node != lagging {
-					e.SetPolicy(c.Now(), compile(t, other))
+					e.Driver().SetPolicy(c.Now(), compile(t, other))
 				}
 			}
 			c.Run(limit.Second)
@@ -201,7 +201,7 @@ func TestARequestWaitsLongerWhileAnEnforcerIsMissing(t *testing.T) {
 		c := newCrowd(newSimulatedPool(t, 2, compile(t, capacity(1))))
 		c.maxWait = 0
 		peer := gossip.Member{Name: "1", Address: "1", State: gossip.Alive}
-		c.nodes[0].SetView(c.Now(), gossip.View{Expected: expected, Members: []gossip.Member{peer}})
+		c.nodes[0].Driver().SetView(c.Now(), gossip.View{Expected: expected, Members: []gossip.Member{peer}})
 		c.Run(5 * limit.Second)
 		c.Withhold(t, func(_, _ string, frame []byte) bool { return frame[0] == hold.Version })
 		v := c.send("a", 0, ms, nil)
@@ -248,7 +248,7 @@ func TestLocalShareInAMinorityDeniesWithoutWaiting(t *testing.T) {
 	c.send("a", asker, limit.Minute, nil)
 	c.send("a", asker, limit.Minute, nil)
 	c.Run(100 * ms)
-	c.nodes[asker].SetView(c.Now(), gossip.View{Expected: 3})
+	c.nodes[asker].Driver().SetView(c.Now(), gossip.View{Expected: 3})
 	c.Run(100 * ms)
 	c.send("a", asker, limit.Minute, nil)
 	c.Run(6 * limit.Second)

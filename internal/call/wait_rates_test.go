@@ -110,7 +110,7 @@ func TestTheOrderOfClientsThatWaitForARate(t *testing.T) {
 			if most := pool.busiestSecond(); most > 111 {
 				t.Errorf("one second has %d tokens", most)
 			}
-			shares := pool.nodes[pool.owner()].Report().Shares
+			shares := pool.nodes[pool.owner()].Inspector().Report().Shares
 			for _, s := range shares {
 				if s.Total != 100 || math.Abs(s.Used-100) > 10 || s.HeldBack == 0 {
 					t.Errorf("the status is %+v", s)

@@ -61,7 +61,7 @@ func TestQueuesHaveABoundOfTheirOwn(t *testing.T) {
 			all.Go(func() { wait(t.Context()) })
 		}
 		synctest.Wait()
-		for _, s := range f.Engine.Report().Queues {
+		for _, s := range f.Engine.Inspector().Report().Queues {
 			if s.Waiting != queueing.MaxRequests || s.Ended[queueing.Full] != tooMany {
 				t.Errorf("%d requests wait, and %d found no room", s.Waiting, s.Ended[queueing.Full])
 			}
@@ -86,7 +86,7 @@ func TestTheSlotsOfAnExchangeNeedRenewals(t *testing.T) {
 			}
 			for range 35 {
 				time.Sleep(time.Second)
-				f.Engine.Tick(f.Runner.now(), new(outbox))
+				f.Engine.Driver().Tick(f.Runner.now(), new(outbox))
 			}
 			var next request.Answer
 			f.Decide(req, &next)

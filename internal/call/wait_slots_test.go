@@ -35,7 +35,7 @@ func waitingCrowd(t *testing.T, limits ...policy.Limit) *crowd {
 // stats adds up the queues of all nodes and limits.
 func (c *crowd) stats() (sum queueing.Stats) {
 	for _, e := range c.nodes {
-		for _, s := range e.Report().Queues {
+		for _, s := range e.Inspector().Report().Queues {
 			sum.Waiting += s.Waiting
 			sum.CouldNotWait += s.CouldNotWait
 			for end, n := range s.Ended {
@@ -49,7 +49,7 @@ func (c *crowd) stats() (sum queueing.Stats) {
 // owner returns the node that owns the capacity.
 func (c *crowd) owner() int {
 	for i, e := range c.nodes {
-		if len(e.Report().Shares) > 0 {
+		if len(e.Inspector().Report().Shares) > 0 {
 			return i
 		}
 	}

@@ -127,7 +127,7 @@ func TestWaitingChargesOtherLimitsOnce(t *testing.T) {
 			c.send("a", 0, ms, nil)
 		}
 		c.Run(3 * limit.Second)
-		for id, usage := range c.nodes[0].Report().Usage {
+		for id, usage := range c.nodes[0].Inspector().Report().Usage {
 			if got := fmt.Sprint(usage.Admitted, usage.Limited); got != "20 0" || len(c.waits()) != 20 {
 				t.Errorf("%s: limit %x has admitted and denied %s tokens of %d requests", sharing, id, got, len(c.waits()))
 			}
@@ -141,7 +141,7 @@ func TestASmallBurstIsNoLargerBesideNodesThatDoNotAsk(t *testing.T) {
 		c := waitingCrowd(t, bucket(""))
 		for i, e := range c.nodes {
 			if earlier>>i&1 == 1 {
-				e.SetPolicy(c.Now(), compile(t, bucket("Gossip")))
+				e.Driver().SetPolicy(c.Now(), compile(t, bucket("Gossip")))
 			}
 		}
 		for i := range 40 {

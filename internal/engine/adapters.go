@@ -11,7 +11,7 @@ import (
 )
 
 // This file adapts the protocols to pool.Protocol, and connects them with the counters of the engine.
-// Engine.mu is held during all calls.
+// core.mu is held during all calls.
 
 type leaseProtocol struct{ *lease.Node }
 
@@ -30,7 +30,7 @@ func (p leaseProtocol) Status() pool.Status                      { return pool.S
 // have ended to their counters.
 type holdProtocol struct {
 	*hold.Node
-	engine *Engine
+	engine *core
 }
 
 func (p holdProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
@@ -60,7 +60,7 @@ func (p holdProtocol) Status() pool.Status               { return pool.Status{Jo
 // the store.
 type fairProtocol struct {
 	*fair.Node
-	engine *Engine
+	engine *core
 	due    limit.Instant // of the next water levels
 }
 
@@ -76,7 +76,7 @@ func (p *fairProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
 // because the next regular one may be far off.
 type hitProtocol struct {
 	*hitcount.Node
-	engine *Engine
+	engine *core
 }
 
 func (p hitProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
@@ -87,7 +87,7 @@ func (p hitProtocol) Receive(now limit.Instant, from string, frame []byte, out p
 // recordProtocol wraps the protocol of package record. It tells package lease when a record that it waits for has arrived.
 type recordProtocol struct {
 	*record.Node
-	engine *Engine
+	engine *core
 }
 
 func (p recordProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {

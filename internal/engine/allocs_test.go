@@ -18,7 +18,7 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 			now := start
 			if n := testing.AllocsPerRun(1000, func() {
 				now = now.Add(limit.Millisecond)
-				e.Decide(now, c.req, &ans)
+				e.Decide(now, c.req, &ans, nil)
 			}); n != 0 {
 				t.Errorf("%v allocations, want none", n)
 			}
@@ -31,7 +31,7 @@ func TestAKnownNameDoesNotAllocate(t *testing.T) {
 	e := newNamingEngine(t, plainKey("short", "1s"), plainKey("long", "1h"))
 	req := client("a")
 	var ans request.Answer
-	if n := testing.AllocsPerRun(1000, func() { e.Decide(start, req, &ans) }); n != 0 {
+	if n := testing.AllocsPerRun(1000, func() { e.Decide(start, req, &ans, nil) }); n != 0 {
 		t.Errorf("%v allocations, want none", n)
 	}
 }
@@ -50,7 +50,7 @@ func TestFairShareDoesNotAllocate(t *testing.T) {
 		if n := testing.AllocsPerRun(10, func() {
 			now = now.Add(limit.Second)
 			for _, req := range requests {
-				e.Decide(now, req, &ans)
+				e.Decide(now, req, &ans, nil)
 			}
 		}); n != 0 {
 			t.Errorf("charge %q: %v allocations, want none", charge, n)

@@ -25,7 +25,7 @@ type slowQuota struct {
 func newSlowQuota(t *testing.T, seed uint64) *slowQuota {
 	q := &slowQuota{exactQuota: newExactQuota(t, seed, 3, lossless)}
 	for i, e := range q.nodes {
-		e.SetView(q.Now(), q.view(i))
+		e.Driver().SetView(q.Now(), q.view(i))
 	}
 	q.Run(limit.Second)
 	for i := range 6 {
@@ -91,7 +91,7 @@ func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
 		q.spend(q.others[request%2], 1)
 		q.Run(5 * limit.Second)
 		for i, e := range q.nodes {
-			if s := e.Report().Lease; s.Books+s.Leases > 0 {
+			if s := e.Inspector().Report().Lease; s.Books+s.Leases > 0 {
 				t.Fatalf("after request %d, node %d has %d ledgers and %d leases", request, i, s.Books, s.Leases)
 			}
 		}
@@ -269,7 +269,7 @@ func TestUnusedAllowancesDoNotBecomeUsageWithoutRecords(t *testing.T) {
 	for _, snapshot := range []*policy.Snapshot{withExactSharing(compile(t, typo)), q.snapshot} {
 		q.Run(3 * limit.Second)
 		for _, e := range q.nodes {
-			e.SetPolicy(q.Now(), snapshot)
+			e.Driver().SetPolicy(q.Now(), snapshot)
 		}
 	}
 	q.Run(3 * limit.Second)

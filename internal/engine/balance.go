@@ -43,7 +43,7 @@ func accountOf(rules *ruleset.Rules, name policy.Name, key []string) (Account, b
 
 // chargeOfAccount returns the counter and the rate of an account. An account that was looked up by key has no request to
 // compute a per-client rate from, so it gets the client's last known rate.
-func (e *Engine) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
+func (e *core) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 	if a.byKey != nil && a.byKey.DependsOnRequest() {
 		latest := e.records.ClientRule(now, a.charge.Key)
 		match.LastKnown(a.byKey, &a.charge, a.rules.Renumbered(latest))
@@ -69,20 +69,20 @@ func accountsOf(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 
 // AccountOf returns the account of the client that the values in key identify. It returns false if the limit does not exist,
 // or has a key with another number of values.
-func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
+func (e Inspector) AccountOf(name policy.Name, key []string) (Account, bool) {
 	return accountOf(e.meters.rules(), name, key)
 }
 
 // Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
 // returns false if the domain has no policy.
-func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
+func (e Inspector) Accounts(req *request.Request) (all []Account, knownDomain bool) {
 	all, knownDomain, _ = e.AccountsAt(0, req)
 	return all, knownDomain
 }
 
 // AccountsAt returns the accounts that a request would charge at the time now, which matters to expressions that read
 // period.start. It also reports whether the domain has a policy, and whether a lookup table that a limit needs is missing.
-func (e *Engine) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain, lacksTable bool) {
+func (e *core) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain, lacksTable bool) {
 	s := newScratch()
 	s.matcher.Now = now
 	domain := s.domainOf(e.meters.rules(), req)

@@ -27,7 +27,7 @@ func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 
 // setBansLocked tells package record which bans may begin under the next rules. When a pause or an override ends, the usage from
 // that time stays in the counters for up to one more period. A client is not banned for a used-up counter during that period.
-func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
+func (e *core) setBansLocked(now limit.Instant, next *ruleset.Rules) {
 	if next.Paused {
 		e.records.SetBans(nil)
 		return
@@ -56,7 +56,7 @@ func (e *Engine) setBansLocked(now limit.Instant, next *ruleset.Rules) {
 
 // checkBan reports whether the client of a match is banned, and stores the ban's remaining time in r. Refunds are exempt from
 // bans. A banned client's counter is charged only for a cost that is already incurred.
-func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *matchResult) bool {
+func (e *core) checkBan(now limit.Instant, s *decision, m *match.Charge, r *matchResult) bool {
 	ban := s.rules.Bans[m.Limit]
 	if ban == nil || !r.kind.CountsTokens() || m.Cost < 0 {
 		return false
@@ -76,7 +76,7 @@ func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *ma
 // refillDuringBan returns how long it takes until a banned client's counter has enough tokens for a request. The ban may end
 // sooner than that, and a client that came back right then would be banned again. refillDuringBan does not wait for any other
 // node, so that requests from banned clients stay cheap.
-func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchResult, ban *record.Rule) decide.Reading {
+func (e *core) refillDuringBan(now limit.Instant, m *match.Charge, r *matchResult, ban *record.Rule) decide.Reading {
 	p := e.paramsOf(r)
 	cost := min(m.Cost, p.Burst())
 	state := e.records.Look(now, m.Key, r.rule)
@@ -93,7 +93,7 @@ func (e *Engine) refillDuringBan(now limit.Instant, m *match.Charge, r *matchRes
 
 // announceBans adds the ban to the wait of a client that the owner of a default limit has rejected. The request that took the last
 // token has begun that ban, but this node does not know of it yet.
-func (e *Engine) announceBans(now limit.Instant, s *decision) {
+func (e *core) announceBans(now limit.Instant, s *decision) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		ban := s.rules.Bans[m.Limit]
@@ -109,7 +109,7 @@ func (e *Engine) announceBans(now limit.Instant, s *decision) {
 
 // beginBans bans the client at each limit that has a ban configured and is used up after a decision. Set allowed if the whole
 // request was admitted, so that beginBans can tell which limits were charged.
-func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
+func (e *core) beginBans(now limit.Instant, s *decision, allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		ban := s.rules.Bans[m.Limit]
@@ -140,7 +140,7 @@ func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
 }
 
 // paramsOf returns the rate and burst under which a match was decided. The match's limit must count tokens, not slots.
-func (e *Engine) paramsOf(r *matchResult) *decide.Params {
+func (e *core) paramsOf(r *matchResult) *decide.Params {
 	if r.rule != nil {
 		return &r.rule.Params
 	}

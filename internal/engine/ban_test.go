@@ -101,14 +101,14 @@ func TestWhatEndsABan(t *testing.T) {
 	change := func(f func(*policy.Limit)) func(*engine.Engine, policy.Limit) {
 		return func(e *engine.Engine, l policy.Limit) {
 			f(&l)
-			e.SetPolicy(later, compile(t, l))
+			e.Driver().SetPolicy(later, compile(t, l))
 		}
 	}
 	for name, tc := range map[string]struct {
 		do   func(*engine.Engine, policy.Limit)
 		left limit.Span
 	}{
-		"a reset":       {func(e *engine.Engine, _ policy.Limit) { e.Fill(later, logins, []string{"a"}) }, 0},
+		"a reset":       {func(e *engine.Engine, _ policy.Limit) { e.Inspector().Fill(later, logins, []string{"a"}) }, 0},
 		"no ban":        {change(func(l *policy.Limit) { l.Ban = "" }), 0},
 		"an override":   {change(func(l *policy.Limit) { l.Overrides = []policy.Override{{Key: []string{"a"}, Unlimited: true}} }), 0},
 		"mode Shadow":   {change(func(l *policy.Limit) { l.Mode = policy.Shadow }), 0},
@@ -150,7 +150,7 @@ func TestAFloodOfNewClientsEvictsNoBan(t *testing.T) {
 		admitted(p.nodes[i%3], p.Now(), client(fmt.Sprint(i)), 4)
 		p.Run(limit.Millisecond / 4)
 	}
-	if p.nodes[0].Report().Records.Evicted == 0 {
+	if p.nodes[0].Inspector().Report().Records.Evicted == 0 {
 		t.Error("the flood has evicted nothing")
 	}
 	p.Run(20 * limit.Second)
@@ -159,11 +159,11 @@ func TestAFloodOfNewClientsEvictsNoBan(t *testing.T) {
 
 func TestALimitReportsBansWithoutRoom(t *testing.T) {
 	p := newBanningPool(t, 1, 1, banning(policy.FixedWindow, "Gossip"))
-	lost := func() uint64 { return p.nodes[0].Report().Shortages[p.snapshot.Meters[0].Limit].Lost }
+	lost := func() uint64 { return p.nodes[0].Inspector().Report().Shortages[p.snapshot.Meters[0].Limit].Lost }
 	for i := range 5000 {
 		admitted(p.nodes[0], p.Now(), client(fmt.Sprint(i)), 5)
 	}
-	if evicted := p.nodes[0].Report().Records.Evicted; evicted < 2*5000-3000 || lost() != evicted {
+	if evicted := p.nodes[0].Inspector().Report().Records.Evicted; evicted < 2*5000-3000 || lost() != evicted {
 		t.Errorf("%d counters and bans were evicted, and the limit reports %d", evicted, lost())
 	}
 }
@@ -174,7 +174,7 @@ type banningPool struct{ *pool }
 func newBanningPool(t *testing.T, seed uint64, nodes int, l policy.Limit) banningPool {
 	p := newPoolFor(t, 2000, seed, nodes, lan, compile(t, l))
 	for i, e := range p.nodes {
-		e.SetView(p.Now(), p.view(i))
+		e.Driver().SetView(p.Now(), p.view(i))
 	}
 	p.Run(10*limit.Second - p.Now().Sub(start)) // records begin, and so does a window
 	return banningPool{p}
@@ -193,7 +193,7 @@ func (p banningPool) expectBanned(want bool) {
 	p.t.Helper()
 	for i, e := range p.nodes {
 		var ans request.Answer
-		e.Try(p.Now(), client("a"), &ans)
+		e.Inspector().Try(p.Now(), client("a"), &ans)
 		if (ans.Outcome == request.Denied) != want {
 			p.t.Errorf("after %v, the client is %s at node %d", p.Now().Sub(start).Duration(), ans.Outcome, i)
 		}
@@ -228,12 +228,12 @@ func TestAResetLiftsABanAtAllNodes(t *testing.T) {
 		p.useUp()
 		reported := func() (clients int) {
 			for _, e := range p.nodes {
-				clients += e.Report().Banned[p.snapshot.Meters[0].Limit]
+				clients += e.Inspector().Report().Banned[p.snapshot.Meters[0].Limit]
 			}
 			return clients
 		}
 		before := reported()
-		p.nodes[3].Fill(p.Now(), logins, []string{"a"})
+		p.nodes[3].Inspector().Fill(p.Now(), logins, []string{"a"})
 		p.Run(2 * limit.Second)
 		p.expectBanned(false)
 		if before != 1 || reported() != 0 {
@@ -342,7 +342,7 @@ func TestARolloutDoesNotRestartABan(t *testing.T) {
 	}
 	for i, c := range clients {
 		var ans request.Answer
-		p.nodes[i%len(p.nodes)].Try(p.Now(), c, &ans)
+		p.nodes[i%len(p.nodes)].Inspector().Try(p.Now(), c, &ans)
 		if late := p.Now().Add(ans.Verdict.RetryAfter).Sub(end); late < 0 || late > limit.Second {
 			t.Errorf("the ban of client %d ends %v late", i, late.Duration())
 		}

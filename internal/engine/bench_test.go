@@ -57,7 +57,7 @@ func BenchmarkDecide(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				now += 1000
-				e.Decide(now, c.req, &ans)
+				e.Decide(now, c.req, &ans, nil)
 			}
 		})
 	}
@@ -76,7 +76,7 @@ func BenchmarkDecideKeysAtRandom(b *testing.B) {
 		now := start
 		for pb.Next() {
 			now += 1000
-			e.Decide(now, reqs[random.IntN(keys)], &ans)
+			e.Decide(now, reqs[random.IntN(keys)], &ans, nil)
 		}
 	})
 }
@@ -98,7 +98,7 @@ func BenchmarkManyDescriptors(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				now += 1000
-				e.Decide(now, req, &ans)
+				e.Decide(now, req, &ans, nil)
 			}
 		})
 	}

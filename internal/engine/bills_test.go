@@ -86,7 +86,7 @@ func TestAnUnlimitedClientIsRefundedOnlyOnItsBill(t *testing.T) {
 	ask(e, p.Now(), client("a"))
 	counter := accountOf(e, "quota")
 	l.Overrides = []policy.Override{{Key: []string{"a"}, Unlimited: true}}
-	e.SetPolicy(p.Now(), compile(t, l))
+	e.Driver().SetPolicy(p.Now(), compile(t, l))
 
 	var ans request.Answer
 	r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}

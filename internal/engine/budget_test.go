@@ -157,7 +157,7 @@ func TestUncountedCosts(t *testing.T) {
 				ask(e, start, costing(cost))
 			}
 			got := uint64(0)
-			for _, n := range e.Report().Uncounted {
+			for _, n := range e.Inspector().Report().Uncounted {
 				got += n
 			}
 			if got != tc.want {
@@ -175,7 +175,7 @@ func TestSlotsHaveNoUncountedCosts(t *testing.T) {
 	ask(e, start, identified("first", 0))
 	ask(e, start, identified("first", 1))
 	outcome := ask(e, start, identified("second", 1)).Outcome
-	if got := e.Report().Uncounted; outcome != request.Denied || len(got) > 0 {
+	if got := e.Inspector().Report().Uncounted; outcome != request.Denied || len(got) > 0 {
 		t.Errorf("outcome %v with the uncounted tokens %v, want Denied with none", outcome, got)
 	}
 }

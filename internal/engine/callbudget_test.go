@@ -93,8 +93,8 @@ func TestACallIsBoundedAndEscapesNoLimit(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	eachExpensiveCall(t, func(t *testing.T, e *engine.Engine, req *request.Request) {
 		ask(e, start, req)
-		if ans := ask(e, start, req); ans.Outcome != request.Denied || e.Report().Failed == 0 {
-			t.Errorf("%v with %d failed expressions, want a denial, and failures", ans.Outcome, e.Report().Failed)
+		if ans := ask(e, start, req); ans.Outcome != request.Denied || e.Inspector().Report().Failed == 0 {
+			t.Errorf("%v with %d failed expressions, want a denial, and failures", ans.Outcome, e.Inspector().Report().Failed)
 		}
 		if findings := explain(e, req); findings > 50_000 {
 			t.Errorf("the explanation has %d findings", findings)
@@ -137,8 +137,8 @@ func TestOrdinaryCallsAreWithinTheBudget(t *testing.T) {
 		"limits of each rule":      manyLimits(16, "descriptor['user']", "descriptor['other'] != '#'"),
 	} {
 		e := newEngine(t, compileAll(t, policies...))
-		if ans := ask(e, start, req); ans.Outcome == request.Denied || e.Report().Failed > 0 {
-			t.Errorf("%s: %v with %d failed expressions, want none", name, ans.Outcome, e.Report().Failed)
+		if ans := ask(e, start, req); ans.Outcome == request.Denied || e.Inspector().Report().Failed > 0 {
+			t.Errorf("%s: %v with %d failed expressions, want none", name, ans.Outcome, e.Inspector().Report().Failed)
 		}
 	}
 }
@@ -148,14 +148,14 @@ func TestPlainKeysSurviveExpensiveConditions(t *testing.T) {
 	policies := manyLimits(64, "request.headers['x-api-key']", "request.path.split('').all(a, request.path.split('').all(b, a == b))")
 	policies[0].Limits[63].Rate = policy.Rate{Requests: 1, Per: "1m"}
 	e := newEngine(t, compileAll(t, policies...))
-	if ans := ask(e, start, client("a")); ans.Outcome != request.Admitted || e.Report().Failed > 0 {
-		t.Fatalf("the first request is %v with %d failed expressions, want admitted without any", ans.Outcome, e.Report().Failed)
+	if ans := ask(e, start, client("a")); ans.Outcome != request.Admitted || e.Inspector().Report().Failed > 0 {
+		t.Fatalf("the first request is %v with %d failed expressions, want admitted without any", ans.Outcome, e.Inspector().Report().Failed)
 	}
 	if ans := ask(e, start, large(1000, 0, 0)); ans.Outcome != request.Denied {
 		t.Errorf("an expensive request of the same client is %v, want denied", ans.Outcome)
 	}
-	before := e.Report().Failed
-	if ans := ask(e, start, client("b")); ans.Outcome != request.Admitted || e.Report().Failed > before {
+	before := e.Inspector().Report().Failed
+	if ans := ask(e, start, client("b")); ans.Outcome != request.Admitted || e.Inspector().Report().Failed > before {
 		t.Errorf("the next call is %v with failed expressions, want admitted with a new budget", ans.Outcome)
 	}
 }

@@ -84,7 +84,7 @@ func TestCallerLimitsDoNotApplyInAnUnknownDomain(t *testing.T) {
 func TestCallerLimitsSurviveAPolicyChange(t *testing.T) {
 	e := newEngine(t, compile(t, perClient("http", 1, "1s", 1)))
 	admitted(e, start, own("a", 5, limit.Hour, ""), 4)
-	e.SetPolicy(start, compile(t, total("another", 2000, "1s"), perClient("http", 1, "1s", 1)))
+	e.Driver().SetPolicy(start, compile(t, total("another", 2000, "1s"), perClient("http", 1, "1s", 1)))
 	if got := admitted(e, start, own("a", 5, limit.Hour, ""), 10); got != 1 {
 		t.Errorf("%d more were admitted, want 1", got)
 	}

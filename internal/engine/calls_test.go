@@ -22,7 +22,7 @@ type calls struct{ Admitted, Limited int64 }
 // callsOf sums the calls over the limits of each policy. Trials have names of their own.
 func callsOf(e *engine.Engine) map[string]calls {
 	out := map[string]calls{}
-	usage := e.Report().Usage
+	usage := e.Inspector().Report().Usage
 	for _, p := range e.Snapshot().Document.Policies {
 		for _, l := range p.Limits {
 			name := group(p.Name, l.Mode == policy.Shadow)
@@ -84,8 +84,8 @@ func TestEachPolicyCountsACallOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.SetView(start, gossip.View{}) // without peers, so it owns the counters with exact sharing
-		e.SetPolicy(start, snapshot)
+		e.Driver().SetView(start, gossip.View{}) // without peers, so it owns the counters with exact sharing
+		e.Driver().SetPolicy(start, snapshot)
 		want := callsOf(e)
 		for range 30 {
 			name := rapid.SampledFrom([]string{"a", "friend", "banned"}).Draw(t, "client")

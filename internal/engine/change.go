@@ -14,9 +14,9 @@ import (
 // It must be longer than all nodes take to get a policy, and longer than the 2 s that record.Node.Raise looks back.
 const lateGossipTime = 2500 * limit.Millisecond
 
-// applyRulesLocked switches the engine to a new rule set, and moves the usage of limits that gain or lose records. Engine.mu must
+// applyRulesLocked switches the engine to a new rule set, and moves the usage of limits that gain or lose records. core.mu must
 // be held.
-func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
+func (e *core) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 	old := e.meters.rules()
 	next.HoldsMovedAt = old.HoldsMovedAt
 	e.dropEarlyGossip(now, old, next)
@@ -44,7 +44,7 @@ func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
 
 // beginRecording carries usage from plain counters over to records when limits start to have records. The function begins selects
 // those limits.
-func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
+func (e *core) beginRecording(now limit.Instant, begins meterSelection) {
 	e.recordingsBegun++
 	e.ignoresGossipUntil = 0
 	e.records.CloseCells(now)
@@ -70,7 +70,7 @@ func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
 // endRecording carries usage from records over to plain counters when limits stop having records. The function ends selects
 // those limits. If exact is set, it handles only the Exact limits, and otherwise only the others. A node that is still joining
 // moves only records that it has written to, because it finds the other counters in the pool.
-func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
+func (e *core) endRecording(now limit.Instant, ends meterSelection, exact bool) {
 	// Nodes get a new policy at different times. So no node waits for the record's owner: each node starts its plain counter
 	// from its own copy of the record.
 	joined := e.gossip.Joined()
@@ -99,7 +99,7 @@ func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool
 
 // moveHolds turns the open tickets of limits that stop having records into token holds, so that they can still be settled. It
 // charges nothing, because their estimates have already moved to the new counters with the other usage.
-func (e *Engine) moveHolds(now limit.Instant, ends meterSelection) {
+func (e *core) moveHolds(now limit.Instant, ends meterSelection) {
 	for _, h := range e.records.OwnedHolds(now, !e.gossip.Joined()) {
 		rule := h.Ticket.Rule()
 		id, _, ok := e.meters.successorLocked(now, h.Ticket.Key, rule)

@@ -10,7 +10,7 @@ import (
 // dropEarlyGossip deletes the plain counters of limits that get another rate and lose their records by a new policy. Those counters
 // come from nodes that got the policy sooner, and this node has misread them under the old rate. For example, the level of a
 // smaller bucket looks like much usage. The records have the real usage, and the nodes report the rest again.
-func (e *Engine) dropEarlyGossip(now limit.Instant, old, next *ruleset.Rules) {
+func (e *core) dropEarlyGossip(now limit.Instant, old, next *ruleset.Rules) {
 	if old.Snapshot == nil || old.Snapshot == next.Snapshot {
 		return
 	}

@@ -73,9 +73,9 @@ func TestAnOpenSocketKeepsItsPlanWhenOverridesMove(t *testing.T) {
 		if _, err := e.Reserve(start, client(key), new(request.Answer), r, nil); err != nil {
 			t.Fatal(err)
 		}
-		e.SetPolicy(start, snapshotOf(small, large))
-		e.SetPolicy(start, snapshotOf(other, small, large))
-		e.SetPolicy(start, snapshotOf(large, other, overrideFor("small", 2000, "24h")))
+		e.Driver().SetPolicy(start, snapshotOf(small, large))
+		e.Driver().SetPolicy(start, snapshotOf(other, small, large))
+		e.Driver().SetPolicy(start, snapshotOf(large, other, overrideFor("small", 2000, "24h")))
 		used := 0
 		for h := &r.ResponseHolds()[0]; used < 10_000 && !e.UsedUp(start, h); used += 100 {
 			e.ChargeResponse(start, h, nil, &request.Response{Status: 200, Usage: request.Usage{Output: 100, Seen: true, Final: true}})
@@ -93,7 +93,7 @@ func TestAHoldIsSettledAtItsOwnRateWhenOverridesMove(t *testing.T) {
 		l.Overrides = []policy.Override{overrideFor("fast", 6000, "1m"), overrideFor("slow", 60, "1m")}
 		e := newLone(t, l)
 		id, _ := e.reserve(client("slow"))
-		e.SetPolicy(e.now, compile(t, withBlock(l)))
+		e.Driver().SetPolicy(e.now, compile(t, withBlock(l)))
 		e.settle(id, 50)
 		e.wait(5 * limit.Second)
 		if left := ask(e.Engine, e.now, client("slow")).Verdict.Remaining; left != 60-50+5-1 {
@@ -118,7 +118,7 @@ func TestAPardonStaysWithItsClientWhenOverridesMove(t *testing.T) {
 		}
 		p.Run(end.Sub(p.Now()))
 		for _, e := range p.nodes {
-			e.SetPolicy(end, compile(t, withBlock(l)).At(end))
+			e.Driver().SetPolicy(end, compile(t, withBlock(l)).At(end))
 		}
 		for _, key := range keys {
 			p.passes(client(key), 30)
@@ -134,8 +134,8 @@ func TestAnIdleClientShowsItsPlanWhenOverridesMove(t *testing.T) {
 	l.Overrides = []policy.Override{overrideFor("other", 600, "24h"), {When: []string{isPro}, Rate: &policy.Rate{Requests: 60_000, Per: "24h"}}}
 	e := newEngine(t, compile(t, l))
 	ask(e, start, sending("a", "x-plan", "pro"))
-	e.SetPolicy(start, compile(t, withBlock(l)))
-	if c, _, _ := e.Look(start, named("client"), []string{"a"}); c.Quota.Requests != 60_000 {
+	e.Driver().SetPolicy(start, compile(t, withBlock(l)))
+	if c, _, _ := e.Inspector().Look(start, named("client"), []string{"a"}); c.Quota.Requests != 60_000 {
 		t.Errorf("the client has a quota of %d, want 60000", c.Quota.Requests)
 	}
 }
@@ -152,14 +152,14 @@ func TestARevertOfAnOverridesPeriodRestoresTheUsageWhenOverridesMove(t *testing.
 			if step >= blockFrom {
 				next = withBlock(l)
 			}
-			s.engine.SetPolicy(s.now, compile(t, next))
+			s.engine.Driver().SetPolicy(s.now, compile(t, next))
 			if step == 0 {
 				s.call(900)
 			} else if calls && per != quota {
 				s.call(1)
 			}
 			s.now = s.now.Add(2 * limit.Hour)
-			s.engine.Tick(s.now, nil)
+			s.engine.Driver().Tick(s.now, nil)
 		}
 		return s.balance().Used
 	}

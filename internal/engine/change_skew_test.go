@@ -20,7 +20,7 @@ func forEachNode(t *testing.T, test func(t *testing.T, node int)) {
 }
 
 func (p *pool) setLimitAt(node int, l policy.Limit) {
-	p.nodes[node].SetPolicy(p.Now(), compile(p.t, l))
+	p.nodes[node].Driver().SetPolicy(p.Now(), compile(p.t, l))
 }
 
 func (p *pool) setLimitEverywhere(l policy.Limit) {

@@ -88,7 +88,7 @@ func (p *pool) restart(i int) {
 	p.t.Helper()
 	leaving := p.view(i)
 	leaving.Leaving = true
-	p.nodes[i].SetView(p.Now(), leaving)
+	p.nodes[i].Driver().SetView(p.Now(), leaving)
 	for j, e := range p.nodes {
 		if j != i {
 			v := p.view(j)
@@ -97,11 +97,11 @@ func (p *pool) restart(i int) {
 					v.Members[k].State = gossip.Leaving
 				}
 			}
-			e.SetView(p.Now(), v)
+			e.Driver().SetView(p.Now(), v)
 		}
 	}
 	for range 5000 {
-		if p.nodes[i].Left() {
+		if p.nodes[i].Driver().Left() {
 			break
 		}
 		p.Run(limit.Millisecond)
@@ -110,7 +110,7 @@ func (p *pool) restart(i int) {
 	p.boot(i)
 	for j, e := range p.nodes {
 		if j != i {
-			e.SetView(p.Now(), p.view(j))
+			e.Driver().SetView(p.Now(), p.view(j))
 		}
 	}
 	p.join()
@@ -146,7 +146,7 @@ func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
 	for _, guest := range []bool{true, false} {
 		v := p.view(0)
 		v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(fmt.Sprint(guest)), Address: fmt.Sprint(guest), State: gossip.Alive, Guest: guest})
-		p.nodes[0].SetView(p.Now(), v)
+		p.nodes[0].Driver().SetView(p.Now(), v)
 		if p.nodes[0].HandingOver(p.Now()) == guest {
 			t.Errorf("with a new node (guest: %v), HandingOver is %v", guest, guest)
 		}
@@ -159,11 +159,11 @@ func TestALostLeaveFrameIsRepeatedInTime(t *testing.T) {
 	p.Run(10 * limit.Second)
 	v := p.view(0)
 	v.Leaving = true
-	p.nodes[0].SetView(p.Now(), v)
-	p.nodes[0].Tick(p.Now(), p.Outbox("nowhere")) // the peers drop frames from this address
+	p.nodes[0].Driver().SetView(p.Now(), v)
+	p.nodes[0].Driver().Tick(p.Now(), p.Outbox("nowhere")) // the peers drop frames from this address
 	for range lease.Patience / 2 / gossip.Interval {
 		p.Run(gossip.Interval)
-		p.nodes[0].Tick(p.Now(), p.Outbox(p.addrs[0]))
+		p.nodes[0].Driver().Tick(p.Now(), p.Outbox(p.addrs[0]))
 	}
 	if !p.nodes[1].HandingOver(p.Now()) {
 		t.Error("a peer does not know of the hand-over")

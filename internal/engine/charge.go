@@ -41,12 +41,12 @@ func billCharge(m *match.Charge) charge {
 }
 
 // billRuleOf returns the rule for the bill of a charge, or nil if its limit is no longer billed.
-func (e *Engine) billRuleOf(c charge) *record.Rule {
+func (e *core) billRuleOf(c charge) *record.Rule {
 	return e.meters.rules().BillRuleOf(c.Counter.Limit, c.billDay)
 }
 
 // addToChargeLocked adds tokens to the counter or the bill of a charge. Negative tokens refund a charge that was made just now.
-func (e *Engine) addToChargeLocked(now limit.Instant, c charge, tokens limit.Amount) {
+func (e *core) addToChargeLocked(now limit.Instant, c charge, tokens limit.Amount) {
 	if !c.onBill {
 		part := hold.Part{Counter: c.counterIn(e.meters.rules()), Tokens: tokens}
 		e.backends.correctLocked(now, hold.Correction{Part: part, Cost: max(0, tokens), Since: now})

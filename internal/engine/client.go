@@ -11,12 +11,12 @@ import (
 // Look returns a client's match for the named limit, and the reading of its counter, without charging anything. The values in
 // key identify the client. The reading is empty if the match has Deny or Unlimited set. Look returns false if the limit does
 // not exist, or if key has the wrong number of values.
-func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.Charge, decide.Reading, bool) {
+func (e Inspector) Look(now limit.Instant, name policy.Name, key []string) (match.Charge, decide.Reading, bool) {
 	return e.LookClient(now, &Client{Name: name, Key: key})
 }
 
 // LookClient is Look for a Client.
-func (e *Engine) LookClient(now limit.Instant, client *Client) (match.Charge, decide.Reading, bool) {
+func (e Inspector) LookClient(now limit.Instant, client *Client) (match.Charge, decide.Reading, bool) {
 	rules := e.meters.rules()
 	a, ok := client.account(rules)
 	c := e.chargeOfAccount(now, &a)
@@ -27,7 +27,7 @@ func (e *Engine) LookClient(now limit.Instant, client *Client) (match.Charge, de
 }
 
 // read returns what is left of the counter that c names, and charges nothing. The cost of c must be 0.
-func (e *Engine) read(now limit.Instant, rules *ruleset.Rules, c match.Charge) decide.Reading {
+func (e *core) read(now limit.Instant, rules *ruleset.Rules, c match.Charge) decide.Reading {
 	s := newScratch()
 	c.Descriptor = match.AllDescriptors
 	s.rules = rules
@@ -51,12 +51,12 @@ type Keeping struct {
 }
 
 // Kept returns which node owns a client's Exact counter and, if that is this node, how many tokens it has leased out.
-func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) Keeping {
+func (e Inspector) Kept(now limit.Instant, name policy.Name, key []string) Keeping {
 	return e.KeptClient(now, &Client{Name: name, Key: key})
 }
 
 // KeptClient is Kept for a Client.
-func (e *Engine) KeptClient(now limit.Instant, client *Client) (k Keeping) {
+func (e Inspector) KeptClient(now limit.Instant, client *Client) (k Keeping) {
 	rules := e.meters.rules()
 	if a, ok := client.account(rules); ok {
 		c := a.charge
@@ -71,12 +71,12 @@ func (e *Engine) KeptClient(now limit.Instant, client *Client) (k Keeping) {
 // Fill refills a client's counter and lifts the client's ban. It returns the client's match for the named limit, or false if
 // the limit does not exist or key has the wrong number of values. Call Fill on every node of the pool. Tokens that the client
 // uses in the meantime may be refunded too.
-func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
+func (e Inspector) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
 	return e.FillClient(now, &Client{Name: name, Key: key})
 }
 
 // FillClient is Fill for a Client.
-func (e *Engine) FillClient(now limit.Instant, client *Client) (match.Charge, bool) {
+func (e Inspector) FillClient(now limit.Instant, client *Client) (match.Charge, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := e.meters.rules()

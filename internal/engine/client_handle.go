@@ -83,7 +83,7 @@ func (c *Client) account(rules *ruleset.Rules) (Account, bool) {
 }
 
 // AccountOfClient is AccountOf for a Client.
-func (e *Engine) AccountOfClient(c *Client) (Account, bool) { return c.account(e.meters.rules()) }
+func (e Inspector) AccountOfClient(c *Client) (Account, bool) { return c.account(e.meters.rules()) }
 
 // Handle returns the Client.Handle of an account that AccountOf has returned for a key.
 func (a *Account) Handle(key []string) string {
@@ -95,7 +95,7 @@ func (a *Account) Handle(key []string) string {
 func (a *Account) Blocked() bool { return a.charge.Deny && !a.charge.Quota.Shadow }
 
 // BanLeft returns how much longer the client of an account is banned, or 0.
-func (e *Engine) BanLeft(now limit.Instant, a *Account) limit.Span {
+func (e Inspector) BanLeft(now limit.Instant, a *Account) limit.Span {
 	c := &a.charge
 	ban := a.rules.Bans[c.Limit]
 	if ban == nil || c.Deny || c.Unlimited {
@@ -105,6 +105,6 @@ func (e *Engine) BanLeft(now limit.Instant, a *Account) limit.Span {
 }
 
 // CountBans returns the number of running bans that this node knows, by the ID of their limit.
-func (e *Engine) CountBans(now limit.Instant) map[uint64]int {
+func (e Inspector) CountBans(now limit.Instant) map[uint64]int {
 	return e.records.CountBans(now, e.meters.rules().Bans)
 }

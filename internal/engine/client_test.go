@@ -47,7 +47,7 @@ func TestLook(t *testing.T) {
 
 // look returns the results of Look as text.
 func look(e *engine.Engine, now limit.Instant, name string, key ...string) string {
-	c, reading, ok := e.Look(now, named(name), key)
+	c, reading, ok := e.Inspector().Look(now, named(name), key)
 	switch {
 	case !ok:
 		return "no such counter"
@@ -68,7 +68,7 @@ func TestFill(t *testing.T) {
 		t.Fatalf("%d admitted, want 5", got)
 	}
 	for range 2 { // the second call has nothing to refund
-		if _, ok := e.Fill(start, named("client"), []string{"a"}); !ok {
+		if _, ok := e.Inspector().Fill(start, named("client"), []string{"a"}); !ok {
 			t.Fatal("the counter does not exist")
 		}
 	}
@@ -78,10 +78,10 @@ func TestFill(t *testing.T) {
 	if got := admitted(e, start, client("a"), 8); got != 5 {
 		t.Errorf("%d admitted after Fill, want 5", got)
 	}
-	if c, ok := e.Fill(start, named("shadow"), []string{"banned"}); !ok || !c.Deny {
+	if c, ok := e.Inspector().Fill(start, named("shadow"), []string{"banned"}); !ok || !c.Deny {
 		t.Errorf("a client without a counter: %+v, %v", c, ok)
 	}
-	if _, ok := e.Fill(start, named("other"), []string{"a"}); ok {
+	if _, ok := e.Inspector().Fill(start, named("other"), []string{"a"}); ok {
 		t.Error("Fill() = true for an unknown limit")
 	}
 }
@@ -108,7 +108,7 @@ func TestFillInAPool(t *testing.T) {
 				p := newPool(t, seed, 3, lan, compile(t, c.limit))
 				used, _ := p.offer(client("a"), c.requests, 3*limit.Second, c.before)
 				for i, e := range p.nodes {
-					if _, ok := e.Fill(p.Now(), named("client"), []string{"a"}); !ok {
+					if _, ok := e.Inspector().Fill(p.Now(), named("client"), []string{"a"}); !ok {
 						t.Fatal("the counter does not exist")
 					}
 					p.Run(20 * limit.Millisecond)
@@ -132,7 +132,7 @@ func TestFillRefundsTheUsageOfAnotherNode(t *testing.T) {
 		p := newPool(t, seed, 5, lan, compile(t, perClient("client", 600, "1h", 600)))
 		used, _ := p.offer(client("a"), 20, 3*limit.Second, []float64{1, 0, 0, 0, 0})
 		p.Run(limit.Second) // until all usage is reported
-		p.nodes[4].Fill(p.Now(), named("client"), []string{"a"})
+		p.nodes[4].Inspector().Fill(p.Now(), named("client"), []string{"a"})
 		p.Run(limit.Second)
 		if got, _ := p.offer(client("a"), 1000, 3*limit.Second, []float64{0, 1, 1, 1, 1}); got < 590 || got > 630 {
 			t.Errorf("seed %d: %d admitted after Fill, want about 600; %d before Fill", seed, got, used)

@@ -30,8 +30,8 @@ func TestConflictingHeaders(t *testing.T) {
 	trial.Key = []string{"request.headers['x-trial']"}
 	e := newEngine(t, compile(t, perClient("hourly", 10, "1h", 10), trial))
 	for name, decide := range map[string]func(*request.Request, *request.Answer){
-		"Decide": func(req *request.Request, ans *request.Answer) { e.Decide(start, req, ans) },
-		"Try":    func(req *request.Request, ans *request.Answer) { e.Try(start, req, ans) },
+		"Decide": func(req *request.Request, ans *request.Answer) { e.Decide(start, req, ans, nil) },
+		"Try":    func(req *request.Request, ans *request.Answer) { e.Inspector().Try(start, req, ans) },
 		"Reserve": func(req *request.Request, ans *request.Answer) {
 			_, _ = e.Reserve(start, req, ans, &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute}, nil)
 		},
@@ -43,9 +43,9 @@ func TestConflictingHeaders(t *testing.T) {
 		}
 	}
 	var ans request.Answer
-	e.Decide(start, withConflict("x-api-key"), &ans)
+	e.Decide(start, withConflict("x-api-key"), &ans, nil)
 	for i, unread := range []string{"x-other", "x-trial"} {
-		e.Decide(start, withConflict(unread), &ans)
+		e.Decide(start, withConflict(unread), &ans, nil)
 		if ans.Outcome != request.Admitted || ans.Conflict != "" || ans.Verdict.Remaining != limit.Amount(9-i) {
 			t.Errorf("with a conflict in %s, the answer is %+v", unread, ans)
 		}

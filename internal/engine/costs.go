@@ -15,7 +15,7 @@ type Estimates struct {
 }
 
 // EstimatedCosts returns how often this node has settled a response cost with an estimate, by limit and reason.
-func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
+func (e Inspector) EstimatedCosts() map[Estimates]uint64 {
 	all := map[Estimates]uint64{}
 	for of, n := range e.costs.Estimates() {
 		all[Estimates{of.Limit, EstimateReason(of.Reason)}] = n
@@ -41,7 +41,7 @@ func (e *Engine) ObserveCost(limits []uint64, cost limit.Amount) {
 
 // expect gives the matches of a request with an unknown cost the average cost of their limits, unless a limit or descriptor
 // has its own cost. The average is that of all clients, so it is capped at this client's burst.
-func (e *Engine) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
+func (e *core) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
 	for i := range matched {
 		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.Snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
 			m.Cost = min(e.costs.Of(m.Limit), max(1, m.Quota.Burst))
@@ -84,7 +84,7 @@ func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *reque
 }
 
 // costOf returns the cost of a response, and notes if the expression has no price for it.
-func (e *Engine) costOf(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
+func (e *core) costOf(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
 	o := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
 	if o.Unpriced {
 		e.noteUnpriced(h, resp)
@@ -94,9 +94,9 @@ func (e *Engine) costOf(h *ResponseHold, req *request.Request, resp *request.Res
 
 // OnUnpriced sets the function that is called for each response whose usage makes the cost of a limit fail. Set it before the
 // first request.
-func (e *Engine) OnUnpriced(note func(q *request.Quota, model string)) { e.onUnpriced = note }
+func (e Inspector) OnUnpriced(note func(q *request.Quota, model string)) { e.onUnpriced = note }
 
-func (e *Engine) noteUnpriced(h *ResponseHold, resp *request.Response) {
+func (e *core) noteUnpriced(h *ResponseHold, resp *request.Response) {
 	e.failed.Add(1)
 	if e.onUnpriced != nil {
 		e.onUnpriced(h.Limit.Quota, resp.Usage.Model)

@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
-// counters gives the gossip protocol access to the store. Engine.mu must be held.
-type counters struct{ *Engine }
+// counters gives the gossip protocol access to the store. core.mu must be held.
+type counters struct{ *core }
 
 // Changed calls f for up to max shared counters that have had requests since the last call. If f returns false, the counter
 // stops being shared.
@@ -89,7 +89,7 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 	return 0, false
 }
 
-// params returns the rate and burst for one variant of limit id, or nil if this node does not share it. Engine.mu must be
+// params returns the rate and burst for one variant of limit id, or nil if this node does not share it. core.mu must be
 // held.
 func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.Params {
 	params, _, _ := c.Rule(now, id, variant)

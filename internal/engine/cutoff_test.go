@@ -23,7 +23,7 @@ func TestANodeLosesItsPeersOneByOne(t *testing.T) {
 					v.Members[i].State = gossip.Unreachable
 				}
 			}
-			p.nodes[node].SetView(p.Now(), v)
+			p.nodes[node].Driver().SetView(p.Now(), v)
 		}
 		toLone := func(_ int, address string) bool { return address == p.addrs[0] }
 

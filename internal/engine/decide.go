@@ -15,28 +15,20 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
-// Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
-// ans was used before for as many limits and descriptors. If another node must decide first, Decide
-// sends it a question, and denies the request.
-func (e *Engine) Decide(now limit.Instant, req *request.Request, ans *request.Answer) {
-	e.DecideOrWait(now, req, ans, nil)
+// Attempt is what a request keeps between its attempts to get a decision. Each field may be nil.
+type Attempt struct {
+	// Turn lets the request wait in the queues of its limits. If you give it up before it is decided, call EndTurn.
+	Turn *queueing.Turn
+
+	// Questions lets the owners of default limits approve the request. Cancel them after the last attempt.
+	Questions *approval.Request
+
+	// Waiter is woken when the caller should try again. Without one, a request that another node must decide first is denied.
+	Waiter lease.Waiter
 }
 
-// DecideOrWait is like Decide, but returns true if another node must decide first. Then nothing
-// is decided or charged. The engine wakes w when the caller should try again.
-func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *request.Answer, w lease.Waiter) (waits bool) {
-	return e.DecideInTurn(now, req, ans, nil, w)
-}
-
-// DecideInTurn decides a request that may wait in the queues of its limits. It returns true while the request waits for its
-// turn or for another node, and wakes w for the next attempt. Pass the same Turn in each attempt, or nil if the request must
-// not wait. If you give it up before it is decided, call EndTurn.
-func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, w lease.Waiter) (waits bool) {
-	return e.DecideAsking(now, req, ans, turn, nil, w)
-}
-
-// DecideAtOnce is like Decide, but returns false and decides nothing if another node should approve the request first. Then
-// use DecideAsking.
+// DecideAtOnce is the fast path of Decide, for a request that has no Attempt yet. It returns false and decides nothing if
+// another node should approve the request first. Then use Decide.
 func (e *Engine) DecideAtOnce(now limit.Instant, req *request.Request, ans *request.Answer) (decided bool) {
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
@@ -52,20 +44,26 @@ func (e *Engine) DecideAtOnce(now limit.Instant, req *request.Request, ans *requ
 	return !waits
 }
 
-// DecideAsking is DecideInTurn for a request that also waits for the approval of owners. Pass the same questions in
-// each attempt, and cancel them after the last one.
-func (e *Engine) DecideAsking(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, questions *approval.Request, w lease.Waiter) (waits bool) {
+// Decide decides a request, charges its limits, and fills in ans. It returns true instead if the request waits for its turn or
+// for another node. Then nothing is decided or charged: pass the same Attempt again when its Waiter is woken. With a nil Attempt,
+// the request never waits.
+//
+// Decide does not allocate memory if ans was used before for as many limits and descriptors.
+func (e *Engine) Decide(now limit.Instant, req *request.Request, ans *request.Answer, a *Attempt) (waits bool) {
+	if a == nil {
+		a = &Attempt{}
+	}
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
-	s.questions = questions
+	s.questions = a.Questions
 	if e.match(now, req, ans, s) {
 		if s.rules.Queues {
-			s.turn = turn
+			s.turn = a.Turn
 		}
-		waits = e.decideMatches(now, s, ans, nil, w)
+		waits = e.decideMatches(now, s, ans, nil, a.Waiter)
 		s.turn = nil
 	}
 	e.endAttempt(s, ans, waits)
@@ -77,7 +75,7 @@ func (e *Engine) DecideAsking(now limit.Instant, req *request.Request, ans *requ
 
 // endAttempt cleans up after each attempt to decide a request. Only the last attempt saves the readable names of the clients,
 // and counts the expressions that have failed.
-func (e *Engine) endAttempt(s *scratch, ans *request.Answer, waits bool) {
+func (e *core) endAttempt(s *scratch, ans *request.Answer, waits bool) {
 	if s.names.Len() > 0 {
 		e.keepNames(s, ans, waits)
 	}
@@ -91,7 +89,7 @@ func (e *Engine) endAttempt(s *scratch, ans *request.Answer, waits bool) {
 
 // match finds the limits that apply to a request, stores them in s.matched, and reports whether there are any. If the request
 // has conflicting headers or a value that a limit cannot read, match writes a denial to ans and returns false.
-func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch) bool {
+func (e *core) match(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch) bool {
 	domain := s.domainOf(e.meters.rules(), req)
 	if domain == nil {
 		return false
@@ -106,9 +104,13 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	s.matcher.Now = now
 	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
 	if s.matcher.WithoutTable > 0 {
-		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
+		if s.isDryRun {
+			e.decideWithoutTable(now, s, e.lease.HasShare)
+		} else {
+			e.withoutTable.Add(uint64(s.matcher.WithoutTable))
+			e.decideWithoutTable(now, s, e.lease.TakeShare)
+		}
 		s.matcher.WithoutTable = 0
-		e.decideWithoutTable(now, s, e.lease.TakeShare)
 		// Do not wait for approvals, because a second attempt would charge this node's share (TakeShare) again.
 		s.questions = nil
 	}
@@ -141,7 +143,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 //
 // The two fast paths are for requests whose counters are all in the store, and need no approval. All other requests first
 // wait their turn, if they have to, and then ask each backend.
-func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
+func (e *core) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
 	s.waiting = s.questions
 	if !e.backends.needsApproval(now, s) {
 		s.questions = nil
@@ -171,7 +173,7 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answe
 
 // decide charges the gathered matches through their backends, updates queues, bans and statistics, and fills in ans. It returns
 // true if the request must wait and try again. Pass allowed=false if the request is already denied, for example by a ban.
-func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
+func (e *core) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
 	outcome := e.backends.takeAll(now, s, &e.queues, allowed, w)
 	ans.WaitedForSlot = s.waitedForSlot
 	if outcome == outcomePending {
@@ -211,35 +213,18 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 
 // Try is a dry run: it fills in ans as Decide does, but charges and counts nothing. For each of ans.Applied, it returns the
 // node that alone knows the exact count, or "" if there is none or it is unknown.
-func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
+func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	domain := s.domainOf(e.meters.rules(), req)
-	if domain == nil {
+	s.isDryRun = true
+	if !e.match(now, req, ans, s) {
 		return nil
 	}
-	ans.KnownDomain = true
-	conflicts := conflictsOf(domain, req)
-	if conflicts.exist() && refuseConflict(domain, conflicts, ans) {
-		return nil
+	allowed := e.peek(now, s)
+	if !allowed {
+		e.backends.reread(now, s)
 	}
-	s.matcher.Now = now
-	s.matched, _ = s.matcher.Match(domain, s.rules.Seed, req, s.matched)
-	s.addShadowRefusals(conflicts)
-	if s.refuseUnreadable(ans) {
-		return nil
-	}
-	e.decideWithoutTable(now, s, e.lease.HasShare)
-	if s.rules.Paused {
-		s.pauseMatches()
-	}
-	if len(s.matched) > 0 {
-		allowed := e.peek(now, s)
-		if !allowed {
-			e.backends.reread(now, s)
-		}
-		s.answer(allowed, ans)
-	}
+	s.answer(allowed, ans)
 	for i := range s.matched {
 		owners = append(owners, e.backends.ownerOf(s.rules, &s.matched[i]))
 	}
@@ -247,7 +232,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 }
 
 // peek reports whether a request would be admitted, and notes each limit's decision in s.results. It charges nothing.
-func (e *Engine) peek(now limit.Instant, s *scratch) bool {
+func (e *core) peek(now limit.Instant, s *scratch) bool {
 	allowed := e.backends.peekAll(now, s, e.gather(now, s))
 	applyBans(&s.decision)
 	return allowed
@@ -255,7 +240,7 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 
 // gather prepares a decision: it resets s.results, and hands each match to the backend that will charge it. It returns false if
 // an enforced limit denies the request regardless of any counter, for example because of a ban.
-func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
+func (e *core) gather(now limit.Instant, s *scratch) (allowed bool) {
 	s.reset()
 	for i := range s.matched {
 		m := &s.matched[i]
@@ -311,7 +296,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 
 // meter looks up the meter of a match, its kind (which selects the backend), and its record rule, which is nil without
 // records.
-func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge) (account.Ref, ruleset.Kind, *record.Rule) {
+func (e *core) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge) (account.Ref, ruleset.Kind, *record.Rule) {
 	switch {
 	case m.Deny:
 		return e.limitRef(m), ruleset.Banned, nil
@@ -331,7 +316,7 @@ func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge)
 
 // limitRef returns the meter whose statistics count a match that is always denied or unlimited. Such an override has no
 // meter, so it uses that of the limit's own rate. The result is noRef if there is none.
-func (e *Engine) limitRef(m *match.Charge) account.Ref {
+func (e *core) limitRef(m *match.Charge) account.Ref {
 	if ref, ok := e.store.Ref(m.Limit, 0); ok && m.Own == nil {
 		return ref
 	}
@@ -340,7 +325,7 @@ func (e *Engine) limitRef(m *match.Charge) account.Ref {
 
 // passQueues lets a request wait in the queues of its limits. It returns waits=true if the request cannot be decided yet.
 // Otherwise allowed is false if a queue has refused the request.
-func (e *Engine) passQueues(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
+func (e *core) passQueues(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
 	defer func() { s.refusals = s.refusals[:0] }()
 	if e.queues.judgeShadows(now, s) {
 		e.gather(now, s)

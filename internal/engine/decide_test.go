@@ -16,7 +16,7 @@ func TestNothingIsLimitedWithoutPolicies(t *testing.T) {
 	if got := ask(e, start, client("a")); got.Outcome != request.NotLimited || got.KnownDomain {
 		t.Errorf("before the first policy: %+v", got)
 	}
-	e.SetPolicy(start, compile(t, total("all", 1, "1s")))
+	e.Driver().SetPolicy(start, compile(t, total("all", 1, "1s")))
 	req := client("a")
 	req.Domain = "other"
 	if got := ask(e, start, req); got.Outcome != request.NotLimited || got.KnownDomain {
@@ -248,7 +248,7 @@ func TestUsageIsCountedByLimit(t *testing.T) {
 	admitted(e, start, client("a"), 15)
 	admitted(e, start, client("friend"), 7)
 	admitted(e, start, client("banned"), 3)
-	got := e.Report().Usage[snapshot.Meters[0].Limit]
+	got := e.Inspector().Report().Usage[snapshot.Meters[0].Limit]
 	if got.Active != 1 || got.Admitted != 17 || got.Limited != 8 {
 		t.Errorf("Usage = %+v, want 1 active key, 10+7 admitted, 5+3 limited", got)
 	}
@@ -261,7 +261,7 @@ func TestALimitAppliesIfItsExpressionFails(t *testing.T) {
 	if n := admitted(e, start, client("a"), 3); n != 1 {
 		t.Errorf("%d requests were admitted, want 1", n)
 	}
-	if got := e.Report().Failed; got != 3 {
+	if got := e.Inspector().Report().Failed; got != 3 {
 		t.Errorf("Failed = %d, want 3", got)
 	}
 }

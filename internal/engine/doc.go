@@ -6,8 +6,8 @@
 // The engine never blocks either: if another node has
 // to answer first, a method says that the request waits, and wakes its caller to try again. Package call does that waiting.
 //
-// A front end uses DecideAtOnce, and DecideAsking for a request that may wait. It uses Reserve instead if the request takes
-// holds. Decide, DecideOrWait and DecideInTurn are DecideAsking with fewer arguments, for simulations and replays.
+// A front end uses Engine: DecideAtOnce, and Decide for a request that may wait. It uses Reserve instead if the request takes
+// holds. The other kinds of caller use Driver, Storage and Inspector.
 //
 // Three packages share the counts. Package gossip shares estimates for short rates, and package lease makes a limit exact.
 // Package record stores the usage of long limits, such as a monthly quota, as one entry for each process that has charged it.
@@ -17,20 +17,19 @@
 //
 // Alice may send 10 requests a second with sharing Gossip, and 1,000 a month with sharing Exact. Her request takes these steps:
 //
-//  1. Engine.match finds both limits, and hashes her key for each. Each result is a match.
-//  2. Engine.gather gives each match to the backend for its kind of limit, see backend.go.
+//  1. core.match finds both limits, and hashes her key for each. Each result is a match.
+//  2. core.gather gives each match to the backend for its kind of limit, see backend.go.
 //  3. This node has not leased any of her monthly tokens yet. So the backend for Exact asks the counter's owner, which is the one
-//     node that keeps her count. DecideAsking returns true, which means that the request waits.
+//     node that keeps her count. Decide returns true, which means that the request waits.
 //  4. The owner's answer arrives in Receive, which wakes the caller. The request begins again at step 1.
 //  5. Now both backends take a token. If the second had denied, the first would have undone its charge.
 //
-// Engine.decideMatches chooses between this path and two shortcuts for requests that need only the counters in the store.
+// core.decideMatches chooses between this path and two shortcuts for requests that need only the counters in the store.
 //
 // # A small limit
 //
 // If Alice's limit of 10 requests a second leaves the field sharing unset, the key's owner approves each request before it takes
-// any tokens, see approval.go. That needs a caller that keeps the questions between attempts, and uses DecideAsking. Decide and
-// DecideOrWait never ask.
+// any tokens, see approval.go. That needs a caller that keeps the questions between attempts, in Attempt.Questions.
 //
 // # A queued request
 //
@@ -70,6 +69,6 @@
 //
 // # Locks
 //
-// Engine.mu guards the protocols, and methods that end in Locked need it. The store, the leases and the records have locks of
+// core.mu guards the protocols, and methods that end in Locked need it. The store, the leases and the records have locks of
 // their own, so a decision without holds or slots does not take it.
 package engine

@@ -62,10 +62,10 @@ type Options struct {
 	Incarnation uint64
 
 	// KeepOwn tracks the tokens that clients use at this node, and the changes of holds, so that a storage can fetch them
-	// with TakeOwn and TakeHolds.
+	// with Storage.Changes.
 	KeepOwn bool
 
-	// KeepLevels lists the levels of counters without records, for TakeLevels. It needs KeepOwn.
+	// KeepLevels lists the levels of counters without records, for Storage.Changes. It needs KeepOwn.
 	KeepLevels bool
 
 	// KeepRecords lists the changes of usage records, see Engine.Records. TakeOwn then omits their counters.
@@ -96,9 +96,30 @@ type Options struct {
 	Hurry func()
 }
 
-// Engine is one node. It is safe for concurrent use. Front ends call Decide, and drivers call the
-// methods that take the time or an Outbox. Create one with New.
-type Engine struct {
+// Engine is one node, as front ends see it: it decides requests, and ends their holds. Each other kind of caller has a type of
+// its own for the same node. All are safe for concurrent use. Create one with New.
+type Engine struct{ core }
+
+// Driver is a node as its driver sees it, which gives it the time, the frames of peers, the view of the pool and the policies.
+type Driver struct{ *core }
+
+// Storage is a node as a storage sees it, which saves and restores its counts and their hash seed.
+type Storage struct{ *core }
+
+// Inspector is a node as operators see it: its statistics, dry runs, and the counters of single clients.
+type Inspector struct{ *core }
+
+// Driver returns the node for its driver.
+func (e *Engine) Driver() Driver { return Driver{&e.core} }
+
+// Storage returns the node for a storage.
+func (e *Engine) Storage() Storage { return Storage{&e.core} }
+
+// Inspector returns the node for operators.
+func (e *Engine) Inspector() Inspector { return Inspector{&e.core} }
+
+// core is the state of a node. Its few exported methods are for every kind of caller.
+type core struct {
 	savesRecords bool
 	store        *account.Store
 	memory       *memquota.Plan
@@ -154,7 +175,8 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, memory: plan, savesRecords: o.KeepRecords}
+	node := &Engine{store: store, memory: plan, savesRecords: o.KeepRecords}
+	e := &node.core
 	e.scratches.New = func() any { return newScratch() }
 	e.meters = newMeterTable(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
@@ -195,7 +217,7 @@ func New(o Options) (*Engine, error) {
 	if o.Tallies {
 		e.protocols.start(o.Born, hitcount.Version)
 	}
-	return e, nil
+	return node, nil
 }
 
 // orNothing returns f, or for nil a function that does nothing.
@@ -210,9 +232,9 @@ func orNothing(f func()) func() {
 func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 
 // Room returns the memory quotas of this node: how many counters, records and holds each namespace and limit may have.
-func (e *Engine) Room() *memquota.Plan { return e.memory }
+func (e Storage) Room() *memquota.Plan { return e.memory }
 
-// MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return
+// MayWait reports whether a limit needs the owner of its counters or has a queue, so that Decide may return
 // true.
 func (e *Engine) MayWait() bool {
 	rules := e.meters.rules()

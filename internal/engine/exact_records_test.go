@@ -53,7 +53,7 @@ func (q *exactQuota) setView(node int, leaving ...int) {
 			m.State = gossip.Leaving
 		}
 	}
-	q.nodes[node].SetView(q.Now(), v)
+	q.nodes[node].Driver().SetView(q.Now(), v)
 }
 
 // send offers 1000 requests a second, each to one of some nodes. Afterwards some may still wait.
@@ -91,8 +91,8 @@ func (q *exactQuota) dropRecords(node int, d limit.Span) {
 	until := q.Now().Add(d)
 	q.Attach(q.addrs[node], func(from string, frame []byte) {
 		if frame[0] != record.Version || q.Now() >= until {
-			_ = e.Receive(q.Now(), from, frame, out) // frames from strangers are rejected
-			e.Flush(q.Now(), out)
+			_ = e.Driver().Receive(q.Now(), from, frame, out) // frames from strangers are rejected
+			e.Driver().Flush(q.Now(), out)
 		}
 	})
 }

@@ -44,8 +44,8 @@ func (p *waitingRequest) try(w lease.Waiter) {
 		return
 	}
 	if w == nil {
-		p.engine.Decide(p.Now(), p.req, &p.ans)
-	} else if p.engine.DecideOrWait(p.Now(), p.req, &p.ans, w) {
+		p.engine.Decide(p.Now(), p.req, &p.ans, nil)
+	} else if p.engine.Decide(p.Now(), p.req, &p.ans, &engine.Attempt{Waiter: w}) {
 		p.waits = true
 		return
 	}
@@ -140,7 +140,7 @@ func TestOwnerAndLeasedTokens(t *testing.T) {
 		t.Helper()
 		var keeps engine.Keeping
 		for i, e := range p.nodes {
-			k := e.Kept(p.Now(), named("client"), []string{"a"})
+			k := e.Inspector().Kept(p.Now(), named("client"), []string{"a"})
 			if k.By == "" || keeps.By != "" && k.By != keeps.By {
 				t.Fatalf("the owner is %[2]q according to node %[1]d, and %[3]q according to another node", i, k.By, keeps.By)
 			}
@@ -164,7 +164,7 @@ func TestOwnerAndLeasedTokens(t *testing.T) {
 	if k := by(); k.Lent != 0 {
 		t.Errorf("%d tokens are still leased 30 s after the last request", k.Lent)
 	}
-	if k := p.nodes[0].Kept(p.Now(), named("other"), []string{"a"}); k != (engine.Keeping{}) {
+	if k := p.nodes[0].Inspector().Kept(p.Now(), named("other"), []string{"a"}); k != (engine.Keeping{}) {
 		t.Errorf("for an unknown limit: %+v", k)
 	}
 }

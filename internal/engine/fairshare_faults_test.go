@@ -36,9 +36,9 @@ func (r *capacityRun) cutOff() {
 	lone := r.view(0)
 	for i := range lone.Members {
 		lone.Members[i].State = gossip.Unreachable
-		r.nodes[i+1].SetView(r.Now(), r.viewWith(i+1, 0, gossip.Unreachable))
+		r.nodes[i+1].Driver().SetView(r.Now(), r.viewWith(i+1, 0, gossip.Unreachable))
 	}
-	r.nodes[0].SetView(r.Now(), lone)
+	r.nodes[0].Driver().SetView(r.Now(), lone)
 }
 
 // breakLink drops all frames between two nodes.

@@ -50,7 +50,7 @@ func (r *idleRun) use(node, client int, tokens float64) {
 // usedAt returns the used part of a client's bucket, as one node sees it.
 func (r *idleRun) usedAt(node, client int) float64 {
 	name := policy.Name{Namespace: "shop", Policy: "web", Limit: "shared"}
-	_, reading, _ := r.nodes[node].Look(r.Now(), name, []string{fmt.Sprint("1-", client)})
+	_, reading, _ := r.nodes[node].Inspector().Look(r.Now(), name, []string{fmt.Sprint("1-", client)})
 	return float64(reading.ResetAfter) / float64(8760*limit.Hour)
 }
 
@@ -97,7 +97,7 @@ func (r *idleRun) showRunning(leaving ...int) {
 				v.Members = append(v.Members, m)
 			}
 		}
-		e.SetView(r.Now(), v)
+		e.Driver().SetView(r.Now(), v)
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *idleRun) remove(nodes ...int) {
 	r.showRunning(nodes...)
 	r.Run(2 * limit.Second)
 	for _, i := range nodes {
-		if !r.nodes[i].Left() {
+		if !r.nodes[i].Driver().Left() {
 			r.t.Fatalf("node %d has not left", i)
 		}
 		r.kill(i)

@@ -49,7 +49,7 @@ func TestFairShareAnswersTellTheTruth(t *testing.T) {
 		now := start
 		admits := func(at limit.Instant, name string, cost limit.Amount) bool {
 			var ans request.Answer
-			e.Try(at, requestOf(name, cost), &ans)
+			e.Inspector().Try(at, requestOf(name, cost), &ans)
 			return ans.Outcome == request.Admitted
 		}
 		for range 25 {
@@ -57,7 +57,7 @@ func TestFairShareAnswersTellTheTruth(t *testing.T) {
 			name := fmt.Sprint(rapid.IntRange(0, 4).Draw(rt, "client"))
 			cost := limit.Amount(rapid.IntRange(0, 4000).Draw(rt, "cost"))
 			var tried request.Answer
-			e.Try(now, requestOf(name, cost), &tried)
+			e.Inspector().Try(now, requestOf(name, cost), &tried)
 			v := ask(e, now, requestOf(name, cost)).Verdict
 			switch {
 			case v != tried.Verdict:
@@ -82,7 +82,7 @@ func TestFairShareInModeShadow(t *testing.T) {
 	e := newEngine(t, snapshot)
 	tokens := drain(e, "a")
 	wantTokens(t, "would be admitted", tokens, 8000, 10_000)
-	if u := e.Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != int64(tokens) || u.Limited != 100_000-u.Admitted {
+	if u := e.Inspector().Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != int64(tokens) || u.Limited != 100_000-u.Admitted {
 		t.Errorf("the usage is %+v, want %d admitted and the rest limited", u, tokens)
 	}
 	if ask(e, start, requestOf("b", 5000)).Outcome == request.Denied {
@@ -99,7 +99,7 @@ func TestADenialByTheTotalChargesNoOtherLimit(t *testing.T) {
 		tokens := drain(e, "a")
 		wantTokens(t, "admitted with charge "+charge, tokens, 8000, 10_000)
 		other := snapshot.Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: "other"})
-		wantTokens(t, "the other limit counts", limit.Amount(e.Report().Usage[other.ID].Admitted), tokens, tokens)
+		wantTokens(t, "the other limit counts", limit.Amount(e.Inspector().Report().Usage[other.ID].Admitted), tokens, tokens)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestSettlementsCorrectTheTotal(t *testing.T) {
 func TestTheTotalSurvivesAChangeOfThePolicy(t *testing.T) {
 	e := newEngine(t, compile(t, hourly()))
 	used := drain(e, "a")
-	e.SetPolicy(start, compile(t, capacityOf(20_000, "1h", 0)))
+	e.Driver().SetPolicy(start, compile(t, capacityOf(20_000, "1h", 0)))
 	wantTokens(t, "admitted in all", used+drain(e, "b"), 16_000, 20_000)
 }
 
@@ -145,14 +145,14 @@ func TestTheTotalSurvivesARestartWithStorage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.SetPolicy(start, compile(t, hourly()))
+		e.Driver().SetPolicy(start, compile(t, hourly()))
 		return e
 	}
 	before, after := boot(), boot()
 	used := drain(before, "a")
-	before.TakeOwn(func(o *account.Own) {
+	before.Storage().TakeOwn(func(o *account.Own) {
 		id := estimate.ID{Key: o.Key, Limit: o.Limit, Variant: o.Variant}
-		after.ChargeAgain(start, id, func(*decide.Params) limit.Amount { return o.Tokens }, false)
+		after.Storage().ChargeAgain(start, id, func(*decide.Params) limit.Amount { return o.Tokens }, false)
 	})
 	wantTokens(t, "admitted in all", used+drain(after, "b"), 8000, 10_000)
 }

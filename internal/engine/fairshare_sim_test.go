@@ -104,7 +104,7 @@ func TestFairShareWhileThePoolChanges(t *testing.T) {
 		began := p.Now()
 		p.serve(tenants...)
 		p.Run(10 * limit.Second)
-		owner := slices.IndexFunc(p.nodes, func(e *engine.Engine) bool { return len(e.Report().Shares) > 0 })
+		owner := slices.IndexFunc(p.nodes, func(e *engine.Engine) bool { return len(e.Inspector().Report().Shares) > 0 })
 		p.kill(owner)
 		p.Run(limit.Second)
 		p.announce()
@@ -124,7 +124,7 @@ func TestFairShareWhileThePoolChanges(t *testing.T) {
 func (p *pool) crowd(clients int, perSecond, seconds float64) (admitted float64) {
 	var ans request.Answer
 	for range int(perSecond * seconds) {
-		p.nodes[p.Rand().IntN(len(p.nodes))].Decide(p.Now(), client(fmt.Sprint("1-", p.Rand().IntN(clients))), &ans)
+		p.nodes[p.Rand().IntN(len(p.nodes))].Decide(p.Now(), client(fmt.Sprint("1-", p.Rand().IntN(clients))), &ans, nil)
 		if ans.Outcome == request.Admitted {
 			admitted++
 		}
@@ -160,7 +160,7 @@ func TestFairShareBesideAnOrdinaryLimit(t *testing.T) {
 			p := newPoolFor(t, 2*clients, seed, 3, lan, compile(t, l))
 			p.crowd(clients, demand*float64(clients), 12)
 			for _, e := range p.nodes {
-				memory += float64(e.Report().Store.Bytes)
+				memory += float64(e.Inspector().Report().Store.Bytes)
 			}
 			return memory, float64(p.Bytes)
 		}

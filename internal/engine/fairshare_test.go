@@ -27,9 +27,9 @@ func TestFairShareShowsTokens(t *testing.T) {
 		t.Fatalf("%d are left after 10 of 100 (%v)", ans.Verdict.Remaining, err)
 	}
 	e.AskHold(start, hold.Ask{Op: hold.Settle, Hold: reservation.Hold, Number: 9, Cost: 30}, nil)
-	_, reading, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "shared"}, []string{"a"})
-	e.Try(start, costing(5), &ans)
-	usage := e.Report().Usage[snapshot.Meters[0].Limit]
+	_, reading, _ := e.Inspector().Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "shared"}, []string{"a"})
+	e.Inspector().Try(start, costing(5), &ans)
+	usage := e.Inspector().Report().Usage[snapshot.Meters[0].Limit]
 	if reading.Remaining != 51 || ans.Verdict.Remaining != 46 || usage.Admitted != 30 || usage.Limited != 101 {
 		t.Errorf("after a real cost of 30: %d left, %d after 5 more, usage %+v", reading.Remaining, ans.Verdict.Remaining, usage)
 	}
@@ -112,7 +112,7 @@ func TestFairShareOfRequestsInFlight(t *testing.T) {
 		}
 		s.Run(limit.Second)
 		check("after 1 s")
-		s.kill(slices.IndexFunc(s.nodes, func(e *engine.Engine) bool { return len(e.Report().Shares) > 0 }))
+		s.kill(slices.IndexFunc(s.nodes, func(e *engine.Engine) bool { return len(e.Inspector().Report().Shares) > 0 }))
 		s.announce()
 		s.Run(slotTimeout + 2*limit.Second)
 		check("after a crash")

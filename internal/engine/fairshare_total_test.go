@@ -51,7 +51,7 @@ func (r *capacityRun) send(node int, name string, cost limit.Amount) bool {
 	for node < 0 || r.nodes[node] == nil {
 		node = r.Rand().IntN(len(r.nodes))
 	}
-	r.nodes[node].Decide(r.Now(), requestOf(name, cost), &r.ans)
+	r.nodes[node].Decide(r.Now(), requestOf(name, cost), &r.ans, nil)
 	if r.ans.Outcome == request.Admitted && cost > 0 {
 		r.admissions = append(r.admissions, admission{r.Now(), float64(cost)})
 	}

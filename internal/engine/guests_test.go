@@ -21,7 +21,7 @@ func withGuests(t testing.TB) (e *engine.Engine, join func(guests int)) {
 			name := fmt.Sprint("envoy-", i)
 			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Guest: true})
 		}
-		p.nodes[0].SetView(p.Now(), v)
+		p.nodes[0].Driver().SetView(p.Now(), v)
 	}
 }
 

@@ -48,9 +48,9 @@ func newEngine(t testing.TB, snapshot *policy.Snapshot) *engine.Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(start, gossip.View{})
+	e.Driver().SetView(start, gossip.View{})
 	if snapshot != nil {
-		e.SetPolicy(start, snapshot)
+		e.Driver().SetPolicy(start, snapshot)
 	}
 	return e
 }
@@ -66,7 +66,7 @@ func client(key string) *request.Request {
 // ask decides one request.
 func ask(e *engine.Engine, now limit.Instant, req *request.Request) *request.Answer {
 	var ans request.Answer
-	e.Decide(now, req, &ans)
+	e.Decide(now, req, &ans, nil)
 	return &ans
 }
 

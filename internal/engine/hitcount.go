@@ -7,11 +7,11 @@ import (
 )
 
 // Tallies counts as envoyproxy/ratelimit does, apart from the policies. It is safe for concurrent use.
-type Tallies struct{ e *Engine }
+type Tallies struct{ e *core }
 
 // Tallies gives access to the hit counts, which emulate the counters of envoyproxy/ratelimit. The engine must have been
 // created with Options.Tallies.
-func (e *Engine) Tallies() Tallies { return Tallies{e} }
+func (e *core) Tallies() Tallies { return Tallies{e} }
 
 // Key hashes the parts that identify a hit count, and the length of its window, into its key.
 func (t Tallies) Key(per limit.Span, parts []string) limit.Key {
@@ -55,7 +55,7 @@ func (t Tallies) WithNode(f func(*hitcount.Node)) {
 
 // wakeForHitsLocked asks the driver for a Tick if calls have just begun to wait for hit counts. hadWaiters says whether any
 // were waiting before.
-func (e *Engine) wakeForHitsLocked(now limit.Instant, hadWaiters bool) {
+func (e *core) wakeForHitsLocked(now limit.Instant, hadWaiters bool) {
 	if !hadWaiters && e.hitCounts.HasWaiters(now) {
 		e.requestTick()
 	}

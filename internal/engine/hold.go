@@ -42,7 +42,7 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 // keepResponseHolds hands the response holds of a reservation to their owners, one after another. It skips tickets, which are
 // in their records already. After hold.Waiting, the next call continues where this one stopped; hold.Full means that memory
 // is lacking.
-func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
+func (e *core) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
 	for ; r.grant.delivered < len(r.grant.responses); r.grant.delivered++ {
 		h := &r.grant.responses[r.grant.delivered]
 		if h.IsTicket {
@@ -97,14 +97,14 @@ type HoldStats struct {
 	Refused uint64 // reservations that got ErrTooManyHolds at this node
 }
 
-func (e *Engine) holdStatsLocked(records *record.Stats) HoldStats {
+func (e *core) holdStatsLocked(records *record.Stats) HoldStats {
 	open, expired := e.holds.Reservations()
 	return HoldStats{Open: open + records.OpenHolds, Expired: expired + records.ExpiredHolds, Refused: e.refusedHolds.Load()}
 }
 
 // keepReservation asks the owner to store a new hold. If the owner is unreachable or does not answer, this node stores the
 // hold itself, and hands it over later. The result is hold.Full if there is no memory for the hold.
-func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
+func (e *core) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.holds.open(now)
 	defer e.holds.close()
 	if !e.holds.Unreachable(now, a.Hold) {
@@ -121,7 +121,7 @@ func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) h
 // decideHold decides the request of a reservation. If it is admitted, r gets what is needed to settle or undo its charges. It
 // returns true if the request must wait and try again, and an error if there is no room for its holds. A request without holds
 // does not allocate.
-func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
+func (e *core) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
 	ans.Reserves = true
 	s, kept := ans.Work.(*scratch)
@@ -191,7 +191,7 @@ func (s *scratch) endReservation() {
 
 // reserveMatches decides a reservation whose limits have been matched. The plans say for each match whether its charge is
 // final, or an estimate that a settlement will replace. They are nil if the request needs no holds.
-func (e *Engine) reserveMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
+func (e *core) reserveMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
 	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r)
 	if r.SlotsOnly && !estimates && !s.takesSlots() && !r.Stage.defers() {
@@ -218,7 +218,7 @@ func (e *Engine) checkRoom(now limit.Instant, r *Reservation) error {
 }
 
 // undoReservation returns the tokens and slots of a request whose hold cannot be made.
-func (e *Engine) undoReservation(now limit.Instant, charges []charge, h hold.Handle) {
+func (e *core) undoReservation(now limit.Instant, charges []charge, h hold.Handle) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, id := range h.IDs()[1:] {
@@ -252,7 +252,7 @@ func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Resu
 
 // correctAllLocked charges or refunds the difference between estimate and real cost for each hold that has just ended. It also
 // adds the real costs to their limits' averages.
-func (e *Engine) correctAllLocked(now limit.Instant) {
+func (e *core) correctAllLocked(now limit.Instant) {
 	for _, c := range e.holds.TakeCorrections() {
 		if c.Cost > 0 {
 			e.costs.Observe(c.Counter.Limit, c.Cost)

@@ -29,7 +29,7 @@ func newLone(t *testing.T, limits ...policy.Limit) *lone {
 func (e *lone) wait(d limit.Span) {
 	for end := e.now.Add(d); e.now < end; {
 		e.now = min(end, e.now.Add(100*limit.Millisecond))
-		e.Tick(e.now, nil)
+		e.Driver().Tick(e.now, nil)
 	}
 }
 

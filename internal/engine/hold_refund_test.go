@@ -76,7 +76,7 @@ func TestASettlementCountsAfterOverridesHaveMoved(t *testing.T) {
 			e := newLone(t, plans(sharing, "former", "a"))
 			ask(e.Engine, e.now, costing(4000))
 			id, _ := e.reserve(costing(500))
-			e.SetPolicy(e.now, compile(t, plans(sharing, after...)))
+			e.Driver().SetPolicy(e.now, compile(t, plans(sharing, after...)))
 			e.settle(id, 900)
 			e.wait(5 * limit.Second)
 			if e.left() != 100 {
@@ -91,15 +91,15 @@ func TestStoredTokensCountAfterOverridesHaveMoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before.SetView(start, gossip.View{})
-	before.SetPolicy(start, compile(t, plans(policy.Gossip, "former", "a")))
+	before.Driver().SetView(start, gossip.View{})
+	before.Driver().SetPolicy(start, compile(t, plans(policy.Gossip, "former", "a")))
 	ask(before, start, costing(4900))
 	var id estimate.ID
-	before.TakeOwn(func(o *account.Own) { id = estimate.ID{Key: o.Key, Limit: o.Limit, Variant: o.Variant} })
+	before.Storage().TakeOwn(func(o *account.Own) { id = estimate.ID{Key: o.Key, Limit: o.Limit, Variant: o.Variant} })
 	for _, sharing := range sharings {
 		for _, after := range [][]string{{"a"}, {"a", "former"}} {
 			e := newLone(t, plans(sharing, after...))
-			e.ChargeAgain(e.now, id, func(*decide.Params) limit.Amount { return 4900 }, false)
+			e.Storage().ChargeAgain(e.now, id, func(*decide.Params) limit.Amount { return 4900 }, false)
 			e.wait(5 * limit.Second)
 			if e.left() != 100 {
 				t.Errorf("%v, overrides %v: %d tokens are left, want 100", sharing, after, e.left())

@@ -150,7 +150,7 @@ func TestReserveAndSettle(t *testing.T) {
 			w.kill(int(seed))
 			for i, e := range w.nodes {
 				if e != nil {
-					e.SetView(w.Now(), without(w.view(i), w.addrs[seed]))
+					e.Driver().SetView(w.Now(), without(w.view(i), w.addrs[seed]))
 				}
 			}
 			w.Run(15 * limit.Second)
@@ -234,7 +234,7 @@ func TestReservationsAreReportedAtOnce(t *testing.T) {
 	p.kill(0)
 	for i := range p.nodes {
 		if i > 0 {
-			p.nodes[i].SetView(p.Now(), without(p.view(i), p.addrs[0]))
+			p.nodes[i].Driver().SetView(p.Now(), without(p.view(i), p.addrs[0]))
 		}
 	}
 	p.Run(limit.Second)

@@ -68,7 +68,7 @@ func (s *scratch) chargesTokens(i int) bool {
 
 // dropHolds ends the holds that shadow limits have taken for a denied request. The tokens stay charged, except that estimates
 // of response costs are refunded, because there will be no response.
-func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
+func (e *core) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	for i, p := range plans {
 		m := &s.matched[i]
 		result := &s.results[i]
@@ -89,7 +89,7 @@ func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 
 // noteCharges marks a reservation as admitted, and stores in r.grant what is needed to settle or undo it: its tickets,
 // response holds, reserved tokens, final charges and slots.
-func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request, r *Reservation, plans []holdPlan) {
+func (e *core) noteCharges(now limit.Instant, s *scratch, req *request.Request, r *Reservation, plans []holdPlan) {
 	r.state = reservationAdmitted
 	r.grant.limit = s.firstLimit()
 	undoable := s.reserves() || r.Stage.defers() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })

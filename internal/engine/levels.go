@@ -1,12 +1,16 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
@@ -37,9 +41,50 @@ func (l *levelList) add(id estimate.ID, p *decide.Params, exact bool, c record.L
 	l.changes = append(l.changes, c)
 }
 
-// TakeLevels returns the levels of counters without records, for the storage: those that have changed since its last call, or
-// with all set, every one.
-func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
+// Scope says which counters Changes returns.
+type Scope uint8
+
+// The scopes.
+const (
+	ChangedLevels Scope = iota // the levels that have changed since the last call
+	AllLevels
+	OwnCharges // what clients have used at this node since the last call, instead of levels
+)
+
+// Changes is what a storage has to write for the counters without records, and for the holds.
+type Changes struct {
+	Levels []record.LevelChange
+	Holds  []HoldChange
+}
+
+// HoldChange is a hold that has changed. Its Value is for RestoreHold, or nil if the hold should be deleted from storage.
+type HoldChange struct {
+	ID    hold.ID
+	Value []byte
+}
+
+// Changes returns what has changed since its last call, for a storage whose keys are hashed with seed. It returns false if the
+// pool has another seed by now, so that the engine has emptied its counters.
+func (e Storage) Changes(now limit.Instant, seed gossip.Seed, scope Scope) (c Changes, ok bool) {
+	if e.Seed() != seed {
+		return Changes{}, false
+	}
+	if scope == OwnCharges {
+		c.Levels = e.takeCharges(now)
+	} else {
+		c.Levels = e.takeLevels(now, scope == AllLevels)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.gossip.Seed() != seed {
+		return Changes{}, false
+	}
+	e.holds.TakeChanges(now, func(id hold.ID, value []byte) { c.Holds = append(c.Holds, HoldChange{id, slices.Clone(value)}) })
+	return c, true
+}
+
+// takeLevels returns the levels that have changed since its last call, or with all set, every one.
+func (e *core) takeLevels(now limit.Instant, all bool) []record.LevelChange {
 	l := levelList{now: now, rules: map[levelRule]*record.Rule{}}
 	e.store.TakeSamples(now, all, func(s account.Sample) {
 		c := record.LevelChange{Level: record.Level{State: s.State, Unshared: float64(s.Unreported), Local: s.Local}}
@@ -63,8 +108,8 @@ func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
 	return l.changes
 }
 
-// TakeCharges returns what clients have used at this node since the last call of either TakeLevels or TakeCharges.
-func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
+// takeCharges returns what clients have used at this node since the last call of this method or of takeLevels.
+func (e *core) takeCharges(now limit.Instant) []record.LevelChange {
 	l := levelList{now: now, rules: map[levelRule]*record.Rule{}}
 	rules := e.meters.rules()
 	e.store.TakeOwn(func(o *account.Own) {
@@ -81,7 +126,7 @@ func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
 
 // StoredRule returns the rate that now applies to a counter loaded from storage, given its limit ID and variant. The rule is nil
 // if the limit is gone or now counts slots. local is true if the counter is private to this node.
-func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
+func (e Storage) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	current, ref, ok := e.meters.storedMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
@@ -96,7 +141,7 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 
 // MergeLevel restores a counter without a record from storage: the counter takes level l if l has fewer tokens left. It is
 // safe to repeat, at any node. In a minority partition, the level of an Exact counter does not reach its owner.
-func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
+func (e Storage) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	id, ref, ok := e.meters.storedMeterLocked(now, e.meters.counterOf(key, l.Rule))
@@ -113,7 +158,7 @@ func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 }
 
 // OwnsLevel reports whether this node is the owner of a counter without a record.
-func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
+func (e Inspector) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	v := e.protocols.view
@@ -126,7 +171,7 @@ func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 
 // AwaitVolumes tells a restarting node how many enforcers with volumes its pool had, so that it waits for their stored
 // counts. Call it before the first SetView, and VolumeLoaded afterwards.
-func (e *Engine) AwaitVolumes(enforcers int) {
+func (e Storage) AwaitVolumes(enforcers int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.AwaitVolumes(enforcers)
@@ -134,7 +179,7 @@ func (e *Engine) AwaitVolumes(enforcers int) {
 
 // AwaitCheckpoint tells a starting node that its pool may have usage in a checkpoint. Call it before the first SetView, and
 // VolumeLoaded afterwards.
-func (e *Engine) AwaitCheckpoint() {
+func (e Storage) AwaitCheckpoint() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.AwaitCheckpoint()
@@ -142,14 +187,14 @@ func (e *Engine) AwaitCheckpoint() {
 
 // AwaitedVolumes reports whether the pool waits for this node's own volume or checkpoint, and whether it waits for any. It does
 // not wait for a node that has found it running.
-func (e *Engine) AwaitedVolumes() (own, some bool) {
+func (e Storage) AwaitedVolumes() (own, some bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.AwaitedVolumes()
 }
 
 // ResumeSeed gives the pool the hash seed of its checkpoint, unless this node has found it running or has usage of its own.
-func (e *Engine) ResumeSeed(now limit.Instant, seed match.Seed) {
+func (e Storage) ResumeSeed(now limit.Instant, seed match.Seed) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.records.Len() == 0 {
@@ -161,7 +206,7 @@ func (e *Engine) ResumeSeed(now limit.Instant, seed match.Seed) {
 
 // VolumeLoaded tells the node that the counts on its own volume are loaded. After AwaitVolumes, it may still wait for those
 // of other enforcers.
-func (e *Engine) VolumeLoaded(now limit.Instant) {
+func (e Storage) VolumeLoaded(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.VolumeLoaded(now)

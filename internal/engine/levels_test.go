@@ -12,7 +12,7 @@ func TestAStoredCounterGetsThePresentRateAndSharing(t *testing.T) {
 		l.Sharing = sharing.String()
 		snapshot := compile(t, l)
 		meter := &snapshot.Meters[0]
-		rule, isLocal := newEngine(t, snapshot).StoredRule(start, meter.Limit, 0)
+		rule, isLocal := newEngine(t, snapshot).Storage().StoredRule(start, meter.Limit, 0)
 		if rule.Params != meter.Params || rule.Exact != (sharing == policy.Exact) || isLocal != (sharing == policy.Local) {
 			t.Errorf("sharing %v: the rule is %+v, and local is %v", sharing, rule, isLocal)
 		}

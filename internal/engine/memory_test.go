@@ -30,8 +30,8 @@ func checkAMillionClients(t *testing.T, per string, most float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetPolicy(start, snapshot)
-	e.SetView(start, gossip.View{})
+	e.Driver().SetPolicy(start, snapshot)
+	e.Driver().SetView(start, gossip.View{})
 	headers := &oneHeader{}
 	req := &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Headers: headers}}
 	var ans request.Answer
@@ -39,13 +39,13 @@ func checkAMillionClients(t *testing.T, per string, most float64) {
 	for i := range clients {
 		if i%10_000 == 0 { // 500,000 new clients a second
 			now = now.Add(20 * limit.Millisecond)
-			e.Tick(now, nowhere{})
+			e.Driver().Tick(now, nowhere{})
 		}
 		headers.value = fmt.Sprint("client-", i)
-		e.Decide(now, req, &ans)
+		e.Decide(now, req, &ans, nil)
 	}
 	grown := float64(memory.Live()-before) / 1e6
-	if keys := e.Report().Store.Keys; keys != clients {
+	if keys := e.Inspector().Report().Store.Keys; keys != clients {
 		t.Fatalf("%d counters, want %d", keys, clients)
 	}
 	t.Logf("1M active clients: %.1f MB of heap", grown)

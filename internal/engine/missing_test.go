@@ -63,7 +63,7 @@ func TestOnUnreachableDecidesAnExactQuotaWithoutItsStoredCounts(t *testing.T) {
 				t.Errorf("%s (only the owner: %t) has counted %d of 60 tokens", c.what, onlyOwner, billed)
 			}
 			for _, e := range p.nodes {
-				e.NoteStoredRecords(e.Seed().Value)
+				e.Storage().NoteStoredRecords(e.Seed().Value)
 			}
 			p.Run(2 * limit.Second)
 			if got := p.admits(client("a"), 60, 20*limit.Millisecond); got != 60 {

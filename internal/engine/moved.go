@@ -67,7 +67,7 @@ func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w
 
 // closeMovedTicket writes the receipt for a ticket that was settled as a token hold. The bill needs it, and so does the quota
 // if the limit gets its records back.
-func (e *Engine) closeMovedTicket(now limit.Instant, t *record.Ticket, cost limit.Amount) {
+func (e *core) closeMovedTicket(now limit.Instant, t *record.Ticket, cost limit.Amount) {
 	if e.meters.rules().Records(t.Rule().Limit, 0) { // the hold's owner has added the difference to the record
 		cost = t.Estimate()
 	}

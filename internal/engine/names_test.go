@@ -29,8 +29,8 @@ func newNamingEngine(t testing.TB, limits ...policy.Limit) *engine.Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(start, gossip.View{})
-	e.SetPolicy(start, compile(t, limits...))
+	e.Driver().SetView(start, gossip.View{})
+	e.Driver().SetPolicy(start, compile(t, limits...))
 	return e
 }
 
@@ -71,7 +71,7 @@ func TestEachClientIsNamedOnce(t *testing.T) {
 	wantNames(t, e, false, "c")
 	wantNames(t, e, true, "a", "b", "c", "free")
 	for _, n := range takeNames(e, true) {
-		if c, _, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key && !c.Unlimited || c.Limit != n.Limit {
+		if c, _, _ := e.Inspector().Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key && !c.Unlimited || c.Limit != n.Limit {
 			t.Errorf("%+v is not the name of the counter %v", n, c.Key)
 		}
 	}
@@ -87,8 +87,8 @@ func TestChecksAndReservationsNameClientsButQuestionsDoNot(t *testing.T) {
 		if _, err := e.Reserve(start, client("hold"), &ans, &engine.Reservation{Hold: hold.ID{Lo: 1}, Timeout: limit.Minute}, nil); err != nil {
 			t.Fatal(err)
 		}
-		e.Try(start, client("try"), &ans)
-		e.Accounts(client("balance"))
+		e.Inspector().Try(start, client("try"), &ans)
+		e.Inspector().Accounts(client("balance"))
 		wantNames(t, e, false, "check", "hold")
 	}
 }
@@ -103,13 +103,13 @@ func TestNamesFollowThePolicy(t *testing.T) {
 	e := newNamingEngine(t, plainKey("l", "1s"))
 	ask(e, start, client("a"))
 	wantNames(t, e, false)
-	e.SetPolicy(start, compile(t, plainKey("l", "1h")))
+	e.Driver().SetPolicy(start, compile(t, plainKey("l", "1h")))
 	wantNames(t, e, false, "a")
 
 	ask(e, start, client("b"))
-	e.SetPolicy(start, compile(t, perClient("l", 100, "1h", 0)))
+	e.Driver().SetPolicy(start, compile(t, perClient("l", 100, "1h", 0)))
 	wantNames(t, e, true)
-	e.SetPolicy(start, compile(t, plainKey("l", "1h")))
+	e.Driver().SetPolicy(start, compile(t, plainKey("l", "1h")))
 	ask(e, start, client("b"))
 	wantNames(t, e, true, "b")
 }
@@ -121,7 +121,7 @@ func TestANameIsNewAgainAfterAnHour(t *testing.T) {
 	ask(e, p.Now(), client("idle"))
 	wantNames(t, e, false, "a", "idle")
 	later := p.Now().Add(limit.Hour)
-	e.Tick(later, p.Outbox(p.addrs[0]))
+	e.Driver().Tick(later, p.Outbox(p.addrs[0]))
 	ask(e, later, client("a"))
 	wantNames(t, e, false, "a")
 }
@@ -145,7 +145,7 @@ func TestScopeAndKeyVisibilityKeepTheCounts(t *testing.T) {
 	e := newNamingEngine(t, plain)
 	got := admitted(e, start, client("a"), 40)
 	for _, l := range []policy.Limit{changed, plain} {
-		e.SetPolicy(start, compile(t, l))
+		e.Driver().SetPolicy(start, compile(t, l))
 		got += admitted(e, start, client("a"), 40)
 	}
 	if got != 100 {
@@ -160,7 +160,7 @@ func TestASmallTableKeepsTheNamesOfAFlood(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetPolicy(start, compile(t, plainKey("month", "1h")))
+	e.Driver().SetPolicy(start, compile(t, plainKey("month", "1h")))
 	for i := range clients {
 		ask(e, start, client(strconv.Itoa(i)))
 	}

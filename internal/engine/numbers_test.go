@@ -143,7 +143,7 @@ func TestEachRequestIsDecidedByItsOwnNumber(t *testing.T) {
 			if fits {
 				used += req.Cost
 			}
-			accounts, _ := e.Accounts(withTerms("a", 5000, 20))
+			accounts, _ := e.Inspector().Accounts(withTerms("a", 5000, 20))
 			if b := e.Balance(now, &accounts[0]); b.Used != used || b.Left != 5000-used {
 				r.Fatalf("the balance is %+v after %d tokens", b, used)
 			}
@@ -222,7 +222,7 @@ func TestAnInvalidNumberOrDayDoesNotFavourTheClient(t *testing.T) {
 	} {
 		e := newEngine(t, compile(t, ownNumbers("Gossip")))
 		got := admitted(e, start, sending("a", "x-quota", c.quota, "x-day", c.day), 200)
-		if failed := int(e.Report().Failed) / 200; got != c.want || failed != c.failed {
+		if failed := int(e.Inspector().Report().Failed) / 200; got != c.want || failed != c.failed {
 			t.Errorf("number %q, day %q: admitted %d with %d failures each, want %d with %d", c.quota, c.day, got, failed, c.want, c.failed)
 		}
 	}
@@ -238,7 +238,7 @@ func TestAKeyHasItsLastKnownNumber(t *testing.T) {
 		now := noon(time.January, 21)
 		want := func(quota, used limit.Amount, resets limit.Instant) {
 			t.Helper()
-			account, _ := e.AccountOf(named("client"), []string{"a"})
+			account, _ := e.Inspector().AccountOf(named("client"), []string{"a"})
 			if b := e.Balance(now, &account); b.Quota.Requests != quota || b.Used != used || b.ResetAt != resets.Add(-12*limit.Hour) {
 				t.Errorf("%s: %d of %d used until %v, want %d of %d", sharing, b.Used, b.Quota.Requests, b.ResetTime(), used, quota)
 			}

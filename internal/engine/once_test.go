@@ -67,8 +67,8 @@ func TestARequestChargesEachCounterOnce(t *testing.T) {
 					if left := ask(e, start, described("u", 0)).Applied[0].Remaining; left != c.want {
 						t.Errorf("%d tokens are left, want %d", left, c.want)
 					}
-					if taken := max(0, 5-c.want); e.Report().Usage[snapshot.Meters[0].Limit].Admitted != int64(5+taken) {
-						t.Errorf("Usage = %+v, want 5+%d admitted", e.Report().Usage[snapshot.Meters[0].Limit], taken)
+					if taken := max(0, 5-c.want); e.Inspector().Report().Usage[snapshot.Meters[0].Limit].Admitted != int64(5+taken) {
+						t.Errorf("Usage = %+v, want 5+%d admitted", e.Inspector().Report().Usage[snapshot.Meters[0].Limit], taken)
 					}
 				})
 			}
@@ -93,7 +93,7 @@ func TestDescriptorsWithOneCounterHaveOneVerdict(t *testing.T) {
 		if diff := cmp.Diff([]bool{true, true, false}, denied); diff != "" || got.Outcome != request.Denied {
 			t.Errorf("%v: %v, denied descriptors (-want +got):\n%s", sharing, got.Outcome, diff)
 		}
-		if u := e.Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != 8 || u.Limited != 5 {
+		if u := e.Inspector().Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != 8 || u.Limited != 5 {
 			t.Errorf("%v: Usage = %+v, want 8 admitted and 5 limited", sharing, u)
 		}
 	}
@@ -108,7 +108,7 @@ func TestClientsWithoutACounterAreReportedOnce(t *testing.T) {
 	if got := ask(e, start, described("banned", 2, 3)); got.Outcome != request.Denied || !got.Descriptors[1].Denied {
 		t.Errorf("a banned client: %+v", got)
 	}
-	if u := e.Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != 4 || u.Limited != 3 {
+	if u := e.Inspector().Report().Usage[snapshot.Meters[0].Limit]; u.Admitted != 4 || u.Limited != 3 {
 		t.Errorf("Usage = %+v, want 4 admitted and 3 limited", u)
 	}
 }

@@ -23,7 +23,7 @@ func TestAnOvertakenRequestGetsTheLastTokenOfABurst(t *testing.T) {
 					t.Fatalf("%d of the first 4 requests are admitted", got)
 				}
 				var dryRun request.Answer
-				e.Try(early, client("a"), &dryRun)
+				e.Inspector().Try(early, client("a"), &dryRun)
 				if dryRun.Outcome != request.Admitted {
 					t.Error("a dry run denies the overtaken request")
 				}

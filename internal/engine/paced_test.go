@@ -50,7 +50,7 @@ func (p *livePool) showView(i int) {
 		}
 	}
 	if e := p.nodes[i]; e != nil {
-		e.SetView(p.Now(), v)
+		e.Driver().SetView(p.Now(), v)
 	}
 }
 
@@ -81,7 +81,7 @@ func (p *livePool) remove(i int) {
 	p.Run(p.upTo(400 * limit.Millisecond))
 	p.stopCalls(i)
 	p.Run(200 * limit.Millisecond)
-	for end := p.Now().Add(10 * limit.Second); !p.nodes[i].Left(); p.Run(gossip.Interval) {
+	for end := p.Now().Add(10 * limit.Second); !p.nodes[i].Driver().Left(); p.Run(gossip.Interval) {
 		if p.Now() > end {
 			p.t.Fatalf("node %d has not left after 10 s", i)
 		}
@@ -117,9 +117,9 @@ func (p *livePool) crash() {
 
 // changePolicy gives the nodes a snapshot, one after another.
 func (p *livePool) changePolicy(s *policy.Snapshot) {
-	p.alone.SetPolicy(p.Now(), s)
+	p.alone.Driver().SetPolicy(p.Now(), s)
 	for _, i := range p.serving {
-		p.nodes[i].SetPolicy(p.Now(), s)
+		p.nodes[i].Driver().SetPolicy(p.Now(), s)
 		p.Run(p.upTo(200 * limit.Millisecond))
 	}
 }

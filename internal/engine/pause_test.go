@@ -19,7 +19,7 @@ func (p *pool) setPaused(paused bool) {
 		p.t.Fatal(err)
 	}
 	for _, e := range p.nodes {
-		e.SetPolicy(p.Now(), snapshot)
+		e.Driver().SetPolicy(p.Now(), snapshot)
 	}
 	p.Run(limit.Second)
 }
@@ -213,7 +213,7 @@ func TestAClientKeepsItsUsageWhenItsOverrideEnds(t *testing.T) {
 			before := p.admits(client("a"), 7, 300*limit.Millisecond)
 			p.Run(end.Sub(p.Now()))
 			for _, e := range p.nodes {
-				e.SetPolicy(end, p.snapshot.At(end))
+				e.Driver().SetPolicy(end, p.snapshot.At(end))
 			}
 			if after := p.admits(client("a"), 10, 300*limit.Millisecond); before != 7 || after != 3 {
 				t.Errorf("%s per %s: %d requests pass before the end and %d after it, want 7 and 3", sharing, per, before, after)
@@ -245,7 +245,7 @@ func TestARaiseOfARateEndsForAClientThatStaysAtOneNode(t *testing.T) {
 		}
 		raised := inFiveSeconds()
 		for _, e := range p.nodes {
-			e.SetPolicy(p.Now(), p.snapshot.At(p.snapshot.NextEnd))
+			e.Driver().SetPolicy(p.Now(), p.snapshot.At(p.snapshot.NextEnd))
 		}
 		if afterwards := inFiveSeconds(); raised < 200 || afterwards < 90 || afterwards > 110 {
 			t.Errorf("%d requests pass during the raise and %d afterwards, want at least 200 and about 100", raised, afterwards)
@@ -268,7 +268,7 @@ func TestUsageFromAPauseOrARaiseEarnsNoBan(t *testing.T) {
 			p.passes(client("a"), 60)
 			p.Run(end.Sub(p.Now()))
 			for _, e := range p.nodes {
-				e.SetPolicy(end, p.snapshot.At(end))
+				e.Driver().SetPolicy(end, p.snapshot.At(end))
 			}
 			p.Run(limit.Second)
 			p.passes(client("a"), 10)

@@ -23,7 +23,7 @@ import (
 //
 // If several rows belong to one client and disagree on its periods, that client keeps its current periods. The error describes a
 // client whose rows have different start days. The other clients are moved even if there is an error.
-func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) (disagreement error) {
+func (e Driver) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) (disagreement error) {
 	rules := e.meters.rules()
 	if rules.Snapshot == nil {
 		return nil
@@ -41,7 +41,7 @@ func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *tabl
 
 // followEdits records the new periods of the limits and overrides whose rate an edit has changed.
 // Other pools may have other versions of a Global limit, so only requests change its periods.
-func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
+func (e *core) followEdits(now limit.Instant, old, next *ruleset.Rules) {
 	edited := map[uint64]bool{}
 	successor := func(id uint64, variant uint16) *record.Rule {
 		return next.RuleOf(id, next.Follow(old.Numbering, id, variant))
@@ -88,7 +88,7 @@ func (e *Engine) followEdits(now limit.Instant, old, next *ruleset.Rules) {
 }
 
 // followRows is FollowTable for one limit.
-func (e *Engine) followRows(now limit.Instant, rules *ruleset.Rules, l *policy.CompiledLimit, old, next *table.Table) error {
+func (e *core) followRows(now limit.Instant, rules *ruleset.Rules, l *policy.CompiledLimit, old, next *table.Table) error {
 	f := rowFollower{now: now, records: e.records, rules: rules, limit: l, days: l.DaysFromRow(), old: old, moves: map[limit.Key]move{}}
 	f.billsApart = f.days[0] != nil && old != nil && l.MayForgetUsage()
 	rows := next.All()

@@ -59,13 +59,13 @@ func (s *subscriber) change(plan string, meanwhile func()) {
 		old := rows.Load()
 		setCustomers(s.t, s.snapshot, [3]string{"a", "acme", plan})
 		meanwhile()
-		if err := s.engine.FollowTable(s.now, name, old, rows.Load()); err != nil {
+		if err := s.engine.Driver().FollowTable(s.now, name, old, rows.Load()); err != nil {
 			s.t.Fatal(err)
 		}
 	case byEdit:
 		l := s.snapshot.Document.Policies[0].Limits[0]
 		l.Rate = planRates[plan]
-		s.engine.SetPolicy(s.now, compile(s.t, l))
+		s.engine.Driver().SetPolicy(s.now, compile(s.t, l))
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *subscriber) wait(days int, calls bool) {
 			s.call(0)
 		}
 		s.now = s.now.Add(6 * limit.Hour)
-		s.engine.Tick(s.now, nil)
+		s.engine.Driver().Tick(s.now, nil)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestAlternatingBetweenPlansExceedsNeither(t *testing.T) {
 		used := map[string]limit.Amount{} // by plan and period
 		for range 20 {
 			s.now = s.now.Add(rapid.SampledFrom([]limit.Span{limit.Second, 7 * limit.Hour, limit.Day}).Draw(r, "pause"))
-			s.engine.Tick(s.now, nil)
+			s.engine.Driver().Tick(s.now, nil)
 			if rapid.IntRange(0, 9).Draw(r, "restart") == 0 {
 				s = s.restarted()
 			}

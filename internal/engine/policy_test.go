@@ -27,7 +27,7 @@ func TestCountersThroughAPolicyChange(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			e := newEngine(t, compile(t, total("other", 1000, "1s"), before))
 			admitted(e, start, client("a"), 6)
-			e.SetPolicy(start, compile(t, c.after, total("other", 1000, "1s")))
+			e.Driver().SetPolicy(start, compile(t, c.after, total("other", 1000, "1s")))
 			if got := admitted(e, start, client("a"), 100); got != c.want {
 				t.Errorf("%d of 100 requests were admitted, want %d", got, c.want)
 			}
@@ -36,8 +36,8 @@ func TestCountersThroughAPolicyChange(t *testing.T) {
 	t.Run("a limit that is removed and added again keeps its usage", func(t *testing.T) {
 		e := newEngine(t, compile(t, before))
 		admitted(e, start, client("a"), 6)
-		e.SetPolicy(start, compile(t, total("other", 1000, "1s")))
-		e.SetPolicy(start.Add(limit.Second), compile(t, before))
+		e.Driver().SetPolicy(start, compile(t, total("other", 1000, "1s")))
+		e.Driver().SetPolicy(start.Add(limit.Second), compile(t, before))
 		if got := admitted(e, start.Add(limit.Second), client("a"), 100); got != 4 {
 			t.Errorf("%d requests were admitted, want 4", got)
 		}
@@ -62,7 +62,7 @@ func TestDecisionsDuringPolicyChanges(t *testing.T) {
 			req := client("a")
 			ans := request.Answer{}
 			for range 5000 {
-				e.Decide(start, req, &ans)
+				e.Decide(start, req, &ans, nil)
 				if ans.Outcome == request.Admitted {
 					counts[i]++
 				}
@@ -75,11 +75,11 @@ func TestDecisionsDuringPolicyChanges(t *testing.T) {
 	}
 	callers.Go(func() {
 		for i := range 200 {
-			e.SetPolicy(start, []*policy.Snapshot{even, odd}[i%2])
-			e.Tick(start, nowhere{})
-			e.SetView(start, gossip.View{Members: []gossip.Member{{Name: limit.NodeID(fmt.Sprint(i)), Address: fmt.Sprint(i), State: gossip.Alive}}})
-			_ = e.Receive(start, fmt.Sprint(i), []byte("no frame"), nowhere{})
-			e.Report()
+			e.Driver().SetPolicy(start, []*policy.Snapshot{even, odd}[i%2])
+			e.Driver().Tick(start, nowhere{})
+			e.Driver().SetView(start, gossip.View{Members: []gossip.Member{{Name: limit.NodeID(fmt.Sprint(i)), Address: fmt.Sprint(i), State: gossip.Alive}}})
+			_ = e.Driver().Receive(start, fmt.Sprint(i), []byte("no frame"), nowhere{})
+			e.Inspector().Report()
 		}
 	})
 	callers.Wait()

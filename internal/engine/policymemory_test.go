@@ -102,7 +102,7 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.SetPolicy(start, snapshot)
+		e.Driver().SetPolicy(start, snapshot)
 		heap := memory.Live() - before
 		runtime.KeepAlive([]any{e, compiler, encoded, policies})
 		t.Logf("%s: a policy takes %d bytes, and its estimate is %d", name, heap/int64(c.policies), estimate/int64(c.policies))

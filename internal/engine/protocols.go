@@ -17,7 +17,7 @@ import (
 
 // registerProtocols registers each protocol under its version, the first byte of its frames. A released version must never
 // change its meaning. Protocols are called in this order, so records come before leases, which read them.
-func (e *Engine) registerProtocols() {
+func (e *core) registerProtocols() {
 	e.protocols.register(e.gossip.PoolView(),
 		listedProtocol{version: approval.Version, Protocol: e.approvals, onDemand: true},
 		listedProtocol{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
@@ -30,7 +30,7 @@ func (e *Engine) registerProtocols() {
 
 // startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
 // the earlier policies.
-func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
+func (e *core) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 	if rules.Approvals != nil {
 		e.protocols.start(now, approval.Version)
 	}
@@ -51,7 +51,7 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 
 // Tick does the periodic work: it sends reports and updates, and removes idle counters. It
 // returns the longest time until the next call.
-func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
+func (e Driver) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	next = min(e.gossip.Tick(now, out), e.queues.table.Tick(now))
@@ -72,7 +72,7 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 
 // Receive processes a frame from a peer. It returns the errors of gossip.Node.Receive, and those of other
 // protocols for a malformed frame.
-func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
+func (e Driver) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	p := e.protocols.of(frame)
@@ -93,13 +93,13 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 }
 
 // carry wraps out in an Outbox that relays a frame through another node if the direct link to its receiver is broken.
-func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
+func (e *core) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 	e.carrier = gossip.Carrier{Node: e.gossip, Now: now, Out: out}
 	return &e.carrier
 }
 
 // Minority reports whether this node reaches at most half of the pool's enforcers. It is much cheaper than Report.
-func (e *Engine) Minority() bool {
+func (e *core) Minority() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.protocols.view.Minority
@@ -130,7 +130,7 @@ func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.b
 
 // Flush sends the messages that requests wait for. A driver calls it once it has passed all available frames to Receive, and
 // whenever the callback Options.Hurry asks for it. Tick sends them too.
-func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
+func (e Driver) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, p := range e.protocols.started {
@@ -140,7 +140,7 @@ func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 
 // Prompt reports whether a request waits for an answer that is on its way, here or on another
 // node. Then the driver should not delay Tick and Receive.
-func (e *Engine) Prompt(now limit.Instant) bool {
+func (e Driver) Prompt(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
@@ -148,7 +148,7 @@ func (e *Engine) Prompt(now limit.Instant) bool {
 
 // Joined reports whether the node has policies and the counts of its peers, or has waited long
 // enough for them. It stays true.
-func (e *Engine) Joined() bool {
+func (e *core) Joined() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.joined {
@@ -160,7 +160,7 @@ func (e *Engine) Joined() bool {
 }
 
 // Left reports whether a leaving node has reported all its usage.
-func (e *Engine) Left() bool {
+func (e Driver) Left() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })

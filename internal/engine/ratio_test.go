@@ -72,7 +72,7 @@ func decider(e *engine.Engine, reqs ...*request.Request) func(n int) {
 	return func(n int) {
 		at := own.at
 		for range n {
-			e.Decide(clock.now(), reqs[at], &own.ans)
+			e.Decide(clock.now(), reqs[at], &own.ans, nil)
 			at++
 			if at == len(reqs) {
 				at = 0
@@ -101,8 +101,8 @@ func millionClients(b *testing.B, period string) (*engine.Engine, []string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	e.SetView(start, gossip.View{})
-	e.SetPolicy(start, compile(b, perClient("client", 1_000_000, period, 1_000_000)))
+	e.Driver().SetView(start, gossip.View{})
+	e.Driver().SetPolicy(start, compile(b, perClient("client", 1_000_000, period, 1_000_000)))
 	names := make([]string, million)
 	for i := range names {
 		names[i] = fmt.Sprintf("client-%07d", i)
@@ -135,7 +135,7 @@ func scattered(e *engine.Engine, names []string, from int) func(n int) {
 		for range n {
 			own.at = (own.at + step) % len(names)
 			own.headers.value = names[own.at]
-			e.Decide(clock.now(), &own.req, &own.ans)
+			e.Decide(clock.now(), &own.req, &own.ans, nil)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func BenchmarkRatioHotKeyWithoutClock(b *testing.B) {
 	ratio(b, func(n int) {
 		for range n {
 			now += 1000
-			e.Decide(now, req, &ans)
+			e.Decide(now, req, &ans, nil)
 		}
 	}, func(n int) {
 		for range n {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
@@ -18,7 +19,7 @@ func (p *pool) offerPatiently(req *request.Request, perSecond float64, d limit.S
 		var try func()
 		try = func() {
 			var ans request.Answer
-			if !e.DecideOrWait(p.Now(), req, &ans, wakeFunc(func() { p.At(p.Now(), try) })) && ans.Outcome == request.Admitted {
+			if !e.Decide(p.Now(), req, &ans, &engine.Attempt{Waiter: wakeFunc(func() { p.At(p.Now(), try) })}) && ans.Outcome == request.Admitted {
 				total++
 			}
 		}
@@ -47,7 +48,7 @@ func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
 			used += p.offerPatiently(client("alice"), 30, limit.Second)
 			p.Run(3 * limit.Second)
 			for _, e := range p.nodes {
-				e.SetPolicy(p.Now(), windowOf(per))
+				e.Driver().SetPolicy(p.Now(), windowOf(per))
 			}
 		}
 		used += p.offerPatiently(client("alice"), 20, 3*limit.Second)
@@ -75,7 +76,7 @@ func TestABusyClientGetsItsBudget(t *testing.T) {
 				var try func()
 				try = func() {
 					var ans request.Answer
-					if e.DecideOrWait(p.Now(), costing(0), &ans, wakeFunc(func() { p.At(p.Now(), try) })) || ans.Outcome != request.Admitted {
+					if e.Decide(p.Now(), costing(0), &ans, &engine.Attempt{Waiter: wakeFunc(func() { p.At(p.Now(), try) })}) || ans.Outcome != request.Admitted {
 						return
 					}
 					ask(e, p.Now(), costing(1))
@@ -121,7 +122,7 @@ func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
 	for _, sharing := range []string{"Exact", "Gossip", "Exact"} {
 		used += p.offerPatiently(client("alice"), 40, limit.Second)
 		for _, e := range p.nodes {
-			e.SetPolicy(p.Now(), shared(sharing))
+			e.Driver().SetPolicy(p.Now(), shared(sharing))
 			p.Run(100 * limit.Millisecond)
 		}
 	}

@@ -14,10 +14,10 @@ import (
 )
 
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
-func (e *Engine) Records() *record.Node { return e.records }
+func (e *core) Records() *record.Node { return e.records }
 
 // RecordingsBegun returns a number that increases whenever a limit starts using records.
-func (e *Engine) RecordingsBegun() uint64 {
+func (e Storage) RecordingsBegun() uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.recordingsBegun
@@ -47,7 +47,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 
 // RecordRule returns the rule for the records of one variant of limit id. It returns nil if there is no such variant, or if
 // the limit has no records now.
-func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
+func (e *core) RecordRule(id uint64, variant uint16) *record.Rule {
 	return e.meters.recordRule(id, variant)
 }
 
@@ -65,7 +65,7 @@ func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 
 // MergeStoredRecords merges encoded entries from a database into the records. Their keys were hashed with seed. The call
 // returns ErrOtherSeed if the pool cannot use them, and record.ErrMalformed for invalid bytes.
-func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
+func (e Storage) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.acceptRecordsLocked(now, seed); err != nil {
@@ -76,7 +76,7 @@ func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries 
 
 // NoteStoredRecords tells the node that the pool has read all of the database's records for a hash seed, so the counts of long
 // limits are known again (see record.Node.Lacking). It does nothing if the pool now uses another seed.
-func (e *Engine) NoteStoredRecords(seed match.Seed) {
+func (e Storage) NoteStoredRecords(seed match.Seed) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if seed == e.gossip.Seed().Value {
@@ -85,7 +85,7 @@ func (e *Engine) NoteStoredRecords(seed match.Seed) {
 }
 
 // GlobalLimits returns the IDs of the limits with scope Global, and those of their bans.
-func (e *Engine) GlobalLimits() map[uint64]bool {
+func (e Storage) GlobalLimits() map[uint64]bool {
 	ids := map[uint64]bool{}
 	rules := e.meters.rules()
 	if rules.Snapshot == nil {
@@ -112,7 +112,7 @@ const minNames = 100_000
 
 // Names returns the table of readable client names for limits with keyVisibility: Plain, or nil without Options.KeepNames. The
 // names are collected there to be sent to the database, or from a guest to its host.
-func (e *Engine) Names() *names.Table {
+func (e *core) Names() *names.Table {
 	if !e.keepsNames {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (e *Engine) Names() *names.Table {
 }
 
 // keepNames adds the new names of a decided request to the table. It skips the clients of a denied request that have no usage.
-func (e *Engine) keepNames(s *scratch, ans *request.Answer, waits bool) {
+func (e *core) keepNames(s *scratch, ans *request.Answer, waits bool) {
 	s.names.Commit(func(key limit.Key) bool {
 		return !waits && (ans.Outcome != request.Denied || e.records.HasEntries(key))
 	})
@@ -141,7 +141,7 @@ type Members struct {
 }
 
 // Members returns the present view of the pool.
-func (e *Engine) Members() Members {
+func (e *core) Members() Members {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	v := e.protocols.view
@@ -150,7 +150,7 @@ func (e *Engine) Members() Members {
 
 // AdoptSeed makes the pool use the hash seed of a backup file, so that the keys in that file match their clients again. If the
 // seed is new, all nodes delete their counters, records and holds.
-func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) {
+func (e Storage) AdoptSeed(now limit.Instant, seed match.Seed) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.AdoptSeed(now, seed)
@@ -161,7 +161,7 @@ func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) {
 // RestoreRecords merges encoded entries from a backup file into the records, and returns how many records gained something
 // new. A large record may count more than once. seed is the hash seed of their keys. The pool keeps the entries even if their
 // policies arrive later.
-func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []byte) (changed int, err error) {
+func (e Storage) RestoreRecords(now limit.Instant, seed match.Seed, entries []byte) (changed int, err error) {
 	e.mu.Lock() // the seed must not change meanwhile
 	defer e.mu.Unlock()
 	if err := e.acceptRecordsLocked(now, seed); err != nil {
@@ -172,7 +172,7 @@ func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []by
 
 // acceptRecordsLocked checks that the pool can use entries from a database or a backup, and starts the record protocol. It
 // fails if the entries have another hash seed.
-func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
+func (e *core) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	if seed != e.gossip.Seed().Value {
 		return ErrOtherSeed
 	}

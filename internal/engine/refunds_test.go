@@ -38,7 +38,7 @@ func kindsOfRates() map[string]policy.Limit {
 }
 
 func refundsOf(e *engine.Engine, limitName string) engine.Refunds {
-	return e.Report().Refunds[e.Snapshot().Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: limitName}).ID]
+	return e.Inspector().Report().Refunds[e.Snapshot().Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: limitName}).ID]
 }
 
 func TestNoCostLowersTheUsageOfALimitThatRefusesRefunds(t *testing.T) {
@@ -74,8 +74,8 @@ func TestGrantedRefundsAreCounted(t *testing.T) {
 		if got := refundsOf(e.Engine, "tokens"); got != (engine.Refunds{Granted: 1}) {
 			t.Errorf("%s: the report has %+v, want 1 granted refund", name, got)
 		}
-		e.SetPolicy(e.now, compile(t, total("other", 1, "1s")))
-		if len(e.Report().Refunds) != 0 {
+		e.Driver().SetPolicy(e.now, compile(t, total("other", 1, "1s")))
+		if len(e.Inspector().Report().Refunds) != 0 {
 			t.Errorf("%s: the report still has the refunds of a deleted limit", name)
 		}
 	}
@@ -140,7 +140,7 @@ func TestALimitOfTheCallerRefusesRefundsLikeItsDomain(t *testing.T) {
 		req.Cost = -1
 		refused := ask(e.Engine, e.now, req).RefundRefused
 		req.Cost = 0
-		counted := e.Report().Refunds[0]
+		counted := e.Inspector().Report().Refunds[0]
 		if left := ask(e.Engine, e.now, req).Verdict.Remaining; left != want || refused != (want == 9) || counted.Granted+counted.Refused != 1 {
 			t.Errorf("refunds %s: refused is %v, %d tokens are left, and the report has %+v; want %d tokens", refunds, refused, left, counted, want)
 		}

@@ -75,11 +75,11 @@ type Report struct {
 type Refunds struct{ Granted, Refused uint64 }
 
 // Snapshot returns the current policies, or nil before the first SetPolicy.
-func (e *Engine) Snapshot() *policy.Snapshot { return e.meters.rules().Snapshot }
+func (e *core) Snapshot() *policy.Snapshot { return e.meters.rules().Snapshot }
 
 // Report returns the state of the engine. It takes every lock of the store for a moment, one
 // after another.
-func (e *Engine) Report() Report {
+func (e Inspector) Report() Report {
 	rules := e.meters.rules()
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
@@ -166,7 +166,7 @@ type SlotUsage struct {
 }
 
 // SlotUsage describes each limit on requests in flight, even an idle one.
-func (e *Engine) SlotUsage() (all []SlotUsage) {
+func (e Inspector) SlotUsage() (all []SlotUsage) {
 	s := e.Snapshot()
 	for i := 0; s != nil && i < len(s.Meters); i++ {
 		if m := &s.Meters[i]; m.InFlight && m.Variant == 0 {
@@ -187,7 +187,7 @@ func (e *Engine) SlotUsage() (all []SlotUsage) {
 
 // SlotClients lists the clients of a limit with a queue, busiest first. It includes only clients whose counters this node owns.
 // The parameter most caps their number.
-func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []queueing.Client {
+func (e Inspector) SlotClients(now limit.Instant, limitID uint64, most int) []queueing.Client {
 	e.mu.Lock()
 	all := e.holds.Clients(now, limitID)
 	e.mu.Unlock()

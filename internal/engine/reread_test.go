@@ -34,7 +34,7 @@ func TestADeniedCallReportsWhatOtherDescriptorsHaveLeft(t *testing.T) {
 			want := ask(e, start, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{free}}).Descriptors[0]
 			both := &request.Request{Domain: "web", Cost: 2, Descriptors: []request.Descriptor{free, usedUp}}
 			tried := &request.Answer{}
-			e.Try(start, both, tried)
+			e.Inspector().Try(start, both, tried)
 			for _, ans := range []*request.Answer{tried, ask(e, start, both)} {
 				if got := ans.Descriptors[0]; ans.Outcome != request.Denied || got != want {
 					t.Errorf("%s beside a used-up %s: the call is %v, and the verdict %+v, want %+v", first, second, ans.Outcome, got, want)

@@ -64,7 +64,7 @@ const retryWhileHeld = limit.Second
 
 // shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free
 // tokens long before the refill does. It applies to response costs and reservations.
-func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
+func (e *core) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if !s.reservesFor(m) {

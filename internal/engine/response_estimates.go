@@ -18,7 +18,7 @@ import (
 
 // estimateResponseCosts sets the cost of each match that depends on the response to an estimate, and reports whether there was
 // such a match. The estimate is capped at what the client has left, so a client with one token is still admitted.
-func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
+func (e *core) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
 	for i := range s.matched {
 		if m := &s.matched[i]; s.awaitsResponse(m) {
 			estimates = true
@@ -39,7 +39,7 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 // estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
 // model is expected to have, if known. Otherwise it is the limit's average cost, or the caller's cost if that is higher. A limit
 // with a queue is more cautious.
-func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
+func (e *core) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
 	usage := s.expectedUsage(m, req)
 	switch {
 	case usage == nil && hasQueue(s, m):
@@ -117,7 +117,7 @@ func (r *Reservation) lastTokens(key limit.Key, p *decide.Params, left limit.Amo
 
 // reserveRest raises the estimate of an admitted ticket to the whole expected cost, after it was capped at what the client
 // had left. Otherwise each token that refills would admit one more expensive request.
-func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
+func (e *core) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
 	if !s.hasOwnEstimate(m, req) {
 		return
 	}

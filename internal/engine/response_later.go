@@ -59,7 +59,7 @@ func (h *ResponseHold) Key() limit.Key { return h.charge.Counter.Key }
 // deferRule returns the rule under which to record the estimate for a model's background response, or nil if the cost cannot
 // be settled later. The request that fetches such a response is not the one that created it, so a cost that reads the request
 // keeps its estimate.
-func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
+func (e *core) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
 	}

@@ -56,12 +56,12 @@ func (p *pool) stopNode(i int, crash bool) {
 	if !crash {
 		v := p.view(i)
 		v.Leaving = true
-		p.nodes[i].SetView(p.Now(), v)
+		p.nodes[i].Driver().SetView(p.Now(), v)
 		for _, j := range without {
-			p.nodes[j].SetView(p.Now(), p.viewWith(j, i, gossip.Leaving))
+			p.nodes[j].Driver().SetView(p.Now(), p.viewWith(j, i, gossip.Leaving))
 		}
 		for range 5000 {
-			if p.nodes[i].Left() {
+			if p.nodes[i].Driver().Left() {
 				break
 			}
 			p.Run(limit.Millisecond)
@@ -74,7 +74,7 @@ func (p *pool) stopNode(i int, crash bool) {
 		if !crash {
 			state = 0
 		}
-		p.nodes[j].SetView(p.Now(), p.viewWith(j, i, state))
+		p.nodes[j].Driver().SetView(p.Now(), p.viewWith(j, i, state))
 	}
 }
 
@@ -100,17 +100,17 @@ func (p *pool) viewWith(node, other int, state gossip.MemberState) gossip.View {
 // other at different times.
 func (p *pool) startNode(i int) {
 	p.boot(i)
-	p.nodes[i].SetView(p.Now(), gossip.View{Expected: 2})
+	p.nodes[i].Driver().SetView(p.Now(), gossip.View{Expected: 2})
 	soon := func() limit.Instant { return p.Now().Add(limit.Span(p.Rand().Int64N(int64(100 * limit.Millisecond)))) }
 	p.At(soon(), func() {
 		v := p.viewWith(i, (i+1)%len(p.nodes), 0)
 		v.Expected = 1 + len(v.Members)
-		p.nodes[i].SetView(p.Now(), v)
-		p.At(soon(), func() { p.nodes[i].SetView(p.Now(), p.view(i)) })
+		p.nodes[i].Driver().SetView(p.Now(), v)
+		p.At(soon(), func() { p.nodes[i].Driver().SetView(p.Now(), p.view(i)) })
 	})
 	for j := range p.nodes {
 		if j != i {
-			p.At(soon(), func() { p.nodes[j].SetView(p.Now(), p.view(j)) })
+			p.At(soon(), func() { p.nodes[j].Driver().SetView(p.Now(), p.view(j)) })
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestAFloodOfAShorterLimitResetsNoCustomer(t *testing.T) {
 			}
 		}
 		for i, e := range p.nodes {
-			r := e.Report()
+			r := e.Inspector().Report()
 			if short := r.Shortages[r.Snapshot.Limit(monthlyName).ID]; short.Lost+short.Refused > 0 || r.Records.Records > crowdedKeys*3/2 {
 				t.Errorf("node %d has %d records, and the quota has the shortage %+v", i, r.Records.Records, short)
 			}
@@ -84,7 +84,7 @@ func TestAFloodOfALongerLimitLeavesRoomForAShorterOne(t *testing.T) {
 		if got := p.visit("1h", 0, guessers, 1); got > 0 {
 			t.Errorf("%d of %d clients have a fresh hour", got, guessers)
 		}
-		if r := p.nodes[0].Report(); r.Shortages[r.Snapshot.Limit(monthlyName).ID].Lost == 0 {
+		if r := p.nodes[0].Inspector().Report(); r.Shortages[r.Snapshot.Limit(monthlyName).ID].Lost == 0 {
 			t.Error("the quota does not report that it has evicted its own clients")
 		}
 	})

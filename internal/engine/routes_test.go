@@ -64,7 +64,7 @@ func TestOnlyARouteHasTheDomainOfARoute(t *testing.T) {
 			{through("other", client("a")), true, request.NotLimited},
 			{plain, false, request.NotLimited},
 		} {
-			e.Decide(start, c.req, &ans)
+			e.Decide(start, c.req, &ans, nil)
 			if ans.KnownDomain != c.known || ans.Outcome != c.outcome {
 				t.Errorf("domain %q: known is %v and the outcome %v, want %v and %v", c.req.Domain, ans.KnownDomain, ans.Outcome, c.known, c.outcome)
 			}
@@ -91,7 +91,7 @@ func TestEachTargetHasTheBudgetOfACall(t *testing.T) {
 				t.Errorf("%s: client %s gets %d requests, want 1", name, key, got)
 			}
 		}
-		if e.Report().Failed == 0 {
+		if e.Inspector().Report().Failed == 0 {
 			t.Errorf("%s: no expression has exceeded its budget", name)
 		}
 	}
@@ -114,7 +114,7 @@ func TestARouteNeedsNoAllocation(t *testing.T) {
 		for _, name := range []string{"main", "httproute/shop/cart/rule/0/match/0/*"} {
 			req.HTTP.Route = e.Snapshot().Route("edge/public", name, req.HTTP.Host)
 			req.Domain = req.HTTP.Route.Domain()
-			e.Decide(start, req, ans)
+			e.Decide(start, req, ans, nil)
 		}
 	}
 	decide()

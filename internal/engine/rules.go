@@ -13,13 +13,13 @@ import (
 // SetPolicy replaces the policies. Each request is decided by one snapshot. Unchanged limits keep
 // their counters. If a rate changes, its counters are rescaled: the tokens that a client has used
 // stay used.
-func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
+func (e Driver) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	old := e.meters.rules()
 	e.setPolicy(now, snapshot)
 	e.followEdits(now, old, e.meters.rules()) // without the lock, because it may read all records
 }
 
-func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
+func (e *core) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
@@ -44,7 +44,7 @@ func (e *Engine) setPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 
 // setRulesLocked makes the engine decide by a new rule set. It first chooses each meter's backend, and refreshes
 // what the engine derives from the policies.
-func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
+func (e *core) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	rules.ChooseBackends()
 	rules.FindApprovals(e.records)
 	e.approvals.SetRules(now, rules.Approvals)
@@ -56,7 +56,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 
 // setCapacitiesLocked configures the FairShare limits of a snapshot: shared slots in package hold, and rates that count prices
 // in package fair. It returns the capacities of those rates by limit ID, or nil if there are none.
-func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
+func (e *core) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
 	rates := map[uint64]*fair.Rule{}
 	slots := map[uint64]*fair.Rule{}
 	for i := range s.Meters {
@@ -89,7 +89,7 @@ func abandonedTimes(s *policy.Snapshot) map[uint64]limit.Span {
 
 // setQueuesLocked applies the queue settings of a snapshot. This node's table of waiting requests gets all of them. Package
 // hold gets those of limits on slots and of Exact buckets, because their requests wait at the counter's owner.
-func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
+func (e *core) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 	atOwners := map[uint64]hold.QueueRule{}
 	for i := range s.Meters {
 		m := &s.Meters[i]
@@ -123,7 +123,7 @@ func slotQueueOf(s *policy.Snapshot, m *policy.Meter) hold.QueueRule {
 }
 
 // setNamedLimitsLocked tells the table of names which limits have keyVisibility: Plain.
-func (e *Engine) setNamedLimitsLocked(now limit.Instant, rules *ruleset.Rules) {
+func (e *core) setNamedLimitsLocked(now limit.Instant, rules *ruleset.Rules) {
 	if !e.keepsNames {
 		return
 	}
@@ -139,7 +139,7 @@ func (e *Engine) setNamedLimitsLocked(now limit.Instant, rules *ruleset.Rules) {
 
 // SetView replaces the view of the pool: the other nodes, their addresses, and which of them are
 // reachable.
-func (e *Engine) SetView(now limit.Instant, v gossip.View) {
+func (e Driver) SetView(now limit.Instant, v gossip.View) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
@@ -147,7 +147,7 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 }
 
 // updateViewLocked passes gossip's current view of the pool to the other protocols.
-func (e *Engine) updateViewLocked(now limit.Instant) {
+func (e *core) updateViewLocked(now limit.Instant) {
 	e.protocols.setView(now, e.gossip.PoolView())
 	if e.records.Len() > 0 { // such as imported ones, which no policy needs
 		e.protocols.start(now, record.Version)

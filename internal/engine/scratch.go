@@ -33,6 +33,8 @@ type scratch struct {
 	names  names.Draft // of this attempt
 
 	stage *Stage // of the reservation, or nil
+
+	isDryRun bool // nothing is charged or counted, see Inspector.Try
 }
 
 func newScratch() *scratch {
@@ -60,7 +62,7 @@ type usedOnce struct{}
 
 // scratchFor returns working memory for an Answer that has none. At the Answer's first use it comes from e.scratches, and the
 // caller must put it back. At the second use, the Answer gets its own, and kept is true.
-func (e *Engine) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
+func (e *core) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
 	if ans.Work != nil {
 		s = newScratch()
 		ans.Work = s

@@ -17,7 +17,7 @@ func local(l policy.Limit) policy.Limit {
 // entriesSent returns how many reports and updates of counters the nodes have sent to each other.
 func (p *pool) entriesSent() (entries uint64) {
 	for _, e := range p.nodes {
-		r := e.Report().Gossip
+		r := e.Inspector().Report().Gossip
 		entries += r.Reports + r.States
 	}
 	return entries
@@ -26,7 +26,7 @@ func (p *pool) entriesSent() (entries uint64) {
 // setPolicy sets a snapshot on every node.
 func (p *pool) setPolicy(s *policy.Snapshot) {
 	for _, e := range p.nodes {
-		e.SetPolicy(p.Now(), s)
+		e.Driver().SetPolicy(p.Now(), s)
 	}
 }
 
@@ -62,18 +62,18 @@ func TestALocalLimitIsCountedByEachNode(t *testing.T) {
 	}
 	leaving := p.view(0)
 	leaving.Leaving = true
-	p.nodes[0].SetView(p.Now(), leaving)
-	for i := 0; i < 1000 && !p.nodes[0].Left(); i++ {
+	p.nodes[0].Driver().SetView(p.Now(), leaving)
+	for i := 0; i < 1000 && !p.nodes[0].Driver().Left(); i++ {
 		p.Run(limit.Millisecond)
 	}
-	if !p.nodes[0].Left() {
+	if !p.nodes[0].Driver().Left() {
 		t.Error("a node without unreported usage never leaves")
 	}
 	if entries := p.entriesSent(); entries != 0 {
 		t.Errorf("%d entries were sent, want none", entries)
 	}
 	for i, e := range p.nodes {
-		if r := e.Report(); r.Store.Shared != 0 || r.Gossip.Homes != 0 {
+		if r := e.Inspector().Report(); r.Store.Shared != 0 || r.Gossip.Homes != 0 {
 			t.Errorf("node %d shares %d counters and owns %d, want none", i, r.Store.Shared, r.Gossip.Homes)
 		}
 	}
@@ -109,14 +109,14 @@ func TestUsageSurvivesAChangeOfTheSharing(t *testing.T) {
 		t.Errorf("%d entries were sent about a limit that is local, want none", entries)
 	}
 
-	p.nodes[1].SetPolicy(p.Now(), both) // the other node still has the local limit
+	p.nodes[1].Driver().SetPolicy(p.Now(), both) // the other node still has the local limit
 	admitted(p.nodes[1], p.Now(), client("c"), 60)
 	p.Run(limit.Second)
 	if got := admitted(p.nodes[0], p.Now(), client("c"), 200); got != 100 {
 		t.Errorf("a node with a local limit admitted %d requests of a client of another node, want 100", got)
 	}
 
-	p.nodes[0].SetPolicy(p.Now(), both)
+	p.nodes[0].Driver().SetPolicy(p.Now(), both)
 	p.Run(limit.Second)
 	admitted(p.nodes[0], p.Now(), client("c"), 1)
 	p.Run(limit.Second)
@@ -131,7 +131,7 @@ func TestOnlyARateWithoutRecordsRestartsWithExactSharing(t *testing.T) {
 			now := noon(time.January, 8)
 			admitted(e, now, client("a"), 7)
 			now = now.Add(limit.Second)
-			e.SetPolicy(now, compile(t, window(policy.FixedWindow, change[1], rate)))
+			e.Driver().SetPolicy(now, compile(t, window(policy.FixedWindow, change[1], rate)))
 			if got := admitted(e, now, client("a"), 20); got != want {
 				t.Errorf("10 per %s, from %s to %s: %d more requests were admitted, want %d", per, change[0], change[1], got, want)
 			}
@@ -144,7 +144,7 @@ func TestFillOfALocalLimit(t *testing.T) {
 	p := newPool(t, 1, 2, lan, compile(t, local(perClient("client", 100, "1h", 100))))
 	name := policy.Name{Namespace: "shop", Policy: "web", Limit: "client"}
 	p.admittedByEach("a")
-	p.nodes[0].Fill(p.Now(), name, []string{"a"})
+	p.nodes[0].Inspector().Fill(p.Now(), name, []string{"a"})
 	p.Run(limit.Second)
 	if got := p.admittedByEach("a"); got[0] != 100 || got[1] != 0 {
 		t.Errorf("after Fill on one node the nodes admitted %d, want 100 and 0", got)

@@ -80,11 +80,11 @@ func (p *pool) boot(i int) {
 	}
 	tick = func() {
 		due = limit.Never
-		tickAfter(e.Tick(p.Now(), out))
+		tickAfter(e.Driver().Tick(p.Now(), out))
 	}
 	e, err := engine.New(engine.Options{
 		Wake:  func() { tickAfter(0) },
-		Hurry: func() { p.At(p.Now(), func() { e.Flush(p.Now(), out) }) },
+		Hurry: func() { p.At(p.Now(), func() { e.Driver().Flush(p.Now(), out) }) },
 		Node:  nameOf(i), MaxKeys: p.maxKeys, KeepNames: true, Guest: p.isGuest(i),
 		Seed: match.Seed{0: byte(i), 15: p.boots}, Born: p.Now(),
 	})
@@ -95,16 +95,16 @@ func (p *pool) boot(i int) {
 	out = p.Outbox(p.addrs[i])
 	p.Attach(p.addrs[i], func(from string, frame []byte) {
 		// A node may receive frames of a peer that is not in its view yet.
-		if err := e.Receive(p.Now(), from, frame, out); err != nil && !errors.Is(err, lease.ErrStranger) && !errors.Is(err, gossip.ErrStranger) {
+		if err := e.Driver().Receive(p.Now(), from, frame, out); err != nil && !errors.Is(err, lease.ErrStranger) && !errors.Is(err, gossip.ErrStranger) {
 			p.t.Errorf("node %d: %v", i, err)
 		}
-		e.Flush(p.Now(), out)
+		e.Driver().Flush(p.Now(), out)
 		if due.Sub(p.Now()) > gossip.Interval { // as the driver of package transport does
 			tickAfter(0)
 		}
 	})
-	e.SetView(p.Now(), p.view(i))
-	e.SetPolicy(p.Now(), p.snapshot)
+	e.Driver().SetView(p.Now(), p.view(i))
+	e.Driver().SetPolicy(p.Now(), p.snapshot)
 	tickAfter(limit.Span(p.Rand().Int64N(int64(gossip.Interval))))
 }
 
@@ -261,7 +261,7 @@ func (p *pool) restarts(stop func(i int)) (admitted int) {
 		stop(i)
 		p.boot(i)
 		for j, e := range p.nodes {
-			e.SetView(p.Now(), p.view(j))
+			e.Driver().SetView(p.Now(), p.view(j))
 		}
 		p.join()
 	}
@@ -283,10 +283,10 @@ func TestARollingRestartLosesNoUsage(t *testing.T) {
 					v.Members[k].State = gossip.Leaving
 				}
 			}
-			e.SetView(p.Now(), v)
+			e.Driver().SetView(p.Now(), v)
 		}
 		for range 1000 {
-			if p.nodes[i].Left() {
+			if p.nodes[i].Driver().Left() {
 				p.kill(i)
 				return
 			}
@@ -332,7 +332,7 @@ func TestCountsOfTheOldPolicyDoNotDisturbTheNewOne(t *testing.T) {
 	// The nodes receive the change one after another.
 	next := compile(t, perClient("client", 1000, "1s", 1000))
 	for i, e := range p.nodes {
-		p.At(p.Now().Add(limit.Span(i)*300*limit.Millisecond), func() { e.SetPolicy(p.Now(), next) })
+		p.At(p.Now().Add(limit.Span(i)*300*limit.Millisecond), func() { e.Driver().SetPolicy(p.Now(), next) })
 	}
 	p.Run(limit.Second)
 	got, by := p.offer(client("a"), 5000, 10*limit.Second, []float64{80, 15, 5})

@@ -21,7 +21,7 @@ func TestReturningASlotChangesNoRate(t *testing.T) {
 		e := newEngine(t, compile(t, exports(), rate))
 		served := 0
 		now := start.Add(limit.Second)
-		e.Tick(now, nil)
+		e.Driver().Tick(now, nil)
 		for i := range 40 {
 			served += admitted(e, now, identified(fmt.Sprint(i), 1), 1)
 			if got := ask(e, now, identified(fmt.Sprint(i), -1)); got.Outcome != request.Admitted || got.Applied[0].Remaining != slots {

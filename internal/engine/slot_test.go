@@ -91,7 +91,7 @@ func TestRequestsInFlight(t *testing.T) {
 		s.At(s.Now().Add(limit.Second), func() {
 			for i, e := range s.nodes {
 				if e != nil {
-					e.SetView(s.Now(), without(s.view(i), s.addrs[seed%5]))
+					e.Driver().SetView(s.Now(), without(s.view(i), s.addrs[seed%5]))
 				}
 			}
 		})
@@ -161,11 +161,11 @@ func TestRequestsWithoutAnID(t *testing.T) {
 		}
 	}
 	var tried request.Answer
-	e.Try(start, client("a"), &tried)
+	e.Inspector().Try(start, client("a"), &tried)
 	if tried.Outcome != request.Denied {
 		t.Errorf("Try with all slots in use: %v", tried.Outcome)
 	}
-	e.Try(start, client("b"), &tried)
+	e.Inspector().Try(start, client("b"), &tried)
 	if tried.Outcome != request.Admitted {
 		t.Errorf("Try for another client: %v", tried.Outcome)
 	}

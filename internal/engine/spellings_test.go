@@ -48,8 +48,8 @@ func TestOtherSpellingsOfAHeader(t *testing.T) {
 		req.HTTP.Headers = &sent
 		e := newEngine(t, compile(t, limits...))
 		var tried, decided request.Answer
-		e.Try(start, req, &tried)
-		e.Decide(start, req, &decided)
+		e.Inspector().Try(start, req, &tried)
+		e.Decide(start, req, &decided, nil)
 		for _, ans := range []*request.Answer{&tried, &decided} {
 			if ans.Conflict != c.conflict || (ans.Outcome == request.Denied) != (c.conflict != "") {
 				t.Errorf("%s: %v with the conflict %q, want %q", name, ans.Outcome, ans.Conflict, c.conflict)

@@ -81,7 +81,7 @@ func (st *Stage) defers() bool { return st != nil && !st.isSecond() && len(st.La
 
 // selectMatches keeps the matches that are decided at this stage, either at the headers or with the body, and reports whether
 // there are any.
-func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
+func (e *core) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	if !st.isSecond() { // forget the results of an earlier attempt
 		st.Later = nil
 		st.Skipped = nil
@@ -104,7 +104,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 }
 
 // inStage reports whether a match is decided at the stage st.
-func (e *Engine) inStage(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
+func (e *core) inStage(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
 	if st.isSecond() {
 		return st.inSecond(s, m)
 	}
@@ -116,7 +116,7 @@ func (e *Engine) inStage(now limit.Instant, s *scratch, st *Stage, m *match.Char
 // A budget that seems used up is checked both at the headers and with the body. The first check only asks whether a token is
 // left, so that a client without any neither waits nor sends its body. Checking every request in that way would lease single
 // tokens to all nodes, and each of those could admit a request beyond the budget.
-func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
+func (e *core) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
 	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil, m.Doubt.Refuses():
@@ -164,7 +164,7 @@ func (st *Stage) inSecond(s *scratch, m *match.Charge) bool {
 
 // endSecond adds the verdicts made at the headers to the answer of the second reservation, so that it covers all limits. It
 // also adds a denial to the statistics of the policies that had already counted the request at the headers.
-func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
+func (e *core) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 	open := slices.Clone(st.counted)
 	for i := range s.matched {
 		l := s.rules.Snapshot.BodyReaders[s.matched[i].Limit]

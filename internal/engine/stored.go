@@ -6,16 +6,15 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/account"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
-	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // TakeOwn calls f for the tokens that clients have used at this node since the last call, see
-// account.Own. It needs Options.KeepOwn. With Options.KeepLevels, use TakeLevels instead.
-func (e *Engine) TakeOwn(f func(*account.Own)) { e.store.TakeOwn(f) }
+// account.Own. It needs Options.KeepOwn. With Options.KeepLevels, use Changes instead.
+func (e Storage) TakeOwn(f func(*account.Own)) { e.store.TakeOwn(f) }
 
 // Seed returns the hash seed that the pool has agreed on, as far as this node knows.
-func (e *Engine) Seed() gossip.Seed {
+func (e *core) Seed() gossip.Seed {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.Seed()
@@ -23,7 +22,7 @@ func (e *Engine) Seed() gossip.Seed {
 
 // Keys returns the pool's hash seed, and how often its value has changed at this node. Each change gives all counters new
 // keys, and clears the records and hit counts.
-func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
+func (e Storage) Keys() (seed gossip.Seed, clears uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.Seed(), e.clears
@@ -31,14 +30,14 @@ func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
 
 // KeepSeed tells the node that it has stored usage under its hash seed, which another seed would make useless. It then refuses
 // a younger seed, unless that is confirmed or established. Call it before the first SetView.
-func (e *Engine) KeepSeed() {
+func (e Storage) KeepSeed() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.KeepSeed()
 }
 
 // YieldToPools makes the node give up its seed for that of a pool in which at least two nodes run, even after KeepSeed.
-func (e *Engine) YieldToPools() {
+func (e Storage) YieldToPools() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.YieldToPools()
@@ -46,21 +45,21 @@ func (e *Engine) YieldToPools() {
 
 // EstablishSeed tells the node that its pool has stored usage under its hash seed for a long time. A joining node then adopts
 // this seed even if it has stored usage under another one, unless that is established too.
-func (e *Engine) EstablishSeed(now limit.Instant) {
+func (e Storage) EstablishSeed(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.Establish(now)
 }
 
 // ConfirmSeed tells the node that volumes with an older hash seed are left over, see gossip.Node.Confirm.
-func (e *Engine) ConfirmSeed(now limit.Instant) {
+func (e Storage) ConfirmSeed(now limit.Instant) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.Confirm(now)
 }
 
 // ProtectsSeed reports whether the pool's hash seed is confirmed or established, so that only a user may replace it.
-func (e *Engine) ProtectsSeed() bool {
+func (e Storage) ProtectsSeed() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.ProtectsSeed()
@@ -73,7 +72,7 @@ func (e *Engine) ProtectsSeed() bool {
 const EstablishTime = limit.Hour
 
 // establishLocked protects the seed once this node has had usage records or lasting hit counts for EstablishTime.
-func (e *Engine) establishLocked(now limit.Instant) {
+func (e *core) establishLocked(now limit.Instant) {
 	if e.records.Len()+e.hitCounts.Lasting() == 0 || e.usedSince == 0 {
 		e.usedSince = now
 	}
@@ -83,7 +82,7 @@ func (e *Engine) establishLocked(now limit.Instant) {
 }
 
 // FoundRunningPool reports whether this node got its seed from a pool that was running before it joined.
-func (e *Engine) FoundRunningPool() bool {
+func (e Storage) FoundRunningPool() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.gossip.FoundRunningPool()
@@ -91,7 +90,7 @@ func (e *Engine) FoundRunningPool() bool {
 
 // CurrentRecordRule returns the present rule for the record of a counter that was charged under an earlier policy, or nil if
 // the limit has no records now. If the counter's override is gone, it uses the limit's rate with the longest period.
-func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
+func (e Storage) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	current, _, _ := e.meters.currentMeterLocked(estimate.ID{Limit: id, Variant: variant})
@@ -100,7 +99,7 @@ func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 
 // PoolSince returns the time of the last change of the pool. A cost
 // that is on its way to an owner during a change may count twice.
-func (e *Engine) PoolSince() limit.Instant {
+func (e *core) PoolSince() limit.Instant {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return max(e.protocols.since, e.protocols.changedAt)
@@ -109,7 +108,7 @@ func (e *Engine) PoolSince() limit.Instant {
 // ChargeAgain restores usage from before a restart of this node. The function tokens computes the amount to charge under the
 // limit's current parameters. Set onlyLocal if the pool kept running: shared counters still have the usage, and are skipped.
 // With Options.KeepRecords, counters with a record are skipped too.
-func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
+func (e Storage) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	id, ref, ok := e.meters.storedMeterLocked(now, id)
@@ -129,17 +128,9 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	}
 }
 
-// TakeHolds calls f for each hold that has changed since the last call, so that the caller can store it. value is the encoded
-// hold, or nil if it should be deleted from storage. It needs Options.KeepOwn.
-func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.holds.TakeChanges(now, f)
-}
-
-// RestoreHold loads a stored hold after a restart of the whole pool. value comes from TakeHolds, and age is the time since
+// RestoreHold loads a stored hold after a restart of the whole pool. value comes from Changes, and age is the time since
 // that call.
-func (e *Engine) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
+func (e Storage) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
 	e.holds.open(now)
 	defer e.holds.close()
 	return e.holds.Restore(now, value, age)

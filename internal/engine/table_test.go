@@ -45,7 +45,7 @@ func TestRowsGiveClientsTheirKeysAndNumbers(t *testing.T) {
 	var ans request.Answer // one request must not see the row of the last one
 	got := func(key string) (n int) {
 		for range 20 {
-			e.Decide(start, client(key), &ans)
+			e.Decide(start, client(key), &ans, nil)
 			if ans.Outcome == request.Admitted {
 				n++
 			}
@@ -81,7 +81,7 @@ func TestAQuietClientGetsTheBillingDayOfItsRow(t *testing.T) {
 		if !seen {
 			old = nil
 		}
-		if err := e.FollowTable(noon(time.January, 9), name, old, s.Tables.Of(name).Load()); err != nil {
+		if err := e.Driver().FollowTable(noon(time.January, 9), name, old, s.Tables.Of(name).Load()); err != nil {
 			t.Error(err)
 		}
 
@@ -113,7 +113,7 @@ func TestAClientKeepsItsBillingDayWhileItsRowsDisagree(t *testing.T) {
 	admitted(e, noon(time.January, 8), client("a"), 80)
 	setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "acme", "10"})
 	for _, before := range []*table.Table{old, nil} {
-		err := e.FollowTable(noon(time.January, 9), name, before, s.Tables.Of(name).Load())
+		err := e.Driver().FollowTable(noon(time.January, 9), name, before, s.Tables.Of(name).Load())
 		if err == nil || !strings.Contains(err.Error(), "the start days 10 and 20") {
 			t.Errorf("the error is %v", err)
 		}
@@ -176,7 +176,7 @@ func TestAMissingTableMakesNoCustomerUnknown(t *testing.T) {
 				t.Errorf("%s: %v, unavailable %v; want %v, %v", name, ans.Outcome, ans.Unavailable(), c.want, c.unavailable)
 			}
 		}
-		got := e.Report().WithoutTable
+		got := e.Inspector().Report().WithoutTable
 		billed := (&pool{nodes: []*engine.Engine{e}}).billed()
 		if got != 5 || billed != c.billed {
 			t.Errorf("%s: %d checks without a table and %d billed tokens, want 5 and %d", name, got, billed, c.billed)

@@ -14,7 +14,7 @@ const retryWithoutTable = limit.Second
 // LocalShare, it calls admits to check this node's share, which all clients use together. If the share is used up, the match is
 // denied as unavailable, and so is a refund whose client is unknown. Other matches are billed by the client's last known start
 // day. For admits, pass lease.Node.TakeShare, or HasShare for a dry run.
-func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(limit.Instant, *lease.Charge) bool) {
+func (e *core) decideWithoutTable(now limit.Instant, s *scratch, admits func(limit.Instant, *lease.Charge) bool) {
 	for i := range s.matched {
 		m := &s.matched[i]
 		if !m.WithoutTable {

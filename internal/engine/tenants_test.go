@@ -86,7 +86,7 @@ func (p *pool) serve(tenants ...*tenant) {
 			for p.nodes[node] == nil || !p.nodes[node].Joined() {
 				node = p.Rand().IntN(len(p.nodes))
 			}
-			p.nodes[node].Decide(p.Now(), req, ans)
+			p.nodes[node].Decide(p.Now(), req, ans, nil)
 			c.asked = append(c.asked, p.Now())
 			if ans.Outcome == request.Admitted {
 				c.admitted = append(c.admitted, p.Now())
@@ -119,7 +119,7 @@ func (p *pool) announce() {
 			}
 		}
 		if e != nil {
-			e.SetView(p.Now(), v)
+			e.Driver().SetView(p.Now(), v)
 		}
 	}
 }

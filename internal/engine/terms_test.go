@@ -124,7 +124,7 @@ func TestUsageSurvivesAChangeOfStrict(t *testing.T) {
 			}
 			l.Strict = !l.Strict
 			for _, e := range p.nodes {
-				e.SetPolicy(p.Now(), compile(t, l))
+				e.Driver().SetPolicy(p.Now(), compile(t, l))
 			}
 			p.Run(3 * limit.Second)
 		}

@@ -27,8 +27,8 @@ func yearly(name string, tokens int64, sharing string) policy.Limit {
 func standalone(t *testing.T, limits ...policy.Limit) *engine.Engine {
 	t.Helper()
 	e := newEngine(t, compile(t, limits...))
-	e.SetView(start, gossip.View{Expected: 1})
-	e.Tick(start, nil)
+	e.Driver().SetView(start, gossip.View{Expected: 1})
+	e.Driver().Tick(start, nil)
 	return e
 }
 
@@ -45,7 +45,7 @@ func reserveTickets(t *testing.T, e *engine.Engine, estimate limit.Amount) bool 
 
 // accountOf returns the account of the client "a".
 func accountOf(e *engine.Engine, limitName string) *engine.Account {
-	a, _ := e.AccountOf(policy.Name{Namespace: "shop", Policy: "web", Limit: limitName}, []string{"a"})
+	a, _ := e.Inspector().AccountOf(policy.Name{Namespace: "shop", Policy: "web", Limit: limitName}, []string{"a"})
 	return &a
 }
 

@@ -54,7 +54,7 @@ func traceOf(t *testing.T, limits []policy.Limit) uint64 {
 		ans := &request.Answer{}
 		switch id := (hold.ID{Hi: n * 0x9e3779b97f4a7c15, Lo: n << 4}); n % 7 {
 		case 0:
-			e.Try(p.Now(), req, ans)
+			e.Inspector().Try(p.Now(), req, ans)
 		case 1:
 			e.Reserve(p.Now(), req, ans, &engine.Reservation{Hold: id, Timeout: limit.Second}, nil)
 			p.At(p.Now().Add(100*limit.Millisecond), func() { e.AskHold(p.Now(), hold.Ask{Op: hold.Settle, Hold: id, Number: id.Lo | 7, Cost: 3}, nil) })
@@ -69,7 +69,7 @@ func traceOf(t *testing.T, limits []policy.Limit) uint64 {
 	p.startNode(0)
 	p.Run(2 * limit.Second)
 	for _, m := range p.snapshot.Meters {
-		u := p.nodes[1].Report().Usage[m.Limit]
+		u := p.nodes[1].Inspector().Report().Usage[m.Limit]
 		p.Note(uint64(u.Admitted<<48 ^ u.Limited<<32 ^ u.AdmittedCalls<<16 ^ u.LimitedCalls))
 	}
 	return p.Trace()

@@ -18,7 +18,7 @@ import (
 // try returns the answer of Try.
 func try(e *engine.Engine, now limit.Instant, req *request.Request) *request.Answer {
 	var ans request.Answer
-	e.Try(now, req, &ans)
+	e.Inspector().Try(now, req, &ans)
 	return &ans
 }
 
@@ -48,8 +48,8 @@ func TestTryAndExplainAgreeWithDecide(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.SetView(start, gossip.View{}) // without peers, so it owns the counters with exact sharing
-		e.SetPolicy(start, snapshot)
+		e.Driver().SetView(start, gossip.View{}) // without peers, so it owns the counters with exact sharing
+		e.Driver().SetPolicy(start, snapshot)
 		now := start
 		for range rapid.IntRange(1, 40).Draw(t, "requests") {
 			now = now.Add(limit.Span(rapid.Int64Range(0, int64(limit.Second)).Draw(t, "gap")))
@@ -59,12 +59,12 @@ func TestTryAndExplainAgreeWithDecide(t *testing.T) {
 			for range rapid.IntRange(0, 2).Draw(t, "descriptors") {
 				req.Descriptors = append(req.Descriptors, request.Descriptor{Entries: []request.Entry{{Key: "user", Value: rapid.SampledFrom([]string{"u", "v"}).Draw(t, "user")}}})
 			}
-			before := e.Report().Usage
+			before := e.Inspector().Report().Usage
 			tried, again := try(e, now, req), try(e, now, req)
 			if diff := cmp.Diff(tried, again, ignoreWork); diff != "" {
 				t.Fatalf("a second Try differs from the first (-first +second):\n%s", diff)
 			}
-			if diff := cmp.Diff(before, e.Report().Usage); diff != "" {
+			if diff := cmp.Diff(before, e.Inspector().Report().Usage); diff != "" {
 				t.Fatalf("Try changed the usage:\n%s", diff)
 			}
 			decided := ask(e, now, req)
@@ -112,7 +112,7 @@ func TestTryWithoutPolicies(t *testing.T) {
 	if got := try(e, start, client("a")); got.KnownDomain || got.Outcome != request.NotLimited {
 		t.Errorf("before the first policy: %+v", got)
 	}
-	e.SetPolicy(start, compile(t, total("all", 1, "1s")))
+	e.Driver().SetPolicy(start, compile(t, total("all", 1, "1s")))
 	req := client("a")
 	req.Domain = "other"
 	if got := try(e, start, req); got.KnownDomain || got.Outcome != request.NotLimited {
@@ -126,7 +126,7 @@ func TestTryNamesAnOwnerOnlyForAClientWithACounter(t *testing.T) {
 	e := standalone(t, l)
 	for name, want := range map[string]limit.NodeID{"ordinary": "node", "unlimited": "", "denied": ""} {
 		var ans request.Answer
-		if got := e.Try(start, client(name), &ans); len(got) != 1 || got[0] != want {
+		if got := e.Inspector().Try(start, client(name), &ans); len(got) != 1 || got[0] != want {
 			t.Errorf("the %s client has the owners %q, want only %q", name, got, want)
 		}
 	}

@@ -24,7 +24,7 @@ func TestARequestThatMayWaitIsPricedOnce(t *testing.T) {
 		req := client("a")
 		var ans request.Answer
 		req.Cost = 5
-		if e.DecideInTurn(start, req, &ans, turn, idleWaiter{}) || ans.Outcome != request.Admitted {
+		if e.Decide(start, req, &ans, &engine.Attempt{Turn: turn, Waiter: idleWaiter{}}) || ans.Outcome != request.Admitted {
 			t.Errorf("with the turn %v, the request waits or gets %v", turn, ans.Outcome)
 		}
 	}

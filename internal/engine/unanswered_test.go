@@ -3,6 +3,7 @@ package engine_test
 import (
 	"testing"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/request"
@@ -30,7 +31,7 @@ func TestWhatDecidesWithoutTheOwnersAnswer(t *testing.T) {
 		ownedElsewhere := func() *request.Request { // of a new client
 			for i := range 100 {
 				req := client(string(rune('a' + i)))
-				if p.nodes[0].DecideOrWait(p.Now(), req, &ans, &waitingRequest{pool: p}) {
+				if p.nodes[0].Decide(p.Now(), req, &ans, &engine.Attempt{Waiter: &waitingRequest{pool: p}}) {
 					return req
 				}
 			}
@@ -38,21 +39,21 @@ func TestWhatDecidesWithoutTheOwnersAnswer(t *testing.T) {
 			return nil
 		}
 		req := ownedElsewhere()
-		p.nodes[0].Decide(p.Now(), req, &ans)
+		p.nodes[0].Decide(p.Now(), req, &ans, nil)
 		if ans.Outcome != request.Denied {
 			t.Errorf("%v: after the full wait the answer is %v, want denied", c.unreachable, ans.Outcome)
 		}
 		for i, want := range c.want {
-			if p.nodes[0].DecideOrWait(p.Now(), req, &ans, lease.GivesUp{}) || ans.Outcome != want {
+			if p.nodes[0].Decide(p.Now(), req, &ans, &engine.Attempt{Waiter: lease.GivesUp{}}) || ans.Outcome != want {
 				t.Errorf("%v: request %d is %v, want %v", c.unreachable, i+1, ans.Outcome, want)
 			}
 		}
 
 		// The owner receives the report of what was admitted.
 		p.Run(limit.Second)
-		if p.nodes[0].DecideOrWait(p.Now(), req, &ans, &waitingRequest{pool: p}) {
+		if p.nodes[0].Decide(p.Now(), req, &ans, &engine.Attempt{Waiter: &waitingRequest{pool: p}}) {
 			p.Run(lease.Patience)
-			p.nodes[0].Decide(p.Now(), req, &ans)
+			p.nodes[0].Decide(p.Now(), req, &ans, nil)
 		}
 		if left := limit.Amount(6); c.unreachable != policy.Deny && ans.Verdict.Remaining >= left-1 {
 			t.Errorf("%v: %d of %d tokens are left after the owner is back", c.unreachable, ans.Verdict.Remaining, left)

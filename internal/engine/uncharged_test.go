@@ -167,8 +167,8 @@ func TestAReservationWithoutRoomLeavesNoRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(start, gossip.View{Expected: 1})
-	e.SetPolicy(start, compile(t, yearly("quota", 1_000_000, "Gossip")))
+	e.Driver().SetView(start, gossip.View{Expected: 1})
+	e.Driver().SetPolicy(start, compile(t, yearly("quota", 1_000_000, "Gossip")))
 	reserve := func(name string) error {
 		r := engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
 		_, err := e.Reserve(start, client(name), new(request.Answer), &r, nil)
@@ -190,7 +190,7 @@ func TestAReservationWithoutRoomLeavesNoRows(t *testing.T) {
 func TestADeniedClientWithUsageIsNamed(t *testing.T) {
 	e := newNamingEngine(t, perClient("month", 100, "1h", 0))
 	admitted(e, start, client("a"), 100)
-	e.SetPolicy(start, compile(t, plainKey("month", "1h")))
+	e.Driver().SetPolicy(start, compile(t, plainKey("month", "1h")))
 	if admitted(e, start, client("a"), 1) != 0 {
 		t.Fatal("the quota is not used up")
 	}

@@ -29,7 +29,7 @@ func (p *pool) seePeersAs(node int, state gossip.MemberState) {
 	for i := range v.Members {
 		v.Members[i].State = state
 	}
-	p.nodes[node].SetView(p.Now(), v)
+	p.nodes[node].Driver().SetView(p.Now(), v)
 }
 
 // answerCounts counts answers. Exceeded and Unavailable are the two kinds of denial.

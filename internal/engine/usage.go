@@ -16,7 +16,7 @@ import (
 
 // countUsage adds a decided request to the usage statistics and the bills. The store counts the usage of its own counters, so
 // this counts that of the other backends. admitted is the outcome of the whole request.
-func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
+func (e *core) countUsage(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if m.Cost < 0 {
@@ -85,7 +85,7 @@ func (s *scratch) checkRefund(m *match.Charge, r *matchResult) {
 
 // countRefund adds a granted or refused refund (a match with a negative cost) to its limit's statistics. Set admitted if the
 // whole request was admitted. Otherwise a refund counts as granted only for a shadow limit or an already incurred cost.
-func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
+func (e *core) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 	switch {
 	case r.kind == ruleset.RefusedRefund:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Refused: 1})
@@ -99,7 +99,7 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 
 // bill adds the cost of a match to its client's bill, if the cost was charged. It skips an estimate, which is billed through
 // its ticket. admitted is the outcome of the whole request.
-func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
+func (e *core) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
 	incurredWithoutCounter := m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
 	passedOverLimit := r.excess && admitted
 	charged := r.isCharged(m, admitted) || incurredWithoutCounter || passedOverLimit
@@ -120,7 +120,7 @@ func (s *scratch) billsUnlimited(i int) bool {
 // noteBills lets an admitted reservation correct its client's bill later, for usage that no counter keeps, such as an
 // unlimited client's. It bills each estimate, and adds a ticket to r with which to settle it. If undoable is set, it also
 // lists the other billed costs in r, so that they can be refunded if the reservation is canceled.
-func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
+func (e *core) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
 		m := &s.matched[i]
 		result := &s.results[i]
@@ -154,7 +154,7 @@ func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
 }
 
 // UsedLimits returns the IDs of the limits that have admitted or denied anything at this node.
-func (e *Engine) UsedLimits() map[uint64]bool {
+func (e Inspector) UsedLimits() map[uint64]bool {
 	used := map[uint64]bool{}
 	e.store.Usage(func(id uint64, u account.Usage) { used[id] = u != account.Usage{} })
 	return used

@@ -13,12 +13,12 @@ func TestASingleEnforcerOwnsNothingUntilItHasReadItsVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.AwaitVolumes(1)
-	e.SetView(start, gossip.View{Expected: 1})
+	e.Storage().AwaitVolumes(1)
+	e.Driver().SetView(start, gossip.View{Expected: 1})
 	if !e.Minority() {
 		t.Error("it decides without its volume")
 	}
-	e.VolumeLoaded(start)
+	e.Storage().VolumeLoaded(start)
 	if e.Minority() {
 		t.Error("it still waits with its volume")
 	}

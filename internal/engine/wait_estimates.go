@@ -26,7 +26,7 @@ func (st *Stage) revises(limitID uint64) bool {
 }
 
 // estimateInQueue returns the tokens for which a request waits. st may be nil.
-func (e *Engine) estimateInQueue(m *match.Charge, req *request.Request, st *Stage) limit.Amount {
+func (e *core) estimateInQueue(m *match.Charge, req *request.Request, st *Stage) limit.Amount {
 	large := largeCall(m)
 	if st.revises(m.Limit) {
 		return large
@@ -68,7 +68,7 @@ func (e *Engine) SettleRevised(now limit.Instant, h *ResponseHold, cost limit.Am
 	return true
 }
 
-func (e *Engine) replaceEstimate(now limit.Instant, h *ResponseHold, cost limit.Amount, since limit.Instant, isEstimate bool) {
+func (e *core) replaceEstimate(now limit.Instant, h *ResponseHold, cost limit.Amount, since limit.Instant, isEstimate bool) {
 	e.holds.open(now)
 	defer e.holds.close()
 	cost = e.meters.rules().BoundCost(cost)

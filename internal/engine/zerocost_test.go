@@ -23,7 +23,7 @@ func TestACostOfZeroSkipsCostExpressions(t *testing.T) {
 			e := newEngine(t, compile(t, requests, tokens))
 			served := 0
 			now := start.Add(limit.Second)
-			e.Tick(now, nil)
+			e.Driver().Tick(now, nil)
 			before, after := client("a"), client("a")
 			before.Cost = 0
 			after.Cost = 300

@@ -26,7 +26,7 @@ func (p *pool) setZones() {
 				v.Members = append(v.Members, m)
 			}
 		}
-		e.SetView(p.Now(), v)
+		e.Driver().SetView(p.Now(), v)
 	}
 }
 

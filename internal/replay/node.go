@@ -51,8 +51,8 @@ func newNode(snapshot *policy.Snapshot, start limit.Instant, maxKeys int) (*node
 	if err != nil {
 		return nil, err
 	}
-	e.SetView(born, gossip.View{})
-	e.SetPolicy(born, snapshot)
+	e.Driver().SetView(born, gossip.View{})
+	e.Driver().SetPolicy(born, snapshot)
 	n := &node{engine: e, now: start, tickAt: born, reserves: e.HasSlots() || e.HasResponseCosts()}
 	n.perTick = minRequestsPerTick
 	if !n.reserves {
@@ -73,7 +73,7 @@ type noPeers struct{}
 func (noPeers) Send(string, []byte) {}
 
 func (n *node) tick(now limit.Instant) {
-	n.tickAt = now.Add(max(limit.Millisecond, n.engine.Tick(now, noPeers{})))
+	n.tickAt = now.Add(max(limit.Millisecond, n.engine.Driver().Tick(now, noPeers{})))
 	n.sinceTick = 0
 }
 
@@ -102,7 +102,7 @@ func (n *node) setClock(to limit.Instant) {
 func (n *node) decide(req *request.Request, ans *request.Answer, status int, duration limit.Span) (hadRoom bool) {
 	n.sinceTick++
 	if !n.reserves {
-		n.engine.Decide(n.now, req, ans)
+		n.engine.Decide(n.now, req, ans, nil)
 		return true
 	}
 	n.serial++

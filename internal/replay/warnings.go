@@ -139,7 +139,7 @@ func (r *run) engineWarnings(out *Result) (all []Warning) {
 	add := func(kind, format string, args ...any) {
 		all = append(all, Warning{Kind: kind, Message: fmt.Sprintf(format, args...)})
 	}
-	report := r.node.engine.Report()
+	report := r.node.engine.Inspector().Report()
 	if report.Store.Evicted > 0 {
 		add(TooManyClients, "The engine had no room for all clients, and evicted %d counters. So it may have denied too little. Raise --max-clients, and spec.maxKeys of the pool.", report.Store.Evicted)
 	}

@@ -28,7 +28,7 @@ func (e *Enforcer) openCheckpoints() error {
 		return fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
 	}
 	e.checkpoints = checkpoint.New(checkpoint.Options{
-		Pool: o.PoolName, Engine: e.engine, Secrets: client.Secrets(o.PoolNamespace), Copies: journalCopies{e.cache},
+		Pool: o.PoolName, Engine: e.engine.Storage(), Secrets: client.Secrets(o.PoolNamespace), Copies: journalCopies{e.cache},
 		Now: e.clock.Now, Log: o.Log, OnlyRestores: e.storage != nil,
 	})
 	return nil

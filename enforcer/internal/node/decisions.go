@@ -29,7 +29,7 @@ func (o *Options) validateDenialLog(wrong func(format string, args ...any)) {
 func (e *Enforcer) openDenials() {
 	o := denials.Options{Rate: e.opts.DenialLog, Node: e.opts.Node, Now: e.clock.Now, Log: e.opts.Log}
 	if !e.opts.Ratelimit.on() {
-		o.Engine = e.engine
+		o.Engine = e.engine.Inspector()
 	}
 	if p := &e.opts.Postgres; p.on() && o.Rate > 0 {
 		e.denialWriter = denialsync.New(p.source(), p.Pool, o.Log)

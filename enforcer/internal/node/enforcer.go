@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -102,17 +101,12 @@ type Enforcer struct {
 	denialWriter *denialsync.Writer // nil: the database gets no denials
 	tracer       *traces.Tracer     // nil: no traces
 
-	started    limit.Instant
-	opened     atomic.Bool // the front ends answer calls, see open
-	copying    atomic.Bool // they are still closed because of a long copy, or of awaitsStop
-	awaitsStop atomic.Bool // see lifecycle.Join.AwaitsStop
-	stopping   atomic.Bool
-	inline     atomic.Bool            // Inline was called
-	askedAt    time.Time              // when open first waited for the word of the peers
-	waiting    atomic.Pointer[string] // the last reason to wait for a table or a file
-	healthMu   sync.Mutex             // orders the calls of reportHealth
-
-	incomplete atomic.Bool // the front ends opened without the counts of some peers
+	started   limit.Instant
+	readiness atomic.Pointer[lifecycle.Readiness] // see starter
+	opened    atomic.Bool                         // its phase is Open, so the front ends answer calls
+	stopping  atomic.Bool
+	inline    atomic.Bool // Inline was called
+	healthMu  sync.Mutex  // orders the calls of reportHealth
 }
 
 // mode is what differs between an enforcer of policies and one that takes the place of
@@ -142,6 +136,7 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 		return nil, err
 	}
 	e := &Enforcer{opts: o, storage: openStorage(ctx, &o)}
+	e.readiness.Store(&lifecycle.Readiness{})
 	e.mode = policyMode{e}
 	if o.Ratelimit.on() {
 		e.mode = &dropInMode{Enforcer: e}
@@ -211,7 +206,7 @@ func (e *Enforcer) newEngine(ctx context.Context) (err error) {
 	if e.engine, err = engine.New(o); err != nil {
 		return err
 	}
-	e.storage.load(ctx, e.clock.Now(), e.engine)
+	e.storage.load(ctx, e.clock.Now(), e.engine.Storage())
 	return nil
 }
 
@@ -243,8 +238,8 @@ func (e *Enforcer) listen(ctx context.Context) error {
 		return err
 	}
 	e.transport, err = transport.Listen(transport.Options{
-		Listen: e.opts.GossipListen, Node: e.engine, Now: e.clock.Now, Log: e.opts.Log, Keys: keys,
-		Awaited: func() bool { return e.engine.Prompt(e.clock.Now()) },
+		Listen: e.opts.GossipListen, Node: e.engine.Driver(), Now: e.clock.Now, Log: e.opts.Log, Keys: keys,
+		Awaited: func() bool { return e.engine.Driver().Prompt(e.clock.Now()) },
 	})
 	if err != nil {
 		return fmt.Errorf("--gossip-listen %s: %w", e.opts.GossipListen, err)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
@@ -11,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 )
 
-// This file has the waits for the counts when an enforcer starts or stops. Package lifecycle has their rules.
+// This file has the hand-over of the counts when an enforcer stops. Package lifecycle has its rules.
 
 const (
 	// progressInterval is the time between two lines of the log about a long hand-over.
@@ -20,8 +19,6 @@ const (
 	// cutOffInterval is how often an enforcer checks whether the hand-over of a peer was cut off.
 	cutOffInterval = 5 * time.Second
 )
-
-var errAwaitsStop = errors.New("waiting until a stopping enforcer has handed its counts over")
 
 // progressLog tells operators that a long hand-over goes on.
 type progressLog struct {
@@ -34,46 +31,6 @@ func (l *progressLog) note(now limit.Instant) {
 	if now.Sub(l.last) >= progressInterval {
 		l.last = now
 		l.e.opts.Log.Info(l.text, "records", l.e.engine.Records().Len())
-	}
-}
-
-// awaitCounts opens the front ends once the enforcer has policies, and the counts and tables that it can get, and no peer is
-// in the middle of a stop. It reports whether it did so before ctx ended.
-func (e *Enforcer) awaitCounts(ctx context.Context) bool {
-	poll := time.NewTicker(lifecycle.PollInterval)
-	defer poll.Stop()
-	var join *lifecycle.Join
-	progress := progressLog{e: e, text: "copying the counts of the pool before taking calls"}
-	for {
-		now := e.clock.Now()
-		if join == nil && e.engine.Snapshot() != nil {
-			join = lifecycle.NewJoin(now)
-			progress.last = now
-		}
-		var awaitsStop, copying, late bool
-		if join != nil {
-			state := lifecycle.Joining(e.engine, e.peerData.OthersServe())
-			awaitsStop = join.AwaitsStop(now, state, e.peers.Stops(e.othersLeave.Load()))
-			copying = join.AwaitsCopy(now, state)
-			late = join.IsLate(now)
-		}
-		e.copying.Store(awaitsStop || copying && late)
-		if awaitsStop && !e.awaitsStop.Load() {
-			e.opts.Log.Info("not ready yet", "reason", errAwaitsStop)
-		}
-		e.awaitsStop.Store(awaitsStop)
-		if e.open(late, awaitsStop || copying) {
-			e.copying.Store(false)
-			return true
-		}
-		if copying {
-			progress.note(now)
-		}
-		select {
-		case <-ctx.Done():
-			return false
-		case <-poll.C:
-		}
 	}
 }
 
@@ -96,7 +53,7 @@ func (e *Enforcer) leave(ctx context.Context, drainEnds time.Time) {
 		return
 	}
 	e.beginHandOver(drainEnds).finish(ctx)
-	e.saveUnlessTaken(ctx, e.engine.Left() && e.othersServe.Load())
+	e.saveUnlessTaken(ctx, e.engine.Driver().Left() && e.othersServe.Load())
 	farewell, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.FarewellTime)
 	defer cancel()
 	if err := e.membership.Stop(farewell); err != nil {
@@ -121,12 +78,12 @@ func (e *Enforcer) beginHandOver(drainEnds time.Time) *handOver {
 }
 
 // await polls a state until the wait is over, or until interrupted returns true. It returns the last state.
-func (h *handOver) await(ctx context.Context, read func(*engine.Engine, bool) lifecycle.HandOver, interrupted func() bool) lifecycle.HandOver {
+func (h *handOver) await(ctx context.Context, read func(engine.Driver, bool) lifecycle.HandOver, interrupted func() bool) lifecycle.HandOver {
 	e := h.e
 	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
 	for {
-		state := read(e.engine, e.othersServe.Load())
+		state := read(e.engine.Driver(), e.othersServe.Load())
 		if ctx.Err() != nil || interrupted() || !h.leave.Waits(e.clock.Now(), state) {
 			return state
 		}

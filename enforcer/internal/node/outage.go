@@ -17,9 +17,6 @@ const (
 	// The times between two questions to the peers, before and after the front ends have opened. A long copy of the
 	// counts needs the CPU, so it uses the second one.
 	askWhileStarting, askWhileOpen = 100 * time.Millisecond, 2 * time.Second
-
-	// answerTime is how long a starting enforcer waits to hear about the stored counts and the files.
-	answerTime = 2 * time.Second
 )
 
 // ownData describes this enforcer to its peers.
@@ -43,7 +40,7 @@ func (e *Enforcer) askPeers(ctx context.Context) {
 	failures := map[table.Name]string{}
 	for {
 		interval := askWhileStarting
-		if e.opened.Load() || e.copying.Load() {
+		if e.opened.Load() || e.readiness.Load().IsSlow {
 			interval = askWhileOpen
 		}
 		select {
@@ -87,15 +84,7 @@ func (e *Enforcer) hasQuestions() bool {
 
 // needsReadiness reports whether a starting enforcer has to ask which of its peers take calls.
 func (e *Enforcer) needsReadiness() bool {
-	return !e.opened.Load() && (e.copying.Load() || !e.peerData.AllAnswered())
-}
-
-// heardPeers reports whether a starting enforcer has the answers of its peers, or has waited long enough.
-func (e *Enforcer) heardPeers() bool {
-	if e.askedAt.IsZero() {
-		e.askedAt = time.Now()
-	}
-	return e.membership == nil || e.peerData.AllAnswered() || time.Since(e.askedAt) > answerTime
+	return !e.opened.Load() && (e.readiness.Load().IsSlow || !e.peerData.AllAnswered())
 }
 
 // hearOfCounts takes the word of a peer that the pool has its stored counts.
@@ -105,6 +94,6 @@ func (e *Enforcer) hearOfCounts() {
 	}
 	seed := e.engine.Seed().Value
 	if e.peerData.HaveCounts(peerdata.SeedTag(seed)) {
-		e.engine.NoteStoredRecords(seed)
+		e.engine.Storage().NoteStoredRecords(seed)
 	}
 }

@@ -23,7 +23,7 @@ type rowPeriods struct {
 
 // follow passes on a change of a table. Without old rows, it compares all of them.
 func (b *rowPeriods) follow(name table.Name, old, next *table.Table) {
-	err := b.e.engine.FollowTable(b.e.clock.Now(), name, old, next)
+	err := b.e.engine.Driver().FollowTable(b.e.clock.Now(), name, old, next)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {

@@ -39,7 +39,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	if o.Journal != "" {
 		m.cache = journal.Open(o.Journal, o.Log)
 	}
-	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
+	l := &loader.Loader{Engine: m.engine.Driver(), Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
 	l.Tables = m.tables
 	m.policyFiles = l.FileVersions
 	m.limitsLoader = l

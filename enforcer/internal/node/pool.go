@@ -81,7 +81,7 @@ func (e *Enforcer) setView(v membership.View) {
 	e.othersServe.Store(othersServe)
 	e.othersLeave.Store(othersLeave)
 	e.peerData.SetView(v)
-	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
+	e.engine.Driver().SetView(e.clock.Now(), lifecycle.EngineView(v))
 	e.reporter.CheckPool()
 }
 

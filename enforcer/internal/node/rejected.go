@@ -18,13 +18,12 @@ func (e *Enforcer) fileVersions() follow.Versions {
 	return versions
 }
 
-// hasRejectedFile reports whether a peer has rejected a file that this enforcer has in force.
-func (e *Enforcer) hasRejectedFile() bool {
+// rejectedFile names a file in force that a peer has rejected, or returns "".
+func (e *Enforcer) rejectedFile() string {
 	for _, version := range e.fileVersions().InForce {
 		if node := e.peerData.Rejecter(version); node != "" {
-			e.noteWaiting(fmt.Sprintf("enforcer %s has rejected %s, and keeps an earlier version: its log says what to do", node, version))
-			return true
+			return fmt.Sprintf("enforcer %s has rejected %s, and keeps an earlier version: its log says what to do", node, version)
 		}
 	}
-	return false
+	return ""
 }

@@ -38,7 +38,7 @@ const oneWay = false
 // newServers creates the servers of all ports except gossip.
 func (e *Enforcer) newServers() (err error) {
 	e.registry = prometheus.NewRegistry()
-	if e.observer, err = observe.New(e.engine, e.clock.Now, e.registry, e.opts.Log); err != nil {
+	if e.observer, err = observe.New(e.engine.Inspector(), e.clock.Now, e.registry, e.opts.Log); err != nil {
 		return err
 	}
 	if e.callers, err = e.newCallers(); err != nil {
@@ -57,9 +57,9 @@ func (e *Enforcer) newServers() (err error) {
 func (e *Enforcer) newReporter() *state.Reporter {
 	r := &state.Reporter{
 		Node: e.opts.Node, Version: e.opts.Version, Revision: e.opts.Revision, Started: e.started, Now: e.clock.Now, Log: e.opts.Log,
-		Engine: e.engine, Transport: e.transport, Observer: e.observer, Clocks: e.clocks, Membership: e.membership, Host: e.host,
+		Engine: e.engine.Inspector(), Transport: e.transport, Observer: e.observer, Clocks: e.clocks, Membership: e.membership, Host: e.host,
 		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache, Sidecar: &sidecar.Watcher{Admin: e.opts.SidecarAdmin, Log: e.opts.Log},
-		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load, Tables: e.tables.report,
+		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.isIncomplete, Tables: e.tables.report,
 		Checkpoints: e.checkpoints,
 	}
 	if p := e.opts.Protection; p.AtLeastBaseline() {

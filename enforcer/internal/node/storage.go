@@ -95,7 +95,7 @@ func (s *storage) configure(o *engine.Options) {
 }
 
 // load gives the stored records to a new engine.
-func (s *storage) load(ctx context.Context, now limit.Instant, e *engine.Engine) {
+func (s *storage) load(ctx context.Context, now limit.Instant, e engine.Storage) {
 	if s == nil {
 		return
 	}

@@ -129,9 +129,9 @@ func (t *tables) synced() []tablesync.Status {
 	return t.syncer.Status()
 }
 
-// settled reports whether the front ends may open: the enforcer has each table, or has failed to load it and no ready
-// peer has it either. A table without a source does not count, because waiting for it would block every rollout.
-func (t *tables) settled() bool {
+// problem says why a starting enforcer waits for a table. It returns "" if the enforcer has each table, or has failed to load it
+// and no ready peer has it either. A table without a source does not count, because waiting for it would block every rollout.
+func (t *tables) problem() string {
 	var missing []table.Name
 	why := ""
 	cause := ""
@@ -149,10 +149,7 @@ func (t *tables) settled() bool {
 			why += ": " + cause
 		}
 	}
-	if why != "" {
-		t.e.noteWaiting(why)
-	}
-	return why == ""
+	return why
 }
 
 // run follows the files and the database until ctx ends.

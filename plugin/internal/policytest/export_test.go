@@ -34,6 +34,6 @@ func AdmitsAfterChange(t *testing.T, old, next *policy.Snapshot, r *testfile.Req
 			t.Fatal("the old policies never deny the request")
 		}
 	}
-	n.engine.SetPolicy(n.now, next)
+	n.engine.Driver().SetPolicy(n.now, next)
 	return admits()
 }

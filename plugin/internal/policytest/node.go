@@ -56,8 +56,8 @@ func newNode(snapshot *policy.Snapshot, start limit.Instant) (*node, error) {
 	if n.engine, err = engine.New(engine.Options{Node: "test", Seed: match.Seed{1}, Born: born, Wake: tickSoon, Hurry: tickSoon}); err != nil {
 		return nil, err
 	}
-	n.engine.SetView(born, gossip.View{})
-	n.engine.SetPolicy(born, snapshot)
+	n.engine.Driver().SetView(born, gossip.View{})
+	n.engine.Driver().SetPolicy(born, snapshot)
 	n.frontend = &call.Frontend{
 		Engine: n.engine, Runner: call.NewRunner(func() limit.Instant { return n.now }), Record: func(*request.Request, *request.Answer) {},
 	}
@@ -99,7 +99,7 @@ func (n *node) nextEvent(to limit.Instant, ticksOnTime bool) error {
 	snapshot := n.engine.Snapshot()
 	n.now = max(n.now, min(to, snapshot.NextEnd))
 	if later := snapshot.At(n.now); later != snapshot {
-		n.engine.SetPolicy(n.now, later)
+		n.engine.Driver().SetPolicy(n.now, later)
 	}
 	for len(n.inFlight) > 0 && n.inFlight[0].end <= n.now {
 		n.inFlight[0].respond()
@@ -112,7 +112,7 @@ func (n *node) nextEvent(to limit.Instant, ticksOnTime bool) error {
 		}
 	}
 	if n.tickAt <= n.now {
-		n.tickAt = n.now.Add(max(limit.Millisecond, n.engine.Tick(n.now, noPeers{})))
+		n.tickAt = n.now.Add(max(limit.Millisecond, n.engine.Driver().Tick(n.now, noPeers{})))
 	}
 	n.events++
 	if n.events > maxEvents {

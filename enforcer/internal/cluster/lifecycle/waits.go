@@ -78,17 +78,17 @@ func (l *Leave) Waits(now limit.Instant, h HandOver) bool {
 
 // Joining describes the hand-over to a new enforcer. In a minority, the copy only seems complete. No other enforcer takes
 // the calls of a guest, because it runs inside its proxy.
-func Joining(e *engine.Engine, othersServe bool) HandOver {
+func Joining(e engine.Driver, othersServe bool) HandOver {
 	m := e.Members()
 	return HandOver{Done: !m.MovingRecords && !m.Minority, MovedAt: e.Records().MovedAt(), OthersServe: othersServe && !m.Self.Guest}
 }
 
 // Draining describes the hand-over from a stopping enforcer that still answers calls. Only that of its records can end then.
-func Draining(e *engine.Engine, othersServe bool) HandOver {
+func Draining(e engine.Driver, othersServe bool) HandOver {
 	return HandOver{Done: !e.Members().MovingRecords, MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
 }
 
 // Leaving describes the hand-over from a stopping enforcer after its last call.
-func Leaving(e *engine.Engine, othersServe bool) HandOver {
+func Leaving(e engine.Driver, othersServe bool) HandOver {
 	return HandOver{Done: e.Left(), MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
 }

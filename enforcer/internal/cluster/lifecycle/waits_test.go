@@ -59,8 +59,8 @@ func TestNobodyTakesTheCallsOfAGuest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.SetView(began, gossip.View{Expected: 1})
-		if got := Joining(e, true).OthersServe; got == guest {
+		e.Driver().SetView(began, gossip.View{Expected: 1})
+		if got := Joining(e.Driver(), true).OthersServe; got == guest {
 			t.Errorf("guest: %v; others serve: %v", guest, got)
 		}
 	}

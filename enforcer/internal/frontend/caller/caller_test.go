@@ -73,7 +73,7 @@ func TestARouteBelongsToTheNamespaceOfItsGateway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.guard.Engine.SetPolicy(0, snapshot)
+	f.guard.Engine.Driver().SetPolicy(0, snapshot)
 	ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(metadataKey, text))
 	for domain, allowed := range map[string]bool{
 		"gateway:shop/public":                          true,

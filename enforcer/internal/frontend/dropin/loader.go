@@ -28,7 +28,7 @@ type Loader struct {
 	AllowEmpty bool
 
 	Service *Service
-	Engine  *engine.Engine
+	Engine  engine.Driver
 	Peers   *xds.Peers // nil: the peers have another source
 	Changed func()     // is called when Health may have changed
 	Log     *slog.Logger

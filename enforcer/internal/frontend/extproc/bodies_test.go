@@ -190,7 +190,7 @@ func TestAPolicyCountsACallOnce(t *testing.T) {
 		s.play(post("/"), upload(ann, true))
 		s.play(post("/"), upload("{", false))
 		var limited int64
-		for _, u := range s.options.Frontend.Engine.Report().Usage {
+		for _, u := range s.options.Frontend.Engine.Inspector().Report().Usage {
 			limited += u.LimitedCalls
 		}
 		if records != 3 || limited != 1 {
@@ -232,7 +232,7 @@ func TestMetricsCountTheRealUsageAndNotTheMaximum(t *testing.T) {
 	run(t, "", []policy.Limit{daily(10_000, "usage.total")}, func(s *stage) {
 		s.play(post(chat), upload(`{"max_tokens": 4000}`, true), respond(false, ":status: 200", events), download(usage+done, true))
 		e := s.options.Frontend.Engine
-		if got := e.Report().Usage[e.Snapshot().Meters[0].Limit]; got.Admitted != 40 || got.AdmittedCalls != 1 {
+		if got := e.Inspector().Report().Usage[e.Snapshot().Meters[0].Limit]; got.Admitted != 40 || got.AdmittedCalls != 1 {
 			s.Errorf("the usage is %+v, want 40 tokens in one call", got)
 		}
 	})

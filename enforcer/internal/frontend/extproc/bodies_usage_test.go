@@ -89,7 +89,7 @@ func TestAClosedConnectionIsFreeAfterAWaitInAQueue(t *testing.T) {
 		time.Sleep(4 * time.Second)
 		first.play(respond(true, ":status: 400"))
 		synctest.Wait()
-		s.options.Frontend.Engine.Tick(s.now(), nil) // as the transport does when a slot returns
+		s.options.Frontend.Engine.Driver().Tick(s.now(), nil) // as the transport does when a slot returns
 		second.expectStatus(200)
 		second.play(upload(longAnswer, true))
 		second.fail("connection termination")

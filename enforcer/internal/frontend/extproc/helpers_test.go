@@ -92,8 +92,8 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(now(), gossip.View{Expected: 1})
-	e.SetPolicy(now(), snapshot)
+	e.Driver().SetView(now(), gossip.View{Expected: 1})
+	e.Driver().SetPolicy(now(), snapshot)
 	s := &stage{T: t, now: now}
 	record := func(req *request.Request, ans *request.Answer) {
 		s.verdicts = append(s.verdicts, slices.Clone(ans.Applied))

@@ -47,7 +47,7 @@ func TestARequestWaitsItsTurn(t *testing.T) {
 		defer second.leave()
 		time.Sleep(4 * time.Second)
 		first.leave()
-		s.options.Frontend.Engine.Tick(s.now(), nil) // as the transport does when a slot returns
+		s.options.Frontend.Engine.Driver().Tick(s.now(), nil) // as the transport does when a slot returns
 		second.expectStatus(http.StatusOK)
 	})
 	busy("no longer than its hook has declared", func(s *stage, _ *stream) {

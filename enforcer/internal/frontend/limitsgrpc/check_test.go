@@ -33,8 +33,8 @@ func withOneSlot(t *testing.T) *Service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(now(), gossip.View{Expected: 1})
-	e.SetPolicy(now(), snapshot)
+	e.Driver().SetView(now(), gossip.View{Expected: 1})
+	e.Driver().SetPolicy(now(), snapshot)
 	f := &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: func(*request.Request, *request.Answer) {}}
 	return New(f, nil, func(string, time.Duration) {})
 }

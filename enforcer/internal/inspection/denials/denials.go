@@ -29,7 +29,7 @@ type Options struct {
 	Rate int
 
 	Node   string
-	Engine *engine.Engine // nil with the rules of envoyproxy/ratelimit, where each descriptor is a client
+	Engine engine.Inspector // zero with the rules of envoyproxy/ratelimit, where each descriptor is a client
 	Now    func() limit.Instant
 	Log    *slog.Logger
 

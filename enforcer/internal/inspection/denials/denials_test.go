@@ -43,10 +43,10 @@ func newNode(t *testing.T, rate int, limits ...policy.Limit) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(now(), gossip.View{Expected: 1})
-	e.SetPolicy(now(), snapshot)
+	e.Driver().SetView(now(), gossip.View{Expected: 1})
+	e.Driver().SetPolicy(now(), snapshot)
 	n := &node{}
-	n.Log = New(Options{Rate: rate, Node: "a", Engine: e, Now: now, Log: slog.New(slog.NewTextHandler(&n.out, &slog.HandlerOptions{Level: slog.LevelError}))})
+	n.Log = New(Options{Rate: rate, Node: "a", Engine: e.Inspector(), Now: now, Log: slog.New(slog.NewTextHandler(&n.out, &slog.HandlerOptions{Level: slog.LevelError}))})
 	n.frontend = &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: func(req *request.Request, ans *request.Answer) { n.Record(req, ans, trace.TraceID{}) }}
 	return n
 }

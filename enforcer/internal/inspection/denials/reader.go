@@ -19,7 +19,7 @@ const seedLife = limit.Second
 // reader finds the clients of one denied request. It evaluates their keys again, so that decisions need not keep them
 // while the log is off. Readers are reused.
 type reader struct {
-	engine *engine.Engine
+	engine engine.Inspector
 	now    limit.Instant
 	req    *request.Request
 	ans    *request.Answer
@@ -60,13 +60,13 @@ type counter struct {
 	client uint64
 }
 
-func (r *reader) begin(e *engine.Engine, now limit.Instant, req *request.Request, ans *request.Answer) {
+func (r *reader) begin(e engine.Inspector, now limit.Instant, req *request.Request, ans *request.Answer) {
 	r.engine = e
 	r.now = now
 	r.req = req
 	r.ans = ans
 	var s *policy.Snapshot
-	if e != nil {
+	if e != (engine.Inspector{}) {
 		s = e.Snapshot()
 	}
 	if s != r.snapshot || r.limits == nil {

@@ -39,7 +39,7 @@ const (
 // them by their hashes. Unlike the Log, it is always on: a banned client may never call again. It is safe for concurrent use.
 // Make one with NewRoster.
 type Roster struct {
-	engine  *engine.Engine
+	engine  engine.Inspector
 	now     func() limit.Instant
 	seed    maphash.Seed
 	readers sync.Pool // of *reader
@@ -86,7 +86,7 @@ func (g *gate) weight(now limit.Instant) int64 {
 }
 
 // NewRoster returns an empty Roster.
-func NewRoster(e *engine.Engine, now func() limit.Instant) *Roster {
+func NewRoster(e engine.Inspector, now func() limit.Instant) *Roster {
 	ro := &Roster{engine: e, now: now, seed: maphash.MakeSeed(), members: map[memberID]*member{}}
 	ro.readers.New = func() any { return new(reader) }
 	return ro

@@ -4,13 +4,14 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/limit"
 )
 
 func TestAFloodDisplacesOnlyItsOwnClientsFromTheRoster(t *testing.T) {
 	now := limit.Instant(limit.Hour)
-	ro := NewRoster(nil, nil)
+	ro := NewRoster(engine.Inspector{}, nil)
 	deny := func(namespace, name, client string, times int64) memberID {
 		key := []string{client}
 		id := memberID{inspect.Name{Namespace: namespace, Limit: name}, hashKey(ro.seed, key)}

@@ -63,7 +63,9 @@ func addWarnings(e *inspect.Explanation, all []report.Unsupplied) {
 // Try implements admin.Inspector.
 func (i *Inspector) Try(r *inspect.Request) (*inspect.Answer, error) {
 	now := i.Now()
-	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID { return i.Engine.Try(now, req, ans) }, r)
+	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID {
+		return i.Engine.Inspector().Try(now, req, ans)
+	}, r)
 	if err == nil {
 		answer.Node = i.Node
 	}
@@ -89,7 +91,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	if err != nil {
 		return nil, err
 	}
-	account, ok := i.Engine.AccountOfClient(client)
+	account, ok := i.Engine.Inspector().AccountOfClient(client)
 	if !ok {
 		return nil, errChanged
 	}
@@ -98,7 +100,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 		return nil, inspect.Unavailable(err.Error())
 	}
 	now := i.Now()
-	charge, reading, ok := i.Engine.LookClient(now, client)
+	charge, reading, ok := i.Engine.Inspector().LookClient(now, client)
 	if !ok {
 		return nil, errChanged
 	}
@@ -111,14 +113,14 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 		out.Key = client.Key
 		out.Hashes = clientname.OfKey(client.Key)
 	}
-	if left := i.Engine.BanLeft(now, &account); left > 0 {
+	if left := i.Engine.Inspector().BanLeft(now, &account); left > 0 {
 		out.BannedUntil = now.Add(left).Time().UTC()
 	}
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
 	if l := i.Engine.Snapshot().Limit(client.Name); l != nil {
 		out.ByRequest = l.DependsOnRequest()
 	}
-	kept := i.Engine.KeptClient(now, client)
+	kept := i.Engine.Inspector().KeptClient(now, client)
 	out.Node = i.Node
 	out.KeptBy = string(kept.By)
 	out.Lent = int64(kept.Lent)
@@ -131,7 +133,7 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	if err != nil {
 		return nil, err
 	}
-	charge, ok := i.Engine.FillClient(i.Now(), client)
+	charge, ok := i.Engine.Inspector().FillClient(i.Now(), client)
 	switch {
 	case !ok:
 		return nil, errChanged

@@ -55,7 +55,7 @@ func (i *Inspector) Status() (*backup.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	report := i.Engine.Report()
+	report := i.Engine.Inspector().Report()
 	s := &backup.Status{
 		Node: i.Node, SeedID: i.seed().ID(), MaxRecords: report.Store.MaxKeys, Evicted: report.Records.Evicted,
 		Enforcers: max(m.Expected, len(m.Peers)+1), Reached: []string{}, Minority: m.Minority,
@@ -106,7 +106,7 @@ func (i *Inspector) Adopt(a *backup.Adoption) (*backup.Status, error) {
 	case s.Records > 0 && !a.Replace:
 		return nil, backup.Conflict("the pool has usage records under another hash seed than the backup: set replace to delete them")
 	}
-	i.Engine.AdoptSeed(i.Now(), match.Seed(a.Seed))
+	i.Engine.Storage().AdoptSeed(i.Now(), match.Seed(a.Seed))
 	i.Log.Warn("an operator gave the pool the hash seed of a backup, which deletes all counts", "records", s.Records)
 	if err := cmp.Or(i.flushFolder(), i.Checkpoints.SaveAll(context.Background(), false)); err != nil {
 		return nil, notSaved("restore", err)
@@ -126,7 +126,7 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 	if err := i.majority(); err != nil {
 		return nil, err
 	}
-	changed, err := i.Engine.RestoreRecords(i.Now(), match.Seed(p.Seed), p.Rows)
+	changed, err := i.Engine.Storage().RestoreRecords(i.Now(), match.Seed(p.Seed), p.Rows)
 	if err != nil {
 		return nil, backup.Conflict(err.Error())
 	}

@@ -19,7 +19,7 @@ func (i *Inspector) Stored(levels iter.Seq2[limit.Key, record.Level]) iter.Seq[*
 		known := metersOf(i.Engine.Snapshot())
 		for k, l := range levels {
 			tokens := l.UnsharedAt(now)
-			if l.Local || i.Engine.OwnsLevel(k, l.Rule) {
+			if l.Local || i.Engine.Inspector().OwnsLevel(k, l.Rule) {
 				tokens += l.Rule.Params.Used(l.State, now)
 			}
 			if tokens != 0 && !yield(known.describe(i.Node, k, l.Rule, tokens, l.At, l.Ends())) {

@@ -29,7 +29,7 @@ func TestStoredCountsNameTheirLimits(t *testing.T) {
 	if i.Engine, err = engine.New(engine.Options{Node: "a", MaxKeys: 1000}); err != nil {
 		t.Fatal(err)
 	}
-	i.Engine.SetPolicy(now, snapshot)
+	i.Engine.Driver().SetPolicy(now, snapshot)
 	var rows []record.LevelChange
 	year, err := decide.CalendarWindow(100, decide.Year)
 	if err != nil {

@@ -33,8 +33,8 @@ func BenchmarkObserved(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	e.SetPolicy(now(), snapshot)
-	o, err := New(e, now, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	e.Driver().SetPolicy(now(), snapshot)
+	o, err := New(e.Inspector(), now, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 type client func(n int) (source string, headers []string)
 
 // send sends 20 requests a second for two minutes to the route cart, and returns the warnings.
-func send(o *Observer, throughGateway bool, c client) string {
+func send(o watched, throughGateway bool, c client) string {
 	f := frontend(o, "extproc")
 	for n := range 2400 {
 		req := &request.Request{Domain: "p", Cost: 1, HTTP: &request.HTTP{}}
@@ -36,7 +36,7 @@ func send(o *Observer, throughGateway bool, c client) string {
 	return warningsOf(o)
 }
 
-func warningsOf(o *Observer) (text string) {
+func warningsOf(o watched) (text string) {
 	for _, u := range o.Unsupplied() {
 		text += u.Message
 	}
@@ -102,13 +102,13 @@ func TestTrafficThatContradictsAKey(t *testing.T) {
 }
 
 func TestAWarningAboutTrafficEndsByItself(t *testing.T) {
-	for name, end := range map[string]func(*testing.T, *Observer){
-		"other traffic": func(_ *testing.T, o *Observer) { send(o, false, withKey(9)) },
-		"no traffic":    func(*testing.T, *Observer) { time.Sleep(suppliedFor.Duration()) },
-		"another key": func(t *testing.T, o *Observer) {
+	for name, end := range map[string]func(*testing.T, watched){
+		"other traffic": func(_ *testing.T, o watched) { send(o, false, withKey(9)) },
+		"no traffic":    func(*testing.T, watched) { time.Sleep(suppliedFor.Duration()) },
+		"another key": func(t *testing.T, o watched) {
 			load(t, o, policy.New("default", []policy.Policy{keyedBy("request.path")}))
 		},
-		"no policy": func(t *testing.T, o *Observer) { load(t, o, policy.New("default", nil)) },
+		"no policy": func(t *testing.T, o watched) { load(t, o, policy.New("default", nil)) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := observed(t, keyedBy("request.headers['x-key']"))

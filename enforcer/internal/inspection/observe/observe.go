@@ -35,7 +35,7 @@ type Observer struct {
 	Undecided *admin.Undecided
 	Roster    *denials.Roster
 
-	engine    *engine.Engine
+	engine    engine.Inspector
 	now       func() limit.Instant
 	log       *slog.Logger
 	calls     *admin.Calls
@@ -63,7 +63,7 @@ type proxyProblem struct {
 }
 
 // New returns an Observer, and registers its metrics.
-func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registerer, log *slog.Logger) (*Observer, error) {
+func New(e engine.Inspector, now func() limit.Instant, registry prometheus.Registerer, log *slog.Logger) (*Observer, error) {
 	calls, callsErr := admin.NewCalls(registry,
 		string(httpcheck.UntrustedProxy), string(httpcheck.NoPath), string(httpcheck.NoClient), string(httpcheck.HeadersDisagree),
 		string(rls.UnreadableDescriptor))

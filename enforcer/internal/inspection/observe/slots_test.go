@@ -24,7 +24,7 @@ func slotRequest(path string) *request.Request {
 }
 
 // keepChecking sends plain checks of several clients until a warning is due.
-func keepChecking(o *Observer, name string) {
+func keepChecking(o watched, name string) {
 	for range 1 + slotGrace.Duration()/time.Second {
 		time.Sleep(time.Second) // in virtual time
 		for _, path := range []string{"/a", "/b", "/c"} {
@@ -38,7 +38,7 @@ func inVirtualTime(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-func warnsAboutSlots(o *Observer) bool {
+func warnsAboutSlots(o watched) bool {
 	all := o.Unsupplied()
 	return len(all) == 1 && all[0].Value == report.Slot && all[0].Limit == "l"
 }
@@ -79,13 +79,13 @@ func TestChecksThatTakeNoSlotGetAWarning(t *testing.T) {
 }
 
 func TestOneSlotAmongManyChecksPreventsTheWarning(t *testing.T) {
-	for name, take := range map[string]func(*Observer){
-		"a reservation": func(o *Observer) {
+	for name, take := range map[string]func(watched){
+		"a reservation": func(o watched) {
 			_, _ = frontend(o, "http").Reserve(slotRequest("/z"), &request.Answer{}, time.Minute) // a failure leaves the warning
 		},
-		"the Go middleware": func(o *Observer) { frontend(o, "client").BeginWithSlots(slotRequest("/z"), &request.Answer{}) },
-		"ext_proc":          func(o *Observer) { frontend(o, "extproc").Open(slotRequest("/z"), &request.Answer{}).End(nil) },
-		"a caller of another enforcer": func(o *Observer) {
+		"the Go middleware": func(o watched) { frontend(o, "client").BeginWithSlots(slotRequest("/z"), &request.Answer{}) },
+		"ext_proc":          func(o watched) { frontend(o, "extproc").Open(slotRequest("/z"), &request.Answer{}).End(nil) },
+		"a caller of another enforcer": func(o watched) {
 			unobserved := frontend(o, "http")
 			unobserved.Record = func(*request.Request, *request.Answer) {}
 			_, _ = unobserved.Reserve(slotRequest("/a"), &request.Answer{}, time.Minute)

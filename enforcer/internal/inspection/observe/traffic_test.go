@@ -21,32 +21,39 @@ import (
 
 func now() limit.Instant { return limit.InstantOf(time.Now()) }
 
+// watched is an Observer with its whole engine.
+type watched struct {
+	*Observer
+	engine *engine.Engine
+}
+
 // observed returns an Observer of an engine with some policies.
-func observed(t *testing.T, policies ...policy.Policy) *Observer {
+func observed(t *testing.T, policies ...policy.Policy) watched {
 	t.Helper()
 	e, err := engine.New(engine.Options{Node: "a", MaxKeys: 1000, Born: now()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetView(now(), gossip.View{})
-	o, err := New(e, now, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	e.Driver().SetView(now(), gossip.View{})
+	o, err := New(e.Inspector(), now, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	load(t, o, policy.New("default", policies))
-	return o
+	w := watched{o, e}
+	load(t, w, policy.New("default", policies))
+	return w
 }
 
-func load(t *testing.T, o *Observer, d *policy.Document) {
+func load(t *testing.T, o watched, d *policy.Document) {
 	t.Helper()
 	snapshot, err := policy.Compile(d)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.engine.SetPolicy(now(), snapshot)
+	o.engine.Driver().SetPolicy(now(), snapshot)
 }
 
-func frontend(o *Observer, name string) *call.Frontend {
+func frontend(o watched, name string) *call.Frontend {
 	return &call.Frontend{Engine: o.engine, Runner: call.NewRunner(now), Record: o.Recorder(name)}
 }
 

@@ -19,7 +19,7 @@ func TestAHostReportsWhatItsGuestsHaveSeen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	observer, err := observe.New(e, func() limit.Instant { return 1 }, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	observer, err := observe.New(e.Inspector(), func() limit.Instant { return 1 }, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func fromFiles(t *testing.T, dir string, protection v1alpha1.Protection) *Loader
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &Loader{Engine: e, Now: clock.New().Now, Log: slog.New(slog.DiscardHandler), Protection: protection}
+	l := &Loader{Engine: e.Driver(), Now: clock.New().Now, Log: slog.New(slog.DiscardHandler), Protection: protection}
 	if err := l.FromFiles(t.Context(), dir, "default"); err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestAFileAboveASmallerBudgetIsEnforcedWithAWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log strings.Builder
-	l := &Loader{Engine: e, Now: clock.New().Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
+	l := &Loader{Engine: e.Driver(), Now: clock.New().Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
 	if err := l.FromFiles(t.Context(), dir, "default"); err != nil {
 		t.Fatal(err)
 	}

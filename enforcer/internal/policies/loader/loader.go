@@ -28,7 +28,7 @@ type Source interface {
 
 // Loader loads documents into an engine. Call FromFiles or FromSource before Run.
 type Loader struct {
-	Engine *engine.Engine
+	Engine engine.Driver
 	Now    func() limit.Instant
 	Cache  *journal.Journal // nil: documents are not saved
 	Log    *slog.Logger

@@ -21,7 +21,7 @@ func TestGlobalLimitsWithoutADatabaseGetAWarning(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &Loader{Engine: e, Now: clock.New().Now, Database: database, Log: slog.New(slog.NewTextHandler(&log, nil))}
+		p := &Loader{Engine: e.Driver(), Now: clock.New().Now, Database: database, Log: slog.New(slog.NewTextHandler(&log, nil))}
 		if err := p.FromFiles(t.Context(), "../../../../config/samples/global.yaml", "default"); err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestTheLogHasTheNumberOfPolicies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Loader{Engine: e, Now: clock.New().Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
+	p := &Loader{Engine: e.Driver(), Now: clock.New().Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
 	load := func(want ...string) {
 		t.Helper()
 		log.Reset()

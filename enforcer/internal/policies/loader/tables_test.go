@@ -43,7 +43,7 @@ func TestAPolicyWaitsForItsTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	tables := &oneTable{}
-	l := &Loader{Engine: e, Now: clock.New().Now, Tables: tables, Log: slog.New(slog.DiscardHandler)}
+	l := &Loader{Engine: e.Driver(), Now: clock.New().Now, Tables: tables, Log: slog.New(slog.DiscardHandler)}
 	update := func(policies ...policy.Policy) { l.update(source.Update{Document: policy.New("default", policies)}) }
 	expect := func(when, want, reason string) {
 		t.Helper()

@@ -33,7 +33,7 @@ func TestOverridesEndWithoutANewDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := &Loader{Engine: e, Now: func() limit.Instant { return limit.InstantOf(time.Now()) }, Log: slog.New(slog.DiscardHandler)}
+		l := &Loader{Engine: e.Driver(), Now: func() limit.Instant { return limit.InstantOf(time.Now()) }, Log: slog.New(slog.DiscardHandler)}
 		l.FromSource(oneDocument{d})
 		go l.Run(t.Context())
 

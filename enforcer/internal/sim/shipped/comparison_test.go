@@ -49,7 +49,7 @@ func (st *stage) install(policies []policy.Policy) {
 	}
 	snapshot := compile(st.t, policies...)
 	for _, n := range slices.Concat(st.single, st.pooled) {
-		n.engine.SetPolicy(n.Now(), snapshot)
+		n.engine.Driver().SetPolicy(n.Now(), snapshot)
 	}
 	st.world.Run(limit.Second)
 }

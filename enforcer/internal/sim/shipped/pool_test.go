@@ -34,8 +34,8 @@ func startPool(t *testing.T, world *sim.World, size int, snapshot *policy.Snapsh
 			}
 		}
 		n := startNode(t, world, name(i))
-		n.engine.SetPolicy(n.Now(), snapshot)
-		n.engine.SetView(n.Now(), view)
+		n.engine.Driver().SetPolicy(n.Now(), snapshot)
+		n.engine.Driver().SetView(n.Now(), view)
 		nodes = append(nodes, n)
 	}
 	return nodes
@@ -58,7 +58,7 @@ func startNode(t *testing.T, world *sim.World, name string) *node {
 }
 
 func (n *node) receive(from string, frame []byte) {
-	if err := n.engine.Receive(n.Now(), from, frame, n.out); err != nil {
+	if err := n.engine.Driver().Receive(n.Now(), from, frame, n.out); err != nil {
 		n.t.Fatal(err)
 	}
 	if n.tickAt.Sub(n.Now()) > gossip.Interval {
@@ -67,7 +67,7 @@ func (n *node) receive(from string, frame []byte) {
 	n.flush()
 }
 
-func (n *node) flush() { n.engine.Flush(n.Now(), n.out) }
+func (n *node) flush() { n.engine.Driver().Flush(n.Now(), n.out) }
 
 func (n *node) tickWithin(d limit.Span) {
 	at := n.Now().Add(d)
@@ -78,7 +78,7 @@ func (n *node) tickWithin(d limit.Span) {
 	n.After(d, func() {
 		if n.tickAt == at {
 			n.tickAt = limit.Never
-			n.tickWithin(max(gossip.Urgent/4, n.engine.Tick(n.Now(), n.out)))
+			n.tickWithin(max(gossip.Urgent/4, n.engine.Driver().Tick(n.Now(), n.out)))
 		}
 	})
 }

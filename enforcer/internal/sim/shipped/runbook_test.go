@@ -76,7 +76,7 @@ func (in *incident) apply(paused bool) []string {
 	d.Policies[0].Limits = slices.Clone(in.policy.Limits)
 	d.Paused = paused
 	snapshot := compileDocument(in.t, d)
-	in.node.engine.SetPolicy(in.node.Now(), snapshot)
+	in.node.engine.Driver().SetPolicy(in.node.Now(), snapshot)
 	return snapshot.Warnings()
 }
 
@@ -113,7 +113,7 @@ func (in *incident) useUp() (admitted int) {
 }
 
 func (in *incident) free() {
-	in.node.engine.Fill(in.node.Now(), in.limitName(), in.key)
+	in.node.engine.Inspector().Fill(in.node.Now(), in.limitName(), in.key)
 }
 
 func (in *incident) limitName() policy.Name {
@@ -126,7 +126,7 @@ func (in *incident) block() {
 	if !isBlocked && len(warnings) == 0 {
 		in.fail("it passes without a warning")
 	}
-	if account, _ := in.node.engine.AccountOf(in.limitName(), in.key); account.Blocked() != isBlocked && len(in.key) > 0 {
+	if account, _ := in.node.engine.Inspector().AccountOf(in.limitName(), in.key); account.Blocked() != isBlocked && len(in.key) > 0 {
 		in.fail("top would show the opposite")
 	}
 }
@@ -160,7 +160,7 @@ func (in *incident) reset() {
 	before := in.useUp()
 	in.free()
 	in.free() // as at each further enforcer
-	shown, _, _ := in.node.engine.Look(in.node.Now(), in.limitName(), in.key)
+	shown, _, _ := in.node.engine.Inspector().Look(in.node.Now(), in.limitName(), in.key)
 	if in.hasRecords && shown.Quota.Burst != in.charge.Quota.Burst {
 		in.fail("keys would show a quota of %d instead of %d", shown.Quota.Burst, in.charge.Quota.Burst)
 	}

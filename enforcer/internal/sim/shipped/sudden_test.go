@@ -20,7 +20,7 @@ const quotaOfEach = `rate: {requests: 1000000, per: Month, from: {requests: "150
 // questions returns how many questions all nodes have asked so far.
 func (a *arena) questions() (n uint64) {
 	for _, node := range a.nodes {
-		s := node.engine.Report().Approvals
+		s := node.engine.Inspector().Report().Approvals
 		n += s.Answered + s.Late + s.NoOwner
 	}
 	return n

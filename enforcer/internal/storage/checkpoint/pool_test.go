@@ -58,7 +58,7 @@ func (n *testNode) Send(to string, frame []byte) {
 	frame = slices.Clone(frame)
 	for _, o := range p.nodes {
 		if o.name == to && o.side == n.side {
-			p.frames = append(p.frames, func() { _ = o.engine.Receive(p.now, n.name, frame, o) })
+			p.frames = append(p.frames, func() { _ = o.engine.Driver().Receive(p.now, n.name, frame, o) })
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (p *testPool) launch(copies secrettest.Copies, side int) *testNode {
 	}
 	if copies != nil {
 		n.Store = New(Options{
-			Pool: "default", Engine: n.engine, Secrets: p.secrets, Copies: copies, Now: func() limit.Instant { return p.now }, Log: slog.New(slog.DiscardHandler),
+			Pool: "default", Engine: n.engine.Storage(), Secrets: p.secrets, Copies: copies, Now: func() limit.Instant { return p.now }, Log: slog.New(slog.DiscardHandler),
 		})
 		n.maxFile = p.maxFile
 	}
@@ -88,7 +88,7 @@ func (p *testPool) launch(copies secrettest.Copies, side int) *testNode {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	n.engine.SetPolicy(p.now, snapshot)
+	n.engine.Driver().SetPolicy(p.now, snapshot)
 	p.nodes = append(p.nodes, n)
 	p.updateViews()
 	return n
@@ -144,14 +144,14 @@ func (p *testPool) updateViews() {
 				v.Members = append(v.Members, m)
 			}
 		}
-		n.engine.SetView(p.now, v)
+		n.engine.Driver().SetView(p.now, v)
 	}
 }
 
 func (p *testPool) run(d limit.Span) {
 	for end := p.now.Add(d); p.now < end; p.now = p.now.Add(step) {
 		for _, n := range p.nodes {
-			n.engine.Tick(p.now, n)
+			n.engine.Driver().Tick(p.now, n)
 			if n.Store != nil && p.now >= n.stepAt {
 				n.stepAt = p.now.Add(n.Step(p.t.Context()))
 			}
@@ -166,7 +166,7 @@ func pathOf(client int) string { return fmt.Sprint("/", client) }
 
 func (n *testNode) spend(domain string, client int, cost limit.Amount) {
 	var ans request.Answer
-	n.engine.Decide(n.pool.now, &request.Request{Domain: domain, Cost: cost, HTTP: &request.HTTP{Path: pathOf(client)}}, &ans)
+	n.engine.Decide(n.pool.now, &request.Request{Domain: domain, Cost: cost, HTTP: &request.HTTP{Path: pathOf(client)}}, &ans, nil)
 }
 
 // spend charges the first clients of domain a, at all enforcers in turn.
@@ -182,7 +182,7 @@ func nameOf(domain string) policy.Name {
 }
 
 func (n *testNode) used(domain string, client int) limit.Amount {
-	_, reading, _ := n.engine.Look(n.pool.now, nameOf(domain), []string{pathOf(client)})
+	_, reading, _ := n.engine.Inspector().Look(n.pool.now, nameOf(domain), []string{pathOf(client)})
 	return quota - reading.Remaining
 }
 

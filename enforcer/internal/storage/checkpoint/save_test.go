@@ -63,7 +63,7 @@ func TestACrashUndoesNoSavedReset(t *testing.T) {
 	nodes := p.boot(3)
 	p.spend(2, quota)
 	p.run(round)
-	charge, _ := nodes[0].engine.Fill(p.now, nameOf("a"), []string{pathOf(1)})
+	charge, _ := nodes[0].engine.Inspector().Fill(p.now, nameOf("a"), []string{pathOf(1)})
 	if err := nodes[0].Save(t.Context(), charge.Key); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestAnUnsavedChangeIsAnError(t *testing.T) {
 	p := newPool(t)
 	n := p.boot(1)[0]
 	p.secrets.Fail = errDown
-	charge, _ := n.engine.Fill(p.now, nameOf("a"), []string{pathOf(1)})
+	charge, _ := n.engine.Inspector().Fill(p.now, nameOf("a"), []string{pathOf(1)})
 	if err := n.Save(t.Context(), charge.Key); err == nil || n.Report().Problem == "" {
 		t.Errorf("Save returns %v, and the report is %+v", err, n.Report())
 	}
@@ -92,7 +92,7 @@ func TestACrashUndoesNoRestoreWithAnotherSeed(t *testing.T) {
 	nodes := p.boot(3)
 	p.spend(100, 7)
 	p.run(round)
-	nodes[0].engine.AdoptSeed(p.now, match.Seed{200})
+	nodes[0].engine.Storage().AdoptSeed(p.now, match.Seed{200})
 	nodes[0].spend("a", 0, 3)
 	if err := nodes[0].SaveAll(t.Context(), false); err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestAnEnforcerThatIsCutOffKeepsTheSeedOfTheMajority(t *testing.T) {
 	p.spend(100, 7)
 	nodes[2].side = 1
 	p.updateViews()
-	nodes[0].engine.AdoptSeed(p.now, match.Seed{200})
+	nodes[0].engine.Storage().AdoptSeed(p.now, match.Seed{200})
 	p.run(5 * limit.Second)
 	for client := range 100 {
 		nodes[0].spend("a", client, 3)

@@ -44,7 +44,7 @@ type Copies interface {
 // Options configure a Store.
 type Options struct {
 	Pool    string
-	Engine  *engine.Engine // without a view
+	Engine  engine.Storage // without a view
 	Secrets Secrets
 	Copies  Copies
 	Now     func() limit.Instant

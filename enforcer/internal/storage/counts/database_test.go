@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/postgres"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
-	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -146,11 +145,11 @@ func TestAnOlderBackupIsRepaired(t *testing.T) {
 		d.pool = name
 		a := p.boot("a", d)
 		a.spend(10)
-		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), []byte("hold")) })
+		a.addHolds(p.now, []engine.HoldChange{{ID: holdID(1), Value: []byte("hold")}})
 		p.run(limit.Second)
 		restore := backUp()
 
-		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), nil) })
+		a.addHolds(p.now, []engine.HoldChange{{ID: holdID(1), Value: nil}})
 		p.run(limit.Second)
 		p.crash(a)
 		b := p.launch("b", d, 0)

@@ -139,7 +139,7 @@ func TestAnEstablishedPoolTakesTheSeedOfABackup(t *testing.T) {
 	p.launch("a", &MemoryDisk{}, 0)
 	p.boot("b", &MemoryDisk{}).spend(70)
 	p.skip(11 * limit.Minute)
-	p.boot("c", &MemoryDisk{}).Engine.AdoptSeed(p.now, seed)
+	p.boot("c", &MemoryDisk{}).Engine.Storage().AdoptSeed(p.now, seed)
 	p.run(5 * limit.Second)
 	for _, n := range p.nodes {
 		if got := n.Engine.Seed().Value; got != seed {
@@ -161,7 +161,7 @@ func TestTheSeedOfABackupDoesNotCountAsALoss(t *testing.T) {
 		p.run(limit.Second)
 		old := p.nodes[0].Engine.Seed().Value
 		p.crash(p.nodes[2])
-		p.nodes[0].Engine.AdoptSeed(p.now, [16]byte{0xff})
+		p.nodes[0].Engine.Storage().AdoptSeed(p.now, [16]byte{0xff})
 		p.run(5 * limit.Second)
 		p.boot("2", disks[2])
 		p.run(5 * limit.Second)

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
@@ -18,7 +19,7 @@ func TestARestartHasWhatWasWritten(t *testing.T) {
 		n := p.boot("a", d)
 		n.spend(10)
 		old := p.clone(d)
-		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
+		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{}, nil)
 		p.run(500 * limit.Millisecond)
 		for name, tc := range map[string]struct {
 			disk disk
@@ -91,7 +92,7 @@ func TestCountsReturnWithTheirSeed(t *testing.T) {
 		p.crash(p.boot("witness", witness)) // it has the seed, and no counts
 		witness.files[recordsFile] = nil
 
-		older.Engine.EstablishSeed(p.now)
+		older.Engine.Storage().EstablishSeed(p.now)
 		older.side = 0
 		p.updateViews()
 		p.run(5 * limit.Second)
@@ -152,14 +153,14 @@ func TestANewSeedDuringAWriteKeepsTheOldFileWhole(t *testing.T) {
 	p.updateViews()
 	a.records.content = interrupted{a.records.content, func() {
 		for ; a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
-			older.Engine.Tick(p.now, older)
+			older.Engine.Driver().Tick(p.now, older)
 			for ; len(p.frames) > 0; p.frames = p.frames[1:] {
 				p.frames[0]()
 			}
 		}
 	}}
 	a.Write(p.now)
-	a.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 5, HTTP: &request.HTTP{}}, &request.Answer{})
+	a.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 5, HTTP: &request.HTTP{}}, &request.Answer{}, nil)
 	p.run(5 * limit.Second)
 	p.crash(a, older)
 
@@ -236,7 +237,7 @@ func TestFlushWritesWhatIsNotDueYet(t *testing.T) {
 		disk := &MemoryDisk{}
 		n := p.boot("a", disk)
 		n.spend(10)
-		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
+		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{}, nil)
 		if !n.Flush(p.now) {
 			t.Error("the flush is not done")
 		}
@@ -250,7 +251,7 @@ func TestFlushIsNotDoneUntilARestartWouldResumeAnAdoptedSeed(t *testing.T) {
 		disk := &MemoryDisk{}
 		n := p.boot("a", disk)
 		seed := [16]byte{7}
-		n.Engine.AdoptSeed(p.now, seed)
+		n.Engine.Storage().AdoptSeed(p.now, seed)
 		for end := p.now.Add(maxWait); !n.Flush(p.now) && p.now < end; {
 			p.run(10 * limit.Millisecond)
 		}
@@ -346,7 +347,7 @@ func TestHoldsThatThePoolHasKeptLeaveTheFile(t *testing.T) {
 		disk := p.newDisk()
 		a := p.launch("a", disk, 0)
 		_ = p.boot("b", &MemoryDisk{})
-		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
+		a.addHolds(p.now, []engine.HoldChange{{ID: hold.ID{Hi: 1}, Value: []byte("hold")}})
 		p.run(limit.Second)
 		p.crash(a)
 		if p.storedHolds(disk) != 1 {

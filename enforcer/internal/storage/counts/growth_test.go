@@ -67,7 +67,7 @@ func TestAVolumeStopsGrowing(t *testing.T) {
 func (p *testPool) serveForASecond(random *rand.Rand) {
 	anyEngine := func() *engine.Engine { return p.nodes[random.IntN(len(p.nodes))].Engine }
 	var ans request.Answer
-	anyEngine().Decide(p.now, &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Method: "GET", Path: fmt.Sprint("/", random.Uint64())}}, &ans)
+	anyEngine().Decide(p.now, &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Method: "GET", Path: fmt.Sprint("/", random.Uint64())}}, &ans, nil)
 	for range 4 {
 		r := &engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: 1}, Timeout: limit.Minute, WantsTickets: true}
 		req := &request.Request{Domain: "web", Cost: 50, HTTP: &request.HTTP{Method: "POST", Path: fmt.Sprint("/", random.IntN(300))}}

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 	"github.com/sluice-dev/sluice/internal/sharing/wire"
 )
@@ -73,15 +73,15 @@ func (h *holds) add(found []storedHold, own bool) {
 }
 
 // addHolds notes what the engine has listed since the last call.
-func (s *Store) addHolds(now limit.Instant, take func(limit.Instant, func(hold.ID, []byte))) {
+func (s *Store) addHolds(now limit.Instant, changes []engine.HoldChange) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	take(now, func(id hold.ID, value []byte) {
-		if value != nil {
-			value = seal(append(newValue(uint64(now)), value...))
+	for _, c := range changes {
+		if c.Value != nil {
+			c.Value = seal(append(newValue(uint64(now)), c.Value...))
 		}
-		s.holds.set(now, limit.Key(id), value)
-	})
+		s.holds.set(now, limit.Key(c.ID), c.Value)
+	}
 }
 
 // set changes a hold. A nil value deletes it.

@@ -75,7 +75,7 @@ func TestAnOldVolumeReopensNoSettledHold(t *testing.T) {
 					p.boot(fmt.Sprint(i), disks[i])
 				}
 				for _, n := range p.nodes {
-					if open := n.Engine.Report().Holds.Open; open > 0 {
+					if open := n.Engine.Inspector().Report().Holds.Open; open > 0 {
 						t.Errorf("%s has %d open holds", n.name, open)
 					}
 				}

@@ -3,6 +3,7 @@ package counts
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
@@ -244,16 +245,17 @@ func (s *Store) drain(now limit.Instant) {
 		}
 		p.refunds = nil
 	}
-	var changes []record.LevelChange
-	replaces := settled && s.hasOwnCounts()
-	if !settled && s.hasOwnCounts() {
-		changes = e.TakeCharges(now)
-	} else {
-		changes = e.TakeLevels(now, replaces)
+	scope := engine.ChangedLevels
+	switch {
+	case !s.hasOwnCounts():
+	case settled:
+		scope = engine.AllLevels
+	default:
+		scope = engine.OwnCharges
 	}
-	if e.Seed() == p.seed { // otherwise the engine has emptied its counters meanwhile
-		s.apply(now, changes, replaces)
-		s.addHolds(now, e.TakeHolds)
+	if changes, ok := e.Changes(now, p.seed, scope); ok {
+		s.apply(now, changes.Levels, scope == engine.AllLevels)
+		s.addHolds(now, changes.Holds)
 	}
 }
 

@@ -38,7 +38,7 @@ func (p *testPool) wantStored(when string, want limit.Amount) {
 	for _, n := range p.nodes {
 		for k, l := range n.All() {
 			got += l.UnsharedAt(p.now)
-			if n.Engine.OwnsLevel(k, l.Rule) {
+			if n.Engine.Inspector().OwnsLevel(k, l.Rule) {
 				got += l.Rule.Params.Used(l.State, p.now)
 			}
 		}
@@ -79,7 +79,7 @@ func TestALevelIsSafeToMergeTwice(t *testing.T) {
 		p.bootAll(p.crashedPool(100))
 		for _, from := range p.nodes {
 			for _, to := range p.nodes {
-				from.eachLevel(p.now, func(k limit.Key, l *record.Level) { to.Engine.MergeLevel(p.now, k, l) })
+				from.eachLevel(p.now, func(k limit.Key, l *record.Level) { to.Engine.Storage().MergeLevel(p.now, k, l) })
 				p.run(100 * limit.Millisecond)
 			}
 		}
@@ -192,7 +192,7 @@ func TestHoldsOfAnEnforcerThatThePoolHasOutlivedStayEnded(t *testing.T) {
 	n.settle(20)
 	p.run(2 * limit.Minute) // the pool forgets that they have ended
 	p.crash(n)
-	if open := p.boot("c", d).Engine.Report().Holds.Open; open > 0 {
+	if open := p.boot("c", d).Engine.Inspector().Report().Holds.Open; open > 0 {
 		t.Errorf("%d holds are open again", open)
 	}
 }

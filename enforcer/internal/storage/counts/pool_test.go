@@ -60,7 +60,7 @@ func (n *testNode) Send(to string, frame []byte) {
 	frame = slices.Clone(frame)
 	for _, o := range p.nodes {
 		if o.name == to && o.side == n.side {
-			p.frames = append(p.frames, func() { _ = o.Engine.Receive(p.now, n.name, frame, o) })
+			p.frames = append(p.frames, func() { _ = o.Engine.Driver().Receive(p.now, n.name, frame, o) })
 		}
 	}
 }
@@ -102,7 +102,7 @@ func (n *testNode) setLimit(l policy.Limit) {
 	if err != nil {
 		n.pool.t.Fatal(err)
 	}
-	n.Engine.SetPolicy(n.pool.now, snapshot)
+	n.Engine.Driver().SetPolicy(n.pool.now, snapshot)
 }
 
 func (p *testPool) crash(some ...*testNode) {
@@ -121,14 +121,14 @@ func (p *testPool) updateViews() {
 				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive})
 			}
 		}
-		n.Engine.SetView(p.now, v)
+		n.Engine.Driver().SetView(p.now, v)
 	}
 }
 
 func (p *testPool) run(d limit.Span) {
 	for end := p.now.Add(d); p.now < end; p.now = p.now.Add(p.step) {
 		for _, n := range p.nodes {
-			n.Engine.Tick(p.now, n)
+			n.Engine.Driver().Tick(p.now, n)
 			if n.Engine.Joined() {
 				n.Start(p.now)
 			}
@@ -154,7 +154,7 @@ func (polling) Wake() {}
 // spend charges a cost, and waits until it is stored. It returns the tokens that were left.
 func (n *testNode) spend(cost limit.Amount) limit.Amount {
 	var ans request.Answer
-	for n.Engine.DecideOrWait(n.pool.now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans, polling{}) {
+	for n.Engine.Decide(n.pool.now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans, &engine.Attempt{Waiter: polling{}}) {
 		n.pool.run(10 * limit.Millisecond)
 	}
 	n.pool.run(limit.Second)

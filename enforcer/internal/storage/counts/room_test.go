@@ -22,7 +22,7 @@ func TestARestartAfterAFloodResetsNoCustomer(t *testing.T) {
 		for i := range clients {
 			var ans request.Answer
 			entries := []request.Entry{{Key: per, Value: fmt.Sprint(i)}}
-			n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{{Entries: entries}}}, &ans)
+			n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 1, Descriptors: []request.Descriptor{{Entries: entries}}}, &ans, nil)
 			if ans.Outcome == request.Admitted {
 				admitted++
 			}

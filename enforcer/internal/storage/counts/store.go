@@ -24,7 +24,7 @@ import (
 // OpenMemory, and then call Configure and Attach.
 type Store struct {
 	log    *slog.Logger
-	engine *engine.Engine // nil before Attach
+	engine engine.Storage // zero before Attach
 
 	// database is the disk, or nil for other disks. With it, records is never open.
 	database *database
@@ -140,7 +140,7 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 }
 
 // Attach loads the records and hit counts into an engine that has the options of Configure, and neither policies nor a view yet.
-func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
+func (s *Store) Attach(now limit.Instant, e engine.Storage) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	s.engine = e
@@ -351,12 +351,13 @@ func (s *Store) Report() *report.Storage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.report
+	isAttached := s.engine != engine.Storage{}
 	for id, counts := range s.table.perLimit {
-		if s.engine == nil || s.engine.RecordRule(id, 0) == nil { // else the records have them
+		if !isAttached || s.engine.RecordRule(id, 0) == nil { // else the records have them
 			r.Counters += counts
 		}
 	}
-	if s.engine != nil {
+	if isAttached {
 		r.Counters += s.engine.Records().Len() + s.hits.content.len()
 	}
 	return &r

@@ -38,7 +38,7 @@ func attach(s *Store, o engine.Options, random uint64) *engine.Engine {
 	if err != nil {
 		panic(err)
 	}
-	s.Attach(now, e)
+	s.Attach(now, e.Storage())
 	return e
 }
 

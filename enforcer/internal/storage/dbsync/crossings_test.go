@@ -31,7 +31,7 @@ type customer struct {
 func (n *node) ask(c customer, cost limit.Amount) *request.Answer {
 	var ans request.Answer
 	headers := request.Values{"quota": fmt.Sprint(c.quota), "day": fmt.Sprint(c.day)}
-	n.engine.Decide(n.now(), &request.Request{Domain: "plan", Cost: cost, HTTP: &request.HTTP{Path: c.name, Headers: headers}}, &ans)
+	n.engine.Decide(n.now(), &request.Request{Domain: "plan", Cost: cost, HTTP: &request.HTTP{Path: c.name, Headers: headers}}, &ans, nil)
 	return &ans
 }
 
@@ -127,7 +127,7 @@ func TestAnOutageOnlyDelaysCrossings(t *testing.T) {
 	eu.ask(customer{"raised", 500, 1}, 1)
 	for range 10 {
 		eu.ahead.Add(int64(time.Minute))
-		eu.engine.Tick(eu.now(), nil)
+		eu.engine.Driver().Tick(eu.now(), nil)
 	}
 	server.Restart()
 	awaitCrossings(t, server.URL(), "eu late 02-16 80/100=90, eu raised 03-01 80/100=85")

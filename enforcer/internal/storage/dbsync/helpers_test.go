@@ -42,9 +42,10 @@ func yearly(name, scope string) policy.Limit {
 // node is a pool of one enforcer.
 type node struct {
 	*Syncer
-	t     *testing.T
-	ahead atomic.Int64 // of its clock
-	stop  func()
+	engine *engine.Engine // the Syncer has only its storage
+	t      *testing.T
+	ahead  atomic.Int64 // of its clock
+	stop   func()
 }
 
 var starts atomic.Int64
@@ -77,9 +78,10 @@ func (n *node) newEngine(seed gossip.Seed) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.Load(n.t.Context(), e)
+	n.engine = e
+	n.Load(n.t.Context(), e.Storage())
 	n.setLimits(perPool, global)
-	e.SetView(n.now(), gossip.View{Expected: 1})
+	e.Driver().SetView(n.now(), gossip.View{Expected: 1})
 }
 
 // run lets the node sync until the test ends, or until stop.
@@ -114,13 +116,13 @@ func (n *node) setPolicies(policies ...policy.Policy) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.engine.SetPolicy(n.now(), snapshot)
+	n.engine.Driver().SetPolicy(n.now(), snapshot)
 }
 
 // spend charges a cost, and returns the tokens that the client has used.
 func (n *node) spend(l policy.Limit, client string, cost limit.Amount) limit.Amount {
 	var ans request.Answer
-	n.engine.Decide(n.now(), &request.Request{Domain: l.Name, Cost: cost, HTTP: &request.HTTP{Path: client}}, &ans)
+	n.engine.Decide(n.now(), &request.Request{Domain: l.Name, Cost: cost, HTTP: &request.HTTP{Path: client}}, &ans, nil)
 	return quota - ans.Verdict.Remaining
 }
 

@@ -58,7 +58,7 @@ func TestIdleClientsGetTheirStoredKeysAfterATimeWithoutStorage(t *testing.T) {
 			}
 
 			n = running(t, url, "eu", func(o *Options) { o.Keep = keep })
-			n.engine.EstablishSeed(n.now())
+			n.engine.Storage().EstablishSeed(n.now())
 			n.spend(perPool, "alice", 2)
 			n.spend(perPool, "stranger", 5)
 			n.engine.Names().Clear() // enforcers without the database keep no names

@@ -39,7 +39,7 @@ func TestPoolsShareOnlyGlobalLimits(t *testing.T) {
 	us.expectUsed(perPool, "alice", 12)
 	eu.expectUsed(perPool, "alice", 30)
 
-	us.run().engine.Fill(us.now(), policy.Name{Namespace: "shop", Policy: "global", Limit: "global"}, []string{"alice"})
+	us.run().engine.Inspector().Fill(us.now(), policy.Name{Namespace: "shop", Policy: "global", Limit: "global"}, []string{"alice"})
 	eu.awaitUsed(global, "alice", 0)
 	awaitBill(t, url, "eu pool alice 30, us pool alice 12, * global alice 42")
 }

@@ -65,7 +65,7 @@ type Options struct {
 // reported, not returned. Create one with Open, and then call Load and Run.
 type Syncer struct {
 	Options
-	engine  *engine.Engine
+	engine  engine.Storage
 	started limit.Instant
 
 	outdated chan struct{} // wakes migrate
@@ -113,7 +113,7 @@ func Open(ctx context.Context, o Options) *Syncer {
 func (s *Syncer) Seed() gossip.Seed { return s.found.seed }
 
 // Load gives the stored records to an engine that has neither policies nor a view yet.
-func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
+func (s *Syncer) Load(ctx context.Context, e engine.Storage) {
 	s.engine = e
 	s.setStored(func(*record.Stored) {})
 	e.Records().SetLacking(true)

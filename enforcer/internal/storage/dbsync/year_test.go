@@ -126,10 +126,10 @@ func (s *shop) start() {
 		o.Retention = 1000 * 24 * time.Hour
 		o.Log = slog.New(slog.DiscardHandler)
 	})
-	s.engine.SetPolicy(s.now(), s.snapshot)
+	s.engine.Driver().SetPolicy(s.now(), s.snapshot)
 	s.session = newSession(s.Syncer)
 	s.must(s.session.begin(s.t.Context()))
-	s.must(s.engine.FollowTable(s.now(), customerTable, nil, s.rows()))
+	s.must(s.engine.Driver().FollowTable(s.now(), customerTable, nil, s.rows()))
 	s.sync()
 }
 
@@ -226,7 +226,7 @@ func (noPeers) Send(string, []byte) {}
 // pass lets some time pass, up to a maximum.
 func (s *shop) pass(most time.Duration) {
 	s.clock = s.clock.Add(time.Second + time.Duration(s.rand.Int64N(int64(most-time.Second))))
-	s.engine.Tick(s.now(), noPeers{})
+	s.engine.Driver().Tick(s.now(), noPeers{})
 }
 
 func (s *shop) step(open bool) {
@@ -277,7 +277,7 @@ func (s *shop) changeTerms() {
 func (s *shop) storeRows() {
 	slot := s.snapshot.Tables.Of(customerTable)
 	next := s.rows()
-	s.must(s.engine.FollowTable(s.now(), customerTable, slot.Load(), next))
+	s.must(s.engine.Driver().FollowTable(s.now(), customerTable, slot.Load(), next))
 	slot.Store(next)
 }
 
@@ -318,7 +318,7 @@ func (s *shop) request(client string, customer int, cost int64) *request.Request
 
 func (s *shop) send(client string, customer int, cost int64) (admitted bool) {
 	var ans request.Answer
-	s.engine.Decide(s.now(), s.request(client, customer, cost), &ans)
+	s.engine.Decide(s.now(), s.request(client, customer, cost), &ans, nil)
 	if ans.Outcome == request.Admitted && cost != 0 {
 		s.ledger[client] = append(s.ledger[client], use{s.clock, cost})
 	}

@@ -98,7 +98,7 @@ func (e *engines) Boot(id Identity) (Limiter, error) {
 	if err != nil {
 		return nil, err
 	}
-	node.SetPolicy(id.Born, e.snapshot)
+	node.Driver().SetPolicy(id.Born, e.snapshot)
 	return &engineNode{engines: e, engine: node, name: id.Name, out: id.Out, wake: id.Wake}, nil
 }
 
@@ -114,24 +114,24 @@ type engineNode struct {
 }
 
 func (n *engineNode) Decide(now limit.Instant, key int) bool {
-	n.engine.Decide(now, n.requests[key], &n.answer)
+	n.engine.Decide(now, n.requests[key], &n.answer, nil)
 	return n.answer.Outcome == request.Admitted
 }
 
 func (n *engineNode) Remaining(now limit.Instant, key int) limit.Amount {
-	n.engine.Decide(now, n.queries[key], &n.answer)
+	n.engine.Decide(now, n.queries[key], &n.answer, nil)
 	return n.answer.Verdict.Remaining
 }
 
 func (n *engineNode) Tick(now limit.Instant) limit.Span {
-	next := n.engine.Tick(now, n.out)
+	next := n.engine.Driver().Tick(now, n.out)
 	n.tickAt = now.Add(next)
 	return next
 }
 
 func (n *engineNode) Receive(now limit.Instant, from string, frame []byte) error {
-	err := n.engine.Receive(now, from, frame, n.out)
-	n.engine.Flush(now, n.out)
+	err := n.engine.Driver().Receive(now, from, frame, n.out)
+	n.engine.Driver().Flush(now, n.out)
 	if n.tickAt.Sub(now) > gossip.Interval { // as the driver of package transport does
 		n.wake()
 	}
@@ -150,7 +150,7 @@ func (n *engineNode) SetView(now limit.Instant, v View) {
 		}
 		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State]})
 	}
-	n.engine.SetView(now, view)
+	n.engine.Driver().SetView(now, view)
 }
 
 var stateOf = map[State]gossip.MemberState{Alive: gossip.Alive, Leaving: gossip.Leaving, Unreachable: gossip.Unreachable}
@@ -160,13 +160,13 @@ func (n *engineNode) Ready() bool { return n.engine.Joined() }
 // Stop sends the last reports.
 func (n *engineNode) Stop(now limit.Instant) { n.Tick(now) }
 
-func (n *engineNode) Entries() uint64 { return n.engine.Report().Gossip.Entries }
+func (n *engineNode) Entries() uint64 { return n.engine.Inspector().Report().Gossip.Entries }
 
 // Clears implements hashingLimiter.
 func (n *engineNode) Clears() uint64 {
-	_, clears := n.engine.Keys()
+	_, clears := n.engine.Storage().Keys()
 	return clears
 }
 
 // IsOwner ignores the key: scenarios that use it have only one.
-func (n *engineNode) IsOwner(int) bool { return n.engine.Report().Gossip.Homes > 0 }
+func (n *engineNode) IsOwner(int) bool { return n.engine.Inspector().Report().Gossip.Homes > 0 }

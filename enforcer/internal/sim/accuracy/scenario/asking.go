@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/approval"
@@ -47,7 +48,7 @@ func (r *askingRequest) try() {
 	n := r.node
 	switch {
 	case r.report == nil:
-	case n.engine.DecideAsking(n.now(), n.requests[r.key], &n.answer, nil, &r.questions, r):
+	case n.engine.Decide(n.now(), n.requests[r.key], &n.answer, &engine.Attempt{Questions: &r.questions, Waiter: r}):
 		if r.questions.Timeout(n.now()) < wakeUpTime { // a node's clock may be slow
 			r.Wake()
 		}

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
@@ -25,7 +26,7 @@ type exactNode struct {
 
 // IsOwner reports whether the node owns any key. Scenarios that use it have only one.
 func (n *exactNode) IsOwner(int) bool {
-	for _, u := range n.engine.Report().Usage {
+	for _, u := range n.engine.Inspector().Report().Usage {
 		if u.Active > 0 {
 			return true
 		}
@@ -76,8 +77,8 @@ func (r *waitingRequest) Wake() {
 func (r *waitingRequest) try(w lease.Waiter) (waits bool) {
 	n := r.node
 	if w == nil {
-		n.engine.Decide(n.now(), n.requests[r.key], &n.answer)
-	} else if n.engine.DecideOrWait(n.now(), n.requests[r.key], &n.answer, w) {
+		n.engine.Decide(n.now(), n.requests[r.key], &n.answer, nil)
+	} else if n.engine.Decide(n.now(), n.requests[r.key], &n.answer, &engine.Attempt{Waiter: w}) {
 		r.waiting = true
 		return true
 	}

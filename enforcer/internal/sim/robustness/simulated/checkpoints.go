@@ -18,7 +18,7 @@ func (n *node) startCheckpoints() {
 		return
 	}
 	store := checkpoint.New(checkpoint.Options{
-		Pool: poolName, Engine: n.process.engine, Secrets: c.secrets, Copies: secrettest.Copies{}, Now: n.process.now, Log: slog.New(slog.DiscardHandler),
+		Pool: poolName, Engine: n.process.engine.Storage(), Secrets: c.secrets, Copies: secrettest.Copies{}, Now: n.process.now, Log: slog.New(slog.DiscardHandler),
 	})
 	n.checkpoints = store
 	var step func()

@@ -64,7 +64,7 @@ func (n *node) start(role robustness.Role) {
 	n.process = p
 	if store != nil {
 		n.store = store
-		store.Attach(p.now(), p.engine)
+		store.Attach(p.now(), p.engine.Storage())
 		store.ExpectPeers()
 		var sleep limit.Span
 		n.machine.Every(poll, poll, func() bool {
@@ -88,12 +88,12 @@ func (n *node) start(role robustness.Role) {
 func (n *node) join() {
 	c := n.cluster
 	p := n.process
-	n.member = newMember(n, func(v membership.View) { p.engine.SetView(p.now(), lifecycle.EngineView(v)) })
+	n.member = newMember(n, func(v membership.View) { p.engine.Driver().SetView(p.now(), lifecycle.EngineView(v)) })
 	c.list(n)
 	join := lifecycle.NewJoin(p.now())
 	serving := slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return !o.serves() })
 	n.machine.Every(poll, poll, func() bool {
-		copying := join.AwaitsCopy(p.now(), lifecycle.Joining(p.engine, slices.ContainsFunc(serving, (*node).serves)))
+		copying := join.AwaitsCopy(p.now(), lifecycle.Joining(p.engine.Driver(), slices.ContainsFunc(serving, (*node).serves)))
 		mayOpen := n.state == robustness.Starting && (p.engine.Joined() || join.IsLate(p.now())) && n.checkpoints.Settled()
 		if mayOpen && (n.store == nil || n.store.Start(p.now())) && !copying {
 			n.setState(robustness.Ready)
@@ -127,7 +127,7 @@ func (n *node) stop() {
 		for _, c := range slices.Clone(p.calls) {
 			c.drain()
 		}
-		handOver := lifecycle.Leaving(p.engine, slices.ContainsFunc(n.cluster.nodes, (*node).serves))
+		handOver := lifecycle.Leaving(p.engine.Driver(), slices.ContainsFunc(n.cluster.nodes, (*node).serves))
 		handOver.Done = handOver.Done && len(p.calls) == 0
 		if leave.Waits(p.now(), handOver) {
 			return true

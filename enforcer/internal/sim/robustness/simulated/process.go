@@ -70,7 +70,7 @@ func newProcess(n *node, o engine.Options) *process {
 // load puts policies in force, and ends their overrides on time, as package loader does.
 func (p *process) load(s *policy.Snapshot) {
 	s = s.At(p.now())
-	p.engine.SetPolicy(p.now(), s)
+	p.engine.Driver().SetPolicy(p.now(), s)
 	if s.NextEnd == limit.Never {
 		return
 	}
@@ -102,16 +102,16 @@ func (p *process) run() {
 	p.busyUntil = now
 	for _, f := range p.inbox {
 		p.spend(len(f.data))
-		if err := p.engine.Receive(now, f.from, f.data, p); err != nil && !errors.Is(err, gossip.ErrStranger) {
+		if err := p.engine.Driver().Receive(now, f.from, f.data, p); err != nil && !errors.Is(err, gossip.ErrStranger) {
 			p.cluster.t.Errorf("%s: %v", p.name(), err)
 		}
 	}
 	p.inbox = p.inbox[:0]
 	if now >= p.tickAt || received && p.tickAt.Sub(now) > gossip.Interval {
 		p.tickAt = limit.Never
-		p.tickAt = min(now.Add(p.engine.Tick(now, p)), p.tickAt)
+		p.tickAt = min(now.Add(p.engine.Driver().Tick(now, p)), p.tickAt)
 	} else if received || p.flushDue {
-		p.engine.Flush(now, p)
+		p.engine.Driver().Flush(now, p)
 	}
 	p.flushDue = false
 	p.runAt = limit.Never

@@ -307,7 +307,7 @@ func TestAFloodOfClientsIsNotRefused(t *testing.T) {
 			p.world.Run(limit.Millisecond / 20)
 		}
 		p.world.Run(limit.Second)
-		stats := p.nodes[0].process.engine.Report().Approvals
+		stats := p.nodes[0].process.engine.Inspector().Report().Approvals
 		if admitted(flood) < len(flood) || stats.Answered > 2000 || stats.Flood == 0 {
 			t.Errorf("per %s: %d of %d calls pass, and a node reports %+v", per, admitted(flood), len(flood), stats)
 		}
@@ -366,7 +366,7 @@ func (p smallPool) useAndReturn(check robustness.Call) {
 
 	name := policy.Name{Namespace: "test", Policy: robustness.Domain, Limit: robustness.LimitName(0)}
 	for _, n := range p.nodes {
-		n.process.engine.Fill(n.process.now(), name, []string{check.Client})
+		n.process.engine.Inspector().Fill(n.process.now(), name, []string{check.Client})
 	}
 	p.world.Run(shared)
 	p.wantBurst("after a reset", check, 5)
@@ -441,7 +441,7 @@ func TestASilentOwnerLeavesAnExactLimitItsTime(t *testing.T) {
 		calls = append(calls, p.sendTo(0, in), p.sendTo(0, in), p.sendTo(0, in))
 	}
 	p.world.Run(limit.Second)
-	report := p.nodes[0].process.engine.Report()
+	report := p.nodes[0].process.engine.Inspector().Report()
 	if admitted(calls) < len(calls) || report.Approvals.Late == 0 || report.Lease.Alone > 0 {
 		t.Errorf("%d of %d calls pass, %d of them unchecked; the questions: %+v", admitted(calls), len(calls), report.Lease.Alone, report.Approvals)
 	}
