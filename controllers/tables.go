@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 // tableInterval is the shortest time between two changes of status.table. A team may write rows all the time.
@@ -87,17 +88,8 @@ func (t *tableState) add(s *report.State, table *report.Table) {
 	t.suspectValues = cmp.Or(t.suspectValues, table.SuspectValues)
 	written := max(0, table.LastWrite.Unix())
 	if !table.Missing && (t.figures == tableFigures{} || written > t.figures.lastWrite) {
-		t.figures = tableFigures{rows: int64(table.Rows), size: sizeText(table.Bytes), lastWrite: written}
+		t.figures = tableFigures{rows: int64(table.Rows), size: assemble.SizeText(table.Bytes), lastWrite: written}
 	}
-}
-
-// sizeText rounds bytes up to Ki or Mi.
-func sizeText(bytes int64) string {
-	const ki, mi = 1 << 10, 1 << 20
-	if bytes < mi {
-		return fmt.Sprintf("%dKi", (bytes+ki-1)/ki)
-	}
-	return fmt.Sprintf("%dMi", (bytes+mi-1)/mi)
 }
 
 // setTable sets status.table. It returns the condition TableLoaded if enforcers report the table, and otherwise removes it.

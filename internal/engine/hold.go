@@ -121,7 +121,7 @@ func (e *core) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hol
 // decideHold decides the request of a reservation. If it is admitted, r gets what is needed to settle or undo its charges. It
 // returns true if the request must wait and try again, and an error if there is no room for its holds. A request without holds
 // does not allocate.
-func (e *core) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
+func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
 	ans.Reserves = true
 	s, kept := ans.Work.(*scratch)

@@ -135,7 +135,7 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 			policies = append(policies, found...)
 			inUse[file.path] = len(found) > 0
 		}
-		errs = append(errs, textfile.Explain(err, content))
+		errs = append(errs, err)
 	}
 	if err := errors.Join(append(errs, duplicates(policies)...)...); err != nil {
 		return nil, err

@@ -173,7 +173,7 @@ func (r *manifestReader) isRevisit(path string) bool {
 func (r *manifestReader) parse(ctx context.Context, name string, content []byte) {
 	found, err := r.parser.parse(ctx, name, content)
 	r.policies = append(r.policies, found...)
-	r.reject(textfile.Explain(err, content))
+	r.reject(err)
 }
 
 // decodePools does not validate the pools: only a few of their fields affect policies.

@@ -6,42 +6,17 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-)
 
-// WriteFile replaces a file by a complete new one that only its owner can read, or leaves it unchanged.
-func WriteFile(path string, write func(io.Writer) error) error {
-	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
-		return errors.New("it is a folder, a link or a device: name a regular file")
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }() // it is gone after a success
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	if folder, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = folder.Sync() // not every system can sync a folder
-		_ = folder.Close()
-	}
-	return nil
-}
+	"github.com/sluice-dev/sluice/internal/process/atomicfile"
+)
 
 // keepOld is the remedy if a new backup would replace records that the pool may have lost.
 const keepOld = "restore it if the pool has lost its usage; otherwise name another file, or remove this one"
 
-// Replace is WriteFile for a backup of the pool with a seed. It replaces only an empty file or a backup. If that has
+// Replace is atomicfile.Write for a backup of the pool with a seed. It replaces only an empty file or a backup. If that has
 // records, the new one must have the same seed, and some records too.
 func Replace(path, seedID string, write func(io.Writer) (records int, err error)) error {
-	return WriteFile(path, func(out io.Writer) error {
+	return atomicfile.Write(path, func(out io.Writer) error {
 		hasRecords, err := checkOld(path, seedID)
 		if err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -33,13 +32,10 @@ const (
 
 // The errors of Read.
 var (
-	ErrForeign   = errors.New("this is not a backup of Sluice: name a file that kubectl sluice backup has written")
+	ErrForeign   = errors.New("this is not a backup of Sluice: name a file that kubectl sluice backup has written, and copy it only as a binary file")
 	ErrNewer     = errors.New("a later release has written this backup: upgrade the plugin and the enforcers")
 	ErrTruncated = errors.New("the backup is incomplete: copy it again, or use another one")
 	ErrDamaged   = errors.New("the backup is damaged: copy it again, or use another one")
-
-	ErrLineEndings   = errors.New("an editor, Git or a transfer in text mode has converted the line endings of this backup: copy the original again as a binary file")
-	ErrByteOrderMark = errors.New("an editor or a shell has saved this backup as text, with a byte order mark: copy the original again as a binary file")
 )
 
 // Summary describes a backup.
@@ -164,7 +160,7 @@ func (r *reader) header() (s Summary, err error) {
 	if start, err := r.in.Peek(len(magic)); err != nil && !errors.Is(err, io.EOF) {
 		return s, err
 	} else if !bytes.HasPrefix([]byte(magic), start) {
-		return s, r.whyForeign()
+		return s, ErrForeign
 	}
 	r.bytes(len(magic))
 	switch v := r.number(2); {
@@ -176,22 +172,6 @@ func (r *reader) header() (s Summary, err error) {
 	s.Seed = Seed(r.bytes(len(s.Seed)))
 	s.Created = time.Unix(int64(r.number(8)), 0).UTC()
 	return s, r.err
-}
-
-// whyForeign returns the error for a file that does not begin with magic. It recognizes a backup that was treated as text.
-func (r *reader) whyForeign() error {
-	peeked, _ := r.in.Peek(2 + 2*len(magic)) // enough for UTF-16; a file may be shorter
-	start := string(peeked)
-	title := strings.TrimSuffix(magic, "\n")
-	if strings.HasPrefix(start, title+"\r") {
-		return ErrLineEndings
-	}
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} { // UTF-8, and both orders of UTF-16
-		if strings.HasPrefix(strings.ReplaceAll(start, "\x00", ""), mark+title) {
-			return ErrByteOrderMark
-		}
-	}
-	return ErrForeign
 }
 
 // bytes returns the next n bytes. They are valid until the next call.

@@ -97,7 +97,7 @@ func Parse(text []byte) (c Config, warnings []string, err error) {
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return Config{}, nil, textfile.Explain(err, text)
+		return Config{}, nil, err
 	}
 	if c.Domain == "" {
 		return Config{}, nil, errors.New("the file has no domain: add one to its first YAML document")

@@ -93,7 +93,11 @@ type Entry struct {
 // Decode decodes one JSON value. It rejects fields that into does not have. An empty body does
 // not change into.
 func Decode(body io.Reader, into any) error {
-	d := json.NewDecoder(&unmarked{Reader: body})
+	text, err := io.ReadAll(body)
+	if err != nil {
+		return err
+	}
+	d := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\ufeff")))) // editors on Windows write that mark
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil && !errors.Is(err, io.EOF) {
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
@@ -132,21 +136,6 @@ func wrongType(err *json.UnmarshalTypeError) error {
 		return fmt.Errorf("%s has %s: write an object in { }", field, found)
 	}
 	return err
-}
-
-// unmarked replaces a byte-order mark by spaces. Editors on Windows write one.
-type unmarked struct {
-	io.Reader
-	begun bool
-}
-
-func (u *unmarked) Read(p []byte) (int, error) {
-	n, err := u.Reader.Read(p)
-	if !u.begun && bytes.HasPrefix(p[:n], []byte("\ufeff")) {
-		copy(p, "   ")
-	}
-	u.begun = true
-	return n, err
 }
 
 // Fill copies the request to req. Http becomes req.HTTP, unless the request has only

@@ -119,15 +119,12 @@ func openText(from io.Reader) (text *bufio.Reader, head []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if bytes.HasPrefix(head, []byte("PK\x03\x04")) || bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) {
-		return nil, nil, errors.New("the file is a workbook or a zip archive: save it as CSV UTF-8, or unpack it")
-	}
-	peek(textfile.NewReader(text, head))
+	peek(textfile.NewReader(text))
 	if err != nil {
 		return nil, nil, err
 	}
-	for bom := []byte("\ufeff"); bytes.HasPrefix(head, bom); head = head[len(bom):] {
-		_, _ = text.Discard(len(bom)) // they are buffered
+	if bytes.IndexByte(head, 0) >= 0 {
+		return nil, nil, errors.New("this is not a table: save it as CSV or JSON, in UTF-8 or in UTF-16 with its byte-order mark")
 	}
 	return text, bytes.Clone(head), nil
 }

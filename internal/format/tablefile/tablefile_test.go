@@ -167,7 +167,8 @@ func TestReadingEndsAtTheBoundOfARow(t *testing.T) {
 var badFiles = map[string][]string{
 	"":                                {"f: the file is empty"},
 	",,\n":                            {"f: the file has no header"},
-	"PK\x03\x04":                      {"f: the file is a workbook"},
+	"PK\x03\x04\x14\x00":              {"f: this is not a table"},
+	"k\x00e\x00y\x00":                 {"f: this is not a table"},
 	zipped(plainCSV)[:40]:             {"f: the file is truncated"},
 	`[{"id":1},`:                      {"f: the file is truncated"},
 	" id | plan\n----+-----\n":        {"f: the table is drawn"},

@@ -79,20 +79,20 @@ func TestBudgets(t *testing.T) {
 		"an expression": {
 			resources{resource("a/x", 1, 1, "", good)},
 			resources{huge},
-			wants{"a/x": {overBudget, `spec.limits[0].when[1] needs 6.1 MiB of memory, but an expression may have 4 MiB: use a small class`, "", 1}},
+			wants{"a/x": {overBudget, `spec.limits[0].when[1] needs 7Mi of memory, but an expression may have 4Mi: use a small class`, "", 1}},
 		},
 		"a namespace": {
 			nil,
 			resources{heavy("a/old", 1, 3, 30), heavy("a/young", 1, 2, 30), resource("a/small", 1, 1, "", good), resource("b/x", 1, 0, "", good)},
 			wants{
 				"a/old": {accepted, "", "", 1}, "a/small": {accepted, "", "", 1}, "b/x": {accepted, "", "", 1},
-				"a/young": {overBudget, "but a namespace may have 90 MiB of memory: spec.limits[", "", 0},
+				"a/young": {overBudget, "but a namespace may have 90Mi of memory: spec.limits[", "", 0},
 			},
 		},
 		"what is in force comes before an older policy that grows": {
 			resources{heavy("a/old", 1, 2, 1), heavy("b/young", 1, 1, 30)},
 			resources{heavy("a/old", 2, 2, 35), heavy("b/young", 1, 1, 30)},
-			wants{"a/old": {overBudget, "EnforcerPool default is full: namespace a may fill it up to 112 MiB", "", 1}, "b/young": {accepted, "", "", 1}},
+			wants{"a/old": {overBudget, "EnforcerPool default is full: namespace a may fill it up to 112Mi", "", 1}, "b/young": {accepted, "", "", 1}},
 		},
 		"a small namespace fits into a pool that is full for large ones": {
 			resources{heavy("a/x", 1, 3, 40), heavy("b/x", 1, 2, 25)},
@@ -263,9 +263,9 @@ func TestStandaloneInsistsOnlyOnTheMemoryOfThePool(t *testing.T) {
 			in.Previous = got.Document
 		}
 	}
-	check(Input{Policies: all[:1]}, "a/oldest", accepted, "a namespace may have 90 MiB")
-	check(Input{Policies: all}, "a/oldest", overBudget, "but they may have 128 MiB")
+	check(Input{Policies: all[:1]}, "a/oldest", accepted, "a namespace may have 90Mi")
+	check(Input{Policies: all}, "a/oldest", overBudget, "but they may have 128Mi")
 	check(Input{Policies: all}, "b/within", accepted, "")
-	check(Input{Policies: all}, "c/pattern", accepted, "an expression may have 4 MiB")
-	check(Input{Policies: all, Previous: published(all[0])}, "b/within", overBudget, "but they may have 128 MiB")
+	check(Input{Policies: all}, "c/pattern", accepted, "an expression may have 4Mi")
+	check(Input{Policies: all, Previous: published(all[0])}, "b/within", overBudget, "but they may have 128Mi")
 }

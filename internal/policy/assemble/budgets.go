@@ -2,8 +2,9 @@ package assemble
 
 import (
 	"fmt"
-	"math"
 	"slices"
+
+	apiresource "k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/sluice-dev/sluice/internal/policy"
 )
@@ -31,7 +32,7 @@ type budget struct {
 var budgets = [...]budget{
 	{
 		policy.MaxNamespaceMemory, policy.MaxPoolMemory, 1 << 20, func(s *policy.Size) int64 { return s.Memory },
-		func(n int64) string { return bytesText(n) + " of memory" },
+		func(n int64) string { return SizeText(n) + " of memory" },
 		"remove policies, overrides or regular expressions",
 	},
 	{
@@ -92,7 +93,7 @@ func (l *ledger) excess(v, before *measured) string {
 	}
 	if size.Largest > policy.MaxExpressionMemory {
 		return fmt.Sprintf("%s needs %s of memory, but an expression may have %s: %s",
-			size.LargestField, bytesText(size.Largest), bytesText(policy.MaxExpressionMemory), smallerPatterns)
+			size.LargestField, SizeText(size.Largest), SizeText(policy.MaxExpressionMemory), smallerPatterns)
 	}
 	for i := range budgets {
 		if b := &budgets[i]; b.of(size) > b.of(was) {
@@ -123,12 +124,12 @@ func (l *ledger) excessOfMemory(v *measured) string {
 		remedy = v.patternRemedy()
 	}
 	return fmt.Sprintf("this policy needs %s of memory, and with it all policies need about %s, but they may have %s: %s",
-		bytesText(v.size.Memory), bytesText(rounded(l.memory, 1<<20)), bytesText(policy.MaxPoolMemory), remedy)
+		SizeText(v.size.Memory), SizeText(rounded(l.memory, 1<<20)), SizeText(policy.MaxPoolMemory), remedy)
 }
 
 // patternRemedy says how to make the largest expression of a version smaller.
 func (v *measured) patternRemedy() string {
-	return fmt.Sprintf("%s alone needs %s, so %s", v.size.LargestField, bytesText(v.size.Largest), smallerPatterns)
+	return fmt.Sprintf("%s alone needs %s, so %s", v.size.LargestField, SizeText(v.size.Largest), smallerPatterns)
 }
 
 // excessAt is excess for one target of the version. Only policies of the target's namespace share these budgets.
@@ -200,9 +201,11 @@ func rounded(n, unit int64) int64 {
 	return (n + unit - 1) / unit * unit
 }
 
-func bytesText(n int64) string {
-	if n < 1<<20 {
-		return fmt.Sprintf("%d KiB", (n+1023)>>10)
+// SizeText returns a number of bytes as a quantity of Kubernetes. It rounds up to whole Ki, and from 1Mi on to whole Mi.
+func SizeText(bytes int64) string {
+	unit := int64(1 << 20)
+	if bytes < unit {
+		unit = 1 << 10
 	}
-	return fmt.Sprintf("%g MiB", math.Ceil(float64(n)*10/(1<<20))/10)
+	return apiresource.NewQuantity((bytes+unit-1)/unit*unit, apiresource.BinarySI).String()
 }

@@ -118,20 +118,6 @@ func (r *Reader) parseInput(p *parser, index int) error {
 	return nil
 }
 
-// archives are the types of files that a Reader does not unpack.
-var archives = []struct {
-	offset               int
-	magic, name, command string
-}{
-	{0, "\x28\xb5\x2f\xfd", "compressed with zstd", "zstd -dc"},
-	{4, "1AY&SY", "compressed with bzip2", "bzip2 -dc"},
-	{0, "\xfd7zXZ\x00", "compressed with xz", "xz -dc"},
-	{0, "\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc"},
-	{0, "PK\x03\x04", "a zip archive", "unzip -p"},
-	{257, "ustar\x00", "a tar archive", "tar -xOf"},
-	{257, "ustar  \x00", "a tar archive", "tar -xOf"},
-}
-
 // openText unpacks gzip, and converts the text to UTF-8.
 func openText(raw io.Reader) (io.Reader, error) {
 	buffered, head := peek(raw)
@@ -140,16 +126,12 @@ func openText(raw io.Reader) (io.Reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		buffered, head = peek(unpacked)
+		buffered = unpacked
 	}
-	for _, a := range archives {
-		if bytes.HasPrefix(head[min(a.offset, len(head)):], []byte(a.magic)) {
-			return nil, fmt.Errorf("the file is %s: pipe the output of \"%s FILE\" into this command, and write - as the log", a.name, a.command)
-		}
-	}
-	text, head := peek(textfile.NewReader(buffered, head))
-	if isBinary(head) {
-		return nil, errors.New("the file is binary: name an access log, as text or gzip")
+	text, head := peek(textfile.NewReader(bufio.NewReaderSize(buffered, blockSize)))
+	firstLine, _, _ := bytes.Cut(bytes.TrimLeft(head, "\x00"), []byte("\n")) // logrotate's copytruncate can leave zeros
+	if bytes.IndexByte(firstLine, 0) >= 0 {
+		return nil, errors.New("this is not an access log: name one as UTF-8, as UTF-16 with its byte-order mark, or with gzip")
 	}
 	return text, nil
 }
@@ -167,19 +149,6 @@ func peek(r io.Reader) (all io.Reader, head []byte) {
 		}
 	}
 	return io.MultiReader(bytes.NewReader(head[:n]), r), head[:n]
-}
-
-// isBinary reports whether more than 1 in 20 bytes are control characters that no log has. Random bytes have 1 in 10.
-// Leading zeros don't count: logrotate's copytruncate can leave them.
-func isBinary(head []byte) bool {
-	head = bytes.TrimLeft(head, "\x00")
-	controls := 0
-	for _, c := range head {
-		if c < ' ' && c != '\t' && c != '\n' && c != '\r' && c != '\x1b' {
-			controls++
-		}
-	}
-	return controls*20 > len(head)
 }
 
 var errLongLine = fmt.Errorf("the line has %d MiB or more", maxLine>>20)

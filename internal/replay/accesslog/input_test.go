@@ -66,7 +66,6 @@ var variants = map[string]func(string) string{
 	"byte-order marks":    eachOf(func(l string) string { return "\ufeff" + l }),
 	"UTF-16":              utf16Of(unicode.LittleEndian, unicode.UseBOM),
 	"big-endian UTF-16":   utf16Of(unicode.BigEndian, unicode.UseBOM),
-	"UTF-16 without mark": utf16Of(unicode.LittleEndian, unicode.IgnoreBOM),
 	"CRLF, empty lines":   func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n \r\n\n") },
 	"no last newline":     strings.TrimSpace,
 	"copytruncate":        func(s string) string { return strings.Repeat("\x00", maxLine+7) + s },
@@ -228,16 +227,10 @@ func TestWarnsOfCopies(t *testing.T) {
 }
 
 func TestRefusesContent(t *testing.T) {
-	for _, c := range []struct{ text, want string }{
-		{"\x28\xb5\x2f\xfd\x00", "zstd -dc"},
-		{"BZh91AY&SY", "bzip2 -dc"},
-		{"\xfd7zXZ\x00\x00", "xz -dc"},
-		{"PK\x03\x04", "unzip -p"},
-		{gzipped(strings.Repeat("a", 257) + "ustar\x00"), "tar -xOf"},
-		{"\x7fELF\x02\x01\x01\x00\x00\x00\x00", "is binary"},
-	} {
-		if _, err := open(t, c.text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("got %v, want %s", err, c.want)
+	withoutMark := utf16Of(unicode.LittleEndian, unicode.IgnoreBOM)(common)
+	for _, text := range []string{withoutMark, "\xfd7zXZ\x00\x00", "PK\x03\x04\x14\x00", gzipped("access.log\x00\x00"), "\x7fELF\x02\x01\x01\x00"} {
+		if _, err := open(t, text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), "this is not an access log") {
+			t.Errorf("%.12q: the error is %v", text, err)
 		}
 	}
 }

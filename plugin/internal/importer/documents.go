@@ -14,7 +14,6 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/plugin/internal/importer/nginxconf"
 )
 
@@ -54,7 +53,7 @@ func readYAML(text []byte) (all []any, err error) {
 		if err := in.Decode(&node); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
-			return nil, textfile.Explain(err, text)
+			return nil, err
 		}
 		document, err := c.convert(node.Content[0], 0, false)
 		if err != nil {

@@ -138,7 +138,7 @@ func (r *Result) addFile(f textfile.File, format format) error {
 	}
 	if format == formatYAML && isRatelimit(f.Text) {
 		r.findings++
-		return textfile.Explain(r.addRatelimit(f.Path, r.Namespace, f.Text), f.Text)
+		return r.addRatelimit(f.Path, r.Namespace, f.Text)
 	}
 	for _, document := range documents {
 		r.addDocument(f.Path, "", document)

@@ -19,7 +19,6 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/requestjson"
 	"github.com/sluice-dev/sluice/internal/policy/capability"
-	"github.com/sluice-dev/sluice/internal/process/textfile"
 	"github.com/sluice-dev/sluice/internal/request"
 )
 
@@ -47,7 +46,7 @@ func Parse(path string, text []byte) (*File, error) {
 	}
 	f := readFile(node{Place{path, root.Line, "the file"}, root, &err})
 	if err != nil {
-		return nil, textfile.Explain(err, text)
+		return nil, err
 	}
 	return f, nil
 }
@@ -87,7 +86,7 @@ func explainSyntax(err error, text []byte) error {
 	if at := bareQuery.FindSubmatchIndex(text); at != nil {
 		err = fmt.Errorf("%w\nline %d of the file needs quotes: write %.100q", err, 1+bytes.Count(text[:at[2]], []byte("\n")), text[at[2]:at[3]])
 	}
-	return textfile.Explain(err, text)
+	return err
 }
 
 func readFile(n node) *File {

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/process/atomicfile"
 )
 
 // maxSize is the largest record that Load accepts, in bytes. Every pool's document is smaller.
@@ -48,9 +50,6 @@ const (
 )
 
 func (j *Journal) path(r Record) string { return filepath.Join(j.dir, string(r)) }
-
-// part returns where replace writes a record until it is complete.
-func (j *Journal) part(r Record) string { return j.path(r) + ".part" }
 
 // Open returns the journal in a folder. It creates the folder if it does not exist, and checks
 // whether it can write there.
@@ -119,7 +118,11 @@ func (j *Journal) write() {
 // writeUnsaved writes the records in j.unsaved. Those with an error stay there. The caller holds mu.
 func (j *Journal) writeUnsaved() (err error) {
 	for r, content := range j.unsaved {
-		if replaceErr := j.replace(r, content); replaceErr != nil {
+		replaceErr := atomicfile.Write(j.path(r), func(w io.Writer) error {
+			_, err := w.Write(content)
+			return err
+		})
+		if replaceErr != nil {
 			err = errors.Join(err, replaceErr)
 			continue
 		}
@@ -130,43 +133,11 @@ func (j *Journal) writeUnsaved() (err error) {
 
 // probe checks whether a file can be written in the folder.
 func (j *Journal) probe() error {
-	probe, err := os.Create(j.part(Document))
+	probe, err := os.CreateTemp(j.dir, ".probe.*")
 	if err != nil {
 		return err
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
-}
-
-// replace replaces the file of a record.
-func (j *Journal) replace(r Record, content []byte) (err error) {
-	f, err := os.Create(j.part(r))
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name())
-		}
-	}()
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	err = os.Rename(f.Name(), j.path(r))
-	if err != nil {
-		return err
-	}
-	return syncDir(j.dir)
-}
-
-// syncDir makes a rename survive a crash of the machine.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // Load returns the latest content of a record, or nil before the first Save.
