@@ -23,7 +23,7 @@ type certificateError struct{ error }
 // trustCertificates updates the root certificates that verify the enforcers of a pool. It returns
 // the certificate of the enforcers, or nil if they have no usable one.
 func (r *poolReconciler) trustCertificates(ctx context.Context, pool *v1alpha1.EnforcerPool) (*x509.Certificate, error) {
-	roots, leaf, err := r.applier.roots(ctx, pool)
+	roots, leaf, err := readRoots(ctx, r.applier.live, pool)
 	if roots != nil {
 		r.clients.setRoots(pool.Name, pool.ServerName(), roots)
 	}
@@ -50,17 +50,17 @@ func poolsThatMount(cache client.Reader, kind string) handler.MapFunc {
 	}
 }
 
-// roots returns the root certificates of a pool's enforcers in PEM, and the certificate that they
+// readRoots returns the root certificates of a pool's enforcers in PEM, and the certificate that they
 // verify. Both are nil if the enforcers use plain text, or if the Secret is not usable. The error
 // names the first object in spec.tls that is not usable. Running pods keep their certificates then,
 // and new pods wait.
-func (a *applier) roots(ctx context.Context, pool *v1alpha1.EnforcerPool) (roots []byte, leaf *x509.Certificate, err error) {
+func readRoots(ctx context.Context, live client.Reader, pool *v1alpha1.EnforcerPool) (roots []byte, leaf *x509.Certificate, err error) {
 	spec := pool.Spec.TLS
 	if spec == nil {
 		return nil, nil, nil
 	}
 	const field = "spec.tls.secretName"
-	data, err := a.readReference(ctx, pool.Namespace, field, v1alpha1.CACertificateRef{Kind: "Secret", Name: spec.SecretName})
+	data, err := readReference(ctx, live, pool.Namespace, field, v1alpha1.CACertificateRef{Kind: "Secret", Name: spec.SecretName})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,7 +69,7 @@ func (a *applier) roots(ctx context.Context, pool *v1alpha1.EnforcerPool) (roots
 	}
 	for i, ref := range spec.Authorities() {
 		field := fmt.Sprintf("spec.tls.clientValidation.caCertificateRefs[%d]", i)
-		data, err := a.readReference(ctx, pool.Namespace, field, ref)
+		data, err := readReference(ctx, live, pool.Namespace, field, ref)
 		if err != nil {
 			return roots, leaf, err
 		}
@@ -82,17 +82,17 @@ func (a *applier) roots(ctx context.Context, pool *v1alpha1.EnforcerPool) (roots
 }
 
 // readReference returns the data of a Secret or ConfigMap. Field is the field that names it.
-func (a *applier) readReference(ctx context.Context, namespace, field string, ref v1alpha1.CACertificateRef) (map[string][]byte, error) {
+func readReference(ctx context.Context, live client.Reader, namespace, field string, ref v1alpha1.CACertificateRef) (map[string][]byte, error) {
 	name := client.ObjectKey{Namespace: namespace, Name: ref.Name}
 	data := map[string][]byte{}
 	err := error(nil)
 	if ref.Kind == "Secret" {
 		secret := &corev1.Secret{}
-		err = a.live.Get(ctx, name, secret)
+		err = live.Get(ctx, name, secret)
 		data = secret.Data
 	} else {
 		config := &corev1.ConfigMap{}
-		err = a.live.Get(ctx, name, config)
+		err = live.Get(ctx, name, config)
 		for key, text := range config.Data {
 			data[key] = []byte(text)
 		}

@@ -44,9 +44,9 @@ type nodeSearch struct {
 	found     string // "" if no node fits
 }
 
-// checkCrowding sets the warning about a node that has most enforcers although another could take some. It returns the time until
-// the next check, or 0. During a rollout the places are not final.
-func (r *poolReconciler) checkCrowding(ctx context.Context, s *poolScope) (again time.Duration) {
+// checkCrowding sets the warning about a node that has most enforcers although another could take some.
+// During a rollout the places are not final.
+func (r *poolReconciler) checkCrowding(ctx context.Context, s *poolScope) {
 	f := &s.facts
 	places := placement{}
 	for _, e := range f.enforcers {
@@ -54,7 +54,7 @@ func (r *poolReconciler) checkCrowding(ctx context.Context, s *poolScope) (again
 	}
 	crowded := places.crowdedNode(len(f.enforcers))
 	if crowded == "" || !f.workload.complete() || len(f.enforcers) != int(f.workload.desired) {
-		return 0
+		return
 	}
 	last := &s.memory.nodeSearch
 	if r.now().Sub(last.at) >= nodesInterval || !maps.Equal(places, last.placement) {
@@ -69,7 +69,7 @@ func (r *poolReconciler) checkCrowding(ctx context.Context, s *poolScope) (again
 		f.crowding = fmt.Sprintf("node %s runs %d of %d enforcers, so its loss would disrupt the limits, although node %s could take one: "+
 			"if it has room, run kubectl delete pod -n %s %s", crowded, places[crowded], len(f.enforcers), last.found, s.pool.Namespace, pod)
 	}
-	return nodesInterval
+	s.wakeIn(nodesInterval)
 }
 
 // findNode returns the name of a wanted node that accepts a pod, or "".

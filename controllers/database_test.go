@@ -149,7 +149,7 @@ func TestAnOutageRarelyChangesTheStatus(t *testing.T) {
 	last := &observation{}
 	for age := range 2 * 3600 {
 		next := &observation{enforcers: storing(3*time.Hour, report.Storage{Database: &report.Database{SyncAge: float64(age), Problem: "timeout"}})}
-		if _, pool := last.changed(next, nil); pool {
+		if _, pool := changedStatuses(last, next, nil); pool {
 			changes++
 		}
 		last = next

@@ -1,7 +1,6 @@
 package controllers
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -64,30 +63,28 @@ type poolScope struct {
 	keys        keyProgress
 	certificate *x509.Certificate // of the enforcers; nil without a usable one
 
-	toOverrideEnd time.Duration // until the next override or suspension of bans ends; 0 if none does
+	again time.Duration // until the next pass; 0 if only a change starts it
 }
+
+// wakeIn asks for another pass after d at the latest. With 0, it does nothing.
+func (s *poolScope) wakeIn(d time.Duration) { s.again = soonest(s.again, d) }
 
 // Reconcile applies the objects that run the enforcers of a pool, publishes the document with its
 // policies, and writes its status. After an error the pass is repeated.
-func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ctrl.Result, err error) {
+func (r *poolReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	s, result, err := r.newScope(ctx, req.NamespacedName)
 	if s == nil {
 		return result, err
 	}
-	// Deferred, so that the status also has the reason of an error.
-	defer func() {
-		toNodes := r.checkCrowding(ctx, s)
-		again, failed := r.writeStatus(ctx, s)
-		err = errors.Join(err, failed)
-		toWarning := r.warnOfExpiry(s)
-		if err == nil {
-			toStatus := soonest(toHealthCheck(s.pool.Status.Conditions, r.now()), s.memory.removals.toNextEnd(r.now()), s.toOverrideEnd, s.memory.pace.recheckIn)
-			result.RequeueAfter = cmp.Or(again, soonest(toStatus, toWarning, toNodes, toEndOfLoss(s.facts.counts.status, r.now()), s.toNextCopy()))
-		}
-	}()
 	s.facts.workloadError = r.reconcileWorkload(ctx, s)
 	s.facts.publishError = r.reconcileDocument(ctx, s)
-	return result, errors.Join(s.facts.workloadError, s.facts.publishError, s.facts.usageSecretsError)
+	r.checkCrowding(ctx, s)
+	statusError := r.writeStatus(ctx, s) // it has the reason of an error too
+	r.warnOfExpiry(s)
+	if err := errors.Join(s.facts.workloadError, s.facts.publishError, s.facts.usageSecretsError, statusError); err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{RequeueAfter: s.again}, nil
 }
 
 // newScope reads a pool and the last observation of its enforcers. It returns nil if there is
@@ -116,9 +113,7 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 	s := &poolScope{pool: pool, memory: memory, facts: poolFacts{unobserved: true}}
 	if o := r.cache.get(pool.Name).observation; o != nil {
 		s.facts.unobserved = false
-		s.facts.enforcers = o.enforcers
-		s.facts.guests = o.guests
-		s.facts.origin = o.origin
+		s.facts.poolInputs = o.poolInputs
 	}
 	if plan := r.cache.lastPlan().Pools[pool.Name]; plan.UID == pool.UID {
 		s.facts.gateways = &plan
@@ -132,9 +127,11 @@ func (r *poolReconciler) reconcileWorkload(ctx context.Context, s *poolScope) er
 	var applyErr, autoscalerErr, podsErr error
 	users := keyUsers{enforcers: s.facts.enforcers, guests: s.facts.guests, now: r.now()}
 	s.facts.workload, s.keys, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, &s.memory.pace, users)
+	s.wakeIn(s.memory.pace.recheckIn)
 	s.facts.heldBack = s.memory.pace.awaited
 	s.facts.rotation = s.keys.rotation
 	keysErr := r.copyKeys(ctx, s)
+	s.wakeIn(s.toNextCopy())
 	s.facts.usageSecretsError = r.applier.createUsageSecrets(ctx, s.pool) // after the keys, which need a quota on Secrets more
 	certificate, trustErr := r.trustCertificates(ctx, s.pool)
 	s.certificate = certificate

@@ -60,6 +60,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 		r.reportRemoved(s, before, observed)
 	}
 	s.memory.removals.expire(r.now())
+	s.wakeIn(s.memory.removals.toNextEnd(r.now()))
 	s.memory.removals.warn(results, s.memory.document())
 	s.noteIncident(results, r.now())
 

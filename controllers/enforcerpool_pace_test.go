@@ -95,7 +95,7 @@ func TestAScaleDownPausesAfterEachPod(t *testing.T) {
 		for i, step := range passes {
 			members := []discovery.Endpoint{{Name: "e-0"}}
 			o, _ := newTracker().observe(day.Add(step.at), members, map[string]response{"e-0": step.enforcer})
-			if _, isReconciled := last.changed(o, nil); !isReconciled && step.enforcer != passes[i-1].enforcer {
+			if _, isReconciled := changedStatuses(last, o, nil); !isReconciled && step.enforcer != passes[i-1].enforcer {
 				t.Errorf("%s: the news after %v starts no pass", name, step.at)
 			}
 			last = o

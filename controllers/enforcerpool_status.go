@@ -26,6 +26,8 @@ const settleTime = 2 * time.Second
 
 // poolFacts is the input of poolStatus, besides the pool.
 type poolFacts struct {
+	poolInputs
+
 	pause         string                                 // see describePause
 	workload      *workloadState                         // nil if it does not exist
 	podProblems   []string                               // of the pods that are not ready
@@ -39,27 +41,23 @@ type poolFacts struct {
 	publishError  error                                  // why the newest document is not published
 	settling      bool                                   // the document is younger than settleTime
 	unobserved    bool                                   // this manager has not polled the enforcers yet
-	enforcers     []enforcer
-	guests        []enforcer       // outside the pool's pods
-	gateways      *attach.PoolPlan // nil before the first plan; may be of an older generation
+	gateways      *attach.PoolPlan                       // nil before the first plan; may be of an older generation
 
 	usageSecretsError error // why some Secrets for the checkpoints are missing
 
 	postgresPoolName string // "" without a database, or if it is unknown
 	removed          []v1alpha1.RemovedQuota
 
-	origin    countsOrigin
 	counts    knownCounts
 	hasQuotas bool
 	crowding  string // see checkCrowding
 }
 
-// writeStatus writes the status of a pool if it changed. It returns the time until the next pass,
-// or 0 if the next change starts it.
-func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again time.Duration, err error) {
+// writeStatus writes the status of a pool if it changed.
+func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) error {
 	f := &s.facts
 	if f.unobserved && f.workloadError == nil && f.publishError == nil {
-		return 0, nil // the first observation of the enforcers starts another pass
+		return nil // the first observation of the enforcers starts another pass
 	}
 	f.published = s.memory.published
 	f.removed = s.memory.removals.quotas
@@ -68,19 +66,22 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 	}
 	if left := settleTime - r.now().Sub(s.memory.publishedAt); left > 0 && f.publishError == nil {
 		f.settling = true
-		again = left
+		s.wakeIn(left)
 	}
 	before := s.pool.Status
 	s.pool.Status = poolStatus(s.pool, *f, r.now())
 	s.keys.setCondition(s.pool, r.now())
+	s.wakeIn(toHealthCheck(s.pool.Status.Conditions, r.now()))
+	s.wakeIn(toEndOfLoss(f.counts.status, r.now()))
 	if equality.Semantic.DeepEqual(before, s.pool.Status) {
-		return again, nil
+		return nil
 	}
 	if retry, err := r.statuses.write(ctx, s.pool, s.pool.Status); err != nil || retry > 0 {
-		return retry, err
+		s.wakeIn(retry)
+		return err
 	}
 	r.recordEvent(s.pool, before.Conditions)
-	return again, nil
+	return nil
 }
 
 // recordEvent writes an event when the status or the reason of the condition Ready changes.

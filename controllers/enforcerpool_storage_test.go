@@ -58,7 +58,7 @@ func TestCountsStored(t *testing.T) {
 func TestAnObservationChangesWithTheStorage(t *testing.T) {
 	before := &observation{enforcers: []enforcer{{name: "a"}}}
 	now := &observation{enforcers: []enforcer{{name: "a", notStored: "cannot store them"}}}
-	if policies, pool := before.changed(now, map[types.NamespacedName]policyResult{storefront: {}}); !pool || len(policies) > 0 {
+	if policies, pool := changedStatuses(before, now, map[types.NamespacedName]policyResult{storefront: {}}); !pool || len(policies) > 0 {
 		t.Errorf("pool %v, policies %v; want a new status of the pool only", pool, policies)
 	}
 }

@@ -17,14 +17,14 @@ func expiryWarning(c *x509.Certificate) time.Time {
 	return c.NotAfter.Add(-min(maxExpiryNotice, c.NotAfter.Sub(c.NotBefore)/4))
 }
 
-// warnOfExpiry writes an event, once for each certificate of a pool that expires soon. It returns
-// the time until then, or 0.
-func (r *poolReconciler) warnOfExpiry(s *poolScope) time.Duration {
+// warnOfExpiry writes an event, once for each certificate of a pool that expires soon.
+func (r *poolReconciler) warnOfExpiry(s *poolScope) {
 	if s.certificate == nil {
-		return 0
+		return
 	}
 	if left := expiryWarning(s.certificate).Sub(r.now()); left > 0 {
-		return left
+		s.wakeIn(left)
+		return
 	}
 	if end := s.certificate.NotAfter; !s.memory.expiry.Equal(end) {
 		s.memory.expiry = end
@@ -32,5 +32,4 @@ func (r *poolReconciler) warnOfExpiry(s *poolScope) time.Duration {
 			"the certificate in Secret %s ends at %s: write a new one into the Secret, or find out why its issuer does not renew it",
 			s.pool.Spec.TLS.SecretName, end.UTC().Format(time.RFC3339))
 	}
-	return 0
 }

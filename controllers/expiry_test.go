@@ -23,8 +23,8 @@ func TestAnExpiringCertificateIsReported(t *testing.T) {
 			r := &poolReconciler{events: recorder, now: func() time.Time { return now }}
 			pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{TLS: &v1alpha1.TLS{SecretName: "sluice-tls"}}}
 			s := &poolScope{pool: pool, memory: &poolMemory{}, certificate: &x509.Certificate{NotBefore: day, NotAfter: day.Add(tc.life)}}
-			if got := r.warnOfExpiry(s); got != tc.life-tc.notice || len(recorder.Events) > 0 {
-				t.Errorf("a new certificate has %d events, and the next pass is after %s", len(recorder.Events), got)
+			if r.warnOfExpiry(s); s.again != tc.life-tc.notice || len(recorder.Events) > 0 {
+				t.Errorf("a new certificate has %d events, and the next pass is after %s", len(recorder.Events), s.again)
 			}
 			now = day.Add(tc.life - tc.notice)
 			r.warnOfExpiry(s)
@@ -42,7 +42,8 @@ func TestAnExpiringCertificateIsReported(t *testing.T) {
 			}
 		})
 	}
-	if r := (&poolReconciler{}); r.warnOfExpiry(&poolScope{}) != 0 {
+	s := &poolScope{}
+	if (&poolReconciler{}).warnOfExpiry(s); s.again != 0 {
 		t.Error("a pool without TLS waits for the end of a certificate")
 	}
 }

@@ -47,7 +47,7 @@ type gatewayReconciler struct {
 	namespace      string // of the pools
 	clusterDomain  string
 	grpc, http     attach.Address // of the default pool, if they are not those of its Service
-	applier        *applier       // reads certificates
+	live           client.Reader  // without a cache, for certificates
 	watches        *gatewayWatches
 	hooks          *hookWriter
 	cache          *poolCache
@@ -206,7 +206,7 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 // authorityOf returns the PEM certificates that verify the enforcers of a pool, or "" if its Secret is not usable.
 // A hook is not a Secret, so a private key in the same PEM text is left out.
 func (r *gatewayReconciler) authorityOf(ctx context.Context, pool *v1alpha1.EnforcerPool) (string, error) {
-	roots, _, err := r.applier.roots(ctx, pool)
+	roots, _, err := readRoots(ctx, r.live, pool)
 	if certificate := (*certificateError)(nil); err != nil && !errors.As(err, &certificate) {
 		return "", fmt.Errorf("read the certificate of pool %s: %w", pool.Name, err)
 	}

@@ -155,7 +155,7 @@ func TestAPoolNamesItsWrongClocks(t *testing.T) {
 		for i := range next.enforcers {
 			next.enforcers[i].setState(&report.State{WrongClocks: wrong}, nil)
 		}
-		if _, pool := last.changed(next, nil); !pool {
+		if _, pool := changedStatuses(last, next, nil); !pool {
 			t.Errorf("%v: the pool is not reconciled", wrong)
 		}
 		(&poolFacts{enforcers: next.enforcers}).setWarning(&v1alpha1.EnforcerPool{}, &s, day)
@@ -174,7 +174,7 @@ func TestAPoolWarnsWhileASidecarDeniesCalls(t *testing.T) {
 	for _, denies := range []bool{true, false} {
 		next := &observation{enforcers: make([]enforcer, 2)}
 		next.enforcers[1].setState(&report.State{SidecarDenies: denies}, nil)
-		if _, pool := last.changed(next, nil); !pool {
+		if _, pool := changedStatuses(last, next, nil); !pool {
 			t.Errorf("denies %v: the pool is not reconciled", denies)
 		}
 		(&poolFacts{enforcers: next.enforcers}).setWarning(&v1alpha1.EnforcerPool{}, &s, day)

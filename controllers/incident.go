@@ -55,7 +55,7 @@ func (s *poolScope) noteIncident(results map[types.NamespacedName]policyResult, 
 			suspended[name] = enumerate(bans)
 		}
 		if next := min(nextEnd, nextBan); next != limit.Never {
-			s.toOverrideEnd = soonest(s.toOverrideEnd, next.Time().Sub(now))
+			s.wakeIn(next.Time().Sub(now))
 		}
 	}
 	for name, result := range results {

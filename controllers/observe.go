@@ -37,13 +37,10 @@ const (
 
 // observation is the state of the enforcers of a pool after one poll. It is immutable.
 type observation struct {
-	enforcers []enforcer // the ready ones, in the order of discovery
-	guests    []enforcer // those outside the pool's pods, ordered by name
-	usage     map[types.UID]policyUsage
-	oldest    reader // of the enforcers and guests
-	origin    countsOrigin
+	poolInputs
 
-	traffic traffic
+	usage   map[types.UID]policyUsage
+	traffic map[string]traffic                    // by namespace
 	calls   map[types.NamespacedName]callProblems // by policy
 	tables  map[types.NamespacedName]tableState   // by the namespace and name of the table
 }
@@ -121,6 +118,7 @@ type tracker struct {
 	meter     usageMeter
 	oldest    oldestReader
 	tables    map[types.NamespacedName]tableState // of the last observation
+	traffic   map[string]traffic                  // the same
 }
 
 // enforcerRecord is the history of one enforcer.
@@ -188,7 +186,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	}
 	o.guests = guestsOf(states)
 	o.origin = originOf(states)
-	o.traffic = trafficOf(states)
+	o.traffic = trafficOf(states, t.traffic)
+	t.traffic = o.traffic
 	o.calls = callProblemsOf(states)
 	o.tables = tablesOf(now, states, t.tables)
 	t.tables = o.tables
@@ -295,32 +294,4 @@ func digestOf(s *report.State) string {
 // lags reports whether any enforcer runs another document than the one with this digest.
 func (o *observation) lags(digest string) bool {
 	return slices.ContainsFunc(o.enforcers, func(e enforcer) bool { return e.digest != digest })
-}
-
-// changed compares an observation with the next one. It returns those of some policies whose
-// status changes, and reports whether the status of the pool changes. A nil observation is the
-// one before the first: then all of them change.
-func (o *observation) changed(next *observation, all map[types.NamespacedName]policyResult) (policies []types.NamespacedName, pool bool) {
-	if o == nil {
-		return slices.Collect(maps.Keys(all)), true
-	}
-	same := func(a, b enforcer) bool {
-		return a.name == b.name && a.node == b.node && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
-			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
-			a.protection == b.protection && a.database == b.database && a.earlierCounts == b.earlierCounts && a.sidecarDenies == b.sidecarDenies &&
-			a.checkpoints == b.checkpoints && a.handingOver == b.handingOver && slices.Equal(a.wrongClocks, b.wrongClocks)
-	}
-	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest || o.origin != next.origin
-	arrived := next.traffic.namespacesBeyond(o.traffic)
-	for name, policy := range all {
-		runsDifferently := pool && !slices.EqualFunc(o.enforcers, next.enforcers, func(a, b enforcer) bool {
-			return a.name == b.name && a.problem == b.problem && a.rejected == b.rejected && a.versions[name] == b.versions[name]
-		})
-		calledDifferently := arrived[name.Namespace] || !o.calls[name].equal(next.calls[name])
-		tableChanged := o.tables[policy.table] != next.tables[policy.table]
-		if runsDifferently || calledDifferently || tableChanged || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
-			policies = append(policies, name)
-		}
-	}
-	return policies, pool
 }

@@ -197,7 +197,7 @@ func TestObservationChanged(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, pool := tc.before.changed(tc.after, all)
+			got, pool := changedStatuses(tc.before, tc.after, all)
 			slices.SortFunc(got, func(a, b types.NamespacedName) int { return slices.Compare([]byte(a.Name), []byte(b.Name)) })
 			if diff := cmp.Diff(tc.want, got); diff != "" || pool != tc.wantPool {
 				t.Errorf("pool %v, want %v; policies (-want +got):\n%s", pool, tc.wantPool, diff)
@@ -237,7 +237,7 @@ func TestPoolCacheReportsEveryChange(t *testing.T) {
 		if now.observation == nil {
 			return
 		}
-		if changed, _ := seen.observation.changed(now.observation, now.result.policies); len(changed) > 0 {
+		if changed, _ := changedStatuses(seen.observation, now.observation, now.result.policies); len(changed) > 0 {
 			t.Fatal("the policy was not reconciled after a new observation")
 		}
 	})

@@ -3,6 +3,7 @@ package controllers
 import (
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -54,6 +55,23 @@ type policyResult struct {
 	table types.NamespacedName // of spec.table; zero without one
 }
 
+// resultInputs is all that the status of a policy reads of a poolResult. The status is written again when it differs.
+type resultInputs struct {
+	policyResult
+
+	version      policyVersion // in the published document
+	records      []limitRecords
+	following    following
+	publishError string
+	lacksStorage bool
+}
+
+// of returns the inputs of a policy.
+func (r *poolResult) of(name types.NamespacedName) resultInputs {
+	version := r.versions[name]
+	return resultInputs{r.policies[name], version, r.records[version], r.following[name], r.publishError, r.lacksStorage}
+}
+
 func newPoolCache() *poolCache {
 	return &poolCache{pools: map[string]poolState{}, moves: map[types.NamespacedName]move{}, plan: &attach.Plan{}}
 }
@@ -85,9 +103,8 @@ func (c *poolCache) setResult(pool string, next *poolResult) (changed []types.Na
 	state.result = next
 	c.pools[pool] = state
 
-	for name, policy := range next.policies {
-		if previous == nil || previous.policies[name] != policy || previous.versions[name] != next.versions[name] || previous.publishError != next.publishError ||
-			previous.lacksStorage != next.lacksStorage || !reflect.DeepEqual(previous.following[name], next.following[name]) {
+	for name := range next.policies {
+		if previous == nil || !reflect.DeepEqual(previous.of(name), next.of(name)) {
 			changed = append(changed, name)
 		}
 	}
@@ -104,10 +121,30 @@ func (c *poolCache) setObservation(pool string, next *observation) (policies []t
 	if state.result == nil {
 		return nil, false, ""
 	}
-	policies, poolChanged = state.observation.changed(next, state.result.policies)
+	policies, poolChanged = changedStatuses(state.observation, next, state.result.policies)
 	state.observation = next
 	c.pools[pool] = state
 	return policies, poolChanged, state.result.digest
+}
+
+// changedStatuses returns those of some policies whose inputs differ between two observations, and reports whether those of the
+// pool differ. Before the first observation, last is nil, and all of them do.
+func changedStatuses(last, next *observation, all map[types.NamespacedName]policyResult) (policies []types.NamespacedName, pool bool) {
+	if last == nil {
+		return slices.Collect(maps.Keys(all)), true
+	}
+	pool = !reflect.DeepEqual(last.poolInputs, next.poolInputs)
+	var before, after []enforcerInputs
+	for name, policy := range all {
+		if pool { // otherwise the enforcers are the same for each policy
+			before = last.enforcersOf(name, before[:0])
+			after = next.enforcersOf(name, after[:0])
+		}
+		if !slices.Equal(before, after) || !reflect.DeepEqual(last.trafficOf(name, policy.uid, policy.table), next.trafficOf(name, policy.uid, policy.table)) {
+			policies = append(policies, name)
+		}
+	}
+	return policies, pool
 }
 
 // lastPlan returns the state of all Gateways and targets.

@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func TestTheStatusAddsUpTheWaitingRequests(t *testing.T) {
 func TestCallersThatCannotWaitAreNotReportedAsAMissingValue(t *testing.T) {
 	s := &report.State{Unsupplied: []report.Unsupplied{{Namespace: "shop", Policy: "web", Value: report.MaxWait, Message: "set maxWait"}}}
 	got := callProblemsOf(map[string]*report.State{"a": s, "b": s})[types.NamespacedName{Namespace: "shop", Name: "web"}]
-	if !got.equal(callProblems{impatient: []string{"set maxWait"}}) || got.equal(callProblems{}) {
+	if !reflect.DeepEqual(got, callProblems{impatient: []string{"set maxWait"}}) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -35,7 +36,7 @@ func TestALimitIsSlotlessOnlyIfNoEnforcerHasSeenASlotTaken(t *testing.T) {
 	for taken, want := range map[string]callProblems{"shop/web/other": {slotless: []string{"write rate"}}, "shop/web/l": {}} {
 		states := map[string]*report.State{"a": checked, "b": {SlotsTaken: []string{taken}}}
 		got := callProblemsOf(states)[types.NamespacedName{Namespace: "shop", Name: "web"}]
-		if !got.equal(want) || got.equal(callProblems{}) != (want.slotless == nil) {
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("with slots taken of %s, got %+v, want %+v", taken, got, want)
 		}
 	}

@@ -101,7 +101,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	if state.result == nil || state.observation == nil {
 		return facts, false, nil
 	}
-	result := state.result.policies[name]
+	result := state.result.of(name)
 	if result.uid != policy.UID || result.generation != policy.Generation {
 		return facts, false, nil
 	}
@@ -114,19 +114,16 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.pause = result.pause
 	facts.suspendedBans = result.suspendedBans
 	facts.endedOverrides = result.endedOverrides
-	facts.lacksStorage = state.result.lacksStorage
-	facts.publishError = state.result.publishError
-	facts.usage = state.observation.usage[policy.UID]
-	facts.following = state.result.following[name]
-	facts.records = state.result.records[state.result.versions[name]]
-	facts.traffic = state.observation.traffic
-	facts.callProblems = state.observation.calls[name]
-	facts.table = state.observation.tables[result.table]
-	for _, e := range state.observation.enforcers {
+	facts.lacksStorage = result.lacksStorage
+	facts.publishError = result.publishError
+	facts.following = result.following
+	facts.records = result.records
+	facts.trafficInputs = state.observation.trafficOf(name, result.uid, result.table)
+	for _, e := range state.observation.enforcersOf(name, nil) {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}
-		if version := e.versions[name]; version.uid == policy.UID {
-			o.generation = version.generation
-			o.differs = version.differsFrom(state.result.versions[name]) && !slices.Contains(facts.following.earlier, version.digest)
+		if e.runs.uid == policy.UID {
+			o.generation = e.runs.generation
+			o.differs = e.runs.differsFrom(result.version) && !slices.Contains(facts.following.earlier, e.runs.digest)
 		}
 		facts.enforcers = append(facts.enforcers, o)
 	}

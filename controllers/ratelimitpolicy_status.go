@@ -21,15 +21,12 @@ type policyFacts struct {
 	outcome      assemble.Outcome        // of this generation; only if the pool exists
 	publishError string                  // why the newest document is not published; "" if it is
 	enforcers    []policyObservation     // ready enforcers of the pool
-	usage        policyUsage             // nil before the first measurement
 	movedFrom    string                  // the pool that enforced the policy until this generation; "" for none
 	ancestors    []attach.Ancestor       // of its targets
 	omittedRoute string                  // a route that the policy needs and that does not fit into the document, or ""
-	traffic      traffic                 // of the pool
 	records      []limitRecords          // of the version in force
 	following    following               // of this generation
-	table        tableState              // of spec.table
-	callProblems
+	trafficInputs
 
 	removedQuotas, pause, suspendedBans, endedOverrides string // as in policyResult
 

@@ -168,7 +168,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *p
 		announced: map[types.NamespacedName]policyVersion{},
 	}
 	gateways := &gatewayReconciler{
-		client: mgr.GetClient(), namespace: o.Namespace, applier: pool.applier,
+		client: mgr.GetClient(), namespace: o.Namespace, live: mgr.GetAPIReader(),
 		cache: states, policyRequests: policyRequests, poolRequests: poolRequests, now: o.Now,
 	}
 	misplaced := &misplacedPoolReconciler{mgr.GetClient(), o.Namespace, recorder, o.Now}

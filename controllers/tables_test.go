@@ -60,7 +60,7 @@ func TestABusyTableChangesTheStatusOnceAMinute(t *testing.T) {
 	for second := range 150 {
 		now := day.Add(time.Duration(second) * time.Second)
 		next := &observation{tables: tablesOf(now, withTables(now, report.Table{Rows: second, LastWrite: now, LastPoll: now}), last.tables)}
-		changed, _ := last.changed(next, policies)
+		changed, _ := changedStatuses(last, next, policies)
 		last = next
 		writes += len(changed)
 	}

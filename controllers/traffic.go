@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -8,28 +9,26 @@ import (
 	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
-// traffic has the targets for which a request has arrived at any enforcer of a pool. It is immutable.
+// traffic has the targets of one namespace for which a request has arrived at any enforcer of a pool. It is immutable.
 type traffic map[report.Traffic]bool
 
-func trafficOf(states map[string]*report.State) traffic {
-	all := traffic{}
+// trafficOf returns the traffic by namespace. It shares the unchanged maps of the last result, which makes them quick to compare.
+func trafficOf(states map[string]*report.State, last map[string]traffic) map[string]traffic {
+	all := map[string]traffic{}
 	for _, s := range states {
 		for _, t := range s.Traffic {
-			all[t] = true
+			if all[t.Namespace] == nil {
+				all[t.Namespace] = traffic{}
+			}
+			all[t.Namespace][t] = true
+		}
+	}
+	for namespace, targets := range all {
+		if maps.Equal(targets, last[namespace]) {
+			all[namespace] = last[namespace]
 		}
 	}
 	return all
-}
-
-// namespacesBeyond returns the namespaces of the targets that an earlier observation lacks.
-func (t traffic) namespacesBeyond(earlier traffic) map[string]bool {
-	namespaces := map[string]bool{}
-	for target := range t {
-		if !earlier[target] {
-			namespaces[target.Namespace] = true
-		}
-	}
-	return namespaces
 }
 
 // callProblems describes what is wrong with the recent calls of a policy. The texts are sorted and distinct.
@@ -38,11 +37,6 @@ type callProblems struct {
 	mismatched []string // keys that the traffic contradicts
 	impatient  []string // limits whose callers cannot wait
 	slotless   []string // limits whose callers take no slots
-}
-
-func (p callProblems) equal(other callProblems) bool {
-	return slices.Equal(p.unsupplied, other.unsupplied) && slices.Equal(p.mismatched, other.mismatched) &&
-		slices.Equal(p.impatient, other.impatient) && slices.Equal(p.slotless, other.slotless)
 }
 
 // callProblemsOf returns the problems of each policy that has any.
