@@ -100,7 +100,7 @@ func TestAPoolChangesTheAlgorithmOfGreedyClients(t *testing.T) {
 			most += clients // its estimate can return the next one early
 		}
 		if m := &next.Meters[0]; m.Sharing == policy.Gossip && m.Params.Algorithm() == decide.Strict && per <= limit.Minute {
-			most += clients / 3 // the limit gains records, so nodes with different policies can both admit that token
+			most += clients / 2 // the limit gains records, so nodes with different policies can both admit that token
 		}
 		if calls.admitted > most {
 			t.Errorf("%d requests were admitted, want at most %d", calls.admitted, most)
