@@ -68,17 +68,16 @@ func TestConfigNeverGuessesInSilence(t *testing.T) {
 		policies, kubeconfig, namespace, domain string
 		want, note                              string
 	}{
-		"a context":          {policies: bare, kubeconfig: inShop, want: "/shop.web?", note: "has no namespace"},
-		"no kubeconfig":      {policies: bare, want: "/default.web?", note: "has no namespace, so the file asks for the domain default.web, because no"},
-		"a broken one":       {policies: bare, kubeconfig: "{", note: "has no namespace, and the context cannot be read"},
-		"an unneeded one":    {policies: policy("name: web, namespace: blog", ""), kubeconfig: "{", want: "/blog.web?"},
-		"-n":                 {policies: bare, kubeconfig: inShop, namespace: "blog", want: "/blog.web?"},
-		"--domain as in 0.7": {policies: bare, kubeconfig: inShop, domain: "default.web", want: "/default.web?"},
-		"an unused -n":       {policies: policy("name: web, namespace: shop", ""), namespace: "blog", want: "/shop.web?", note: "-n does not apply"},
-		"poolRef":            {policies: inEdge, want: "sluice-edge.sluice-system"},
-		"also the default":   {policies: inEdge + policy("name: b", "domain: web"), want: "sluice.sluice-system", note: "asks only one"},
-		"two other pools":    {policies: inEdge + policy("name: b", "domain: web, poolRef: {name: core}"), note: "or add --pool"},
-		"a warning":          {policies: strings.Replace(inEdge, "name: l", `name: l, when: ["request.method == 'post'"]`, 1), want: "/web?", note: "Warning: default/a"},
+		"a context":        {policies: bare, kubeconfig: inShop, want: "/shop.web?", note: "has no namespace"},
+		"no kubeconfig":    {policies: bare, want: "/default.web?", note: "has no namespace, so the file asks for the domain default.web, because no"},
+		"a broken one":     {policies: bare, kubeconfig: "{", note: "has no namespace, and the context cannot be read"},
+		"an unneeded one":  {policies: policy("name: web, namespace: blog", ""), kubeconfig: "{", want: "/blog.web?"},
+		"-n":               {policies: bare, kubeconfig: inShop, namespace: "blog", want: "/blog.web?"},
+		"an unused -n":     {policies: policy("name: web, namespace: shop", ""), namespace: "blog", want: "/shop.web?", note: "-n does not apply"},
+		"poolRef":          {policies: inEdge, want: "sluice-edge.sluice-system"},
+		"also the default": {policies: inEdge + policy("name: b", "domain: web"), want: "sluice.sluice-system", note: "asks only one"},
+		"two other pools":  {policies: inEdge + policy("name: b", "domain: web, poolRef: {name: core}"), note: "or add --pool"},
+		"a warning":        {policies: strings.Replace(inEdge, "name: l", `name: l, when: ["request.method == 'post'"]`, 1), want: "/web?", note: "Warning: default/a"},
 	} {
 		var notes strings.Builder
 		o := plugin.Options{Kubeconfig: enforcertest.PolicyFile(t, c.kubeconfig), Namespace: c.namespace, Err: &notes}

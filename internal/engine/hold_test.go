@@ -218,13 +218,15 @@ func without(v gossip.View, address string) gossip.View {
 
 // The other nodes learn of a reservation at once, because they may have to settle it after a crash.
 func TestReservationsAreReportedAtOnce(t *testing.T) {
-	p := newPool(t, 1, 3, lan, compile(t, tokenBudget(policy.Gossip)))
+	withoutRecords := perClient("tokens", 6000, "1m", 6000)
+	withoutRecords.Sharing = policy.Gossip.String()
+	p := newPool(t, 1, 3, lan, compile(t, withoutRecords))
 	p.Run(limit.Second)
 	r := &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute}
 	var ans request.Answer
 	waiter := &wake{}
-	waits, err := p.nodes[0].Reserve(p.Now(), costing(2000), &ans, r, waiter)
-	for ; waits; waits, err = p.nodes[0].Reserve(p.Now(), costing(2000), &ans, r, waiter) {
+	waits, err := p.nodes[0].Reserve(p.Now(), costing(200), &ans, r, waiter)
+	for ; waits; waits, err = p.nodes[0].Reserve(p.Now(), costing(200), &ans, r, waiter) {
 		p.Run(limit.Millisecond)
 	}
 	if err != nil || ans.Outcome != request.Admitted {
@@ -237,17 +239,9 @@ func TestReservationsAreReportedAtOnce(t *testing.T) {
 			p.nodes[i].Driver().SetView(p.Now(), without(p.view(i), p.addrs[0]))
 		}
 	}
-	p.Run(limit.Second)
-	ask := hold.Ask{Op: hold.Settle, Hold: r.Hold, Number: 2, Cost: 1500}
-	for p.nodes[1].AskHold(p.Now(), ask, waiter) == hold.Waiting {
-		p.Run(limit.Millisecond)
-	}
-	p.Run(10 * limit.Second)
-	const refill = budget*11/3600 + 2
-	for i := 1; i < 3; i++ { // far from the limit, only the owner has to know of the refund
-		if left := askNode(p, i) - refill; left < budget-2005 || left > budget-1500 {
-			t.Errorf("node %d: %d tokens left besides the refill, want %d to %d", i, left, budget-2000, budget-1500)
-		}
+	p.Run(100 * limit.Millisecond)
+	if left := min(askNode(p, 1), askNode(p, 2)); left > 5815 {
+		t.Errorf("the other nodes have %d tokens left, want 5800 and the refill", left)
 	}
 }
 

@@ -64,7 +64,6 @@ func TestTheFirstOverrideWinsWithHashesToo(t *testing.T) {
 			t.Errorf("%+v: alice gets override %d, and bob %d", pair, alice, bob)
 		}
 	}
-
 }
 
 func policyWithOverrides(key string, overrides ...policy.Override) policy.Policy {

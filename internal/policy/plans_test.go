@@ -74,7 +74,6 @@ func TestALimitReadsWhatItsPlansAndItsTableRead(t *testing.T) {
 	if !d.Limits[0].Reads.JWT || !d.Lookups().Has(expression.Lookup{From: expression.Claim, Name: "sub"}) || d.HeaderReader("x-plan") == nil {
 		t.Errorf("the limit reads %+v and %v", d.Limits[0].Reads, d.Lookups())
 	}
-
 }
 
 // The compiler reuses expressions with the same source, also from the last document.

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/enforcertest"
 	"github.com/sluice-dev/sluice/internal/process/network"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // connect connects to the gRPC port.
@@ -92,9 +93,10 @@ clusters: [{name: c, cluster: {server: "http://`+enforcertest.FreeAddress(t)+`"}
 		if got := header.Get("Content-Type"); got != "application/problem+json" || header.Get("Retry-After") != "1" {
 			t.Errorf("Content-Type %q, Retry-After %q", got, header.Get("Retry-After"))
 		}
-		if err := e.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "no policy document") {
-			t.Errorf("/readyz: %v", err)
-		}
+		wait.Until(t, "/readyz names the reason", func() bool {
+			err := e.get("/readyz", nil)
+			return err != nil && strings.Contains(err.Error(), "no policy document")
+		})
 		if h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{}); err != nil || h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
 			t.Errorf("health: %v, %v", h, err)
 		}

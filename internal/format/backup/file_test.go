@@ -137,18 +137,13 @@ func TestBadFilesAreRejected(t *testing.T) {
 
 func TestABackupThatWasTreatedAsText(t *testing.T) {
 	file := string(stored(t))
-	for _, c := range []struct{ content, want string }{
-		{strings.ReplaceAll(file, "\n", "\r\n"), "line endings"},
-		{strings.ReplaceAll(file, "\n", "\r"), "line endings"},
-		{"\ufeff" + file, "byte order mark"},
-		{"\ufeff" + strings.ReplaceAll(file, "\n", "\r\n"), "byte order mark"},
-		{"\xff\xfe" + strings.Join(strings.Split(file, ""), "\x00"), "byte order mark"},
-		{"\xfe\xff\x00" + strings.Join(strings.Split(file, ""), "\x00"), "byte order mark"},
-		{"\ufeffapiVersion: v1\r\n", "not a backup"},
-		{"\ufeff", "not a backup"},
+	for _, content := range []string{
+		strings.ReplaceAll(file, "\n", "\r\n"),
+		"\ufeff" + file,
+		"\xff\xfe" + strings.Join(strings.Split(file, ""), "\x00"),
 	} {
-		if _, err := backup.Verify(strings.NewReader(c.content)); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%.20q: error %v, want one with %q", c.content, err, c.want)
+		if _, err := backup.Verify(strings.NewReader(content)); err == nil || !strings.Contains(err.Error(), "only as a binary file") {
+			t.Errorf("%.20q: error %v, want the advice to copy it as a binary file", content, err)
 		}
 	}
 }

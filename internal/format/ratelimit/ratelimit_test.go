@@ -73,7 +73,7 @@ func TestFilesWithMistakes(t *testing.T) {
 		"# the file is being written":         "no domain",
 		nested(ratelimit.MaxDepth + 1):        "more than 64 levels",
 		nested(2000):                          "more than 64 levels",
-		twoADay + "\tshadow_mode: true\n":     "YAML needs spaces",
+		twoADay + "\tshadow_mode: true\n":     "line 7: found a tab character",
 		"descriptors: &a [{descriptors: *a}]": "contains itself",
 	} {
 		if _, _, err := ratelimit.Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {

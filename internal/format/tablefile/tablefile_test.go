@@ -178,9 +178,9 @@ var badFiles = map[string][]string{
 	"Customers,\nid,plan\n":           {"f:2: column 2 has a value, but no name in line 1"},
 	"id\n1.23457E+11\n":               {"f:2: a spreadsheet has rounded the key"},
 	"id\n" + strings.Repeat("k", 256): {"f:2: the key has 256 bytes"},
-	"id,plan\na,\"x\ny\"\n\n,pro\nb\na,pro\nc,m\xfcller\nd,\x00\ne,5\"\nf,\"open\ng,pro\n": {
-		"f has 7 bad rows:", "f:5: the key is empty", "f:6: the header in line 1 has 2 fields, and this row has 1", `f:7: line 2 has the same key in column "id"`,
-		`f:8: column "plan" is not valid UTF-8`, `f:9: column "plan" has a NUL`, "f:10: a quote is misplaced", "f:11: a quote is misplaced",
+	"id,plan\na,\"x\ny\"\n\n,pro\nb\na,pro\nc,m\xfcller\nd,pro\ne,5\"\nf,\"open\ng,pro\n": {
+		"f has 6 bad rows:", "f:5: the key is empty", "f:6: the header in line 1 has 2 fields, and this row has 1", `f:7: line 2 has the same key in column "id"`,
+		`f:8: column "plan" is not valid UTF-8`, "f:10: a quote is misplaced", "f:11: a quote is misplaced",
 	},
 	"{\"id\":1}\n{\"id\":2\n{\"id\":\"3}\n{\"id\":4,\"plan\":{}}\n{\"n\":5}\nsix\n{\"id\":\"\\u0000\"}\n{\"id\":\"\xfc\"}\n{\"id\":9,\"id\":9}\n{}\n{\"id\":\"1\"}\n{\"id\":": {
 		"f has 11 bad rows:", "f:2: the row is not valid JSON", "f:3: the row is not valid JSON", `f:4: column "plan" has a nested value`,

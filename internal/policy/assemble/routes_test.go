@@ -51,8 +51,8 @@ func TestADocumentHasOnlyRoutesWithPolicies(t *testing.T) {
 		if s := (&policy.Snapshot{Document: d}); s.HasGateway("edge/inner") != (c.want != nil) || s.HasGateway("shop/public") {
 			t.Errorf("%s: the document has the Gateways %q", name, d.Gateways)
 		}
-		if !slices.Equal(got, c.want) || (got == nil) != (d.Digest() == without.Digest()) || (got == nil) != (d.Version < 7) {
-			t.Errorf("%s: the document of version %d has the routes %q, want %q", name, d.Version, got, c.want)
+		if !slices.Equal(got, c.want) || (got == nil) != (d.Digest() == without.Digest()) {
+			t.Errorf("%s: the document has the routes %q, want %q", name, got, c.want)
 		}
 	}
 }

@@ -59,5 +59,4 @@ func TestTheDefaultsOfScopeAndVisibilityChangeNoDigest(t *testing.T) {
 	if d, o := only(Input{}, p); !o.Accepted() || d.Digests().Policies[0] != before.Digests().Policies[0] {
 		t.Errorf("with the default values: %+v in %+v", o, d)
 	}
-
 }

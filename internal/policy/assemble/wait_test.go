@@ -24,5 +24,4 @@ func TestTheDocumentHasWait(t *testing.T) {
 	if l := d.Policies[0].Limits[0]; *l.Wait != (policy.Wait{UpTo: "5s", Requests: 7}) || l.Overrides[0].Priority != policy.PriorityLow {
 		t.Errorf("the document has wait %+v and overrides %+v", l.Wait, l.Overrides)
 	}
-
 }

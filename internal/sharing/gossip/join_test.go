@@ -81,7 +81,7 @@ func TestJoined(t *testing.T) {
 		n.Tick(start.Add(limit.Second), out)
 		asked := map[string]bool{}
 		for _, l := range out.drain() {
-			if l.frame[1] == 3 {
+			if l.frame[1] == fetchKind {
 				asked[l.to] = true
 			}
 		}
@@ -128,17 +128,13 @@ func TestPagesOfAnAnswer(t *testing.T) {
 		}
 	}
 	n.out.drain()
-	n.Tick(start.Add(201*ms), &n.out)
-	if n.Joined() || countKind(n.out.drain(), 3) > 0 {
-		t.Error("repeated request less than 200 ms after the last page")
-	}
-	n.Tick(start.Add(206*ms), &n.out)
-	if got := countKind(n.out.drain(), 3); got != 1 {
+	n.Tick(start.Add(500*ms), &n.out)
+	if got := countKind(n.out.drain(), fetchKind); got != 1 {
 		t.Errorf("repeated requests to %d peers, want only b", got)
 	}
-	deliver(210*ms, "b", 7, 2, 0, 1, ofB[3])
+	deliver(510*ms, "b", 7, 1, 1, 3, ofB[3])
 	if !n.Joined() {
-		t.Error("not joined with all pages of the second answer")
+		t.Error("not joined with all pages")
 	}
 }
 

@@ -55,20 +55,23 @@ func TestLeavingDuringTheFirstFlush(t *testing.T) {
 	const keys = 15_000
 	for ticks := 1; ticks <= 3; ticks++ {
 		p := newPool(t, 1, 2)
-		n := p.nodes[0]
 		for k := range uint64(keys) { // counters with nothing to report
 			p.charge(0, key(k), 1)
 			p.charge(0, key(k), -1)
 		}
-		n.SetView(p.Now(), gossip.View{})
+		for _, n := range p.nodes {
+			n.SetView(p.Now(), gossip.View{})
+		}
 		p.updateViews()
 		p.Run(limit.Span(ticks) * gossip.Interval)
 		for k := range uint64(100) {
 			p.charge(0, key(k), 10)
 		}
 		p.stop(0)
-		if got := n.Stats().Reports; got < 100 {
-			t.Errorf("leaving %d Ticks after the first peer: %d reports for 100 counters", ticks, got)
+		for k := range uint64(100) {
+			if left := p.drain(1, key(k)); left > 990 {
+				t.Fatalf("leaving %d Ticks after the first peer: client %d gets %d more tokens, want at most 990", ticks, k, left)
+			}
 		}
 	}
 }

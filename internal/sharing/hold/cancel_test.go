@@ -46,8 +46,11 @@ func testLateTake(t *testing.T, repeated bool) {
 		t.Errorf("%d slots are in use, want none", inUse)
 	}
 	late.deliver(t, now.Add(lateTime), "a", owner)
-	if inUse := owner.InUse(take); inUse != 1 {
+	switch inUse := owner.InUse(take); {
+	case repeated && inUse != 1:
 		t.Errorf("%d slots are in use after a caller has repeated its request, want 1", inUse)
+	case !repeated && inUse != 0:
+		t.Errorf("%d slots are in use for a Take that its asker has settled, want none", inUse)
 	}
 }
 
