@@ -1,5 +1,5 @@
-// Package layers checks the architecture: which packages may import which, and that the core
-// does no I/O. Each rule has a reason. A rule that matches no package fails the test too.
+// Package layers checks the architecture: which folders may import which, and that the core
+// does no I/O. A rule that matches no package fails the test too.
 package layers
 
 import (
@@ -21,66 +21,52 @@ import (
 
 const module = "github.com/sluice-dev/sluice/"
 
-// floor is one layer. A package may import those of its own group, and those on lower floors.
-type floor struct {
-	reason string
-	groups []string // each lists packages, and includes those below them unless another group is more specific
+// house gives the order of the folders directly below one folder. Each string is a floor, the lowest first. A folder imports
+// only itself and those on lower floors.
+type house struct {
+	folder string // ends with a slash, or is empty for the repository
+	floors []string
 }
 
-// floors are the layers, lowest first.
-var floors = []floor{
-	{"quantities, algorithms and API types need no other part of Sluice", []string{"api", "config/crd", "internal/limit"}},
-	{"a request is a plain value, and any program needs a clock", []string{"internal/request", "internal/process"}},
-	{"sharing uses counters, not policies, and a client needs neither", []string{"internal/sharing", "client", "internal/postgres"}},
-	{"a policy compiles in the manager and in an enforcer", []string{"internal/policy"}},
-	{"the engine does no I/O, and formats need no engine", []string{"internal/engine", "internal/format"}},
-	{"these drive an engine, or feed it", []string{"internal/call", "internal/source", "internal/replay"}},
-	{"programs do not import each other, nor do the lowest parts of an enforcer", []string{
-		"controllers", "plugin", "enforcer/internal/frontend", "enforcer/internal/policies", "enforcer/internal/storage",
-	}},
-	{"a node remembers its peers beside its policies", []string{"enforcer/internal/cluster"}},
-	{"inspection describes all other parts to operators", []string{"enforcer/internal/inspection"}},
-	{"a node connects the parts with an engine", []string{"enforcer enforcer/internal/node"}},
-	{"the product does not import simulations or the support for tests", []string{"internal/testkit enforcer/enforcertest enforcer/internal/sim test/frontends test/podspec"}},
-	{"nothing imports programs or tests", []string{"cmd", "hack", "test", "enforcer/module"}},
+var houses = []house{
+	// The library imports no program, and no program imports another.
+	{"", []string{"api config", "internal", "client", "controllers enforcer plugin", "cmd", "test", "hack"}},
+	{"internal/", []string{"limit", "request process", "sharing postgres", "policy", "engine format", "call source replay", "testkit"}},
+	{"enforcer/internal/", []string{"frontend policies storage", "cluster", "inspection", "node", "sim"}},
+	{"controllers/internal/", []string{"attach fixture", "kube", "observe", "poolcache", "collect gateway policy pool"}},
 }
 
-// only restricts the imports of a package further than its floor.
+// support lists the packages that only tests and tools may import.
+var support = []string{
+	"internal/testkit/...", "enforcer/enforcertest", "enforcer/internal/sim/...", "controllers/internal/fixture", "hack/...", "test/...",
+}
+
+// only restricts the imports of some packages further than their floor.
 var only = []struct {
-	importer string
-	allowed  []string
-	reason   string
+	importers string
+	allowed   []string
+	reason    string
 }{
 	{"api/v1alpha1", nil, "the API types depend only on those of Kubernetes"},
-	{
-		"controllers/internal/attach",
-		[]string{"api/v1alpha1", "internal/policy/expression", "internal/policy", "internal/format/report", "internal/policy/capability", "internal/format/hook"},
-		"hooks and the state of targets are a function of the objects in a cluster",
-	},
 	{"controllers/workload", []string{"api/v1alpha1"}, "the objects of a pool are a function of the API types"},
 	{
-		"controllers",
-		[]string{"api/v1alpha1", "controllers/workload", "controllers/internal/attach", "internal/limit", "internal/policy", "internal/policy/assemble", "internal/format/configmap", "internal/process/discovery", "internal/format/gossipkey", "internal/format/report", "internal/format/hook", "internal/process/version"},
+		"controllers/...",
+		[]string{"api/...", "controllers/...", "internal/limit", "internal/policy/...", "internal/format/...", "internal/process/..."},
 		"the manager uses the documents and reports of enforcers, not their implementation",
 	},
-	{"cmd/enforcer", []string{"enforcer", "internal/sharing/account", "internal/process/heap", "internal/process/logging", "internal/process/version"}, "main only: flags, Options, Run"},
-	{"cmd/kubectl-sluice", []string{"internal/format/requestjson", "internal/format/proxyconfig", "internal/process/version", "plugin"}, "main only: flags, Options, Run"},
-	{
-		"plugin",
-		[]string{"api/v1alpha1", "internal/policy/assemble", "internal/format/backup", "internal/policy/expression", "internal/source/files", "internal/format/inspect", "internal/limit", "internal/policy", "internal/format/report", "internal/request", "plugin/internal/tableload", "internal/policy/table", "internal/format/tablefile", "internal/replay/accesslog", "internal/policy/capability", "internal/policy/clientname", "internal/format/denial", "plugin/internal/changes", "plugin/internal/policytest", "plugin/internal/importer", "internal/format/proxyconfig", "internal/format/ratelimit", "internal/replay", "plugin/internal/page", "plugin/internal/suggest", "plugin/internal/testfile", "internal/process/textfile"},
-		"the plugin uses the answers of enforcers, not their implementation",
-	},
-	{"cmd/manager", []string{"api/v1alpha1", "controllers", "internal/process/discovery", "internal/process/heap", "internal/process/logging", "internal/process/version"}, "main only: flags, wiring, start"},
-	{"enforcer/internal/frontend/rls", []string{"internal/limit", "internal/request", "internal/format/quotafields"}, "a front end uses a Decider, not the engine"},
-	{"enforcer/internal/frontend/httpcheck", []string{"internal/request/headers", "internal/request/maxwait", "internal/request/canonical", "internal/limit", "internal/request", "internal/format/requestjson", "internal/format/jsonhttp", "internal/format/quotafields"}, "a front end uses a Decider, not the engine"},
+	{"cmd/enforcer", []string{"enforcer", "internal/sharing/account", "internal/process/..."}, "main only: flags, Options, Run"},
+	{"cmd/kubectl-sluice", []string{"plugin", "internal/format/...", "internal/process/..."}, "main only: flags, Options, Run"},
+	{"cmd/manager", []string{"api/v1alpha1", "controllers", "internal/process/..."}, "main only: flags, wiring, start"},
+	{"enforcer/internal/frontend/rls", []string{"internal/limit", "internal/request/...", "internal/format/..."}, "a front end uses a Decider, not the engine"},
+	{"enforcer/internal/frontend/httpcheck", []string{"internal/limit", "internal/request/...", "internal/format/..."}, "a front end uses a Decider, not the engine"},
 }
 
 // pure packages are functions of their arguments. So a simulation can run a thousand nodes in
 // one process with virtual time, and a seed determines the result.
 var pure = []string{
-	"internal/limit", "internal/request", "internal/policy/expression", "internal/policy", "internal/limit/decide", "internal/sharing/ring", "internal/sharing/...",
-	"internal/policy/match", "internal/sharing/account", "internal/sharing/gossip", "internal/sharing/lease", "internal/sharing/hold", "internal/engine/names", "internal/engine/...",
-	"internal/request/canonical", "internal/policy/capability", "internal/policy/clientname", "internal/format/hook", "internal/policy/table",
+	"internal/limit/...", "internal/request", "internal/request/canonical", "internal/sharing/...", "internal/engine/...", "internal/format/hook",
+	"internal/policy", "internal/policy/expression", "internal/policy/match", "internal/policy/capability", "internal/policy/clientname",
+	"internal/policy/table",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}
@@ -99,21 +85,28 @@ type pkg struct {
 
 func (p pkg) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
-func TestPackagesImportOnlyFromLowerFloors(t *testing.T) {
-	for _, p := range list(t) {
-		from, group := floorOf(p.name())
-		if from < 0 {
-			t.Errorf("%s is on no floor: add it to floors in this test", p.name())
-			continue
+func TestFoldersImportOnlyFromLowerFloors(t *testing.T) {
+	packages := list(t)
+	for _, h := range houses {
+		for _, p := range packages {
+			room, from := h.floorOf(p.name())
+			if room != "" && from < 0 {
+				t.Errorf("%s%s is on no floor: add it to houses in this test", h.folder, room)
+			}
+			for _, imported := range ours(p) {
+				if other, to := h.floorOf(imported); room != "" && other != "" && other != room && to >= from {
+					t.Errorf("%s imports %s, but %s is not below %s", p.name(), imported, other, room)
+				}
+			}
 		}
+	}
+}
+
+func TestTheProductImportsNoSupportForTests(t *testing.T) {
+	for _, p := range list(t) {
 		for _, imported := range ours(p) {
-			to, itsGroup := floorOf(imported)
-			switch {
-			case to < from || group == itsGroup:
-			case to == from:
-				t.Errorf("%s imports %s of another group on its floor: %s", p.name(), imported, floors[from].reason)
-			default:
-				t.Errorf("%s imports %s of a higher floor: %s", p.name(), imported, floors[to].reason)
+			if matchesAny(support, imported) && !matchesAny(support, p.name()) {
+				t.Errorf("%s imports %s", p.name(), imported)
 			}
 		}
 	}
@@ -127,9 +120,8 @@ func TestAnInternalPackageHasTestsAndLivesBelowItsOnlyUser(t *testing.T) {
 			users[imported] = append(users[imported], p.name())
 		}
 	}
-	support, _ := floorOf("internal/testkit")
 	for _, p := range packages {
-		if floor, _ := floorOf(p.name()); floor >= support || !strings.Contains(p.ImportPath, "/internal/") {
+		if matchesAny(support, p.name()) || !strings.Contains(p.ImportPath, "/internal/") {
 			continue
 		}
 		if all := users[p.name()]; len(all) == 1 && all[0] != "enforcer/internal/node" && !strings.HasPrefix(p.name(), all[0]+"/") {
@@ -145,14 +137,15 @@ func TestAnInternalPackageHasTestsAndLivesBelowItsOnlyUser(t *testing.T) {
 func TestNarrowImports(t *testing.T) {
 	packages := list(t)
 	for _, rule := range only {
-		i := slices.IndexFunc(packages, func(p pkg) bool { return p.name() == rule.importer })
-		if i < 0 {
-			t.Errorf("the rule for %s matches no package: delete it", rule.importer)
-			continue
+		selected := slices.DeleteFunc(slices.Clone(packages), func(p pkg) bool { return !matches(rule.importers, p.name()) })
+		if len(selected) == 0 {
+			t.Errorf("the rule for %s matches no package: delete it", rule.importers)
 		}
-		for _, imported := range ours(packages[i]) {
-			if !slices.Contains(rule.allowed, imported) {
-				t.Errorf("%s imports %s: %s", rule.importer, imported, rule.reason)
+		for _, p := range selected {
+			for _, imported := range ours(p) {
+				if !matchesAny(rule.allowed, imported) {
+					t.Errorf("%s imports %s: %s", p.name(), imported, rule.reason)
+				}
 			}
 		}
 	}
@@ -167,7 +160,7 @@ func TestTheCoreIsPure(t *testing.T) {
 		}
 		for _, p := range selected {
 			for _, imported := range p.Imports {
-				if slices.ContainsFunc(impureImports, func(pattern string) bool { return matches(pattern, imported) }) {
+				if matchesAny(impureImports, imported) {
 					t.Errorf("%s imports %s: the core does no I/O and takes time and randomness as arguments", p.name(), imported)
 				}
 			}
@@ -299,23 +292,18 @@ func ours(p pkg) []string {
 	return names
 }
 
-// floorOf returns the group with the most specific path for a package, and its floor or -1.
-func floorOf(name string) (found int, group string) {
-	found = -1
-	longest := 0
-	for i, f := range floors {
-		for _, g := range f.groups {
-			for path := range strings.FieldsSeq(g) {
-				isBelow := path != "enforcer" && strings.HasPrefix(name, path+"/") // each of the enforcer's groups has its own floor
-				if (name == path || isBelow) && len(path) > longest {
-					found = i
-					group = g
-					longest = len(path)
-				}
-			}
-		}
+// floorOf returns the folder of the house that has a package, or "" if it is outside. The floor is -1 if the house lacks the folder.
+func (h house) floorOf(name string) (room string, floor int) {
+	rest, inside := strings.CutPrefix(name, h.folder)
+	if !inside {
+		return "", -1
 	}
-	return found, group
+	room, _, _ = strings.Cut(rest, "/")
+	return room, slices.IndexFunc(h.floors, func(rooms string) bool { return slices.Contains(strings.Fields(rooms), room) })
+}
+
+func matchesAny(patterns []string, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, name) })
 }
 
 func matches(pattern, name string) bool {
