@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
 // AwaitKinds waits until the API server answers and has the kinds of Sluice, or until ctx ends.
@@ -34,7 +35,7 @@ func AwaitKinds(ctx context.Context, config *rest.Config, report func(reason str
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(missingKindInterval):
+		case <-time.After(kube.MissingKindInterval):
 		}
 	}
 }

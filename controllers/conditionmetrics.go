@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/pool"
 )
 
 // conditionMetrics exports the conditions in the status of policies and pools. The number of series
@@ -65,7 +66,7 @@ func (m conditionMetrics) Collect(ch chan<- prometheus.Metric) {
 		exists[pools.Items[i].Name] = true
 		countConditions(ofPools, pools.Items[i].Name, pools.Items[i].Status.Conditions)
 		lost := 0.0
-		if lostAt(pools.Items[i].Status.Counts) != nil { // the reason of Warning names only one problem
+		if pool.LostAt(pools.Items[i].Status.Counts) != nil { // the reason of Warning names only one problem
 			lost = 1
 		}
 		ch <- prometheus.MustNewConstMetric(countsLostDesc, prometheus.GaugeValue, lost, pools.Items[i].Name)

@@ -10,9 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/fixture"
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
 func TestConditionMetrics(t *testing.T) {
@@ -22,18 +24,18 @@ func TestConditionMetrics(t *testing.T) {
 		p.Status.Conditions = []metav1.Condition{{Type: "Accepted", Status: metav1.ConditionFalse, Reason: reason}}
 		return p
 	}
-	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: "default"}}
+	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: fixture.DefaultPool.Namespace, Name: "default"}}
 	pool.Status.Conditions = []metav1.Condition{{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Ready"}}
 	pool.Status.Counts = &v1alpha1.CountsStatus{LostAt: new(metav1.Now())}
 	elsewhere := pool.DeepCopy()
 	elsewhere.Namespace = "shop"
 	elsewhere.Name = "misplaced"
-	r := newPoolReconciler(t, interceptor.Funcs{}, pool, elsewhere,
-		policy("a", "default", "Invalid"), policy("b", "", "Invalid"), policy("c", "gone", "PoolNotFound"), policy("d", "lost", "PoolNotFound"))
+	c := fake.NewClientBuilder().WithScheme(kube.NewScheme()).WithObjects(pool, elsewhere,
+		policy("a", "default", "Invalid"), policy("b", "", "Invalid"), policy("c", "gone", "PoolNotFound"), policy("d", "lost", "PoolNotFound")).Build()
 
 	elected := make(chan struct{})
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(conditionMetrics{r.client, defaultPool.Namespace, elected})
+	registry.MustRegister(conditionMetrics{c, fixture.DefaultPool.Namespace, elected})
 	samples := func() (all []string) {
 		w := httptest.NewRecorder()
 		promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))

@@ -1,16 +1,12 @@
 // Package controllers is the manager. It runs the enforcers of pools, turns policies into the
-// document that enforcers load, and writes the status of both resources.
+// document that enforcers load, and writes the status of both resources. [Setup] connects its parts, which are below internal:
 //
-//   - The reconciler of EnforcerPool applies the objects that run the enforcers
-//     (controllers/workload), checks the policies of the pool (internal/policy/assemble), and
-//     publishes the valid ones in ConfigMaps.
-//   - The collector polls the enforcers for what they run and count.
-//   - The reconciler of Gateways writes the hooks that make their proxies ask a pool
-//     (controllers/internal/attach).
-//   - The reconciler of RateLimitPolicy writes the status of policies. It is a pure function of
-//     the policy, the results of the checks and the last observation of the enforcers.
-//
-// The first three store their results in poolCache, and enqueue the objects whose status changes.
+//   - pool reconciles an EnforcerPool: its pods, its keys and its document.
+//   - policy writes the status of a RateLimitPolicy.
+//   - gateway writes the hooks that make the proxies of a Gateway ask a pool, as attach plans them.
+//   - collect polls the enforcers, and observe reads their reports.
+//   - poolcache carries results from each of these to the others.
+//   - kube has what they all need of Kubernetes.
 //
 // Decisions about requests never wait for this package.
 package controllers

@@ -3,12 +3,13 @@ package controllers
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/internal/process/version"
 )
 
 // metrics exports the cached state of the pools, and the version. The number of series is
 // bounded, because its labels are pools, reasons and states.
-type metrics struct{ cache *poolCache }
+type metrics struct{ cache *poolcache.Cache }
 
 var (
 	policiesDesc = prometheus.NewDesc("sluice_pool_policies",
@@ -31,26 +32,26 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value int, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), labels...)
 	}
-	for pool, state := range m.cache.all() {
-		if state.result == nil {
+	for pool, state := range m.cache.All() {
+		if state.Result == nil {
 			continue
 		}
 		reasons := map[string]int{}
-		for _, policy := range state.result.policies {
-			reasons[policy.outcome.Reason]++
+		for _, policy := range state.Result.Policies {
+			reasons[policy.Outcome.Reason]++
 		}
 		for reason, n := range reasons {
 			gauge(policiesDesc, n, pool, reason)
 		}
-		if state.observation == nil {
+		if state.Observation == nil {
 			continue
 		}
 		enforcers := map[string]int{"programmed": 0, "lagging": 0, "silent": 0}
-		for _, e := range state.observation.enforcers {
+		for _, e := range state.Observation.Enforcers {
 			switch {
-			case e.problem != "":
+			case e.Problem != "":
 				enforcers["silent"]++
-			case e.digest == state.result.digest:
+			case e.Digest == state.Result.Digest:
 				enforcers["programmed"]++
 			default:
 				enforcers["lagging"]++

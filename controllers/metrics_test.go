@@ -12,20 +12,24 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/observe"
+	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
 func TestMetrics(t *testing.T) {
-	b := newPoolCache()
-	resultOf := func(reason string) policyResult { return policyResult{outcome: assemble.Outcome{Reason: reason}} }
-	b.setResult("default", &poolResult{digest: "new", policies: map[types.NamespacedName]policyResult{
+	b := poolcache.New()
+	resultOf := func(reason string) poolcache.PolicyResult {
+		return poolcache.PolicyResult{Outcome: assemble.Outcome{Reason: reason}}
+	}
+	b.SetResult("default", &poolcache.Result{Digest: "new", Policies: map[types.NamespacedName]poolcache.PolicyResult{
 		{Name: "a"}: resultOf(v1alpha1.ReasonAccepted),
 		{Name: "b"}: resultOf(v1alpha1.ReasonAccepted),
 		{Name: "c"}: resultOf(v1alpha1.ReasonDomainConflict),
 	}})
-	b.setResult("empty", &poolResult{})
-	b.setObservation("default", &observation{enforcers: []enforcer{
-		{name: "a", digest: "new"}, {name: "b", digest: "old"}, {name: "c", digest: "new", problem: "does not answer"},
+	b.SetResult("empty", &poolcache.Result{})
+	b.SetObservation("default", &observe.Observation{Enforcers: []observe.Enforcer{
+		{Name: "a", Digest: "new"}, {Name: "b", Digest: "old"}, {Name: "c", Digest: "new", Problem: "does not answer"},
 	}})
 	registry := prometheus.NewPedanticRegistry()
 	if err := registry.Register(metrics{b}); err != nil {
@@ -46,7 +50,7 @@ func TestMetrics(t *testing.T) {
 	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("%v, %v", problems, err)
 	}
-	b.forget("default")
+	b.Forget("default")
 	w = httptest.NewRecorder()
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if strings.Contains(w.Body.String(), "default") {

@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
 func TestDefaultPoolCheck(t *testing.T) {
@@ -28,11 +29,7 @@ func TestDefaultPoolCheck(t *testing.T) {
 		"enforcers of the user":                    {pool: &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"}}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			options, err := ManagerOptions("sluice-system")
-			if err != nil {
-				t.Fatal(err)
-			}
-			c := fake.NewClientBuilder().WithScheme(options.Scheme)
+			c := fake.NewClientBuilder().WithScheme(kube.NewScheme())
 			if tc.pool != nil {
 				tc.pool.Namespace = "sluice-system"
 				tc.pool.Name = v1alpha1.DefaultPool
@@ -51,14 +48,10 @@ func TestDefaultPoolCheck(t *testing.T) {
 
 // TestAManagerStaysReady checks that a manager that was ready stays so without enforcers.
 func TestAManagerStaysReady(t *testing.T) {
-	options, err := ManagerOptions("sluice-system")
-	if err != nil {
-		t.Fatal(err)
-	}
 	pool := &v1alpha1.EnforcerPool{Status: v1alpha1.EnforcerPoolStatus{Enforcers: &v1alpha1.EnforcerCount{Programmed: 1, Ready: 1}}}
 	pool.Namespace = "sluice-system"
 	pool.Name = v1alpha1.DefaultPool
-	c := fake.NewClientBuilder().WithScheme(options.Scheme).WithObjects(pool).Build()
+	c := fake.NewClientBuilder().WithScheme(kube.NewScheme()).WithObjects(pool).Build()
 	elected := make(chan struct{})
 	close(elected)
 	check := DefaultPoolCheck(c, "sluice-system", elected)

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/pool"
 	"github.com/sluice-dev/sluice/controllers/workload"
 )
 
@@ -54,13 +55,13 @@ func checkRollout(ctx context.Context, c client.Client, o Options) error {
 		}
 	}
 	var errs []error
-	for _, pool := range pools.Items {
-		configured := pool.Name == v1alpha1.DefaultPool && len(o.DefaultPoolSpec) > 0
-		if !pool.BuiltByOperator() || !pool.DeletionTimestamp.IsZero() || pool.Spec.Image != "" && !configured {
+	for _, p := range pools.Items {
+		configured := p.Name == v1alpha1.DefaultPool && len(o.DefaultPoolSpec) > 0
+		if !p.BuiltByOperator() || !p.DeletionTimestamp.IsZero() || p.Spec.Image != "" && !configured {
 			continue
 		}
-		if problem := rolloutProblem(&pool, workload.Input{Pool: &pool, Image: o.Image}.EnforcerImage()); problem != "" {
-			errs = append(errs, fmt.Errorf("EnforcerPool %s: %s", pool.Name, problem))
+		if problem := rolloutProblem(&p, workload.Input{Pool: &p, Image: o.Image}.EnforcerImage()); problem != "" {
+			errs = append(errs, fmt.Errorf("EnforcerPool %s: %s", p.Name, problem))
 		}
 	}
 	return errors.Join(errs...)
@@ -69,17 +70,17 @@ func checkRollout(ctx context.Context, c client.Client, o Options) error {
 // checkDefaultPool returns an error unless the default pool is among the pools, with the settings of
 // o.DefaultPoolSpec. It has them if a dry run of their apply changes nothing.
 func checkDefaultPool(ctx context.Context, c client.Client, o Options, pools []v1alpha1.EnforcerPool) error {
-	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: v1alpha1.DefaultPool}}
-	i := slices.IndexFunc(pools, func(p v1alpha1.EnforcerPool) bool { return p.Name == pool.Name })
+	wanted := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: v1alpha1.DefaultPool}}
+	i := slices.IndexFunc(pools, func(p v1alpha1.EnforcerPool) bool { return p.Name == wanted.Name })
 	if i >= 0 {
-		pool = &pools[i]
+		wanted = &pools[i]
 	}
-	if needsDefaultSpec(pool, o.DefaultPoolSpec) {
-		applied, err := applyDefaultSpec(ctx, client.NewDryRunClient(c), pool, o.DefaultPoolSpec)
-		if err != nil && emptyingPatch(err) == nil {
+	if pool.NeedsDefaultSpec(wanted, o.DefaultPoolSpec) {
+		applied, err := pool.ApplyDefaultSpec(ctx, client.NewDryRunClient(c), wanted, o.DefaultPoolSpec)
+		if err != nil && pool.EmptyingPatch(err) == nil {
 			return err
 		}
-		if err != nil || applied.Generation != pool.Generation {
+		if err != nil || applied.Generation != wanted.Generation {
 			return errors.New("EnforcerPool default: the manager has not applied its settings yet")
 		}
 	}
@@ -91,10 +92,10 @@ func checkDefaultPool(ctx context.Context, c client.Client, o Options, pools []v
 
 // rolloutProblem returns why a pool is not ready with an image, or "" if it is. A pool that is
 // scaled to 0 only needs the image.
-func rolloutProblem(pool *v1alpha1.EnforcerPool, image string) string {
-	s := &pool.Status
+func rolloutProblem(p *v1alpha1.EnforcerPool, image string) string {
+	s := &p.Status
 	ready := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionReady)
-	if ready == nil || s.ObservedGeneration != pool.Generation {
+	if ready == nil || s.ObservedGeneration != p.Generation {
 		return "the manager has not seen its spec yet"
 	}
 	off := ready.Reason == v1alpha1.ReasonNoEnforcers && s.Workload != nil && s.Workload.Desired == 0

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
 func TestAwaitRollout(t *testing.T) {
@@ -23,10 +25,6 @@ func TestAwaitRollout(t *testing.T) {
 			ready.Message = message
 			p.Status.Workload.Desired = desired
 		}
-	}
-	options, err := ManagerOptions("limits")
-	if err != nil {
-		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct {
 		edit        func(*pool) // of a pool that is ready with the new image
@@ -55,18 +53,20 @@ func TestAwaitRollout(t *testing.T) {
 			p.Status.Image = ""
 		}, false, ""},
 	} {
-		p, status := poolStatusOf(poolFacts{workload: deployment(3, 3, 3).after(appliedVersion{generation: 2}, "new")})
-		p.Namespace = "limits"
-		p.Status = status
+		p := &pool{ObjectMeta: metav1.ObjectMeta{Namespace: "limits", Name: v1alpha1.DefaultPool, Generation: 4}}
+		p.Status = v1alpha1.EnforcerPoolStatus{
+			ObservedGeneration: 4, Image: "new", Workload: &v1alpha1.WorkloadStatus{Desired: 3},
+			Conditions: []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue}},
+		}
 		tc.edit(p)
-		c := fake.NewClientBuilder().WithScheme(options.Scheme).WithObjects(p).Build()
+		c := fake.NewClientBuilder().WithScheme(kube.NewScheme()).WithObjects(p).Build()
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
 			reported := ""
 			err := AwaitRollout(ctx, c, Options{Namespace: "limits", Image: "new", DefaultPool: tc.defaultPool}, func(reason string) { reported += reason })
-			if got := errorText(err); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) || reported != got {
-				t.Errorf("%s: error %q after the reports %q, want %q once in each", name, got, reported, tc.want)
+			if (err == nil) != (tc.want == "") || !strings.Contains(reported, tc.want) || err != nil && reported != err.Error() {
+				t.Errorf("%s: error %v after the reports %q, want %q once in each", name, err, reported, tc.want)
 			}
 		})
 	}

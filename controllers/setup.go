@@ -2,47 +2,31 @@ package controllers
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"maps"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/dynamic"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/event"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/predicate"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/collect"
+	"github.com/sluice-dev/sluice/controllers/internal/gateway"
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
+	"github.com/sluice-dev/sluice/controllers/internal/observe"
+	"github.com/sluice-dev/sluice/controllers/internal/policy"
+	"github.com/sluice-dev/sluice/controllers/internal/pool"
+	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/controllers/workload"
 	"github.com/sluice-dev/sluice/internal/process/discovery"
-)
-
-const (
-	// poolField indexes policies by the name of their pool.
-	poolField = "spec.poolRef.name"
-
-	// maxStatusWriters is the number of policies whose status is written at the same time.
-	maxStatusWriters = 8
 )
 
 // Options configure the manager.
@@ -87,10 +71,6 @@ type Options struct {
 // a cache. It caches policies, pools and namespaces of the whole cluster, and all other objects of
 // one namespace.
 func ManagerOptions(namespace string) (ctrl.Options, error) {
-	scheme := runtime.NewScheme()
-	if err := errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)); err != nil {
-		return ctrl.Options{}, err
-	}
 	hasPool, err := labels.NewRequirement(v1alpha1.LabelPool, selection.Exists, nil)
 	if err != nil {
 		return ctrl.Options{}, err
@@ -109,12 +89,14 @@ func ManagerOptions(namespace string) (ctrl.Options, error) {
 	}
 	// Without the label: users create the objects that spec.tls names.
 	cached[&corev1.Secret{}] = cache.ByObject{Namespaces: own}
-	cached[&corev1.ConfigMap{}] = cache.ByObject{Namespaces: own, Transform: slimConfigMap}
+	cached[&corev1.ConfigMap{}] = cache.ByObject{Namespaces: own, Transform: kube.SlimConfigMap}
 	cached[&discoveryv1.EndpointSlice{}] = cache.ByObject{Namespaces: own, Transform: cache.TransformStripManagedFields()}
-	cached[&corev1.Pod{}] = cache.ByObject{Namespaces: own, Label: labels.NewSelector().Add(*hasPool), Transform: slimPod}
+	cached[&corev1.Pod{}] = cache.ByObject{Namespaces: own, Label: labels.NewSelector().Add(*hasPool), Transform: pool.SlimPod}
 	return ctrl.Options{
-		Scheme: scheme, Cache: cache.Options{ByObject: cached},
-		NewCache: func(config *rest.Config, o cache.Options) (cache.Cache, error) { return newCache(namespace, config, o) },
+		Scheme: kube.NewScheme(), Cache: cache.Options{ByObject: cached},
+		NewCache: func(config *rest.Config, o cache.Options) (cache.Cache, error) {
+			return kube.NewCache(namespace, config, o)
+		},
 	}, nil
 }
 
@@ -125,18 +107,18 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 		return errors.New("controllers: set Options.Namespace, Image and Discover")
 	}
 	if o.HTTP == nil {
-		o.HTTP = newHTTPClient()
+		o.HTTP = observe.NewHTTPClient()
 	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	err := mgr.GetFieldIndexer().IndexField(ctx, &v1alpha1.RateLimitPolicy{}, poolField, func(o client.Object) []string {
+	err := mgr.GetFieldIndexer().IndexField(ctx, &v1alpha1.RateLimitPolicy{}, kube.PoolField, func(o client.Object) []string {
 		return []string{o.(*v1alpha1.RateLimitPolicy).Pool()}
 	})
 	if err != nil {
 		return err
 	}
-	states := newPoolCache()
+	states := poolcache.New()
 	if o.Metrics != nil {
 		err := errors.Join(o.Metrics.Register(metrics{states}), o.Metrics.Register(conditionMetrics{mgr.GetClient(), o.Namespace, mgr.Elected()}))
 		if err != nil {
@@ -147,158 +129,17 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 }
 
 // addReconcilers connects the reconcilers and the collector, and adds them to a manager.
-func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *poolCache) error {
-	recorder := &eventWriter{client: mgr.GetClient(), log: mgr.GetLogger().WithName("events")}
-	policyRequests := &requestSource{}
-	poolRequests := &requestSource{}
-	pool := poolReconcilerFor(mgr, o, states, recorder, policyRequests, poolRequests)
-	objects, err := dynamic.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
-	if err != nil {
-		return err
+func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *poolcache.Cache) error {
+	s := poolcache.Shared{
+		Namespace: o.Namespace, Cache: states, PolicyRequests: &kube.RequestSource{}, PoolRequests: &kube.RequestSource{},
+		Events: kube.NewEventWriter(mgr), Now: o.Now,
 	}
-	pool.endpoints = newEndpointWatch(objects, mgr.GetLogger().WithName("endpoints"), poolRequests)
-	policy := &policyReconciler{
-		client:    mgr.GetClient(),
-		statuses:  &statusWriter{client: mgr.GetClient()},
-		namespace: o.Namespace,
-		cache:     states,
-		events:    recorder,
-		now:       o.Now,
-		decoder:   decoderOf(mgr.GetCache()),
-		announced: map[types.NamespacedName]policyVersion{},
+	enforcers := observe.ClientsFor(o.HTTP, mgr.GetClient(), o.Namespace, o.Now)
+	collector := collect.New(s, o.Discover, enforcers, mgr.GetLogger().WithName("collector"))
+	pools := &pool.Options{
+		Shared: s, Collector: collector, Clients: enforcers,
+		Image: o.Image, PullPolicy: o.PullPolicy, DefaultPool: o.DefaultPool, DefaultPoolSpec: o.DefaultPoolSpec,
 	}
-	gateways := &gatewayReconciler{
-		client: mgr.GetClient(), namespace: o.Namespace, live: mgr.GetAPIReader(),
-		cache: states, policyRequests: policyRequests, poolRequests: poolRequests, now: o.Now,
-	}
-	misplaced := &misplacedPoolReconciler{mgr.GetClient(), o.Namespace, recorder, o.Now}
-	access := &accessReconciler{mgr.GetClient(), pool.applier, o.Namespace, map[string]appliedObjects{}}
-	if o.DefaultPool {
-		keeper := &defaultPoolKeeper{
-			client: mgr.GetClient(), namespace: o.Namespace, spec: o.DefaultPoolSpec,
-			events: recorder, log: mgr.GetLogger().WithName("default-pool"),
-		}
-		if err := errors.Join(keeper.last.watch(ctx, mgr.GetCache(), o.Namespace), mgr.Add(keeper)); err != nil {
-			return err
-		}
-	}
-	return errors.Join(mgr.Add(pool.collector), mgr.Add(pool.endpoints), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
-		gateways.setup(ctx, mgr, o), misplaced.setup(mgr), access.setup(mgr))
-}
-
-// poolReconcilerFor returns the reconciler of pools, with its collector.
-func poolReconcilerFor(mgr ctrl.Manager, o *Options, states *poolCache, recorder *eventWriter, policyRequests, poolRequests *requestSource) *poolReconciler {
-	clients := newClients(o.HTTP, &stateToken{create: observerTokens(mgr.GetClient(), o.Namespace), now: o.Now})
-	collector := &collector{
-		namespace:      o.Namespace,
-		cache:          states,
-		discover:       o.Discover,
-		fetch:          clients.fetch,
-		now:            o.Now,
-		policyRequests: policyRequests,
-		poolRequests:   poolRequests,
-		log:            mgr.GetLogger().WithName("collector"),
-		commands:       make(chan command),
-	}
-	return &poolReconciler{
-		client:         mgr.GetClient(),
-		statuses:       &statusWriter{client: mgr.GetClient()},
-		publisher:      &publisher{client: mgr.GetClient(), live: mgr.GetAPIReader()},
-		applier:        &applier{client: mgr.GetClient(), live: mgr.GetAPIReader(), image: o.Image, pullPolicy: o.PullPolicy, random: rand.Reader},
-		cache:          states,
-		collector:      collector,
-		clients:        clients,
-		policyRequests: policyRequests,
-		events:         recorder,
-		now:            o.Now,
-		memory:         map[string]*poolMemory{},
-	}
-}
-
-// specChanges selects updates with a new generation, with another object of the same name, or with the limits of an outline.
-var specChanges = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-	return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() || e.ObjectOld.GetUID() != e.ObjectNew.GetUID() ||
-		isOutline(e.ObjectOld) != isOutline(e.ObjectNew)
-}}
-
-// notOnlyStatus selects updates that change more than the status. Kinds without a generation
-// pass always.
-var notOnlyStatus = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-	return e.ObjectNew.GetGeneration() == 0 || e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() ||
-		!maps.Equal(e.ObjectOld.GetLabels(), e.ObjectNew.GetLabels())
-}}
-
-// setup adds the controller of pools to a manager. It reconciles a pool when one of these
-// changes:
-//
-//   - its spec, or an object that it owns
-//   - one of its policies, also one that moves to another pool
-//   - a certificate that it uses, or the Secret of its database
-//   - the problem of one of its pods, or its deletion
-//   - the labels of a namespace, if it selects namespaces by labels, and the annotations of its own
-//   - the ready endpoints of a Service that one of its policies follows
-//   - the state of its Gateways, or their routes
-//   - the state of its enforcers, which the collector enqueues
-func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *requestSource) error {
-	toPool := func(_ context.Context, o client.Object) []reconcile.Request {
-		name := o.(*v1alpha1.RateLimitPolicy).Pool()
-		return []reconcile.Request{{NamespacedName: types.NamespacedName{Namespace: namespace, Name: name}}}
-	}
-	pool := ctrl.NewControllerManagedBy(mgr).
-		For(&v1alpha1.EnforcerPool{}, builder.WithPredicates(specChanges, in(namespace))).
-		Owns(&corev1.ConfigMap{}).
-		Owns(&corev1.Secret{}, builder.OnlyMetadata)
-	for _, o := range workload.Kinds() {
-		switch o.(type) {
-		case *appsv1.Deployment, *appsv1.StatefulSet:
-			pool.Owns(o)
-		case *autoscalingv2.HorizontalPodAutoscaler:
-			pool.Owns(o, builder.WithPredicates(scalingChanges))
-		default:
-			pool.Owns(o, builder.OnlyMetadata, builder.WithPredicates(notOnlyStatus))
-		}
-	}
-	return pool.
-		Watches(&v1alpha1.RateLimitPolicy{}, handler.EnqueueRequestsFromMapFunc(toPool), builder.WithPredicates(specChanges)).
-		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "Secret"))).
-		WatchesMetadata(&corev1.Secret{}, handler.Funcs{DeleteFunc: enqueuePoolOfSecret}).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "ConfigMap"))).
-		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podChanges)).
-		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsThatRead), builder.WithPredicates(predicate.Or[client.Object](predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		WatchesRawSource(requests).
-		WithOptions(controller.Options{
-			MaxConcurrentReconciles: 2,
-			// The default grows to 17 minutes. A guest's Secret that cannot be written would delay the deadline of a rotation so long.
-			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](5*time.Millisecond, copyInterval),
-		}).
-		Complete(r)
-}
-
-// setup adds the controller of policies to a manager. It reconciles a policy when its spec
-// changes, when its pool is created or deleted, and when it is enqueued because of a new result
-// or observation.
-func (r *policyReconciler) setup(mgr ctrl.Manager, requests *requestSource) error {
-	createdOrDeleted := predicate.Funcs{
-		UpdateFunc: func(event.UpdateEvent) bool { return false },
-	}
-	return ctrl.NewControllerManagedBy(mgr).
-		For(&v1alpha1.RateLimitPolicy{}, builder.WithPredicates(specChanges)).
-		Watches(&v1alpha1.EnforcerPool{}, handler.EnqueueRequestsFromMapFunc(r.policiesOfPool), builder.WithPredicates(createdOrDeleted, in(r.namespace))).
-		WatchesRawSource(requests).
-		WithOptions(controller.Options{MaxConcurrentReconciles: maxStatusWriters, UsePriorityQueue: new(true)}).
-		Complete(r)
-}
-
-// policiesOfPool returns a request for each policy of a pool.
-func (r *policyReconciler) policiesOfPool(ctx context.Context, pool client.Object) []reconcile.Request {
-	var list v1alpha1.RateLimitPolicyList
-	if err := r.client.List(ctx, &list, client.MatchingFields{poolField: pool.GetName()}, client.UnsafeDisableDeepCopy); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Cannot list the policies of a pool", "pool", pool.GetName())
-		return nil
-	}
-	requests := make([]reconcile.Request, len(list.Items))
-	for i := range list.Items {
-		requests[i].NamespacedName = client.ObjectKeyFromObject(&list.Items[i])
-	}
-	return requests
+	return errors.Join(mgr.Add(collector), pool.Setup(ctx, mgr, pools), policy.Setup(mgr, s),
+		gateway.Setup(ctx, mgr, s, o.HookGRPCAddress, o.HookHTTPAddress))
 }

@@ -1,0 +1,19 @@
+package poolcache
+
+import (
+	"time"
+
+	"k8s.io/client-go/tools/events"
+
+	"github.com/sluice-dev/sluice/controllers/internal/kube"
+)
+
+// Shared connects the reconcilers and the collector. One that changes the cache enqueues the objects with a new status.
+type Shared struct {
+	Namespace      string // of the pools
+	Cache          *Cache
+	PolicyRequests *kube.RequestSource
+	PoolRequests   *kube.RequestSource
+	Events         events.EventRecorder
+	Now            func() time.Time
+}
