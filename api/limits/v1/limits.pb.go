@@ -57,8 +57,8 @@ type Request struct {
 	// Decision.response_reads. Without it, Check only asks whether such a limit has a token left.
 	ReportsResponse bool `protobuf:"varint,15,opt,name=reports_response,json=reportsResponse,proto3" json:"reports_response,omitempty"`
 	// How long the request may wait its turn at a limit with the field wait. The limit's upTo and the
-	// deadline of the call cap it. Without it, and at enforcers of earlier releases, the request does not
-	// wait. Cancel the call to give up its place.
+	// deadline of the call cap it. Without it, the request does not wait.
+	// Cancel the call to give up its place.
 	//
 	// A stopping enforcer ends the call with UNAVAILABLE, and an ErrorInfo with the reason
 	// ENFORCER_STOPPING. Ask another enforcer then, and do not admit the request. In a call with several
@@ -335,7 +335,7 @@ type Decision struct {
 	// Set together with error if the request is not allowed: the caller may not use the domain, or a
 	// limit refuses refunds. Calls with a single request get PERMISSION_DENIED instead.
 	PermissionDenied bool `protobuf:"varint,13,opt,name=permission_denied,json=permissionDenied,proto3" json:"permission_denied,omitempty"`
-	// One of these two answers Request.known_description. Enforcers of earlier releases set neither.
+	// One of these two answers Request.known_description.
 	// A description that is repeated within one call has only its digest.
 	DescriptionIsCurrent bool         `protobuf:"varint,14,opt,name=description_is_current,json=descriptionIsCurrent,proto3" json:"description_is_current,omitempty"`
 	Description          *Description `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`
@@ -1174,7 +1174,7 @@ func (x *CheckRequest) GetAnswerWithinUs() int64 {
 type CheckResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Decisions []*Decision            `protobuf:"bytes,1,rep,name=decisions,proto3" json:"decisions,omitempty"`
-	// The call has answer_within_us, and the enforcer knows that field. Earlier releases do not.
+	// The call has answer_within_us, and the enforcer knows that field.
 	KnowsAnswerWithin bool `protobuf:"varint,2,opt,name=knows_answer_within,json=knowsAnswerWithin,proto3" json:"knows_answer_within,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1372,10 +1372,9 @@ type SettleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Hold  string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
 	Cost  int64                  `protobuf:"varint,2,opt,name=cost,proto3" json:"cost,omitempty"`
-	// Makes the estimate the real cost. Enforcers of earlier releases use cost instead.
+	// Makes the estimate the real cost.
 	KeepEstimate bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
-	// Replaces the other fields. Leave hold empty, so that an enforcer of an earlier release answers with
-	// an error, and does not settle for 0.
+	// Replaces the other fields. Leave hold empty.
 	Itemized      *ItemizedSettlement `protobuf:"bytes,4,opt,name=itemized,proto3" json:"itemized,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
