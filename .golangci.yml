@@ -41,6 +41,7 @@ linters:
             - "**/internal/policy/match/*.go"
             - "**/internal/sharing/**"
             - "**/internal/engine/**"
+            - "!**/controllers/**"
             - "!$test"
           deny:
             - {pkg: net$, desc: "the core does no I/O: pass the bytes as an argument"}

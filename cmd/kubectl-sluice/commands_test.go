@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/plugin"
 )
 
-// Scripts rely on the exit codes and streams of release 0.5, and cobra's defaults differ for many of these lines.
+// Scripts rely on the exit codes and streams, and cobra's defaults differ for many of these lines.
 func TestCommandLinesKeepTheirExitCodesAndStreams(t *testing.T) {
 	enterFolder(t, map[string]string{"p.yaml": policyNamed("help") + policyNamed("test")})
 	const overview = "\nWrite and check policies:\n  explain    show"

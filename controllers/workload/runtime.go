@@ -42,7 +42,7 @@ func goRuntime(r corev1.ResourceRequirements) (env []corev1.EnvVar) {
 }
 
 // actualMemoryLimit tells the enforcer the limit that its container really has, in bytes. Admission may lower the limit of a
-// pod, and leave GOMEMLIMIT as it is. Enforcers up to release 0.6 ignore the variable.
+// pod, and leave GOMEMLIMIT as it is.
 func actualMemoryLimit() corev1.EnvVar {
 	limit := &corev1.ResourceFieldSelector{Resource: string(corev1.ResourceLimitsMemory), Divisor: resource.MustParse("1")}
 	return corev1.EnvVar{Name: variableLimit, ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: limit}}

@@ -141,7 +141,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if g.keys, err = s.GossipKeyFile(); err != nil {
 		return nil, err
 	}
-	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.AllPolicies))
+	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.Policies))
 	if err != nil {
 		return nil, err
 	}

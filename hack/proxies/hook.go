@@ -107,7 +107,7 @@ func (g *gateway) checkAll(checks map[string]func() error) error {
 // startPools starts the pool, and the enforcer that is alone.
 func (g *gateway) startPools(name string) (err error) {
 	policies := filepath.Join(g.Dir, "hook-limits.yaml")
-	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.AllPolicies), 0o644); err != nil {
+	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.Policies), 0o644); err != nil {
 		return err
 	}
 	o := program.PoolOptions{Name: name, Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}

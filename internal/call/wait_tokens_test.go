@@ -135,7 +135,7 @@ func TestWaitingChargesOtherLimitsOnce(t *testing.T) {
 	}
 }
 
-// An enforcer of release 0.7 treats a small limit with wait as one with sharing Gossip: it neither asks nor approves.
+// While an edit of sharing spreads, some enforcers have the limit with Gossip, so they neither ask nor approve.
 func TestASmallBurstIsNoLargerBesideNodesThatDoNotAsk(t *testing.T) {
 	for earlier := range 1 << 3 { // one bit for each node
 		c := waitingCrowd(t, bucket(""))

@@ -65,7 +65,7 @@ func TestAQueueGivesASharedRateOtherCounters(t *testing.T) {
 	}
 }
 
-// An enforcer of release 0.4 does not enlarge the bucket, and all enforcers must agree on the records.
+// The queue enlarges the bucket, but the limit must keep its kind of counter when it leaves mode Shadow.
 func TestAShadowsQueueGivesItNoRecords(t *testing.T) {
 	l := Limit{Name: "l", Mode: Shadow, Algorithm: TokenBucket, Rate: Rate{Requests: 60, Per: "1m"}, Wait: &Wait{UpTo: "30s"}}
 	s, err := Compile(New("default", []Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []Limit{l}}}))

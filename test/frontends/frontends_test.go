@@ -38,7 +38,7 @@ func TestFrontEndsInRealTime(t *testing.T) {
 }
 
 func checkFrontEnds(t *testing.T, untimed bool) {
-	at := enforcertest.Start(t, enforcer.Options{Node: "table", Policies: enforcertest.PolicyFile(t, frontends.AllPolicies)}).Addresses()
+	at := enforcertest.Start(t, enforcer.Options{Node: "table", Policies: enforcertest.PolicyFile(t, frontends.Policies)}).Addresses()
 	app := frontends.NewApplication()
 	c, err := client.New(client.Options{Target: at.RLS, Timeout: wait.Patience, TrustedHops: frontends.TrustedHops})
 	if err != nil {

@@ -68,10 +68,7 @@ spec:
     when: ["descriptor['path'].endsWith('/Slot')"]
     key: ["descriptor['user']"]
     inFlight: {requests: 1, timeout: 1h, slot: "descriptor['request_id']"}
-`
-
-// AllPolicies adds the limits with onDeny and plans to Policies, whose value is that of release 0.3.
-const AllPolicies = Policies + `---
+---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: table-on-deny, namespace: shop}

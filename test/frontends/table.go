@@ -84,7 +84,7 @@ var table = []row{
 	}},
 }
 
-// Frontend is a running front end with AllPolicies, in front of an Application.
+// Frontend is a running front end with Policies, in front of an Application.
 type Frontend struct {
 	Application *Application
 	Address     string // only for front ends that answer HTTP callers themselves

@@ -88,7 +88,7 @@ type Hook struct {
 	Key
 	UID        types.UID
 	Generation int64
-	Owner      Key       // the Gateway, or the route of a Middleware from release 0.3; zero without one
+	Owner      Key       // the Gateway, or the route of a Middleware that is stored with one; zero without one
 	OwnerUID   types.UID // of Owner
 	Spec       string    // in JSON; "" unless Ours
 

@@ -16,6 +16,7 @@ const StallGrace = 30 * time.Second
 // outlook says whether a problem ends by itself.
 type outlook uint8
 
+// The outlooks.
 const (
 	mayEnd outlook = iota // within StallGrace
 	WillEnd

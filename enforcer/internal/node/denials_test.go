@@ -227,7 +227,7 @@ func TestARuleForOneKeyKeepsThatKeySecret(t *testing.T) {
 		if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != want {
 			t.Errorf("the answer names the limit %q, want %q; error %v", got, want, err)
 		}
-		e.serves(e.Admin+"/metrics", "", http.StatusOK, `limit="tenant_key-a"`) // as in release 0.3
+		e.serves(e.Admin+"/metrics", "", http.StatusOK, `limit="tenant_key-a"`)
 		e.logged(log, map[string]string{"key-a": want + " 1"})
 	})
 }

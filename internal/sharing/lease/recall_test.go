@@ -83,7 +83,7 @@ func TestALostRecallIsRepeated(t *testing.T) {
 	})
 }
 
-// An enforcer of 0.8 ignores a Recall, and so does one that has crashed.
+// An enforcer that has crashed ignores a Recall.
 func TestAnUnansweredRecallEndsInADenial(t *testing.T) {
 	atOwnerAndBackup(t, func(t *testing.T, p *trio, at *member, unused limit.Amount) {
 		p.world.Withhold(t, all(lease.KindRecall))

@@ -88,8 +88,7 @@ const (
 	// denied too.
 	usedUpFraction = 20
 
-	// deferral is the Deny of a Grant that defers the decision. It is the shortest time that a frame can carry. Nodes of 0.8
-	// deny their requests then, so their callers never wait for a recall.
+	// deferral is the Deny of a Grant that defers the decision. It is the shortest time that a frame can carry.
 	deferral = microsecond
 
 	// quickDeferrals is how many deferrals in a row a node responds to by asking again at once. After that, it asks once per

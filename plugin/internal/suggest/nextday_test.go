@@ -121,7 +121,7 @@ func logOfSeveralDays(t *testing.T) string {
 	return string(log)
 }
 
-// TestNextDaysOfALog measures a real log with -log. Headroom 0 gives the limits of release 0.3.
+// TestNextDaysOfALog measures a real log with -log.
 func TestNextDaysOfALog(t *testing.T) {
 	dates, logs := days(t, logOfSeveralDays(t))
 	if len(dates) < 2 {

@@ -13,7 +13,7 @@ rules:
   verbs: [get, list, watch]
 - apiGroups: [sluice.dev]
   resources: [ratelimitpolicies/status, enforcerpools/status]
-  verbs: [update, patch]  # update: managers up to release 0.3
+  verbs: [patch]
 - apiGroups: [""]
   resources: [namespaces]  # their labels, for spec.allowedNamespaces of pools, and the IDs that OpenShift assigns
   verbs: [get, list, watch]

@@ -29,7 +29,7 @@ var (
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
 	wave     = flag.Bool("wave", false, "start all clients at once, and judge only the counts")
-	udp      = flag.Bool("udp", true, "let UDP pass; without it, no seed starts with a release before 0.7")
+	udp      = flag.Bool("udp", true, "let UDP pass")
 
 	binaries processes.Binaries
 	stalls   *stall.Meter
