@@ -44,8 +44,7 @@ func TestReferences(t *testing.T) {
 			checkLink(t, page, match[1])
 		}
 		for _, match := range repositoryPath.FindAllStringSubmatch(text, -1) {
-			// The list of packages in docs/architecture.md omits the folder enforcer.
-			if !exists(match[1]) && !exists("enforcer/"+match[1]) {
+			if !exists(match[1]) && !exists(path.Join(path.Dir(page), match[1])) {
 				t.Errorf("%s names %s, which does not exist", page, match[1])
 			}
 		}

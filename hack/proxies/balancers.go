@@ -135,7 +135,7 @@ func readsPorts(ctx context.Context, i instance, p *proxyconfig.Proxy) error {
 	const v4, v6, forged = "203.0.113.5", "3fff:0:1::5", "[3fff:0:2::9]:1"
 	const withPort = "[" + v6 + "]:4711"
 
-	// docs/reference/proxies.md admits these limits.
+	// docs/proxies.md admits these limits.
 	needsPort := p == proxyconfig.Nginx || p == proxyconfig.Envoy
 	countsEntries := p == proxyconfig.Traefik
 

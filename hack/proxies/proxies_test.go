@@ -52,7 +52,7 @@ func TestEveryReplacementIsInTheFiles(t *testing.T) {
 func TestThePageLinksEveryFile(t *testing.T) {
 	pages, _ := filepath.Glob("../../docs/proxies/*.md") // without any, no file has a link
 	var all []byte
-	for _, page := range append(pages, "../../docs/reference/proxies.md") {
+	for _, page := range append(pages, "../../docs/proxies.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

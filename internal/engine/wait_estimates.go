@@ -15,7 +15,7 @@ import (
 // tokens as a large call needs, and gives the surplus back once the body has been read. If requests waited only for the average
 // cost, many large calls could pass at once.
 
-// callsInBurst is how many large calls fit into the burst that docs/reference/queues.md advises.
+// callsInBurst is how many large calls fit into the burst that docs/shares.md advises.
 const callsInBurst = 4
 
 func largeCall(m *match.Charge) limit.Amount { return max(1, m.Quota.Burst/callsInBurst) }

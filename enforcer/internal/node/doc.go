@@ -1,2 +1,15 @@
-// Package node wires the parts of one enforcer together, starts them and stops them.
+// Package node wires the parts of one enforcer together, starts them and stops them. It makes no decision about a request.
+//
+//	options.go    every setting, which cmd/enforcer has a flag for
+//	enforcer.go   New: opens the ports (listen), and builds the engine
+//	policies.go   the front ends of an enforcer with policies (newServers); ratelimit.go has those of the drop-in
+//	servers.go    the HTTP and gRPC servers that carry them
+//	storage.go    chooses the storage (openStorage), and connects it with the engine
+//	run.go        Run: starts the servers and the background work
+//	start.go      gathers the facts by which package lifecycle decides when calls are answered
+//	drain.go      the stop
+//
+// A new front end is a package in enforcer/internal/frontend that asks a call.Frontend. A new kind of storage implements the
+// interfaces disk and file of package counts. The manager's side of both, such as ports and volumes, is in controllers/workload.
+// docs/extending.md has the steps.
 package node

@@ -19,7 +19,7 @@ const Message = "denied"
 // Reason says why a limit has denied a request.
 type Reason string
 
-// The reasons. docs/reference/denials.md explains them.
+// The reasons. docs/denials.md explains them.
 const (
 	UsedUp         Reason = "used_up"
 	Banned         Reason = "banned"

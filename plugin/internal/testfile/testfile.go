@@ -1,4 +1,4 @@
-// Package testfile reads the files of kubectl sluice test, and compares answers with what they expect. docs/reference/tests.md
+// Package testfile reads the files of kubectl sluice test, and compares answers with what they expect. docs/test.md
 // describes the format. Package policytest runs the tests.
 package testfile
 

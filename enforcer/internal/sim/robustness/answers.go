@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// This file has the law that the pool decides every call. Change it together with docs/guarantees.md
-// and docs/reference/failures.md.
+// This file has the law that the pool decides every call. Change it together with docs/guarantees.md.
 
 // takeover is the time in which a pool replaces an owner that does not answer.
 const takeover = 2 * time.Second

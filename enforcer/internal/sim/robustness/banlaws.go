@@ -8,8 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-// This file has the clients and the law of a limit with a ban. Change it together with docs/guarantees.md
-// and docs/reference/failures.md.
+// This file has the clients and the law of a limit with a ban. Change it together with docs/guarantees.md.
 
 // Banning is a Rate whose ban lasts longer than a run.
 const Banning Kind = "banning"

@@ -9,8 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-// This file has the law of the usage view, and the clients that it needs. Change it together with
-// docs/reference/failures.md.
+// This file has the law of the usage view, and the clients that it needs. Change it together with docs/guarantees.md.
 
 // adjusting is how the bill of a client differs from the level of its counter.
 type adjusting uint8

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file has the times of docs/guarantees.md, and the bounds of docs/reference/failures.md for rates in rarer events.
+// This file has the times of docs/guarantees.md, and its bounds for rates in rarer events.
 // Change them together.
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-// This file has the clocks that differ, and their law. Change it together with "Clocks" in docs/reference/failures.md.
+// This file has the clocks that differ, and their law. Change it together with "Clocks" in docs/guarantees.md.
 //
 // All other laws judge by the true time, and get no excuse for a wrong clock. At most one enforcer has one at a time, in a pool
 // of at least three.

@@ -1,4 +1,4 @@
-// Package robustness checks the promises of docs/guarantees.md and docs/reference/failures.md for every kind of limit.
+// Package robustness checks the promises of docs/guarantees.md for every kind of limit.
 // It follows the robustness tests of etcd:
 //
 //  1. A seed generates a Script: a pool, some limits, and a sequence of faults.

@@ -2,7 +2,7 @@ package robustness
 
 import "time"
 
-// This file has the bounds of docs/guarantees.md and docs/reference/failures.md for limits with records. Change them together.
+// This file has the bounds of docs/guarantees.md for limits with records. Change them together.
 
 // losesRecords reports whether the event may destroy all copies of a record.
 func (h *History) losesRecords(e *Event) bool {

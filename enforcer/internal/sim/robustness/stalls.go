@@ -19,7 +19,7 @@ const (
 	// Stalls delay the news of a ban by their own length, and by at most maxBanDelay.
 	maxBanDelay = takeover
 
-	// These bounds of docs/reference/failures.md are for one paused enforcer. They cap what all stalls of a run can explain
+	// These bounds of docs/guarantees.md are for one paused enforcer. They cap what all stalls of a run can explain
 	// together: a short Gossip limit may admit one burst and pausedRefill of its rate too much, and a long one may forget
 	// the part pausedLoss of its burst.
 	pausedRefill = 2 * time.Second

@@ -10,8 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-// This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md
-// and docs/reference/failures.md.
+// This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md.
 
 const (
 	// upTo is the longest wait of these limits.

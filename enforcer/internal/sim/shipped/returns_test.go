@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// This file checks what docs/reference/sharing.md says about returned tokens.
+// This file checks what docs/sharing.md says about returned tokens.
 
 // spendAndReturn takes some tokens at a random node, and gives nearly all of them back. It calls done when that is confirmed.
 type spendAndReturn func(v *visitor, tokens limit.Amount, done func())

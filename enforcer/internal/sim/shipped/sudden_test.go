@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// This file checks when a large default limit asks its owner, as docs/reference/sharing.md describes it.
+// This file checks when a large default limit asks its owner, as docs/sharing.md describes it.
 
 // quotaOfEach gives each client 150 a month, by rate.from.
 const quotaOfEach = `rate: {requests: 1000000, per: Month, from: {requests: "150"}}` + fixed
