@@ -1,7 +1,7 @@
 // Command module is a shared library that Envoy loads as a dynamic module. It runs an enforcer inside
 // Envoy, so a request needs no call over the network. `make module` builds it.
 //
-// Envoy calls the functions in hooks.c, which call those in export.go. All other files are plain Go.
+// Envoy calls the functions in hooks.c, which call those in the files export*.go. All other files are plain Go.
 // They know nothing about Envoy's interface.
 package main
 

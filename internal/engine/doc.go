@@ -6,12 +6,12 @@
 // The engine never blocks either: if another node has
 // to answer first, a method says that the request waits, and wakes its caller to try again. Package call does that waiting.
 //
-// A front end uses Engine: DecideAtOnce, and Decide for a request that may wait. It uses Reserve instead if the request takes
-// holds. The other kinds of caller use Driver, Storage and Inspector.
+// Package call uses Engine for all front ends: DecideAtOnce, and Decide for a request that may wait.
+// It uses Reserve instead if the request takes holds. The other kinds of caller use Driver, Storage and Inspector.
 //
-// Three packages share the counts. Package gossip shares estimates for short rates, and package lease makes a limit exact.
+// Three packages share the counts of tokens. Package gossip shares estimates for short rates, and package lease makes a limit exact.
 // Package record stores the usage of long limits, such as a monthly quota, as one entry for each process that has charged it.
-// Those entries are the counter's record.
+// Those entries are the counter's record. Slots are in package hold, and the shares of a capacity in package fair.
 //
 // # An example
 //

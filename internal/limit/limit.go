@@ -1,6 +1,6 @@
 // Package limit has the basic types of the enforcer: points in time, lengths of time, amounts
 // of tokens, keys and nodes. Their arithmetic saturates: a result that is too large becomes the
-// largest value. So no input can make a limit overflow.
+// largest value. So no input can make a limit overflow. The limits that users write are in package policy.
 package limit
 
 import (

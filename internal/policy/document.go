@@ -2,6 +2,15 @@
 // accepted policies of a pool. Compile turns it into an immutable Snapshot, which requests are
 // matched with. The manager compiles each document before it publishes it, so enforcers can
 // load it.
+//
+// A field of a limit takes this way:
+//
+//  1. api/v1alpha1/limit.go has it in the resource, and assemble/policy.go copies it into a Limit of document.go.
+//  2. compile.go checks it, and stores it in a CompiledLimit or a Meter of snapshot.go.
+//  3. Package match uses it if it selects or prices a counter, and package engine if it changes how a counter decides.
+//
+// An older enforcer ignores a new field, so one that changes the counting needs a new version, see version.go. identity.go says
+// which parts of a limit name its counts. An edit of those resets them.
 package policy
 
 import (

@@ -9,7 +9,12 @@
 //	start.go      gathers the facts by which package lifecycle decides when calls are answered
 //	drain.go      the stop
 //
-// A new front end is a package in enforcer/internal/frontend that asks a call.Frontend. A new kind of storage implements the
-// interfaces disk and file of package counts. The manager's side of both, such as ports and volumes, is in controllers/workload.
+// A new front end is a package in enforcer/internal/frontend. It declares the methods that it needs as an interface Decider, and
+// gets a call.Frontend for it. Package capability lists what each front end can tell the limits.
+//
+// A new kind of storage implements the interfaces disk and file of package counts. It needs nothing like dbsync, which adds the
+// usage view and the limits that pools share.
+//
+// The manager's side of both, such as the numbers of ports and the volumes, is in controllers/workload.
 // docs/extending.md has the steps.
 package node

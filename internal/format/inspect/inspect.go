@@ -1,6 +1,7 @@
 // Package inspect answers questions about the policies in force. Which limits apply to a
 // request, and why? What would the answer be? How much has a client left? The types are the
-// JSON of /v1/explain, /v1/try, /v1/keys, /v1/requests and /v1/stored.
+// JSON of /v1/explain, /v1/try, /v1/keys, /v1/requests and /v1/stored. The functions need only a Snapshot, so the plugin can
+// call them too. An enforcer adds its counters in enforcer/internal/inspection/inspector.
 package inspect
 
 import (

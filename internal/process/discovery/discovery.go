@@ -1,5 +1,5 @@
-// Package discovery implements the public package of that name. The enforcer imports only this one, because the other would
-// link the clients of all Kubernetes resources.
+// Package discovery lists the enforcers of a pool: from the EndpointSlices of its Service, from DNS, or from a static list.
+// Enforcers find their peers with it, and the manager finds the enforcers. So both see the same pods.
 package discovery
 
 import (

@@ -1,6 +1,6 @@
-// Package caller identifies the callers of the ports http and rls, and keeps each to the domains and the
-// holds of its namespaces. With protection Restricted it refuses all other calls. With Baseline it only
-// counts them.
+// Package caller identifies the callers of all front ends, and keeps each to the domains and the holds of its namespaces. The port
+// http carries httpcheck, and the port rls all gRPC services: rls, extproc and limitsgrpc.
+// With protection Restricted it refuses all other calls. With Baseline it only counts them.
 package caller
 
 import (

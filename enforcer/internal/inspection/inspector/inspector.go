@@ -1,4 +1,5 @@
-// Package inspector answers operators' questions about policies, counters and stored counts.
+// Package inspector answers operators' questions about policies, counters and stored counts. It asks the engine, and returns
+// the types of internal/format/inspect. Package admin has the HTTP routes.
 package inspector
 
 import (

@@ -1,5 +1,5 @@
 // Package recent keeps the latest requests of an enforcer, so that operators can see what
-// their proxies send.
+// their proxies send. Package observe fills it.
 package recent
 
 import (

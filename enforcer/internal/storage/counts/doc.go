@@ -10,6 +10,9 @@
 // The only tokens that are added are Level.Unshared, which no other enforcer knows. They are added once for each start of the
 // whole pool, which the hash seed tells, see gossip.Seed.AfterRestart. import.go reads the counts of earlier releases.
 //
+// The interfaces disk and file, in disk.go, are all that a kind of storage provides. bolt.go implements them for a folder, and
+// database.go for PostgreSQL.
+//
 // # Files
 //
 // counts-2.db has the records, and counts-1.db the levels and holds. In place of envoyproxy/ratelimit, counts-3.db has the hit
