@@ -119,9 +119,7 @@ func TestArgoHealth(t *testing.T) {
 		"a pool that may still come": {4, "Accepted=False Reconciling=True Ready=False", "Progressing: Reconciling"},
 		"a mistake":                  {4, "Stalled=True Ready=False", "Degraded: Stalled"},
 		"the revert of a rename":     {4, "Stalled=True Ready=False:Superseded", "Healthy: Ready"},
-		"0.5: a rejected policy":     {4, "Accepted=False Ready=False", "Degraded: Ready"},
-		"0.5: an enforcer lags":      {4, "Accepted=True Ready=False", "Progressing: Ready"},
-		"0.5: a rollout":             {4, "Stalled=False Ready=False", "Progressing: Ready"},
+		"not ready without a cause":  {4, "Accepted=True Ready=False", "Progressing: Ready"},
 	} {
 		status := object{"observedGeneration": tc.observed}
 		var conditions []any

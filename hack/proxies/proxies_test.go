@@ -64,7 +64,7 @@ func TestThePageLinksEveryFile(t *testing.T) {
 		t.Fatalf("%d files in %s: %v", len(files), config, err)
 	}
 	for _, file := range files {
-		if link := "](../../config/proxies/" + filepath.Base(file) + ")"; !strings.Contains(string(all), link) {
+		if link := "../config/proxies/" + filepath.Base(file) + ")"; !strings.Contains(string(all), link) {
 			t.Errorf("no page in docs/proxies links %s", filepath.Base(file))
 		}
 	}

@@ -26,15 +26,15 @@ func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 	reads(15)
 	w.stop()
 	rival := w.createNamespace("rival")
-	banning := w.newPolicy(rival, "banning", "banning", byKey)
-	banning.Spec.Limits[0].Ban = "1m"
-	w.create(banning)
 	w.startManager()
 
 	large := w.policy(rival, "large", "large", `request.path.matches(r'^[\pL\pN]{1,200}$') ? 'a' : 'b'`)
 	squatter := w.policy(rival, "squatter", w.shop+".orders", byKey)
 	w.awaitPolicy(large, v1alpha1.ConditionAccepted, isFalse, v1alpha1.ReasonBudgetExceeded)
 	w.awaitPolicy(squatter, v1alpha1.ConditionAccepted, isFalse, "belongs to namespace "+w.shop)
+	banning := w.newPolicy(rival, "banning", "banning", byKey)
+	banning.Spec.Limits[0].Ban = "1m"
+	w.create(banning) // those statuses show that the manager has polled the enforcers
 	w.awaitPolicy(banning, v1alpha1.ConditionAccepted, isFalse, `has an enforcer of release "v0.9.0" that reads only version 15`)
 	if w.enforcers[0].runs(client.ObjectKeyFromObject(banning)) != nil {
 		t.Error("the document has a policy that an enforcer cannot read")

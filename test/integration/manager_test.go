@@ -206,7 +206,7 @@ func TestUsageIsShown(t *testing.T) {
 		t.Errorf("before the first request %v is shown, want 0", p.Status.AdmittedPerSecond)
 	}
 	for _, e := range w.enforcers {
-		e.use(report.Usage{ActiveKeys: 3, Admitted: 500, Limited: 5000})
+		e.use(report.Usage{ActiveKeys: 3, Admitted: 500, Limited: 5000, Calls: &report.Calls{Admitted: 500, Limited: 5000}})
 	}
 	wait.For(w, "usage is shown", func() error {
 		w.read(p)

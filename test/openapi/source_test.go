@@ -15,12 +15,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 )
 
-// literals returns the strings in the code of some files below enforcer, with struct tags.
+// literals returns the strings in the code of some files, with struct tags.
 func literals(t *testing.T, patterns ...string) (all []string) {
 	for _, pattern := range patterns {
-		files := must(filepath.Glob("../../enforcer/" + pattern))
+		files := must(filepath.Glob("../../" + pattern))
 		if len(files) == 0 {
-			t.Fatalf("no file matches enforcer/%s", pattern)
+			t.Fatalf("no file matches %s", pattern)
 		}
 		for _, file := range files {
 			if strings.HasSuffix(file, "_test.go") {
@@ -42,7 +42,7 @@ func TestCodeHasNothingElse(t *testing.T) {
 	c := newChecker(t, start(t, enforcer.Options{Policies: policies}))
 
 	routes := map[string]bool{}
-	for _, text := range literals(t, "servers.go", "httpcheck/*.go") {
+	for _, text := range literals(t, "enforcer/internal/node/servers.go", "enforcer/internal/frontend/httpcheck/*.go") {
 		if route := regexp.MustCompile(`^(?:[A-Z]+ )?(/\w[^{ ]*)`).FindStringSubmatch(text); route != nil {
 			routes[route[1]] = true
 		}
@@ -60,7 +60,8 @@ func TestCodeHasNothingElse(t *testing.T) {
 	field := regexp.MustCompile(`json:"(\w[\w-]*)|"(\w[\w-]*)":`)
 	described := c.described()
 	found := 0
-	for _, text := range literals(t, "httpcheck/*.go", "requestjson/*.go", "quotafields/*.go", "jsonhttp/*.go") {
+	for _, text := range literals(t, "enforcer/internal/frontend/httpcheck/*.go",
+		"internal/format/requestjson/*.go", "internal/format/quotafields/*.go", "internal/format/jsonhttp/*.go") {
 		for _, match := range field.FindAllStringSubmatch(text, -1) {
 			found++
 			if !described["field "+match[1]+match[2]] {
