@@ -24,7 +24,8 @@ func TestAnExpiringCertificateIsReported(t *testing.T) {
 			r := &poolReconciler{events: recorder, now: func() time.Time { return now }}
 			pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{TLS: &v1alpha1.TLS{SecretName: "sluice-tls"}}}
 			s := &poolScope{pool: pool, memory: &poolMemory{}, certificate: &x509.Certificate{NotBefore: fixture.Day, NotAfter: fixture.Day.Add(tc.life)}}
-			if r.warnOfExpiry(s); s.again != tc.life-tc.notice || len(recorder.Events) > 0 {
+			r.warnOfExpiry(s)
+			if s.again != tc.life-tc.notice || len(recorder.Events) > 0 {
 				t.Errorf("a new certificate has %d events, and the next pass is after %s", len(recorder.Events), s.again)
 			}
 			now = fixture.Day.Add(tc.life - tc.notice)
@@ -44,7 +45,8 @@ func TestAnExpiringCertificateIsReported(t *testing.T) {
 		})
 	}
 	s := &poolScope{}
-	if (&poolReconciler{}).warnOfExpiry(s); s.again != 0 {
+	(&poolReconciler{}).warnOfExpiry(s)
+	if s.again != 0 {
 		t.Error("a pool without TLS waits for the end of a certificate")
 	}
 }
