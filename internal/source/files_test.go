@@ -125,6 +125,8 @@ func TestErrorsNameFileDocumentAndField(t *testing.T) {
 		{"an expression that does not compile", map[string]string{"a.yaml": strings.Replace(good, "name: all,", `name: all, when: ["request.pth == 'x'"],`, 1)}, []string{"a.yaml, document 1 (shop/web): Invalid: spec.limits[0].when[0]: 1:"}},
 		{"a domain of another namespace", map[string]string{"a.yaml": good + "---\n" + strings.Replace(rlp("bank", "web", 1), "spec: {", "spec: {domain: shop.web, ", 1)}, []string{"(bank/web): DomainConflict: the domain \"shop.web\" belongs to namespace shop"}},
 		{"a duplicate policy", map[string]string{"a.yaml": good, "b.yaml": good}, []string{"b.yaml, document 1 (shop/web): this policy is also in ", "a.yaml, document 1 (shop/web): keep one of them"}},
+		{"lines that end with CR", map[string]string{"a.yaml": strings.ReplaceAll(good+"---\n"+rlp("shop", "b", 1), "\n", "\r")}, []string{"a.yaml, document 1: another document follows"}},
+		{"an archive", map[string]string{"a.yaml": "PK\x03\x04\x14\x00"}, []string{"a.yaml is not a file of policies"}},
 		{"invalid YAML", map[string]string{"a.yaml": "a: [b"}, []string{"a.yaml, document 1: "}},
 		{"a duplicate key", map[string]string{"a.yaml": "kind: a\nkind: b"}, []string{"a.yaml, document 1: ", "already"}},
 		{"a list instead of an object", map[string]string{"a.yaml": "- a\n- b"}, []string{"a.yaml, document 1: this is not a Kubernetes object"}},

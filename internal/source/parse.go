@@ -53,6 +53,9 @@ type rawPool struct {
 // parse returns the policies in one file, with defaults filled in. Its error lists everything
 // that is wrong.
 func (p *parser) parse(ctx context.Context, file string, content []byte) ([]located, error) {
+	if bytes.IndexByte(content, 0) >= 0 {
+		return nil, fmt.Errorf("%s is not a file of policies: write YAML or JSON, in UTF-8 or in UTF-16 with its byte-order mark", file)
+	}
 	var policies []located
 	var errs []error
 	reader := yamlreader.NewYAMLReader(bufio.NewReader(bytes.NewReader(content)))
@@ -96,8 +99,12 @@ func (p *parser) document(ctx context.Context, at string, text []byte) ([]locate
 	if err := checkSize(text); err != nil {
 		return nil, prefix(at, err)
 	}
-	var root yamlv3.Node
-	_ = yamlv3.Unmarshal(text, &root) // toJSON reports errors of syntax
+	var root, next yamlv3.Node
+	in := yamlv3.NewDecoder(bytes.NewReader(text))
+	// toJSON reports errors of syntax, but would ignore a further document.
+	if in.Decode(&root) == nil && in.Decode(&next) == nil && next.Content[0].Tag != "!!null" {
+		return nil, fmt.Errorf("%s: another document follows, which kubectl would ignore: put --- on a line of its own, and end lines with LF or CRLF", at)
+	}
 	if err := checkAliases(&root, len(text)); err != nil {
 		return nil, prefix(at, err)
 	}
@@ -111,7 +118,7 @@ func (p *parser) document(ctx context.Context, at string, text []byte) ([]locate
 	}
 	var object map[string]any
 	if err := json.Unmarshal(asJSON, &object); err != nil {
-		return nil, fmt.Errorf("%s: this is not a Kubernetes object: %w", at, err)
+		return nil, fmt.Errorf("%s: this is not a Kubernetes object: write a RateLimitPolicy in YAML or JSON", at)
 	}
 	found, err := p.object(ctx, at, object)
 	if err != nil && strings.Contains(err.Error(), "must be of type") {

@@ -16,7 +16,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"a byte-order mark":     {"\ufeff---\n" + plain, ""},
 		"a merge key":           {with("{requests: 10, per: 1s}", "{<<: {requests: 5, per: 1s}, requests: 10}"), ""},
 		"a key twice":           {with("per: 1s", "per: 1s, requests: 5"), `"requests" already set`},
-		"UTF-16 without a mark": {utf16[2:], "control characters are not allowed"},
+		"UTF-16 without a mark": {utf16[2:], "is not a file of policies"},
 		"a tab":                 {with("  limits", "\tlimits"), "line 5"},
 		"a fence":               {"```yaml\n" + plain + "```\n", "cannot start any token"},
 		"a no-break space":      {with("requests: ", "requests:\u00a0"), `requests:\u00a010`},

@@ -87,6 +87,9 @@ func jsonValue(value any) any {
 // that both ignore.
 func Parse(text []byte) (c Config, warnings []string, err error) {
 	text = textfile.UTF8(text)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return Config{}, nil, errors.New("this is not a file of rules: write YAML or JSON, in UTF-8 or in UTF-16 with its byte-order mark")
+	}
 	in := yaml.NewDecoder(bytes.NewReader(text))
 	in.SetStrict(true)
 	err = in.Decode(&c)

@@ -70,6 +70,7 @@ func TestFilesWithMistakes(t *testing.T) {
 		twoADay + "  shadow: true\n":          "line 7: field shadow not found",
 		twoADay + "  metadata: web\n":         "line 7: cannot unmarshal",
 		twoADay + "- value: a\n":              `the value "a" has no key`,
+		"PK\x03\x04\x14\x00":                  "this is not a file of rules",
 		"# the file is being written":         "no domain",
 		nested(ratelimit.MaxDepth + 1):        "more than 64 levels",
 		nested(2000):                          "more than 64 levels",

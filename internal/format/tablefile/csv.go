@@ -42,6 +42,7 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 	}
 	in.TrimLeadingSpace = in.Comma != '\t'
 	var h header
+	brokenEnd := false // the last value so far ends with a part of a character, which the decoder of UTF-16 has replaced
 	for {
 		rowText.left = maxRowText
 		values, err := in.Read()
@@ -55,6 +56,8 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 		switch {
 		case errors.Is(err, io.EOF) && h.columns == nil:
 			return errors.New("the file has no header: write the names of the columns in its first line")
+		case errors.Is(err, io.EOF) && brokenEnd && rowText.withinLine:
+			return io.ErrUnexpectedEOF
 		case errors.Is(err, io.EOF):
 			r.EndsWithinLine = rowText.withinLine
 			return nil
@@ -69,6 +72,7 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 			}
 		default:
 			line, _ := in.FieldPos(0)
+			brokenEnd = strings.HasSuffix(values[len(values)-1], "\ufffd")
 			err = r.readRecord(&h, line, values)
 		}
 		if err != nil {

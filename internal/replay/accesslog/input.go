@@ -131,7 +131,7 @@ func openText(raw io.Reader) (io.Reader, error) {
 	text, head := peek(textfile.NewReader(bufio.NewReaderSize(buffered, blockSize)))
 	firstLine, _, _ := bytes.Cut(bytes.TrimLeft(head, "\x00"), []byte("\n")) // logrotate's copytruncate can leave zeros
 	if bytes.IndexByte(firstLine, 0) >= 0 {
-		return nil, errors.New("this is not an access log: name one as UTF-8, as UTF-16 with its byte-order mark, or with gzip")
+		return nil, errors.New("this is not a log: name one in UTF-8, in UTF-16 with its byte-order mark, or with gzip")
 	}
 	return text, nil
 }

@@ -229,7 +229,7 @@ func TestWarnsOfCopies(t *testing.T) {
 func TestRefusesContent(t *testing.T) {
 	withoutMark := utf16Of(unicode.LittleEndian, unicode.IgnoreBOM)(common)
 	for _, text := range []string{withoutMark, "\xfd7zXZ\x00\x00", "PK\x03\x04\x14\x00", gzipped("access.log\x00\x00"), "\x7fELF\x02\x01\x01\x00"} {
-		if _, err := open(t, text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), "this is not an access log") {
+		if _, err := open(t, text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), "this is not a log") {
 			t.Errorf("%.12q: the error is %v", text, err)
 		}
 	}

@@ -56,6 +56,9 @@ func document(text []byte) (*yaml.Node, error) {
 	if len(text) > maxSize {
 		return nil, fmt.Errorf("the file has more than %d bytes: split it", maxSize)
 	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("this is not a test file: write YAML, in UTF-8 or in UTF-16 with its byte-order mark")
+	}
 	var root *yaml.Node
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var next yaml.Node

@@ -40,6 +40,7 @@ var mistakes = []struct{ text, want string }{
 	{"tests: [{start: 2400-01-01T00:00:00Z}]\n", "write a time from 2000 to 2100"},
 	{withRequest("") + strings.TrimPrefix(withRequest(""), "policies: [p.yaml]\ntests:\n"), "t.yaml:6: test: the test in line 3 has the same name"},
 	{withRequest("") + "---\n" + withRequest(""), "line 6 begins a second document"},
+	{"PK\x03\x04\x14\x00", "this is not a test file"},
 	{head + "\t- {}\n", "line 5: found character that cannot start any token"},
 	{head + "  - request:\n    path: /\n", "t.yaml:5: request: it is empty: indent its fields further"},
 	{head + "  - expect: {status: 200}\n    expect: {status: 429}\n", "t.yaml:6: expect: this name appears twice"},
