@@ -126,6 +126,8 @@ func TestErrorsNameFileDocumentAndField(t *testing.T) {
 		{"a domain of another namespace", map[string]string{"a.yaml": good + "---\n" + strings.Replace(rlp("bank", "web", 1), "spec: {", "spec: {domain: shop.web, ", 1)}, []string{"(bank/web): DomainConflict: the domain \"shop.web\" belongs to namespace shop"}},
 		{"a duplicate policy", map[string]string{"a.yaml": good, "b.yaml": good}, []string{"b.yaml, document 1 (shop/web): this policy is also in ", "a.yaml, document 1 (shop/web): keep one of them"}},
 		{"lines that end with CR", map[string]string{"a.yaml": strings.ReplaceAll(good+"---\n"+rlp("shop", "b", 1), "\n", "\r")}, []string{"a.yaml, document 1: another document follows"}},
+		{"JSON lines", map[string]string{"a.yaml": `{"kind": "a"}` + "\n" + `{"kind": "b"}`}, []string{"another document follows"}},
+		{"an end without a new start", map[string]string{"a.yaml": good + "...\n" + rlp("shop", "b", 1)}, []string{"another document follows"}},
 		{"an archive", map[string]string{"a.yaml": "PK\x03\x04\x14\x00"}, []string{"a.yaml is not a file of policies"}},
 		{"invalid YAML", map[string]string{"a.yaml": "a: [b"}, []string{"a.yaml, document 1: "}},
 		{"a duplicate key", map[string]string{"a.yaml": "kind: a\nkind: b"}, []string{"a.yaml, document 1: ", "already"}},

@@ -94,16 +94,24 @@ func (p *parser) cachedDocument(ctx context.Context, at string, text []byte) ([]
 	return found, err
 }
 
+// hasMore reports whether a decoder has anything left but an empty document.
+func hasMore(in *yamlv3.Decoder) bool {
+	var next yamlv3.Node
+	if err := in.Decode(&next); err != nil {
+		return !errors.Is(err, io.EOF)
+	}
+	return next.Content[0].Tag != "!!null"
+}
+
 // document reads one YAML document. It may consist of comments only.
 func (p *parser) document(ctx context.Context, at string, text []byte) ([]located, error) {
 	if err := checkSize(text); err != nil {
 		return nil, prefix(at, err)
 	}
-	var root, next yamlv3.Node
+	var root yamlv3.Node
 	in := yamlv3.NewDecoder(bytes.NewReader(text))
-	// toJSON reports errors of syntax, but would ignore a further document.
-	if in.Decode(&root) == nil && in.Decode(&next) == nil && next.Content[0].Tag != "!!null" {
-		return nil, fmt.Errorf("%s: another document follows, which kubectl would ignore: put --- on a line of its own, and end lines with LF or CRLF", at)
+	if in.Decode(&root) == nil && hasMore(in) { // toJSON reports errors of syntax, but ignores what follows a document
+		return nil, fmt.Errorf("%s: another document follows: put --- on a line of its own before it, and end lines with LF or CRLF", at)
 	}
 	if err := checkAliases(&root, len(text)); err != nil {
 		return nil, prefix(at, err)

@@ -13,6 +13,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(with("\n", "\r\n"))
 	for name, c := range map[string]struct{ text, cause string }{
 		"PowerShell":            {utf16, ""},
+		"marks around it":       {"--- # the policy\n" + plain + "...\n# the end\n---\n", ""},
 		"a byte-order mark":     {"\ufeff---\n" + plain, ""},
 		"a merge key":           {with("{requests: 10, per: 1s}", "{<<: {requests: 5, per: 1s}, requests: 10}"), ""},
 		"a key twice":           {with("per: 1s", "per: 1s, requests: 5"), `"requests" already set`},
