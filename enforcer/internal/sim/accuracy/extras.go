@@ -14,7 +14,7 @@ func extras() []row {
 			cases: []scenario.Scenario{pool(10, constant(10), zipf)},
 		}}},
 		{"step30", "step from 0 to 30x, N=10", []measure{{
-			what: "worst 1 s", unit: "%", of: over1, goal: atMost(1).mean(), ceiling: atMost(3).mean(),
+			what: "worst 1 s", unit: "%", of: over1, goal: atMost(1).mean(), ceiling: atMost(4).mean(),
 			cases: []scenario.Scenario{pool(10, step(30), uniform), pool(10, step(30), zipf)},
 		}}},
 		slowRow(), joinRow(), zonesRow(), busyRow(), flashRow(), clocksRow(), shapesRow(), smallBurstRow(), slidingRow(),

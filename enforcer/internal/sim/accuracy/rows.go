@@ -193,7 +193,7 @@ func lossRow() row {
 	}
 	return row{"loss", "10 % of the frames are lost", []measure{
 		{what: "worst 1 s", unit: "%", of: over1, goal: atMost(.5).mean(), cases: cases},
-		{what: "admitted too little", unit: "%", of: under, goal: atMost(.1), cases: cases},
+		{what: "admitted too little", unit: "%", of: under, goal: atMost(.1), ceiling: atMost(.3), cases: cases},
 		{what: "admitted too much", unit: "%", of: net, goal: atMost(0).within(.01), cases: cases},
 	}}
 }
