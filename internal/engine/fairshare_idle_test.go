@@ -155,8 +155,8 @@ func checkIdleCounts(t *testing.T, nodes int, parts []float64, event func(r *idl
 }
 
 // Counters with a tenth used have no backup. With a fifth used, a joining node does not pull them.
+// In one run, the last hand-over leaves with an acknowledgement, and gets none itself.
 func TestFairShareKeepsIdleCountsInAPoolOfOne(t *testing.T) {
-	suite.Only(t, suite.Long)
 	for name, then := range map[string]func(r *idleRun, node func(int) int){
 		"it stays alone": func(*idleRun, func(int) int) {},
 		"the pool grows": func(r *idleRun, node func(int) int) { r.add(node(1), node(2)) },

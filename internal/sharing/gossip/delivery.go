@@ -118,25 +118,18 @@ func (p *peer) acknowledged(now limit.Instant, r receivedFrames, done func(e sen
 	}
 }
 
-// dropOverdue calls done for each entry that was not acknowledged in time. It reports
-// whether other frames still wait.
-func (p *peer) dropOverdue(now limit.Instant, done func(e sentEntry, arrived bool)) (waiting bool) {
+// dropOverdue calls done for each entry that was not acknowledged in time.
+func (p *peer) dropOverdue(now limit.Instant, done func(e sentEntry, arrived bool)) {
 	if p.unacknowledged == nil {
-		return false
+		return
 	}
 	timeout := p.backoff.Timeout(now, lostAfter)
 	for i := range p.unacknowledged {
-		f := &p.unacknowledged[i]
-		switch {
-		case len(f.entries) == 0:
-		case now.Sub(f.at) >= timeout:
+		if f := &p.unacknowledged[i]; len(f.entries) > 0 && now.Sub(f.at) >= timeout {
 			p.link.noteLoss(now, f.at)
 			p.end(f, false, done)
-		default:
-			waiting = true
 		}
 	}
-	return waiting
 }
 
 // end removes a frame from the window.
@@ -181,11 +174,11 @@ func (n *Node) watchFrames(now limit.Instant, out Outbox) {
 		if p == nil {
 			return false
 		}
-		waiting := p.dropOverdue(now, func(e sentEntry, arrived bool) { n.delivered(now, p, e, arrived) })
+		p.dropOverdue(now, func(e sentEntry, arrived bool) { n.delivered(now, p, e, arrived) })
 		if p.ackAt != 0 && now >= p.ackAt {
 			n.acknowledge(now, p, out)
 		}
-		return waiting || p.ackAt != 0
+		return p.inFlight > 0 || p.ackAt != 0 // the acknowledgement may have taken entries along
 	})
 }
 
