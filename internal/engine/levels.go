@@ -48,7 +48,7 @@ type Scope uint8
 const (
 	ChangedLevels Scope = iota // the levels that have changed since the last call
 	AllLevels
-	OwnCharges // what clients have used at this node since the last call, instead of levels
+	OwnCharges // the tokens used at this node since the last call, instead of levels
 )
 
 // Changes is what a storage has to write for the counters without records, and for the holds.

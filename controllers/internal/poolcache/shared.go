@@ -8,7 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
-// Shared connects the reconcilers and the collector. One that changes the cache enqueues the objects with a new status.
+// Shared connects the reconcilers and the collector. After each change of the cache, its writer enqueues the objects whose
+// status has changed.
 type Shared struct {
 	Namespace      string // of the pools
 	Cache          *Cache

@@ -25,7 +25,7 @@ const (
 	Open         // it answers calls, and goes on even if peers become unreachable
 )
 
-// Facts are what a starting enforcer knows. A problem is a text for operators, or "" if there is none.
+// Facts describe the state of a starting enforcer. A field whose name ends in Problem has a message for operators, or is empty.
 type Facts struct {
 	ClockProblem string // why it has no agreed time yet
 	HasPolicies  bool

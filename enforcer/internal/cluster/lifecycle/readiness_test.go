@@ -45,7 +45,7 @@ func TestWhetherAnEnforcerMayAnswer(t *testing.T) {
 			},
 			Readiness{Phase: AskingPeers, Reason: "waiting for the counts"},
 		},
-		"a question that nobody answers": {
+		"a question that no peer answers": {
 			func(f *Facts) {
 				f.LacksAnswers = true
 				f.AskedAt = now.Add(-answerTime - 1)
