@@ -12,15 +12,16 @@ import (
 // balanceTimeout is how long Balance waits. It is above the 2 seconds that an enforcer waits for the others.
 const balanceTimeout = 3 * time.Second
 
-// Balance is what one client has of one limit, in tokens or slots.
+// Balance is what one client has of one limit, in tokens or slots. Prepaid credits have a Balance of their own, whose Quota is
+// what the client has bought.
 type Balance struct {
-	Limit string // policy/limit
+	Limit string // policy/limit, or policy/limit.credits
 
 	// Quota is the most that the client can have left. Used includes a debt, but not the open holds. Held is
 	// the sum of their estimates.
 	Quota, Used, Held, Left int64
 
-	// ResetAt is when the client has its whole quota again. It is zero if it has that now, and for slots.
+	// ResetAt is when the client has its whole quota again. It is zero if it has that now, and for slots and credits.
 	ResetAt time.Time
 
 	// Approximate means that the limit has no usage records, so the figures are what one enforcer knows. Used

@@ -236,6 +236,8 @@ func verdictText(f *inspect.Finding) string {
 		text = "applies, and denies this client"
 	case f.Override != nil && f.Override.Unlimited:
 		text = "applies, and does not limit this client"
+	case f.Rate == nil && f.Credits != nil && f.Credits.Bought > 0:
+		text = "applies, and only credits pay for this client, whose number is 0"
 	case f.Rate == nil && f.RateFrom.Requests != "":
 		text = "applies, and denies this client, whose number is 0"
 	}
@@ -342,6 +344,12 @@ func planRows(f *inspect.Finding) (all [][]string) {
 			number = f.Rate.Requests
 		}
 		all = append(all, []string{"number", strings.Join(strings.Fields(from), " "), fmt.Sprint(number)})
+	}
+	if c := f.Credits; c != nil {
+		all = append(all, []string{"credits", strings.Join(strings.Fields(c.Expression), " "), fmt.Sprintf("%d bought", c.Bought)})
+		if c.Pack != nil {
+			all = append(all, []string{"pack", c.Pack.Expression, fmt.Sprintf("%q", c.Pack.Value)})
+		}
 	}
 	for _, failure := range f.Failures {
 		all = append(all, []string{"failed", strings.Join(strings.Fields(failure.Expression), " "), failure.Error})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // Keys shows the counter of one client of a limit, on every enforcer. With Reset, it resets the
@@ -19,6 +20,9 @@ type Keys struct {
 	Policy, Limit string
 	Key           []string // for each part of the limit's key: the client's value, or its hash
 	Reset         bool
+
+	// RefillCredits lets a reset refill spent credits without asking.
+	RefillCredits bool
 }
 
 func (k Keys) run(ctx context.Context, o *Options) error {
@@ -45,6 +49,9 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 		counters, problem = askCounters(ctx, t.enforcers, http.MethodPost, client)
 	}
 	if k.Reset {
+		if err := k.confirm(o, counters, problem); err != nil {
+			return err
+		}
 		return o.reset(ctx, t.enforcers, client, counters, problem == nil)
 	}
 	if len(counters) == 0 {
@@ -54,6 +61,17 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 		return cmp.Or(o.writeJSON(counters), problem)
 	}
 	return cmp.Or(o.writeCounters(counters, problem == nil, ""), problem)
+}
+
+// confirm asks before a reset of credits. Problem is why some counters are missing.
+func (k Keys) confirm(o *Options, counters []*inspect.Counter, problem error) error {
+	if k.RefillCredits || !strings.HasSuffix(k.Limit, request.CreditsSuffix) {
+		return nil
+	}
+	if len(counters) == 0 {
+		return problem
+	}
+	return o.confirmRefill(fmt.Sprintf("the reset gives %q all its spent credits back (%s)", counters[0].Key, describeCredits(counters[0])))
 }
 
 // askCounters returns the counters of the enforcers that answer.
@@ -71,6 +89,9 @@ func (o *Options) writeCounters(counters []*inspect.Counter, complete bool, outc
 	fmt.Fprintf(&out, "%s %q: %s\n", first.Name, first.Key, grant(first))
 	if outcome != "" {
 		fmt.Fprintln(&out, outcome)
+	}
+	if c := first.Credits; c != nil {
+		fmt.Fprintf(&out, "Credits (%s): %s.\n", c.Limit, describeCredits(c))
 	}
 	if until := standingOf(counters).bannedUntil; !until.IsZero() {
 		fmt.Fprintf(&out, "The client is banned until %s.\n", utcText(until))
@@ -146,6 +167,8 @@ func ownerOf(counters []*inspect.Counter, ownerNotAsked bool) (string, []*inspec
 // grant describes the quota of a client.
 func grant(c *inspect.Counter) string {
 	switch {
+	case countsCredits(c):
+		return describeCredits(c)
 	case c.Deny:
 		return "an override denies all requests"
 	case c.Unlimited:

@@ -28,7 +28,7 @@ func standingOf(counters []*inspect.Counter) (s standing) {
 			s.bannedUntil = c.BannedUntil
 		}
 		switch {
-		case c.Rate == nil, hasOwner && !ownsCount(c):
+		case c.Rate == nil && !countsCredits(c), hasOwner && !ownsCount(c):
 			continue
 		case c.Balance != nil:
 			s.used = max(s.used, c.Balance.Used)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // LimitNames returns the names of the limits in the selected namespace, by the name of their policy. If some pools do not
@@ -40,6 +41,9 @@ func (c *cluster) limitNames(ctx context.Context) (map[string][]string, error) {
 	for _, p := range list.Items {
 		for _, limit := range p.Spec.Limits {
 			names[p.Name] = append(names[p.Name], limit.Name)
+			if limit.Credits != nil {
+				names[p.Name] = append(names[p.Name], limit.Name+request.CreditsSuffix)
+			}
 		}
 	}
 	return names, nil

@@ -29,6 +29,9 @@ type Restore struct {
 
 	// Replace allows deleting the records of a pool whose hash seed is not that of the backup.
 	Replace bool
+
+	// RefillCredits lets it delete the records of spent credits without asking.
+	RefillCredits bool
 }
 
 func (r Restore) run(ctx context.Context, o *Options) error {
@@ -75,6 +78,11 @@ func (r Restore) prepare(ctx context.Context, o *Options, s *backup.Summary) (*k
 	if !r.Replace && slices.ContainsFunc(k.statuses, func(e *backup.Status) bool { return foreign(e) && e.Records > 0 }) {
 		return nil, backup.Owners{}, errors.New("the pool has usage records that cannot be merged with the backup, because it hashes its keys with another seed: " +
 			"check that this is the right pool, and add --replace to delete them")
+	}
+	if !r.RefillCredits && slices.ContainsFunc(k.statuses, func(e *backup.Status) bool { return foreign(e) && e.Credits > 0 }) {
+		if err := o.confirmRefill("--replace deletes the pool's records of spent credits, so clients get back all that the backup does not show as spent"); err != nil {
+			return nil, backup.Owners{}, err
+		}
 	}
 	if !slices.ContainsFunc(k.statuses, func(e *backup.Status) bool { return !foreign(e) }) { // else the seed is on its way
 		o.note("Long limits and budgets continue from the usage in the backup. Short limits and slots reset once, because the pool takes the backup's hash seed.")

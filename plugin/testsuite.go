@@ -148,11 +148,22 @@ func (s *suite) prepare(step *testfile.Step) error {
 		}
 	}
 	for i := range e.Remaining {
-		if _, err := completeName(&e.Remaining[i].Limit, limits); err != nil {
+		if _, err := completeName(&e.Remaining[i].Limit, withCredits(limits)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withCredits returns some limits, and those that count their credits.
+func withCredits(limits []*policy.CompiledLimit) (all []*policy.CompiledLimit) {
+	for _, l := range limits {
+		all = append(all, l)
+		if l.Credits != nil {
+			all = append(all, l.Credits.Limit)
+		}
+	}
+	return all
 }
 
 // checkInputs returns an error if one of some limits would lack its table, or would ignore the claims of a request.
@@ -249,8 +260,8 @@ func (s *suite) domainOf(r *testfile.Request) (string, error) {
 func completeName(name *testfile.Value, limits []*policy.CompiledLimit) (found *policy.CompiledLimit, _ error) {
 	var all, matching []string
 	for _, l := range limits {
-		full := l.Quota.Namespace + "/" + l.Quota.Policy + "/" + l.Quota.Limit
-		all = append(all, l.Quota.Limit)
+		full := l.Quota.Namespace + "/" + l.Quota.Policy + "/" + l.Quota.Name()
+		all = append(all, l.Quota.Name())
 		if strings.HasSuffix("/"+full, "/"+name.Text) {
 			found = l
 			matching = append(matching, full)

@@ -11,17 +11,18 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // Try shows how every enforcer would answer a request. Nothing is charged.
 type Try struct{ Question }
 
 func (t Try) run(ctx context.Context, o *Options) error {
-	request, enforcers, err := t.addressed(ctx, o, nil)
+	question, enforcers, err := t.addressed(ctx, o, nil)
 	if err != nil {
 		return err
 	}
-	answers, err := askAll[inspect.Answer](ctx, enforcers, http.MethodPost, "/v1/try", request)
+	answers, err := askAll[inspect.Answer](ctx, enforcers, http.MethodPost, "/v1/try", question)
 	answers = slices.DeleteFunc(answers, func(a *inspect.Answer) bool { return a == nil })
 	switch {
 	case len(answers) == 0:
@@ -49,12 +50,36 @@ func useOwners(answers []*inspect.Answer) {
 	for _, a := range answers {
 		for i := range a.Limits {
 			v := &a.Limits[i]
-			owner := by[v.KeptBy]
-			if owner != nil && owner != a && i < len(owner.Limits) && owner.Limits[i].Name == v.Name && owner.Limits[i].KeptBy == owner.Node {
-				*v = owner.Limits[i]
+			if owned := verdictAt(by[v.KeptBy], i, v.Name); owned != nil && owned.KeptBy == v.KeptBy {
+				*v = *owned
+			}
+			if v.Credits != nil {
+				useOwnerOfCredits(v, verdictAt(by[v.Credits.KeptBy], i, v.Name))
 			}
 		}
 		decide(a)
+	}
+}
+
+// verdictAt returns the verdict at a position of an answer, which may be nil. It returns nil if that is of another limit.
+func verdictAt(a *inspect.Answer, i int, name inspect.Name) *inspect.Verdict {
+	if a == nil || i >= len(a.Limits) || a.Limits[i].Name != name {
+		return nil
+	}
+	return &a.Limits[i]
+}
+
+// useOwnerOfCredits completes a verdict with that of the enforcer that owns its credits, which may be nil.
+func useOwnerOfCredits(v, owned *inspect.Verdict) {
+	if owned == nil || owned.Credits == nil {
+		return
+	}
+	credits := *owned.Credits
+	credits.Needed = v.Credits.Needed
+	v.Credits = &credits
+	v.Denied = credits.Needed && !credits.Enough
+	if v.Denied && v.RetryAfter == "" && v.ResetAfter != "0s" {
+		v.RetryAfter = v.ResetAfter
 	}
 }
 
@@ -148,13 +173,29 @@ func verdictTable(verdicts []inspect.Verdict) string {
 			left = fmt.Sprint(*v.Remaining)
 		}
 		retry := v.RetryAfter
-		if v.Denied && retry == "" {
+		switch {
+		case !v.Denied:
+			retry = ""
+		case retry == "" && v.Credits == nil:
 			retry = "never"
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", v.Name, says, left, cmp.Or(rounded(v.ResetAfter), "-"), cmp.Or(rounded(retry), "-"))
+		if c := v.Credits; c != nil {
+			fmt.Fprintf(table, "%s%s\t%s\t%d of %d\t-\t-\n", v.Name, request.CreditsSuffix, creditsSay(c), c.Left, c.Bought)
+		}
 	}
 	_ = table.Flush() // to a strings.Builder
 	return out.String()
+}
+
+func creditsSay(c *inspect.CreditsVerdict) string {
+	switch {
+	case !c.Needed:
+		return "not needed"
+	case c.Enough:
+		return "would pay"
+	}
+	return "cannot pay"
 }
 
 // rounded shortens a duration for people. It returns other texts unchanged.

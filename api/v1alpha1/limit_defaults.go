@@ -16,7 +16,8 @@ type LimitDefaults struct {
 
 	// Sharing of limits without sharing and firstBurst. Usually leave it out:
 	// with Gossip, limits no longer ask the key's owner.
-	// Local does not apply to limits with scope Global.
+	// Local does not apply to limits with scope Global. No value applies to limits
+	// with credits.
 	//
 	// +optional
 	Sharing Sharing `json:"sharing,omitempty"`
@@ -45,8 +46,12 @@ func (d *LimitDefaults) ModeOf(l *Limit) Mode {
 
 // SharingOf returns the sharing of a limit: its own or the default. A limit with
 // firstBurst uses Gossip, the only sharing with that field. So does a Global limit
-// if the default is Local. D may be nil.
+// if the default is Local. A limit with credits uses Exact whatever the default is,
+// because they are money. D may be nil.
 func (d *LimitDefaults) SharingOf(l *Limit) Sharing {
+	if l.Credits != nil {
+		return cmp.Or(l.Sharing, SharingExact)
+	}
 	if d == nil || l.FirstBurst != "" || l.Algorithm == AlgorithmFairShare || l.Scope == ScopeGlobal && d.Sharing == SharingLocal {
 		d = &LimitDefaults{}
 	}
@@ -73,7 +78,7 @@ func (d *LimitDefaults) OnUnreachableOf(l *Limit) OnUnreachable {
 // FirstBurstOf returns the firstBurst of a limit: its own or the default. It is
 // empty if the limit's sharing is not Gossip. D may be nil.
 func (d *LimitDefaults) FirstBurstOf(l *Limit) FirstBurst {
-	if d == nil || l.Algorithm == AlgorithmFairShare {
+	if d == nil || l.Algorithm == AlgorithmFairShare || l.Credits != nil {
 		d = &LimitDefaults{}
 	}
 	if l.FirstBurst == "" && d.SharingOf(l) != SharingGossip {

@@ -75,7 +75,7 @@ type RateLimitPolicyStatus struct {
 	// +optional
 	// +listType=map
 	// +listMapKey=name
-	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:MaxItems=128
 	Limits []LimitStatus `json:"limits,omitempty"`
 }
 
@@ -96,7 +96,8 @@ type EnforcerCount struct {
 
 // LimitStatus describes how much one limit is used, over all enforcers.
 type LimitStatus struct {
-	// Name of the limit.
+	// Name of the limit. The credits of a limit have an entry of their own, named
+	// LIMIT.credits.
 	Name string `json:"name"`
 
 	// ActiveKeys is the number of clients that have used some of their quota.

@@ -19,7 +19,7 @@ func (p Protection) RefundsOf(l *Limit) Refunds {
 		return ""
 	case l.Refunds != "":
 		return l.Refunds
-	case p.AtLeastBaseline():
+	case p.AtLeastBaseline(), l.Credits != nil:
 		return RefundsDeny
 	}
 	return RefundsAllow

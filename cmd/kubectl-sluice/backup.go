@@ -51,8 +51,9 @@ later resets stay in force, and restoring twice changes nothing. A file that is 
 or damaged is rejected before anything changes.
 
 A new pool first takes the hash seed of the backup. Its own usage then no longer counts, so
-the command stops if the pool already has usage records, unless you add --replace. Records
-apply to limits with the same namespace, policy name and limit name as before.
+the command stops if the pool already has usage records, unless you add --replace. It asks
+before it deletes spent credits. Records apply to limits with the same namespace, policy name
+and limit name as before.
 
 Usage:
   kubectl sluice restore FILE [flags]
@@ -66,6 +67,7 @@ Examples:
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var r plugin.Restore
 		set.BoolVar(&r.Replace, "replace", false, "delete the usage records of the pool if it has another hash seed than the backup")
+		set.BoolVar(&r.RefillCredits, "refill-credits", false, "let --replace delete the records of spent credits without asking")
 		return func(args []string) (_ plugin.Command, err error) {
 			r.File, err = fileIn(args)
 			return r, err

@@ -16,6 +16,9 @@ the earlier release lacks. After a rollback, such a policy can stay Ready withou
 effect. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API
 server hides those fields.
 
+It also lists the pools in which a client has spent credits. Release 0.9 cannot read their
+stored counts, even after the credits are removed from the policies.
+
 Usage:
   kubectl sluice blockers RELEASE [flags]
 

@@ -26,6 +26,9 @@ removed. With records, it also voids the client's open holds. Without them, requ
 same time may be refunded too, and usage that an enforcer has not reported yet may stay
 charged. Both are a small part of the quota.
 
+A limit with credits also shows those of the client's row. A reset of the limit leaves them
+alone. To refill them, reset LIMIT.credits with the same key; the command asks first.
+
 Usage:
   kubectl sluice keys POLICY LIMIT [--key VALUE]... [flags]
   kubectl sluice keys reset POLICY LIMIT [--key VALUE]... [flags]
@@ -37,6 +40,7 @@ Examples:
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var k plugin.Keys
 		set.StringArrayVar(&k.Key, "key", nil, "the client's `value`, or its hash from top; repeat it for each part of the key, in order; omit it for a limit without a key")
+		set.BoolVar(&k.RefillCredits, "refill-credits", false, "reset LIMIT.credits without asking")
 		return func(args []string) (plugin.Command, error) {
 			k.Reset = len(args) > 2 && args[0] == "reset"
 			if k.Reset {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math/bits"
 
 	"github.com/sluice-dev/sluice/internal/engine/internal/ruleset"
@@ -18,6 +19,9 @@ func (s *decision) answer(admitted bool, ans *request.Answer) {
 		r := &s.results[s.results[i].first]
 		setVerdict(&applied[i], &s.matched[i], &r.reading, r.admits)
 		applied[i].Unavailable = r.unavailable
+		if s.rules.Credits {
+			describeCredits(&applied[i], &s.matched[i], r)
+		}
 	}
 	s.summarize(admitted, ans)
 	if !admitted {
@@ -83,6 +87,7 @@ func copyVerdict(to, v *request.Verdict) {
 	to.Quota = v.Quota
 	to.Denied = v.Denied
 	to.Unavailable = v.Unavailable
+	to.Shortfall = v.Shortfall
 	to.Remaining = v.Remaining
 	to.ResetAfter = v.ResetAfter
 	to.NextAfter = v.NextAfter
@@ -98,6 +103,7 @@ func setVerdict(v *request.Verdict, m *match.Charge, r *decide.Reading, admits b
 	v.Doubt = m.Doubt
 	v.Denied = !admits
 	v.Unavailable = false
+	v.Shortfall = 0
 	v.Remaining = r.Remaining
 	v.ResetAfter = r.ResetAfter
 	v.ExcessiveCost = 0
@@ -143,7 +149,7 @@ func lessLeft(a, b *request.Verdict) bool {
 // reason for the denial, because no retry can succeed.
 func (s *decision) nameRefusedRefund(ans *request.Answer) {
 	for i, r := range s.counters {
-		if q := s.matched[i].Quota; r.kind == ruleset.RefusedRefund && !q.Shadow {
+		if q := cmp.Or(s.matched[i].PaysFor, s.matched[i].Quota); r.kind == ruleset.RefusedRefund && !q.Shadow {
 			ans.RefundRefused = true
 			ans.Verdict = request.Verdict{Quota: q, Denied: true, RetryAfter: limit.Forever}
 			return

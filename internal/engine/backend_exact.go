@@ -45,16 +45,21 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 }
 
 func (exactBackend) add(s *scratch, i int) int32 {
+	s.exact = append(s.exact, s.exactChargeOf(i))
+	return int32(len(s.exact) - 1)
+}
+
+func (s *scratch) exactChargeOf(i int) exactCharge {
 	m := &s.matched[i]
 	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.Snapshot.Meters[m.Meter], s.results[i].rule, m.Cost), match: i, shadow: m.Quota.Shadow}
 	x.Reserve = s.reservesFor(m)
-	s.exact = append(s.exact, x)
-	return int32(len(s.exact) - 1)
+	return x
 }
 
 func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
 	admits := so.allowed
 	waits := false
+	lacksPayer := false // of a cost that counts even if the request is denied
 	for i := range s.exact {
 		x := &s.exact[i]
 		r := &s.results[x.match]
@@ -65,6 +70,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		}
 		x.Hold = r.hold
 		if x.incurred() {
+			lacksPayer = b.choosePayer(now, s, x, w) || lacksPayer
 			continue
 		}
 		// The owner of a default limit has rejected the request, so lease no tokens for it. The requests that were approved would
@@ -74,22 +80,22 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 			b.admitUncharged(now, x)
 			continue
 		}
-		cost := x.Cost
 		waiter := w
 		x.exempt = !admits && !x.shadow
 		if x.exempt {
-			x.Cost = 0
 			waiter = nil
 		}
 		if s.matched[x.match].Quota.Paused && x.Rule != nil && x.Rule.IsLong() {
 			waiter = b.countWithoutOwner(now, x, waiter)
 		}
-		b.takeOrKeepDenial(now, s, x, waiter)
-		x.Cost = cost
+		b.takeUnlessExempt(now, s, x, waiter)
+		if s.rules.Credits {
+			b.orCredits(now, s, x, func(credits *exactCharge) { b.takeUnlessExempt(now, s, credits, waiter) })
+		}
 		waits = waits || x.Outcome == lease.Pending
 		admits = admits && (x.shadow || x.Outcome != lease.Denied)
 	}
-	if waits && admits || !admits && so.allowed && b.doubtsDenial(now, s, w) {
+	if lacksPayer || waits && admits || !admits && so.allowed && b.doubtsDenial(now, s, w) {
 		b.refund(now, s, true)
 		b.keepForRetry(now, s)
 		return outcomePending
@@ -106,6 +112,16 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		b.undo(now, s)
 	}
 	return outcomeOf(admits)
+}
+
+// takeUnlessExempt takes the tokens of a charge. An exempt one only asks whether a token is left.
+func (b exactBackend) takeUnlessExempt(now limit.Instant, s *scratch, x *exactCharge, w lease.Waiter) {
+	cost := x.Cost
+	if x.exempt {
+		x.Cost = 0
+	}
+	b.takeOrKeepDenial(now, s, x, w)
+	x.Cost = cost
 }
 
 // admitUncharged only reads the counter of a charge, for the answer. Either the request is denied anyway, or it has got its
@@ -165,7 +181,9 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 		}
 		b.lease.Look(now, &x.Charge)
 		x.write(s)
-		allowed = allowed && (x.shadow || x.Outcome == lease.Admitted)
+		r := &s.results[x.match]
+		r.admits = r.admits || b.creditsSeemToPay(now, s, x.match)
+		allowed = allowed && (x.shadow || r.admits)
 	}
 	return outcomeOf(allowed)
 }
@@ -174,7 +192,7 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 func (b exactBackend) seemsToDeny(now limit.Instant, s *scratch) bool {
 	for _, x := range s.exact {
 		b.lease.Look(now, &x.Charge)
-		if x.Outcome == lease.Denied && !x.shadow {
+		if x.Outcome == lease.Denied && !x.shadow && !b.creditsSeemToPay(now, s, x.match) {
 			return true
 		}
 	}
@@ -195,6 +213,7 @@ func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (wait
 		}
 		b.lease.Take(now, &x.Charge, w)
 		x.write(s)
+		r.admits = r.admits || x.lacksRoom() && b.creditsSeemToPay(now, s, x.match)
 		if x.Outcome == lease.Admitted {
 			b.lease.Undo(now, &x.Charge)
 		}
@@ -209,7 +228,7 @@ func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (wait
 // keepForRetry keeps the answers that a waiting request has got for a cost of 0, so that its next attempt need not ask again.
 func (b exactBackend) keepForRetry(now limit.Instant, s *scratch) {
 	for i := range s.exact {
-		if x := &s.exact[i]; x.Cost == 0 {
+		if x := &s.exact[i]; x.Cost == 0 || x.incurred() && s.matched[x.match].Credits.From != nil {
 			b.lease.KeepForRetry(now, x.ID.Key)
 		}
 	}

@@ -20,26 +20,39 @@ type recordedCharge struct {
 }
 
 func (recordBackend) add(s *scratch, i int) int32 {
+	s.recorded = append(s.recorded, s.recordedChargeOf(i))
+	return int32(len(s.recorded) - 1)
+}
+
+func (s *scratch) recordedChargeOf(i int) recordedCharge {
 	m := &s.matched[i]
 	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reservesFor(m)}
 	c.Cautious = m.Meter != match.OwnMeter && s.rules.Snapshot.Meters[m.Meter].Cautious
-	s.recorded = append(s.recorded, recordedCharge{Charge: c, match: i, shadow: m.Quota.Shadow})
-	return int32(len(s.recorded) - 1)
+	return recordedCharge{Charge: c, match: i, shadow: m.Quota.Shadow}
 }
 
 func (b recordBackend) take(now limit.Instant, s *scratch, so standing, _ lease.Waiter) outcome {
 	// After a rejection, a charge would be undone at once. Until then it could deny or ban a parallel request.
-	return s.decideRecorded(now, so.allowed && !s.rejected, b.records.Take)
+	return s.decideRecorded(so.allowed && !s.rejected, func(c *recordedCharge) {
+		if s.matched[c.match].HasCredits() {
+			b.takeOrCredits(now, s, c)
+		} else {
+			b.records.Take(now, &c.Charge)
+		}
+	})
 }
 
 func (b recordBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
-	return s.decideRecorded(now, so.allowed, b.records.Peek)
+	return s.decideRecorded(so.allowed, func(c *recordedCharge) {
+		b.records.Peek(now, &c.Charge)
+		c.Admitted = c.Admitted || b.creditsSeemToPay(now, s, c.match)
+	})
 }
 
-// decideRecorded decides a request's Gossip limits with records through the given function, record.Node.Take or Peek. It
+// decideRecorded decides a request's Gossip limits with records through the given function, which takes or peeks. It
 // returns outcomeVetoed if an enforced one denies: the request fails, but the store still checks its own limits. Pass
 // allowed=false if another limit has denied: enforced limits then get a cost of 0, unless the cost is already incurred.
-func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(limit.Instant, *record.Charge)) outcome {
+func (s *scratch) decideRecorded(allowed bool, decide func(*recordedCharge)) outcome {
 	o := outcomeAdmitted
 	for i := range s.recorded {
 		c := &s.recorded[i]
@@ -48,7 +61,7 @@ func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(li
 		}
 		r := &s.results[c.match]
 		c.Hold = r.hold
-		decide(now, &c.Charge)
+		decide(c)
 		c.Admitted = c.Admitted && !c.rejected
 		r.admits = c.Admitted
 		r.incurred = c.Incurred()

@@ -51,17 +51,22 @@ func (e *core) chargeOfAccount(now limit.Instant, a *Account) match.Charge {
 	return a.charge
 }
 
-// accountsOf returns the accounts of the matches of a request, each once. It omits limits that the caller sends.
-func accountsOf(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
+// accountsOf returns the accounts of the matches of a request, each once. It omits limits that the caller sends. The account of
+// a client's credits follows that of its quota.
+func (e *core) accountsOf(now limit.Instant, rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 	seen := map[limit.Key]bool{}
 	for _, c := range matched {
-		hasCounter := !c.Deny && !c.Unlimited
+		hasCounter := !c.Deny && !c.Unlimited || c.OffersCredits()
 		isDuplicate := hasCounter && seen[c.Key]
 		if c.Own == nil && !isDuplicate {
 			c.Cost = 0
 			c.Slot = 0
 			all = append(all, Account{rules: rules, charge: c})
 			seen[c.Key] = true
+			if c.OffersCredits() {
+				e.deductRealCredits(now, &c.Credits)
+				all = append(all, Account{rules: rules, charge: c.OnCredits()})
+			}
 		}
 	}
 	return all
@@ -90,7 +95,7 @@ func (e *core) AccountsAt(now limit.Instant, req *request.Request) (all []Accoun
 		return nil, false, false
 	}
 	matched, _ := s.matcher.Match(domain, s.rules.Seed, req, nil)
-	return accountsOf(s.rules, matched), true, s.matcher.WithoutTable > 0
+	return e.accountsOf(now, s.rules, matched), true, s.matcher.WithoutTable > 0
 }
 
 // FetchSlots asks the owner how many slots an account has in use. The result is Done, also for an account without
@@ -123,7 +128,8 @@ func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.
 // fetch that too: see record.Node.Fetch.
 func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	c := e.chargeOfAccount(now, a)
-	b := request.Balance{Quota: c.Quota, Descriptor: c.Descriptor, Deny: c.Deny, Unlimited: c.Unlimited}
+	b := request.Balance{Quota: c.Quota, Descriptor: c.Descriptor, Unlimited: c.Unlimited}
+	b.Deny = c.Deny && !c.OffersCredits() // with a quota of 0, the credits decide
 	if c.Deny || c.Unlimited {
 		return b
 	}
@@ -150,7 +156,9 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	b.Used = of.Used
 	b.Held = of.Held
 	b.Left = of.Remaining
-	if of.ResetAfter > 0 && !c.Quota.InFlight {
+	if c.Quota.Credits {
+		b.Left = min(b.Left, c.Quota.Burst) // no rule has the number 0
+	} else if of.ResetAfter > 0 && !c.Quota.InFlight {
 		b.ResetAt = now.Add(of.ResetAfter)
 	}
 	return b

@@ -117,6 +117,9 @@ func (e *core) match(now limit.Instant, req *request.Request, ans *request.Answe
 	if conflicts.exist() || s.stage != nil {
 		s.addShadowRefusals(conflicts)
 	}
+	if s.rules.Credits {
+		e.prepareCredits(now, s)
+	}
 	if s.stage != nil || req.Usage != nil {
 		s.refuseUnpriced(req)
 	}
@@ -211,9 +214,8 @@ func (e *core) decide(now limit.Instant, s *scratch, allowed bool, ans *request.
 	return false
 }
 
-// Try is a dry run: it fills in ans as Decide does, but charges and counts nothing. For each of ans.Applied, it returns the
-// node that alone knows the exact count, or "" if there is none or it is unknown.
-func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
+// Try is a dry run: it fills in ans as Decide does, but charges and counts nothing. It returns an Insight for each of ans.Applied.
+func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Answer) (insights []request.Insight) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
 	s.isDryRun = true
@@ -226,9 +228,9 @@ func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Ans
 	}
 	s.answer(allowed, ans)
 	for i := range s.matched {
-		owners = append(owners, e.backends.ownerOf(s.rules, &s.matched[i]))
+		insights = append(insights, e.insightOf(now, s, i, &ans.Applied[i]))
 	}
-	return owners
+	return insights
 }
 
 // peek reports whether a request would be admitted, and notes each limit's decision in s.results. It charges nothing.

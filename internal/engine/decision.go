@@ -94,6 +94,10 @@ type matchResult struct {
 	tokens      limit.Amount
 	reading     decide.Reading
 	banLeft     limit.Span // how much longer the client is banned
+
+	// See credits.go.
+	needsCredits bool           // a look at the quota has found no room
+	ofQuota      decide.Reading // of the quota that has denied, if the credits are the payer
 }
 
 // isCharged reports whether the limit of match m keeps its charge. admitted is the outcome of the whole request. A denial

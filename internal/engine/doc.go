@@ -41,6 +41,10 @@
 // has denied it, or at once if it has several shared limits with queues. If another request takes its tokens after its turn, it
 // may wait again.
 //
+// # Credits
+//
+// If Alice's monthly quota has no room, its backend turns to her prepaid credits, see credits.go.
+//
 // # Reservations
 //
 // Reserve decides a request whose cost or end is not known yet. The Reservation then has any of these kinds of hold:

@@ -39,6 +39,9 @@ func (s *scratch) pauseMatches() {
 // any case. The last known level then says whether the client is within its limit. It returns the Waiter for the charge.
 func (b exactBackend) countWithoutOwner(now limit.Instant, x *exactCharge, w lease.Waiter) lease.Waiter {
 	look := x.Charge
+	if x.exempt {
+		look.Cost = 0
+	}
 	b.lease.Look(now, &look)
 	x.OnUnreachable = lease.Deny
 	if look.Outcome == lease.Admitted {

@@ -126,7 +126,7 @@ func (s *scratch) refuseUnpriced(req *request.Request) {
 // setRefusal replaces the matches of a limit by a refusal. It does nothing if why is nil.
 func (s *scratch) setRefusal(l *policy.CompiledLimit, why *request.Refusal) {
 	if why != nil {
-		s.matched = slices.DeleteFunc(s.matched, func(m match.Charge) bool { return m.Limit == l.ID })
+		s.matched = slices.DeleteFunc(s.matched, func(m match.Charge) bool { return m.MatchedLimit() == l.ID })
 		s.matched = append(s.matched, match.Refused(l, why))
 	}
 }
@@ -146,7 +146,7 @@ func (s *scratch) fitHolds() {
 	for _, shadow := range []bool{true, false} {
 		for i := 1; i < len(s.matched); i++ {
 			m := &s.matched[i]
-			isFurtherKey := m.Limit == s.matched[i-1].Limit && m.Descriptor == s.matched[i-1].Descriptor
+			isFurtherKey := m.MatchedLimit() == s.matched[i-1].MatchedLimit() && m.Descriptor == s.matched[i-1].Descriptor
 			if !isFurtherKey || m.Quota.Shadow != shadow || !s.mayHold(m) {
 				continue
 			}

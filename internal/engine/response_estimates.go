@@ -22,18 +22,26 @@ func (e *core) estimateResponseCosts(now limit.Instant, s *scratch, req *request
 	for i := range s.matched {
 		if m := &s.matched[i]; s.awaitsResponse(m) {
 			estimates = true
-			m.Cost = e.estimate(s, m, req)
-			if m.Cost == 1 {
-				continue
+			m.Cost = e.cappedEstimate(now, s, m, req, r)
+			if m.HasCredits() {
+				credits := m.OnCredits()
+				m.Credits.Estimate = e.cappedEstimate(now, s, &credits, req, r)
 			}
-			left := max(1, e.backends.tokensLeft(now, s.rules, m))
-			if left < m.Cost && s.hasOwnEstimate(m, req) && s.rules.Kinds[m.Meter] == ruleset.Exact {
-				left = r.lastTokens(m.Key, s.rules.ParamsFor(m), left)
-			}
-			m.Cost = min(m.Cost, left)
 		}
 	}
 	return estimates
+}
+
+func (e *core) cappedEstimate(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, r *Reservation) limit.Amount {
+	estimate := e.estimate(s, m, req)
+	if estimate == 1 {
+		return 1
+	}
+	left := max(1, e.backends.tokensLeft(now, s.rules, m))
+	if left < estimate && s.hasOwnEstimate(m, req) && s.rules.Kinds[m.Meter] == ruleset.Exact {
+		left = r.lastTokens(m.Key, s.rules.ParamsFor(m), left)
+	}
+	return min(estimate, left)
 }
 
 // estimate returns the tokens to reserve for a response cost, at least 1. That is the cost of the usage that a request to a
@@ -45,7 +53,7 @@ func (e *core) estimate(s *scratch, m *match.Charge, req *request.Request) limit
 	case usage == nil && hasQueue(s, m):
 		return e.estimateInQueue(m, req, s.stage)
 	case usage == nil:
-		return max(e.costs.Of(m.Limit), s.statedCost(m, req))
+		return max(e.costs.Or(m.Limit, e.costs.Of(m.MatchedLimit())), s.statedCost(m, req))
 	}
 	estimate := max(1, min(s.formulaOf(m).Expected(req, usage), m.Quota.Burst))
 	if s.stage != nil && s.stage.Unbounded && hasQueue(s, m) {
@@ -92,8 +100,11 @@ func (s *scratch) formulaOf(m *match.Charge) costs.Formula {
 	return costs.Formula{Limit: s.limitOf(m), Descriptor: m.Descriptor}
 }
 
-// limitOf returns the limit of a match that comes from a policy.
+// limitOf returns the limit of a match that comes from a policy. That is the quota, even if its credits pay.
 func (s *scratch) limitOf(m *match.Charge) *policy.CompiledLimit {
+	if m.Credits.From != nil {
+		return m.Credits.From.Of
+	}
 	return s.domain.Limits[slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })]
 }
 

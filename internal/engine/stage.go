@@ -117,11 +117,15 @@ func (e *core) inStage(now limit.Instant, s *scratch, st *Stage, m *match.Charge
 // left, so that a client without any neither waits nor sends its body. Checking every request in that way would lease single
 // tokens to all nodes, and each of those could admit a request beyond the budget.
 func (e *core) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
-	l := s.rules.Snapshot.BodyReaders[m.Limit]
+	l := s.rules.Snapshot.BodyReaders[m.MatchedLimit()]
 	switch {
 	case l == nil, m.Doubt.Refuses():
 	case st.Stored && l.Needs.Usage != "" && !l.Reads.Response && s.awaitsResponse(m):
-		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, charge: s.chargeOf(m)})
+		st.Skipped = append(st.Skipped, ResponseHold{LimitID: m.Limit, Limit: limitFor(l, m), Descriptor: m.Descriptor, charge: s.chargeOf(m)})
+		if m.HasCredits() { // they may have paid for the response that this request reads
+			credits := m.OnCredits()
+			st.Skipped = append(st.Skipped, ResponseHold{LimitID: credits.Limit, Limit: l, Descriptor: m.Descriptor, charge: s.chargeOf(&credits)})
+		}
 		if !m.Unlimited && s.rules.BillRule(m) != nil {
 			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, charge: billCharge(m)})
 		}
@@ -137,7 +141,7 @@ func (e *core) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge
 			return true
 		}
 		m.Awaited = false
-		return !l.OnlyCounts() && e.backends.tokensLeft(now, s.rules, m) <= 0
+		return !l.OnlyCounts() && e.backends.tokensLeft(now, s.rules, m) <= 0 && e.backends.creditsLeft(now, s, m) <= 0
 	}
 	return true
 }
@@ -150,6 +154,7 @@ func (st *Stage) inSecond(s *scratch, m *match.Charge) bool {
 	for i := range st.first.paid {
 		paid := &st.first.paid[i]
 		sameCounter := paid.Limit == m.Limit && paid.Key == m.Key && paid.Quota.Requests == m.Quota.Requests
+		sameCounter = sameCounter || paid.PaysFor != nil && m.OffersCredits() && paid.Key == m.Credits.Key
 		if !sameCounter || (m.Awaited && !paid.Awaited) {
 			continue
 		}
@@ -158,7 +163,7 @@ func (st *Stage) inSecond(s *scratch, m *match.Charge) bool {
 			return false
 		}
 	}
-	isLater := slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
+	isLater := slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.MatchedLimit() })
 	return isLater || m.Doubt.Refuses() && st.first.revises(m.Limit)
 }
 

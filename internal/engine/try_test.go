@@ -126,8 +126,8 @@ func TestTryNamesAnOwnerOnlyForAClientWithACounter(t *testing.T) {
 	e := standalone(t, l)
 	for name, want := range map[string]limit.NodeID{"ordinary": "node", "unlimited": "", "denied": ""} {
 		var ans request.Answer
-		if got := e.Inspector().Try(start, client(name), &ans); len(got) != 1 || got[0] != want {
-			t.Errorf("the %s client has the owners %q, want only %q", name, got, want)
+		if got := e.Inspector().Try(start, client(name), &ans); len(got) != 1 || got[0].Owner != want {
+			t.Errorf("the %s client has the insights %+v, want only %q", name, got, want)
 		}
 	}
 }

@@ -180,6 +180,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	out.From = c.compileFrom(f, field, out, l, l.Rate.From, out.Meter)
 	out.dependsOnRequest = out.From != nil
 	c.overrides(f, field, out, p, l)
+	c.compileCredits(f, field, out, p, l)
 	checkWait(f, field, out, written)
 	c.noteTable(out, p, l, countingReadsRow)
 	out.oneRate = out.overrides == nil && out.From == nil && out.Table == nil
@@ -198,6 +199,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		out.warnings = &warnings
 		c.snapshot.warned = append(c.snapshot.warned, out)
 	}
+	c.finishCredits(out)
 	return out
 }
 

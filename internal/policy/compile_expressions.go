@@ -70,7 +70,7 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 		f.add(field+".onInvalidCost", "the cost converts no header, cookie or parameter to a number, and reads no field of the body: remove onInvalidCost")
 	}
 	if reads.Period {
-		f.add(field+".cost", "only rate.from.requests can read period.start: move the comparison there")
+		f.add(field+".cost", "only rate.from.requests and credits.bought can read period.start: move the comparison there")
 	}
 	if !reads.AfterResponse() {
 		out.Cost = e

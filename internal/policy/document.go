@@ -136,7 +136,15 @@ type Limit struct {
 	// NotifyAt has percentages of a client's quota.
 	NotifyAt []int32 `json:"notifyAt,omitempty"`
 
+	Credits *Credits `json:"credits,omitempty"`
+
 	Overrides []Override `json:"overrides,omitempty"`
+}
+
+// Credits are prepaid tokens, see credits.go. Both fields are expressions, and Pack may be empty.
+type Credits struct {
+	Bought string `json:"bought"`
+	Pack   string `json:"pack,omitempty"`
 }
 
 // Rate is a number of tokens per period.

@@ -161,11 +161,7 @@ func (c *compiler) compileFrom(f *faults, field string, out *CompiledLimit, l *L
 	}
 	field += ".rate.from"
 	checkPeriods(f, field, l, &m.Params)
-	if c.snapshot.recent == nil {
-		c.snapshot.recent = new(recentTerms)
-	}
-	from := &From{Rule: record.NewRule(m.Limit, m.Variant, m.Params, m.Sharing == Exact), quota: m.Quota, recent: c.snapshot.recent}
-	from.Rule.PerClient = true
+	from := c.newFrom(m.Limit, m)
 	from.Requests = c.compileNumber(f, field+".requests", out, source.Requests)
 	from.StartDay = c.compileNumber(f, field+".startDay", out, source.StartDay)
 	switch {
@@ -179,6 +175,16 @@ func (c *compiler) compileFrom(f *faults, field string, out *CompiledLimit, l *L
 		from.periods = new([maxStartDay]atomic.Pointer[period])
 	}
 	m.From = from
+	return from
+}
+
+// newFrom returns a From without expressions, for the rate of a meter and the limit with an ID.
+func (c *compiler) newFrom(id uint64, m *Meter) *From {
+	if c.snapshot.recent == nil {
+		c.snapshot.recent = new(recentTerms)
+	}
+	from := &From{Rule: record.NewRule(id, m.Variant, m.Params, m.Sharing == Exact), quota: m.Quota, recent: c.snapshot.recent}
+	from.Rule.PerClient = true
 	return from
 }
 

@@ -37,7 +37,7 @@ func (s *Snapshot) Records() map[uint64]Records {
 	return all
 }
 
-// Records is Snapshot.Records for one policy, in the order of its limits. It returns the errors of Measure.
+// Records is Snapshot.Records for one policy, in the order of its CountedLimits. It returns the errors of Measure.
 func (m *Measurer) Records(p *Policy) ([]Records, error) {
 	records, _, err := m.Describe(p)
 	return records, err
@@ -53,8 +53,8 @@ func (m *Measurer) Describe(p *Policy) (records []Records, counting []Counting, 
 	}
 	recordsByID := c.snapshot.Records()
 	countingByID := c.snapshot.counting()
-	for i := range p.Limits {
-		id := LimitID(p, &p.Limits[i])
+	for _, l := range p.CountedLimits() {
+		id := LimitID(p, &l)
 		records = append(records, recordsByID[id])
 		counting = append(counting, countingByID[id])
 	}
@@ -70,6 +70,8 @@ func (m *Meter) records() Records {
 		return Records{Reason: "it has algorithm FairShare"}
 	case m.Sharing == Local:
 		return Records{Reason: "it has sharing Local"}
+	case m.Quota.Credits:
+		return Records{true, "credits never renew"}
 	case m.Ban > 0:
 		return Records{true, "it has a ban"}
 	case !record.Covers(&m.Params), m.Shadow != nil && !record.Covers(&m.Shadow.Params):

@@ -65,7 +65,7 @@ type Size struct {
 	// Memory is an upper bound on the bytes of the policy in an enforcer, without its counters.
 	Memory int64
 
-	// Rates counts the limits, and the overrides with a rate or share for a pattern. Each can have many clients, and then
+	// Rates counts the limits, their credits, and the overrides with a rate or share for a pattern. Each can have many clients, and then
 	// takes kilobytes for its statistics and metrics.
 	Rates int64
 
@@ -154,6 +154,10 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		s.Memory += tableBytes + l.Table.Key.Size().Memory
 	}
 	s.Rates++
+	if l.Credits != nil {
+		s.Memory += limitBytes + fromBytes
+		s.Rates++
+	}
 	for _, at := range l.overrides.compared() {
 		if e := l.overrides.all[at].exception; !e.Deny && !e.Unlimited {
 			s.Rates++
@@ -259,6 +263,10 @@ func (l *CompiledLimit) rateExpressions(yield func(field, sized) bool) {
 		}
 	}
 	yieldFrom("", l.From)
+	if c := l.Credits; c != nil {
+		more = more && yield(field{"credits.bought", -1}, c.Bought)
+		more = more && (c.Pack == nil || yield(field{"credits.pack", -1}, c.Pack))
+	}
 	for at := range l.overrides.list() {
 		o := &l.overrides.all[at]
 		prefix := fmt.Sprintf("overrides[%d].", at)

@@ -31,6 +31,9 @@ type Snapshot struct {
 	// BodyReaders has the limits that read the body of a request, by Meter.Limit.
 	BodyReaders map[uint64]*CompiledLimit
 
+	// Credits has those of all limits.
+	Credits []*CompiledCredits
+
 	// Thresholds has the sorted NotifyAt of the limits that have one, by Meter.Limit.
 	Thresholds map[uint64][]int32
 
@@ -59,7 +62,7 @@ func (s *Snapshot) Domain(name string) *Domain {
 // Name identifies a limit.
 type Name struct{ Namespace, Policy, Limit string }
 
-// Limit returns a limit by its name, or nil if it does not exist.
+// Limit returns a limit by its name, or nil if it does not exist. It also finds the limits that count credits.
 func (s *Snapshot) Limit(n Name) *CompiledLimit {
 	for i := range s.Document.Policies {
 		p := &s.Document.Policies[i]
@@ -67,8 +70,12 @@ func (s *Snapshot) Limit(n Name) *CompiledLimit {
 			continue
 		}
 		for _, l := range s.domains[p.Domain].Limits {
-			if l.Quota.Namespace == n.Namespace && l.Quota.Policy == n.Policy && l.Quota.Limit == n.Limit {
+			switch {
+			case l.Quota.Namespace != n.Namespace || l.Quota.Policy != n.Policy:
+			case l.Quota.Limit == n.Limit:
 				return l
+			case l.Credits != nil && l.Credits.Limit.Quota.Name() == n.Limit:
+				return l.Credits.Limit
 			}
 		}
 	}
@@ -243,6 +250,9 @@ type CompiledLimit struct {
 	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
 	From  *From
 	Table *TableUse
+
+	// Credits is nil unless the limit has credits, or counts them.
+	Credits *CompiledCredits
 
 	// Slot identifies a request in flight. It is nil for limits without it. A request may lack what
 	// it reads.

@@ -131,6 +131,9 @@ type Verdict struct {
 	// counter did not answer, or a table is full. The client may well have quota left.
 	Unavailable bool
 
+	// Shortfall says why the client's credits have not paid for a denied request.
+	Shortfall Shortfall
+
 	// Remaining is the number of tokens left, never negative. It is limit.MaxAmount if the
 	// client is unlimited.
 	Remaining limit.Amount
@@ -186,6 +189,10 @@ type Quota struct {
 
 	// ReadsUsage means that the cost of the limit reads usage.*, so it counts the tokens of a model or their price.
 	ReadsUsage bool
+
+	// Credits means that this describes the prepaid credits of the limit. Requests and Burst are what the client has bought,
+	// and Calendar is "Never".
+	Credits bool
 
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool

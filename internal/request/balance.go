@@ -20,7 +20,7 @@ type Balance struct {
 	// FairShare, a client has no fixed quota, and Used is 0.
 	Used, Held, Left limit.Amount
 
-	// ResetAt is when the client has its whole quota again. It is 0 if it has that now, and for slots.
+	// ResetAt is when the client has its whole quota again. It is 0 if it has that now, and for slots and credits.
 	ResetAt limit.Instant
 
 	// Approximate means that the limit has no usage records. The figures are then what one enforcer knows,

@@ -50,6 +50,9 @@ type Files struct {
 	// Set it before the first Load.
 	Standalone bool
 
+	// LacksStorage is that of assemble.Input. Set it before the first Load.
+	LacksStorage bool
+
 	path   string
 	pool   string
 	parser parser
@@ -167,6 +170,7 @@ func (f *Files) assemble(policies []located) (*policy.Document, error) {
 		f.compiled = assemble.NewCache()
 	}
 	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document, Paused: f.paused(), Cache: f.compiled}
+	in.LacksStorage = f.LacksStorage
 	a := assembleLocated(in, policies)
 	if a.invalid != nil {
 		return nil, errors.Join(a.invalid, a.overBudget)

@@ -42,6 +42,7 @@ func model(think func()) http.HandlerFunc {
 // tryHabits runs the tests that are written in the languages of the packages.
 func (p project) tryHabits(t *testing.T, url string) {
 	env := []string{"SLUICE_URL=" + url, "VENDOR_URL=" + serve(t, model(func() {})), "NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1"}
+	env = append(env, "PREPAID_URL=http://"+startPrepaid(t).Addresses().HTTP)
 	p.start(t, env, python, "habits.py").succeeds()
 	p.start(t, env, "node", "habits.js").succeeds()
 }

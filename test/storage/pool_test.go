@@ -67,6 +67,7 @@ type pool struct {
 type store struct {
 	volumes   bool
 	url, name string // of the database, and of the pool in it
+	table     string // a file with the rows of the table "customers", or ""
 }
 
 // start starts a pool with some limits and with volumes. Its enforcers are of an earlier commit, unless that is "".
@@ -105,6 +106,9 @@ func (p *pool) setFlags(e *program.Enforcer) {
 	e.Flags = []string{"--policies", p.policyFile()}
 	if p.store.volumes {
 		e.Flags = append(e.Flags, "--storage", filepath.Join(p.stage.Dir, e.Name))
+	}
+	if p.store.table != "" {
+		e.Flags = append(e.Flags, "--table", "customers="+p.store.table)
 	}
 	if p.store.url != "" {
 		e.Flags = append(e.Flags, "--postgres-url", p.store.url, "--postgres-pool", p.store.name)

@@ -1854,7 +1854,8 @@ func (x *BalanceRequest) GetRequest() *Request {
 	return nil
 }
 
-// BalanceResponse has a balance for each counter that the request would charge.
+// BalanceResponse has a balance for each counter that the request would charge. The credits of a limit follow it, as
+// policy/limit.credits, with the purchases as the burst.
 type BalanceResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Balances      []*Balance             `protobuf:"bytes,1,rep,name=balances,proto3" json:"balances,omitempty"`
@@ -1909,7 +1910,7 @@ type Balance struct {
 	Used            int64   `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"` // without open holds; with a debt, it is above the burst
 	Held            int64   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"` // by reservations that are neither settled nor expired
 	Left            int64   `protobuf:"varint,6,opt,name=left,proto3" json:"left,omitempty"`
-	// When the client has its whole quota again. It is absent if it has that now, and for slots.
+	// When the client has its whole quota again. It is absent if it has that now, and for slots and credits.
 	ResetAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reset_at,json=resetAt,proto3" json:"reset_at,omitempty"`
 	// The limit has no usage records, so this is only what one enforcer knows. Used then includes the
 	// holds. Otherwise all enforcers give the same answer.

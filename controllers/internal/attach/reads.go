@@ -131,6 +131,9 @@ func readsOf(l *v1alpha1.Limit, table *expression.Table) limitReads {
 	if l.Cost != nil {
 		numbers = append(numbers, *l.Cost)
 	}
+	if l.Credits != nil { // its pack reads only the row, like the key
+		numbers = append(numbers, l.Credits.Bought)
+	}
 	for i := range l.Overrides {
 		o := &l.Overrides[i]
 		conditions = append(conditions, o.When...)

@@ -140,6 +140,9 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 	for i := range limits {
 		l := &limits[i]
 		size += limitBytes + len(ptr.Deref(l.Cost, "")) + len(l.Rate.From.Requests) + len(l.Rate.From.StartDay)
+		if c := l.Credits; c != nil {
+			size += 2*textBytes + len(c.Bought) + len(c.Pack)
+		}
 		if l.InFlight != nil {
 			size += len(ptr.Deref(l.InFlight.Slot, ""))
 		}

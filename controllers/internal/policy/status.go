@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/observe"
 	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/internal/policy/assemble"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // policyFacts is the input of policyStatus, besides the policy.
@@ -211,10 +213,9 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 	}
 	var admitted, limited, wouldDeny int64
 	hasTrial := false
-	for i := range policy.Spec.Limits {
-		l := &policy.Spec.Limits[i]
-		status.Limits = append(status.Limits, f.withEndpoints(f.withRecords(f.usageOf(l.Name, shown.Limits))))
-		calls := f.measured(l.Name)
+	for name, l := range countedLimits(policy) {
+		status.Limits = append(status.Limits, f.withEndpoints(f.withRecords(f.usageOf(name, shown.Limits))))
+		calls := f.measured(name)
 		switch {
 		case f.defaults.ModeOf(l) == v1alpha1.ModeShadow:
 			hasTrial = true
@@ -238,6 +239,18 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 	status.LimitedPerSecond = latest(&limited, shown.LimitedPerSecond)
 	if hasTrial {
 		status.WouldDenyPerSecond = latest(&wouldDeny, shown.WouldDenyPerSecond)
+	}
+}
+
+// countedLimits yields each limit with its name, and a limit with credits once more with theirs.
+func countedLimits(policy *v1alpha1.RateLimitPolicy) iter.Seq2[string, *v1alpha1.Limit] {
+	return func(yield func(string, *v1alpha1.Limit) bool) {
+		for i := range policy.Spec.Limits {
+			l := &policy.Spec.Limits[i]
+			if !yield(l.Name, l) || l.Credits != nil && !yield(l.Name+request.CreditsSuffix, l) {
+				return
+			}
+		}
 	}
 }
 

@@ -262,6 +262,18 @@ func TestAPolicyWithoutTrialWouldDenyNothing(t *testing.T) {
 	}
 }
 
+func TestCreditsHaveAnEntryOfTheirOwn(t *testing.T) {
+	policy := fixture.PolicyAt(4)
+	policy.Spec.Limits = policy.Spec.Limits[:1]
+	policy.Spec.Limits[0].Credits = &v1alpha1.Credits{Bought: "int(row['bought'])"}
+	usage := observe.PolicyUsage{busyLimit, {Name: "per-client.credits", ActiveKeys: 2, Admitted: 10, AdmittedCalls: 10}}
+	s := policyStatus(policy, policyFacts{pool: fixture.DefaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4), Usage: usage}, fixture.Day)
+	want := v1alpha1.LimitStatus{Name: "per-client.credits", ActiveKeys: 2, AdmittedPerSecond: 10, OverAdmission: "0.0%"}
+	if len(s.Limits) != 2 || !cmp.Equal(s.Limits[1], want) || *s.AdmittedPerSecond != 59 {
+		t.Errorf("the limits are %+v, and %d calls a second are admitted; want %+v, and 59", s.Limits, *s.AdmittedPerSecond, want)
+	}
+}
+
 // Flux and Argo CD read a status by the rules of kstatus.
 func TestPolicyStatusFollowsKstatus(t *testing.T) {
 	programmed := policyFacts{pool: fixture.DefaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4)}

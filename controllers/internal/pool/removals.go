@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/observe"
 	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 const (
@@ -86,7 +88,9 @@ func (r *removals) compare(now time.Time, before, after *policy.Document, usage 
 			continue
 		}
 		q.Until = metav1.NewTime(now.Add(lasts)).Rfc3339Copy()
-		isUsed := func(u observe.LimitUsage) bool { return u.Name == l.Name && u.ActiveKeys > 0 }
+		isUsed := func(u observe.LimitUsage) bool {
+			return strings.TrimSuffix(u.Name, request.CreditsSuffix) == l.Name && u.ActiveKeys > 0
+		}
 		if usage == nil || slices.ContainsFunc(usage[types.UID(p.UID)], isUsed) {
 			gone = append(gone, q)
 		}

@@ -27,8 +27,9 @@ func (known RecordsByVersion) Update(document *policy.Document, versions observe
 		limits, ok := known[version]
 		if !ok {
 			all, counting, _ := measurer.Describe(p) // after an error, the status says nothing about records
+			counted := p.CountedLimits()
 			for j, r := range all {
-				limits = append(limits, LimitRecords{p.Limits[j].Name, counting[j], r})
+				limits = append(limits, LimitRecords{counted[j].Name, counting[j], r})
 			}
 		}
 		next[version] = limits

@@ -41,6 +41,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	}
 	l := &loader.Loader{Engine: m.engine.Driver(), Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
 	l.Tables = m.tables
+	l.LacksStorage = o.Storage == "" && !o.Postgres.on()
 	m.policyFiles = l.FileVersions
 	m.limitsLoader = l
 	m.hostsGuests = !o.PoliciesFromPeers

@@ -73,6 +73,9 @@ type Finding struct {
 	RateFrom policy.RateFrom `json:"rateFrom,omitzero"`
 	Failures []Failure       `json:"failures,omitempty"`
 
+	// Credits is nil unless the limit offers the client credits.
+	Credits *Credits `json:"credits,omitempty"`
+
 	// NotifyAt is the field of the limit.
 	NotifyAt []int32 `json:"notifyAt,omitempty"`
 
@@ -163,6 +166,13 @@ type Row struct {
 	TableMissing bool `json:"tableMissing,omitempty"`
 }
 
+// Credits describes the prepaid tokens of a client. Bought is the value of Expression.
+type Credits struct {
+	Expression string `json:"expression"`
+	Bought     int64  `json:"bought"`
+	Pack       *Part  `json:"pack,omitempty"`
+}
+
 // Failure is an expression without a valid value.
 type Failure struct {
 	Expression string `json:"expression"`
@@ -247,6 +257,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		if f.Slot != nil {
 			out.Slot = &Part{f.Slot.Source, f.Slot.Value, text(f.Slot.Err)}
 		}
+		out.Credits = creditsOf(f)
 		if f.Limit.Cost != nil {
 			out.CostFrom = f.Limit.Cost.Source()
 		}
@@ -258,6 +269,17 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		if f.Override >= 0 {
 			out.Override = &Override{f.Override, f.Patterns, f.Limit.Exception(f.Override).Deny, c.Unlimited, f.OverrideWhen}
 		}
+	}
+	return out
+}
+
+func creditsOf(f *match.Finding) *Credits {
+	if !f.Charge.OffersCredits() {
+		return nil
+	}
+	out := &Credits{Expression: f.Limit.Credits.Bought.Source(), Bought: int64(f.Charge.Credits.Bought())}
+	if f.Pack != nil {
+		out.Pack = &Part{f.Pack.Source, f.Pack.Value, text(f.Pack.Err)}
 	}
 	return out
 }

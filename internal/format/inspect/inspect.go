@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/requestjson"
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/request"
 )
 
@@ -68,12 +69,12 @@ type Name struct {
 // String returns namespace/policy/limit.
 func (n Name) String() string { return n.Namespace + "/" + n.Policy + "/" + n.Limit }
 
-func nameOf(q *request.Quota) Name { return Name{q.Namespace, q.Policy, q.Limit} }
+func nameOf(q *request.Quota) Name { return Name{q.Namespace, q.Policy, q.Name()} }
 
 // Rate is how much a limit grants.
 type Rate struct {
 	Requests int64  `json:"requests"`
-	Per      string `json:"per"` // a duration, or Day, Week, Month or Year
+	Per      string `json:"per"` // a duration, or Day, Week, Month or Year; Never for credits
 	Burst    int64  `json:"burst"`
 
 	// InFlight means that Requests is a number of requests in flight, and Per their timeout.
@@ -88,6 +89,9 @@ func (r Rate) String() string {
 	if r.FairShare {
 		r.FairShare = false
 		return "a share of " + r.String()
+	}
+	if r.Per == decide.Never.String() {
+		return fmt.Sprintf("%d prepaid credits", r.Requests)
 	}
 	if r.InFlight {
 		return fmt.Sprintf("%d in flight, for at most %s", r.Requests, r.Per)
@@ -151,18 +155,34 @@ type Verdict struct {
 	Remaining  *int64 `json:"remaining,omitempty"`
 	ResetAfter string `json:"resetAfter,omitempty"`
 	RetryAfter string `json:"retryAfter,omitempty"`
+
+	// Credits is nil unless the limit offers the client credits. Denied then means that neither they nor the quota have room.
+	// Only Try sets it.
+	Credits *CreditsVerdict `json:"credits,omitempty"`
 }
 
-// Try returns the answer that the function try gives to r. That function also returns the owner
-// of each applying limit's count, or "". An error means that the request is invalid or that its
+// CreditsVerdict says whether the credits of a limit would pay for a request.
+type CreditsVerdict struct {
+	Bought int64 `json:"bought"`
+	Left   int64 `json:"left"` // before the request
+
+	// Needed means that the quota has no room for the request, and Enough that the credits have.
+	Needed bool `json:"needed"`
+	Enough bool `json:"enough"`
+
+	KeptBy string `json:"keptBy,omitempty"`
+}
+
+// Try returns the answer that the function try gives to r. That function also returns an
+// Insight for each limit that applies. An error means that the request is invalid or that its
 // domain has no policy.
-func Try(try func(*request.Request, *request.Answer) []limit.NodeID, r *Request) (*Answer, error) {
+func Try(try func(*request.Request, *request.Answer) []request.Insight, r *Request) (*Answer, error) {
 	req, err := r.request()
 	if err != nil {
 		return nil, err
 	}
 	var ans request.Answer
-	owners := try(req, &ans)
+	insights := try(req, &ans)
 	if !ans.KnownDomain {
 		return nil, noDomain(r.Domain)
 	}
@@ -176,7 +196,10 @@ func Try(try func(*request.Request, *request.Answer) []limit.NodeID, r *Request)
 	}
 	for i := range ans.Applied {
 		v := verdictOf(&ans.Applied[i])
-		v.KeptBy = string(owners[i])
+		v.KeptBy = string(insights[i].Owner)
+		if c := insights[i].Credits; c != nil {
+			v.Credits = &CreditsVerdict{Bought: int64(c.Bought), Left: int64(c.Left), Needed: c.Needed, Enough: c.Enough, KeptBy: string(c.Owner)}
+		}
 		out.Limits = append(out.Limits, v)
 	}
 	return out, nil

@@ -54,6 +54,10 @@ type Counter struct {
 	// Balance is nil for an override.
 	Balance *Balance `json:"balance,omitempty"`
 
+	// Credits is the counter of the credits that the client's row gives it, if the limit has any. Pack is set only there.
+	Credits *Counter `json:"credits,omitempty"`
+	Pack    string   `json:"pack,omitempty"`
+
 	// Deny and Unlimited are overrides. With them, the client has no counter.
 	Deny      bool `json:"deny,omitempty"`
 	Unlimited bool `json:"unlimited,omitempty"`
@@ -105,7 +109,7 @@ func (c *Client) unknown(s *policy.Snapshot) error {
 			continue
 		}
 		var names []string
-		for _, l := range p.Limits {
+		for _, l := range p.CountedLimits() {
 			names = append(names, l.Name)
 		}
 		return NotFound(fmt.Sprintf("policy %s has no limit %q: it has %s", p, c.Limit, strings.Join(names, ", ")))
@@ -115,6 +119,9 @@ func (c *Client) unknown(s *policy.Snapshot) error {
 
 // ErrNoCounter means that a client has no counter to reset.
 var ErrNoCounter = errors.New("an override denies or admits all requests of this client, so it has no counter")
+
+// ErrNoRow means that the credits of a client cannot be found.
+const ErrNoRow = NotFound("no row of the table belongs to this client, so it has no credits: write the values of the quota's key, without the pack")
 
 // Counter describes the client's counter.
 func (c *Client) Counter(charge *match.Charge, reading decide.Reading) *Counter {

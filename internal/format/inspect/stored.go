@@ -23,7 +23,7 @@ type Stored struct {
 
 	Tokens  int64     `json:"tokens"`
 	Changed time.Time `json:"changed"`
-	Ends    time.Time `json:"ends"` // without further requests, no token counts then
+	Ends    time.Time `json:"ends"` // without further requests, no token counts then; the year 2262 for credits
 }
 
 // SetLimit sets the fields that identify the limit. The quota is nil if the limit no longer exists.

@@ -140,7 +140,7 @@ func appendVerdict(b []byte, v *request.Verdict) []byte {
 
 // appendName appends the Name of a quota as a part of a JSON string.
 func appendName(b []byte, q *request.Quota) []byte {
-	return appendText(append(appendText(b, q.Policy), '/'), q.Limit)
+	return appendText(append(appendText(b, q.Policy), '/'), q.Name())
 }
 
 // appendText appends s as a part of a JSON string.

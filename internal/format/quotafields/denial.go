@@ -168,6 +168,8 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		return append(b, refundAdvice...)
 	case v.Unavailable:
 		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
+	case v.Shortfall != 0:
+		return appendShortfall(b, v)
 	case v.ExcessiveCost > 0 && show.shows(v.Quota):
 		b = strconv.AppendInt(append(b, " has no room for this request, and never will have: it costs "...), int64(v.ExcessiveCost), 10)
 		return strconv.AppendInt(append(b, ", but the burst is "...), int64(v.Quota.Burst), 10)
@@ -175,4 +177,18 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		return append(b, " has no room for this request, and never will have"...)
 	}
 	return appendWait(append(b, " has no room for this request: retry after "...), WaitSeconds(v))
+}
+
+// appendShortfall explains why credits have not paid. A purchase can change that at any time, so it never says "never".
+func appendShortfall(b []byte, v *request.Verdict) []byte {
+	b = append(b, " has no room for this request, and "...)
+	if v.Shortfall == request.TooFewCredits {
+		b = append(b, "too few credits are left"...)
+	} else {
+		b = append(b, "the credits are used up"...)
+	}
+	if v.RetryAfter == limit.Forever {
+		return b
+	}
+	return appendWait(append(b, ": the quota renews in "...), WaitSeconds(v))
 }

@@ -164,7 +164,7 @@ func RetryAfter(v *request.Verdict) (string, bool) {
 }
 
 // Name returns the name of a limit in fields and bodies: policy/limit.
-func Name(q *request.Quota) string { return q.Policy + "/" + q.Limit }
+func Name(q *request.Quota) string { return q.Policy + "/" + q.Name() }
 
 // FullName returns the name of a limit for operators: NAMESPACE/POLICY/LIMIT, or "override" for that of a descriptor.
 func FullName(q *request.Quota) string {
@@ -178,7 +178,7 @@ func policyItem(q *request.Quota) httpsfv.Item {
 	item := httpsfv.NewItem(Name(q))
 	requests, window := wholeSeconds(q)
 	item.Params.Add("q", int64(min(requests, maxInteger)))
-	if window > 0 && !q.InFlight {
+	if window > 0 && !q.InFlight && !q.Credits {
 		item.Params.Add("w", window)
 	}
 	if q.Burst != requests {

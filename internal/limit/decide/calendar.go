@@ -15,6 +15,9 @@ const (
 	Week
 	Month
 	Year
+
+	// Never has a single period, which does not end. It counts credits, and no policy can name it.
+	Never
 )
 
 // String returns the name of the period, as in a policy.
@@ -28,11 +31,13 @@ func (c Calendar) String() string {
 		return "Month"
 	case Year:
 		return "Year"
+	case Never:
+		return "Never"
 	}
 	return ""
 }
 
-// Nominal returns the usual length of the period: 1, 7, 30 or 365 days.
+// Nominal returns the usual length of the period: 1, 7, 30 or 365 days. For Never, it is ten years: more than any other window.
 func (c Calendar) Nominal() limit.Span {
 	switch c {
 	case Day:
@@ -43,6 +48,8 @@ func (c Calendar) Nominal() limit.Span {
 		return 30 * limit.Day
 	case Year:
 		return 365 * limit.Day
+	case Never:
+		return 10 * 365 * limit.Day
 	}
 	return 0
 }
@@ -66,6 +73,8 @@ const daysBeforeEpoch = 3
 func (c Calendar) number(local limit.Instant, daysLate int) int64 {
 	days := int64(local) / int64(limit.Day)
 	switch c {
+	case Never:
+		return 0
 	case Day:
 		return days
 	case Week:
@@ -86,6 +95,11 @@ func (c Calendar) number(local limit.Instant, daysLate int) int64 {
 func (c Calendar) start(number int64, daysLate int) limit.Instant {
 	const lastDay = int64(limit.Never) / int64(limit.Day)
 	switch c {
+	case Never:
+		if number > 0 {
+			return limit.Never
+		}
+		return 0
 	case Day, Week:
 		days := number
 		if c == Week {

@@ -118,7 +118,7 @@ func CalendarWindow(requests limit.Amount, c Calendar) (Params, error) {
 	if err := checkRate(requests, MaxFixedRequests, limit.Day); err != nil {
 		return Params{}, err
 	}
-	if c < Day || c > Year {
+	if c < Day || c > Never {
 		return Params{}, fmt.Errorf("calendar period %d: use Day, Week, Month or Year", c)
 	}
 	return Params{algorithm: CalendarFixed, calendar: c, requests: uint64(requests), burst: uint64(requests), highest: uint64(requests)}, nil

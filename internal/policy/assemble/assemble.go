@@ -69,6 +69,10 @@ type Input struct {
 	// Database says whether the pool stores its counts in PostgreSQL. It affects only Outcome.Apart.
 	Database bool
 
+	// LacksStorage means that the enforcer keeps its counts only in memory, so no policy may have credits. In a cluster, their
+	// table needs a database anyway.
+	LacksStorage bool
+
 	// Tables says which policies may have spec.table. With nil, all may.
 	Tables *Tables
 
@@ -271,6 +275,10 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 		c.outcome.Reason = v1alpha1.ReasonInvalid
 		c.outcome.Message = explain(err)
 		c.version = c.last
+	} else if why := in.refusesCredits(next); why != "" {
+		c.outcome.Reason = v1alpha1.ReasonInvalid
+		c.outcome.Message = why
+		c.version = c.last
 	} else if why := in.refusesTable(next); why != "" {
 		c.outcome.Reason = v1alpha1.ReasonTableNotAllowed
 		c.outcome.Message = why
@@ -309,7 +317,9 @@ func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
 			all = append(all, field+" "+value)
 		}
 	}
-	hasSharing := func(l v1alpha1.Limit) bool { return l.InFlight == nil && l.Algorithm != v1alpha1.AlgorithmFairShare }
+	hasSharing := func(l v1alpha1.Limit) bool {
+		return l.InFlight == nil && l.Algorithm != v1alpha1.AlgorithmFairShare && l.Credits == nil
+	}
 	add("mode", string(d.Mode), func(l v1alpha1.Limit) bool { return l.Mode == "" })
 	add("sharing", string(d.Sharing), func(l v1alpha1.Limit) bool {
 		return hasSharing(l) && l.Sharing == "" && l.FirstBurst == "" && d.SharingOf(&l) == d.Sharing

@@ -92,6 +92,9 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	if f := l.Formerly; f != nil {
 		out.Formerly = &policy.FormerName{Policy: f.Policy, Limit: f.Limit}
 	}
+	if c := l.Credits; c != nil {
+		out.Credits = &policy.Credits{Bought: string(c.Bought), Pack: string(c.Pack)}
+	}
 	if w := l.Wait; w != nil {
 		out.Wait = &policy.Wait{UpTo: w.UpTo, Requests: ptr.Deref(w.Requests, 0)}
 	}

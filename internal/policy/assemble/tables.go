@@ -38,6 +38,15 @@ func (in *Input) refusesTable(p *policy.Policy) string {
 	return fmt.Sprintf("spec.table: EnforcerPool %s has no memory for the tables of this namespace: add {namespace: %s} to spec.tables of the pool", in.Pool, p.Namespace)
 }
 
+// refusesCredits returns why the pool cannot keep the credits of a policy, or "".
+func (in *Input) refusesCredits(p *policy.Policy) string {
+	at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Credits != nil })
+	if at < 0 || !in.LacksStorage {
+		return ""
+	}
+	return fmt.Sprintf("spec.limits[%d].credits: the enforcer stores no counts, so a restart would refill all credits: give it --storage or --postgres-url", at)
+}
+
 // unnotified returns the Outcome.Unnotified of a policy in force.
 func (in *Input) unnotified(p *policy.Policy) string {
 	if in.Tables == nil || in.Tables.Database {

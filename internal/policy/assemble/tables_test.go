@@ -42,3 +42,21 @@ func TestWithoutADatabaseNotifyAtHasAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestCreditsNeedStorageAndAreExactWhateverThePoolSays(t *testing.T) {
+	p := resource("shop/p", 1, 0, "", "row['org']")
+	p.Spec.Table = &v1alpha1.TableRef{Name: "customers", Key: "jwt['sub']"}
+	l := &p.Spec.Limits[0]
+	l.Algorithm = v1alpha1.AlgorithmFixedWindow
+	l.Rate.Per = "Month"
+	l.Credits = &v1alpha1.Credits{Bought: "int(row['bought'])"}
+	if _, o := only(Input{LacksStorage: true}, p); o.Accepted() || !strings.Contains(o.Message, "spec.limits[0].credits: the enforcer stores no counts") {
+		t.Errorf("without storage: %+v", o)
+	}
+	if _, o := only(Input{}, p); !o.Accepted() {
+		t.Errorf("with storage: %+v", o)
+	}
+	if got := Policy(&p, &v1alpha1.LimitDefaults{Sharing: v1alpha1.SharingLocal}).Limits[0]; got.Sharing != "Exact" || got.Refunds != "Deny" {
+		t.Errorf("the limit has sharing %q and refunds %q, want Exact and Deny", got.Sharing, got.Refunds)
+	}
+}

@@ -42,6 +42,7 @@ type Input struct {
 	table    *Table // of the last expression that read a row
 	found    foundRow
 	keepsRow bool
+	zeros    []string // the columns that are read as 0 if they are empty
 
 	failure  error   // why the value of the current evaluation is wrong, or nil
 	tooEarly bool    // an expression has read the response before its arrival

@@ -81,7 +81,23 @@ func (in *Input) column(name string) string {
 	if f.err != nil {
 		in.fail(f.err)
 	}
-	return f.row.Get(name)
+	value := f.row.Get(name)
+	if value == "" && slices.Contains(in.zeros, name) {
+		return "0"
+	}
+	return value
+}
+
+// EvalEmptyAsZero is like Eval, but a column that the expression converts to a number counts as 0 if it is empty. An expression
+// that handles empty columns by itself keeps its meaning.
+func (e *Int) EvalEmptyAsZero(in *Input) (int64, error) {
+	n, err := e.Eval(in)
+	if err == nil {
+		return n, nil
+	}
+	in.zeros = e.Columns().Numbers
+	defer func() { in.zeros = nil }()
+	return e.Eval(in)
 }
 
 // selectTable makes the expression read the rows of a table. It then also reads what the table's key does.

@@ -34,6 +34,9 @@ type Finding struct {
 	// none. It is nil for other limits.
 	Slot *Value[string]
 
+	// Pack is the value of credits.pack, or nil.
+	Pack *Value[string]
+
 	// Charge is the charge that Match would return, without its Key. It is nil if the limit does
 	// not apply. Its Quota is that of the override, if one matched.
 	Charge *Charge
@@ -45,7 +48,7 @@ type Finding struct {
 	// OverrideWhen has the conditions of that override.
 	OverrideWhen []string
 
-	// Failures are those of the conditions of overrides, and of rate.from.
+	// Failures are those of the conditions of overrides, of rate.from, and of credits.
 	Failures []policy.Failure
 
 	// LacksCost means that a cost from the body has failed. Only Applied sets it.
@@ -219,6 +222,10 @@ func (m *Matcher) describe(f Finding) Finding {
 		m.spent += int64(len(value) / keyBytesPerStep)
 		f.Slot = &Value[string]{l.Slot.Source(), strings.Clone(value), err}
 	}
+	if f.Charge.OffersCredits() && l.Credits.Pack != nil {
+		value, err := l.Credits.Pack.Eval(in)
+		f.Pack = &Value[string]{l.Credits.Pack.Source(), strings.Clone(value), err}
+	}
 	f.Failures = m.failures
 	f.setOverride(m.override)
 	return f
@@ -288,7 +295,7 @@ func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (
 		}
 		if l.DependsOnRequest() && (l.Table == nil || !m.in.Lacks(l.Table.Table)) {
 			m.failures = nil
-			m.selectRate(l, new(Charge))
+			m.complete(l, new(Charge))
 			f.Failures = m.failures
 		}
 		if l.Cost != nil && l.Cost.Reads().JSON && c.Doubt == nil {

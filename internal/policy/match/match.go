@@ -66,6 +66,12 @@ type Charge struct {
 
 	// Doubt is nil unless the content of the request is unclear. With a refusal, Deny is set.
 	Doubt *request.Doubt
+
+	// Credits may pay if this limit has no room, even if Deny is set: the client's quota is then 0.
+	Credits Credits
+
+	// PaysFor is nil unless this is a result of OnCredits. It then describes the quota that had no room.
+	PaysFor *request.Quota
 }
 
 // OwnMeter is the Meter of a Charge for a limit that the caller sent.
@@ -310,6 +316,8 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	c.Unidentified = false
 	c.BillDay = 0
 	c.Doubt = nil
+	c.Credits = Credits{}
+	c.PaysFor = nil
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
@@ -323,7 +331,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	if c.Deny && cost < 0 && formula == nil { // a client must not get past a denial by what it sends
 		m.allowRefund(l, c)
 	}
-	if c.Deny && descriptor == AllDescriptors && !c.Refundable {
+	if c.Deny && descriptor == AllDescriptors && !c.Refundable && !c.OffersCredits() {
 		c.Key = limit.Key{}
 	} else {
 		c.Key = m.keys.hash(l.ID, m.parts)

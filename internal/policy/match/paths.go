@@ -139,6 +139,9 @@ func (c *Charge) tightenTo(other Charge) {
 	if other.Key != (limit.Key{}) { // a denial of the whole request has none
 		other.Key = c.Key
 	}
+	if other.OffersCredits() {
+		other.Credits = c.Credits
+	}
 	other.Doubt = c.Doubt
 	*c = other
 }

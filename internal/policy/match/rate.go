@@ -12,6 +12,9 @@ func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
 		return m.withoutTable(l, c)
 	}
 	m.selectRate(l, c)
+	if l.Credits != nil {
+		m.addCredits(l, c)
+	}
 	return true
 }
 

@@ -154,9 +154,10 @@ func (m *Matcher) noteKey(c *Charge) {
 	}
 }
 
-// isStricter compares the rates of two charges of one limit. Of equal ones, the limit's own rate wins over an override.
+// isStricter compares the rates of two charges of one limit. Of equal ones, that with fewer credits wins, and then the limit's own rate.
 func (c *Charge) isStricter(other *Charge) bool {
-	return cmp.Or(cmp.Compare(c.rate(), other.rate()), cmp.Compare(c.Quota.Burst, other.Quota.Burst), cmp.Compare(c.Meter, other.Meter)) < 0
+	byRate := cmp.Or(cmp.Compare(c.rate(), other.rate()), cmp.Compare(c.Quota.Burst, other.Quota.Burst))
+	return cmp.Or(byRate, cmp.Compare(c.Credits.Bought(), other.Credits.Bought()), cmp.Compare(c.Meter, other.Meter)) < 0
 }
 
 // rate returns the tokens in a nanosecond, or the slots. Deny has the lowest rate, and Unlimited the highest.

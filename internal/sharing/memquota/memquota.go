@@ -106,6 +106,7 @@ type namespace struct {
 type Limit struct {
 	id            uint64
 	size          atomic.Int64
+	pinned        atomic.Bool               // see Pin
 	namespace     atomic.Pointer[namespace] // nil if the limit is deleted
 	tier          atomic.Int64              // see Claim.tier; 0 in a table without tiers
 	below         atomic.Int64              // entries of lower tiers in its namespace, as of the last ranking
@@ -128,6 +129,12 @@ func (l *Limit) NoteLost(now limit.Instant) {
 	l.shortAt.Store(int64(now))
 	l.lost.Add(1)
 }
+
+// Pin marks a limit whose entries the owner of the table does not offer for eviction.
+func (l *Limit) Pin() { l.pinned.Store(true) }
+
+// IsPinned reports whether Pin was called.
+func (l *Limit) IsPinned() bool { return l.pinned.Load() }
 
 // NoteRefused counts a Shortage.Refused.
 func (l *Limit) NoteRefused(now limit.Instant) {

@@ -41,6 +41,8 @@ const (
 // ErrMalformed means that the bytes are not valid entries.
 var ErrMalformed = errors.New("malformed usage record")
 
+var errUnknownZone = errors.New("unknown time zone")
+
 func appendRule(b []byte, r *Rule) []byte {
 	p := &r.Params
 	start := len(b)
@@ -96,6 +98,9 @@ func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 	case checkpoint:
 		appendTime(r.time)
 		words := r.state.Words()
+		if r.rule.unknown {
+			words = r.state.TimedWords()
+		}
 		b = appendUvarints(b, words[:]...)
 	case receipt:
 		b = appendUvarints(b, uint64(r.number))
@@ -223,7 +228,7 @@ func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 		out.time = readTime()
 		state, valid := out.rule.Params.StateOf([3]uint64{r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)})
 		out.details = &details{state: state}
-		r.Require(valid && out.time <= out.since)
+		r.Require((valid || out.rule.unknown) && out.time <= out.since)
 	case receipt:
 		out.number = uint32(r.Uvarint(math.MaxUint32))
 		out.time = readTime()
@@ -274,12 +279,16 @@ func parseRule(code []byte) *Rule {
 	id := r.Uint64()
 	variant := uint16(r.Uvarint(math.MaxUint16))
 	flags := r.Byte()
+	algorithm := decide.Algorithm(flags &^ (exactFlag | alwaysFlag))
+	if algorithm > decide.Strict {
+		return unknownRule(id, code)
+	}
 	requests := limit.Amount(r.Uvarint(maxTokens))
 	per := limit.Span(r.Uvarint(maxTime))
 	burst := limit.Amount(r.Uvarint(maxTokens))
 	p := decide.Params{}
 	err := ErrMalformed
-	switch decide.Algorithm(flags &^ (exactFlag | alwaysFlag)) {
+	switch algorithm {
 	case decide.Bucket:
 		p, err = decide.TokenBucket(requests, per, burst)
 	case decide.Sliding:
@@ -289,10 +298,16 @@ func parseRule(code []byte) *Rule {
 	case decide.Fixed:
 		p, err = decide.FixedWindow(requests, per)
 	case decide.CalendarFixed:
-		p, err = decide.CalendarWindow(requests, decide.Calendar(min(per, math.MaxUint8)))
+		if per > limit.Span(decide.Never) {
+			return unknownRule(id, code)
+		}
+		p, err = decide.CalendarWindow(requests, decide.Calendar(per))
 	}
 	if err == nil && r.Len() > 0 {
 		p, err = readStart(&r, p)
+	}
+	if errors.Is(err, errUnknownZone) {
+		return unknownRule(id, code)
 	}
 	if err != nil || r.Failed() {
 		return nil
@@ -308,7 +323,7 @@ func readStart(r *wire.Reader, p decide.Params) (decide.Params, error) {
 	day := int(r.Byte())
 	zone, err := timezone.Load(string(r.Bytes(r.Len())))
 	if err != nil {
-		return p, err
+		return p, errUnknownZone
 	}
 	r.Require(day != 1 || zone != nil)
 	return p.StartingOn(day, zone)

@@ -144,7 +144,7 @@ func (r *entry) expires() limit.Instant {
 }
 
 // billingPeriod returns the window that contains an instant, if the limit has fixed windows of at least an hour.
-// Otherwise it returns the day in UTC.
+// Otherwise, and for credits, it returns the day in UTC.
 func (r *Rule) billingPeriod(at limit.Instant) (start, end limit.Instant) {
 	if p := &r.Params; p.WindowEnd(at) != limit.Never && p.Per() >= limit.Hour {
 		return p.WindowStart(at), p.WindowEnd(at)

@@ -33,7 +33,7 @@ func (n *Node) Fold(now limit.Instant, stored []byte, first, end int) ([]Folded,
 			r.IsNew = !bytes.Equal(merged, r.Rows)
 			r.Rows = merged
 		}
-		if len(rs) > 0 && rs.endsAt(now, rules) > now {
+		if len(rs) > 0 && (slices.ContainsFunc(rs, isUnknown) || rs.endsAt(now, rules) > now) {
 			all = append(all, r)
 		}
 	}
@@ -83,7 +83,7 @@ func (n *Node) encodeShards(first, end int) (all []Folded) {
 // dropReplaced folds the entries that the latest checkpoint of a record covers. A merge alone would keep them for ever.
 func (rs *entries) dropReplaced(now limit.Instant, own *OwnRules) {
 	first := rs.firstCell()
-	if first == 0 || (*rs)[first-1].kind != checkpoint {
+	if first == 0 || (*rs)[first-1].kind != checkpoint || slices.ContainsFunc(*rs, isUnknown) {
 		return
 	}
 	before := (*rs)[first-1].since

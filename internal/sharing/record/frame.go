@@ -159,6 +159,7 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries
 	defer sh.mu.Unlock()
 	before := sh.stamp
 	var r *record
+	in = sh.keepUnknown(e.key, in)
 	if len(in) > 0 {
 		r = n.open(now, sh, e.key, in[0].rule)
 		n.merge(now, sh, r, in, p.Number)

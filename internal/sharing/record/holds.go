@@ -50,7 +50,7 @@ func ParseTickets(b []byte) (all []Ticket, err error) {
 	var d decoder
 	for r := wire.NewReader(b); r.Len() > 0; {
 		key, rs := d.group(&r, nil)
-		if r.Failed() || len(rs) != 1 || rs[0].kind != receipt {
+		if r.Failed() || len(rs) != 1 || rs[0].kind != receipt || isUnknown(rs[0]) {
 			return nil, ErrMalformed
 		}
 		all = append(all, Ticket{Key: key, receipt: rs[0]})

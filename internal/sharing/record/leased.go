@@ -72,12 +72,11 @@ func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
 		if r.Failed() {
 			return ErrMalformed
 		}
-		if len(n.received.entries) == 0 {
-			continue
-		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()
-		n.merge(now, sh, n.open(now, sh, key, n.received.entries[0].rule), n.received.entries, from)
+		if in := sh.keepUnknown(key, n.received.entries); len(in) > 0 {
+			n.merge(now, sh, n.open(now, sh, key, in[0].rule), in, from)
+		}
 		sh.mu.Unlock()
 	}
 	return nil

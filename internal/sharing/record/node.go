@@ -37,10 +37,11 @@ type Node struct {
 	saves               bool
 	wake, hurry         func()
 
-	recordRoom, holdRoom *memquota.Table
+	recordRoom, holdRoom, creditRoom *memquota.Table
 
 	shards    [Parts]shard
 	count     atomic.Int64 // records in all shards
+	credits   atomic.Int64 // those of them that count credits
 	holds     atomic.Int64 // open holds of this process, about
 	dueAt     atomic.Int64 // earliest shard.dueAt
 	tickAt    atomic.Int64 // when the driver calls Tick, at the latest
@@ -97,7 +98,7 @@ type Stats struct {
 func New(o Options) *Node {
 	n := &Node{
 		incarnation: o.Incarnation, writer: writerOf(o.Name, o.Incarnation), maxRecords: int64(o.MaxRecords), saves: o.Saves,
-		recordRoom: o.Room.NewGrowingTable(), holdRoom: o.Room.NewTieredTable(),
+		recordRoom: o.Room.NewGrowingTable(), holdRoom: o.Room.NewTieredTable(), creditRoom: o.Room.NewTable(),
 		wake: o.Wake, hurry: o.Hurry, pool: pool.Alone(), synced: true, stats: Stats{Over: map[uint64]float64{}},
 	}
 	for i := range n.shards {
@@ -125,6 +126,7 @@ func (n *Node) Clear() {
 			n.remove(sh, sh.unpack(sh.len()-1))
 		}
 		sh.voided = nil
+		sh.unknown = nil
 		sh.evictedEntries = nil
 		sh.mu.Unlock()
 	}

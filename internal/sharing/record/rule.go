@@ -36,7 +36,8 @@ type Rule struct {
 	// HasCost marks the rule of a ban whose limit has the field cost, see BansAtLastToken. Rules from entries never have it.
 	HasCost bool
 
-	code string // in a frame; equal rules have equal codes
+	unknown bool   // to this release, see unknown.go
+	code    string // in a frame; equal rules have equal codes
 
 	bills atomic.Pointer[Rule] // see ForBills; few rules need one
 }

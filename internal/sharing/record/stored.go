@@ -37,7 +37,7 @@ func (n *Node) AppendPart(b []byte, part int) []byte {
 		r := sh.peek(i)
 		b = appendGroups(b, r.key, r.entries, nil)
 	}
-	return b
+	return sh.appendUnknown(b)
 }
 
 // Load merges entries from this node's disk, before the node has peers. It neither sends nor saves them again.
@@ -80,6 +80,10 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 		sh := n.shardOf(key)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
+		in = sh.keepUnknown(key, in)
+		if len(in) == 0 {
+			return
+		}
 		r := n.open(now, sh, key, in[0].rule)
 		f(sh, r, in)
 		if len(r.entries) <= crowdedStoredEntries { // a larger one may have many more groups

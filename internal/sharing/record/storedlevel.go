@@ -164,6 +164,9 @@ func DecodeLevels(b []byte, f func(limit.Key, Level)) error {
 			l.Unshared = math.Float64frombits(r.Uint64())
 		}
 		valid := !r.Failed() && rule != nil && l.At >= 0 && l.At <= maxTime && math.Abs(l.Unshared) <= maxExtendedTokens
+		if valid && rule.unknown { // a level is of a short limit, so it would not outlast a rollback anyway
+			continue
+		}
 		if valid {
 			l.State, valid = rule.Params.StateOf(words)
 		}

@@ -96,6 +96,8 @@ type shard struct {
 	evictedEntries []Row // for TakeChanges
 	unwritten      uint64
 
+	unknown map[limit.Key]entries // see unknown.go
+
 	holds   holdCount
 	evicted uint64
 }
@@ -149,8 +151,12 @@ func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *re
 			break
 		}
 	}
+	if rule.NeverRenews() {
+		part.Pin()
+	}
 	part.Add(1)
 	n.count.Add(1)
+	n.countCredits(part, 1)
 	return sh.add(key, part)
 }
 
@@ -159,6 +165,7 @@ func (n *Node) remove(sh *shard, r *record) {
 	sh.delete(r)
 	n.count.Add(-1)
 	r.memory.Add(-1)
+	n.countCredits(r.memory, -1)
 }
 
 // full reports whether a new record in a shard calls for an eviction: the node is at MaxRecords, and the shard has more than
@@ -169,7 +176,7 @@ func (n *Node) full(sh *shard) bool {
 
 // evict makes room for a new key, and reports whether it removed a record. The memory quotas say which limits must give one
 // up. From a sample of their records, it picks the one that has used the smallest part of its burst. It prefers copies of
-// records that other nodes keep, because no usage is lost with them.
+// records that other nodes keep, because no usage is lost with them. It never picks spent credits, see credits.go.
 func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *memquota.Limit) bool {
 	const copyWeight = 1.0 / untoldPart
 	if n.recordRoom.Spares(now, n.count.Load()-n.maxRecords) {
@@ -179,7 +186,12 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *memquota
 	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
 	slots := memquota.Slots{
 		Len: sh.len(), Key: key, Sample: evictionSample, Excess: n.count.Load() - n.maxRecords,
-		Limit: sh.memoryAt,
+		Limit: func(i int) *memquota.Limit {
+			if l := sh.memoryAt(i); !l.IsPinned() || l.Deleted() {
+				return l
+			}
+			return nil
+		},
 		Worth: func(i int) float64 {
 			r := sh.peek(i)
 			if isCopy(r) {

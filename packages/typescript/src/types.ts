@@ -74,13 +74,13 @@ export interface FetchOptions extends Omit<HoldOptions, "cost" | "usage" | "sign
 
 /** What a client has of one limit. The numbers are missing if an override denies or admits all its requests. */
 export interface Balance {
-  /** The name of the limit, as POLICY/LIMIT. */
+  /** The name of the limit, as POLICY/LIMIT. Its prepaid credits are POLICY/LIMIT.credits. */
   limit: string;
   quota?: number;
   used?: number;
   held?: number;
   left?: number;
-  /** When the client has its whole quota again. */
+  /** When the client has its whole quota again. Credits never renew. */
   resetAt?: Date;
   /** Whether this is only what one enforcer knows. */
   approximate?: boolean;

@@ -52,6 +52,9 @@ func TestEachChangeSaysWhatToWrite(t *testing.T) {
 		return edited("name: api", "name: "+name, "quota", "quota, formerly: {policy: api}"+fields)
 	}
 	banning := edited("quota", "quota, ban: 1h")
+	prepaid := func(name, fields string) string {
+		return edited("quota", name+", algorithm: FixedWindow, credits: {bought: \"int(row['n'])\""+fields+"}")
+	}
 	raised := func(day string) string {
 		return edited("quota", "quota, ban: 1h, overrides: [{key: [a], rate: {requests: 50, per: 1h}, until: '"+day+"T00:00:00Z'}]")
 	}
@@ -60,6 +63,9 @@ func TestEachChangeSaysWhatToWrite(t *testing.T) {
 		"end a raise early":     {raised("2027-03-02"), raised("2027-02-28"), ""},
 		"remove an ended raise": {raised("2027-02-28"), banning, ""},
 		"rename a limit":        {manifests, edited("quota", "hourly"), "formerly: {limit: quota}"},
+		"rename credits":        {prepaid("quota", ""), prepaid("hourly", ""), "all their spent credits back"},
+		"keep credits":          {prepaid("quota", ""), prepaid("hourly, formerly: {limit: quota}", ""), ""},
+		"another pack":          {prepaid("quota", `, pack: "row['a']"`), prepaid("quota", `, pack: "row['b']"`), `Keep pack: "row['a']"`},
 		"rename and raise":      {manifests, edited("quota", "hourly", "10", "20"), "formerly: {limit: quota}"},
 		"rename a policy":       {manifests, edited("name: api", "name: web"), "formerly: {policy: api}"},
 		"rename both":           {manifests, edited("name: api", "name: web", "quota", "hourly"), "hourly: formerly: {policy: api, limit: quota}"},

@@ -25,6 +25,7 @@ func ofLimit(old, next *limit, now time.Time) []Change {
 	r.checkIdentity(old, next)
 	r.checkTakeover(old, next)
 	r.checkKey(old, next)
+	r.checkCredits(old, next)
 	r.checkCounting(old, next)
 	r.checkPeriod(old, next)
 	r.checkRequests(old.policy, next.policy)

@@ -186,9 +186,11 @@ func (n *node) counts(x *exchange) (all []testfile.Count, _ error) {
 	op.Accounts, _, _ = n.engine.AccountsAt(n.now, &x.req)
 	err := n.run(op)
 	for _, b := range op.Result {
-		name := quotafields.FullName(b.Quota)
-		if slices.ContainsFunc(x.ans.Applied, func(v request.Verdict) bool { return quotafields.FullName(v.Quota) == name }) {
-			all = append(all, testfile.Count{Limit: name, Balance: b})
+		isOfLimit := func(v request.Verdict) bool { // also if only one of the two describes its credits
+			return v.Quota.Namespace == b.Quota.Namespace && v.Quota.Policy == b.Quota.Policy && v.Quota.Limit == b.Quota.Limit
+		}
+		if slices.ContainsFunc(x.ans.Applied, isOfLimit) {
+			all = append(all, testfile.Count{Limit: quotafields.FullName(b.Quota), Balance: b})
 		}
 	}
 	return all, err

@@ -1,4 +1,7 @@
-"""Uses the package as applications do. It needs SLUICE_URL, and the mock of model_test.go at VENDOR_URL."""
+"""Uses the package as applications do.
+
+It needs SLUICE_URL, PREPAID_URL, and the mock of model_test.go at VENDOR_URL.
+"""
 
 import asyncio
 import os
@@ -168,6 +171,13 @@ class Habits(unittest.TestCase):
                 raise RuntimeError("as an SDK wraps it") from error
             self.assertRaises(type(error), asyncio.run, fail(error))
             self.assertEqual(self.used("stubborn")[0], kept, repr(error))
+
+    def test_credits_have_a_balance(self) -> None:
+        request: Request = {"path": "/python"}
+        with Client(os.environ["PREPAID_URL"], timeout=PATIENCE) as limits:
+            self.assertEqual(limits.check("prepaid", request, cost=3).limit, "prepaid/yearly.credits")
+            _, credit = limits.balance("prepaid", request)
+        self.assertEqual((credit.limit, credit.left, credit.reset_at), ("prepaid/yearly.credits", 7, None))
 
     def test_the_balance_of_an_unknown_domain(self) -> None:
         self.assertRaises(UnknownDomainError, self.limits.balance, "misspelled")

@@ -1,4 +1,4 @@
-// Uses the package as applications do. It needs SLUICE_URL, and the mock of model_test.go at VENDOR_URL.
+// Uses the package as applications do. It needs SLUICE_URL, PREPAID_URL, and the mock of model_test.go at VENDOR_URL.
 
 import assert from "node:assert/strict";
 import type { IncomingHttpHeaders } from "node:http";
@@ -17,6 +17,13 @@ test("the headers of frameworks, and the balance", async () => {
   assert.equal(balance?.left, 9);
   assert.ok(balance?.resetAt instanceof Date);
   await assert.rejects(limits.balance("misspelled"), UnknownDomainError);
+});
+
+test("credits have a balance", async () => {
+  const prepaid = new Client({ url: process.env.PREPAID_URL ?? "", timeoutMs: patienceMs });
+  await prepaid.check("prepaid", { path: "/typescript" }, { cost: 3 });
+  const [, credits] = await prepaid.balance("prepaid", { path: "/typescript" });
+  assert.deepEqual(credits, { limit: "prepaid/yearly.credits", quota: 10, used: 3, held: 0, left: 7 });
 });
 
 test("the fake", async () => {

@@ -1542,7 +1542,8 @@ spec:
                     description: |-
                       Sharing of limits without sharing and firstBurst. Usually leave it out:
                       with Gossip, limits no longer ask the key's owner.
-                      Local does not apply to limits with scope Global.
+                      Local does not apply to limits with scope Global. No value applies to limits
+                      with credits.
                     enum:
                     - Gossip
                     - Exact

@@ -209,6 +209,36 @@ spec:
                       maxLength: 1024
                       minLength: 1
                       type: string
+                    credits:
+                      description: |-
+                        Credits are prepaid tokens. They pay for a whole request if the quota has no
+                        room for it, and they never renew. They are counted and billed as the limit
+                        NAME.credits. The limit needs algorithm FixedWindow, a period of more than a
+                        minute, a key that reads only the row, and a pool with storage. Its default
+                        sharing is Exact, and it refuses refunds.
+
+                        Example: {bought: "int(row['bought'])"}
+                      properties:
+                        bought:
+                          description: |-
+                            Bought is an integer expression: the sum of all that the client has ever
+                            bought for its pack, as in "int(row['bought'])". An empty column counts as 0.
+                            It can read period.today and period.start, so credits can expire. If it
+                            fails, or is not from 0 to 10^15, the client has no credits.
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                        pack:
+                          description: |-
+                            Pack is a string expression that names the client's credits, as in
+                            "row['pack']". With a new value, none of them are spent yet. It can read
+                            only the row. An empty value is the same as no pack.
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                      required:
+                      - bought
+                      type: object
                     firstBurst:
                       description: |-
                         FirstBurst is how much of the burst one enforcer may grant to a client
@@ -1113,9 +1143,9 @@ spec:
                       == ''Gossip'''
                   - message: 'onUnreachable belongs to sharing Exact, to inFlight,
                       and to FairShare with wait: set sharing: Exact, or remove onUnreachable'
-                    rule: '!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing)
-                      && self.sharing == ''Exact'' || self.algorithm == ''FairShare''
-                      && has(self.wait)'
+                    rule: '!has(self.onUnreachable) || has(self.inFlight) || (has(self.sharing)
+                      ? self.sharing == ''Exact'' : has(self.credits)) || self.algorithm
+                      == ''FairShare'' && has(self.wait)'
                   - message: 'overrides pick clients by their key: add key expressions,
                       or remove overrides'
                     rule: '!has(self.overrides) || has(self.key) || self.overrides.all(o,
@@ -1235,6 +1265,37 @@ spec:
                     message: 'onInvalidCost is about the expression in cost: add one,
                       or remove onInvalidCost'
                     rule: '!has(self.onInvalidCost) || has(self.cost)'
+                  - fieldPath: .credits
+                    message: 'credits pay when a quota is used up: use algorithm FixedWindow
+                      with a period of more than a minute, or remove credits'
+                    rule: '!has(self.credits) || self.algorithm == ''FixedWindow''
+                      && has(self.rate) && (self.rate.per in [''Day'', ''Week'', ''Month'',
+                      ''Year''] || duration(self.rate.per) > duration(''1m''))'
+                  - fieldPath: .credits
+                    message: 'credits belong to a client: write a key that reads the
+                      row, with at most 3 expressions if credits has a pack'
+                    rule: '!has(self.credits) || has(self.key) && (!has(self.credits.pack)
+                      || size(self.key) < 4)'
+                  - fieldPath: .credits
+                    message: 'credits need one count for the whole pool: remove sharing
+                      Local and firstBurst'
+                    rule: '!has(self.credits) || !has(self.firstBurst) && (!has(self.sharing)
+                      || self.sharing != ''Local'')'
+                  - fieldPath: .credits
+                    message: 'a client that has used up its quota either spends credits
+                      or is banned: remove ban or credits'
+                    rule: '!has(self.credits) || !has(self.ban)'
+                  - fieldPath: .credits
+                    message: 'each pool could spend the same credits: remove scope
+                      Global or credits'
+                    rule: '!has(self.credits) || !has(self.scope) || self.scope !=
+                      ''Global'''
+                  - fieldPath: .credits
+                    message: 'a negative cost does not say whether the quota or the
+                      credits have paid: remove refunds, and settle a hold with 0
+                      or raise credits.bought instead'
+                    rule: '!has(self.credits) || !has(self.refunds) || self.refunds
+                      != ''Allow'''
                 maxItems: 64
                 minItems: 1
                 type: array
@@ -1864,7 +1925,9 @@ spec:
                         conditions with kubectl sluice explain.
                       type: boolean
                     name:
-                      description: Name of the limit.
+                      description: |-
+                        Name of the limit. The credits of a limit have an entry of their own, named
+                        LIMIT.credits.
                       type: string
                     overAdmission:
                       description: |-
@@ -1929,7 +1992,7 @@ spec:
                   - limitedPerSecond
                   - name
                   type: object
-                maxItems: 64
+                maxItems: 128
                 type: array
                 x-kubernetes-list-map-keys:
                 - name

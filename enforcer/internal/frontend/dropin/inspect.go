@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
-	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 )
 
@@ -47,7 +46,7 @@ func (c *decision) finding(i int) inspect.Finding {
 
 // Try implements admin.Inspector.
 func (s *Service) Try(question *inspect.Request) (*inspect.Answer, error) {
-	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID {
+	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []request.Insight {
 		c := s.match(req)
 		s.prepare(c)
 		for _, h := range c.counted {
@@ -57,7 +56,7 @@ func (s *Service) Try(question *inspect.Request) (*inspect.Answer, error) {
 			c.setRefunded(i, c.refundedBy(i)+c.refund(i, h))
 		}
 		s.answer(c, ans)
-		return make([]limit.NodeID, len(ans.Applied)) // each enforcer has all counts
+		return make([]request.Insight, len(ans.Applied)) // each enforcer has all counts
 	}, question)
 	if err == nil {
 		answer.Node = s.options.Node

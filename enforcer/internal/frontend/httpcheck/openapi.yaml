@@ -564,7 +564,10 @@ components:
       type: object
       required: [limits]
       properties:
-        limits: {type: array, items: {$ref: "#/components/schemas/Balance"}}
+        limits:
+          type: array
+          description: The prepaid credits of a limit follow it, as POLICY/LIMIT.credits. Their quota is what the client has bought, and they have no resetAt.
+          items: {$ref: "#/components/schemas/Balance"}
     Balance:
       type: object
       required: [limit]

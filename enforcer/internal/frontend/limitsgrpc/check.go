@@ -343,7 +343,11 @@ func (c *check) decision() *limitsv1.Decision {
 	return d
 }
 
+// rateOf describes a quota. Credits have no period.
 func rateOf(q *request.Quota) *limitsv1.Rate {
+	if q.Credits {
+		return &limitsv1.Rate{Requests: int64(q.Requests), Burst: int64(q.Burst)}
+	}
 	return &limitsv1.Rate{Requests: int64(q.Requests), Per: durationpb.New(q.Per.Duration()), Burst: int64(q.Burst)}
 }
 

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/internal/format/quotafields"
 	"github.com/sluice-dev/sluice/internal/policy"
@@ -158,6 +160,10 @@ func (c *check) applied() []*limitsv1.AppliedLimit {
 		l := &limitsv1.AppliedLimit{Limit: c.names.Of(q, quotafields.Name), Unlimited: q.Per == 0 && q.Requests > 0}
 		if q.Per > 0 {
 			l.Rate = rateOf(q)
+		}
+		if q.Credits { // a client that falls back knows only the quota, and must not refill these tokens
+			l.Limit = q.Policy + "/" + q.Limit
+			l.Rate.Per = durationpb.New(q.Per.Duration())
 		}
 		all = append(all, l)
 	}

@@ -137,6 +137,9 @@ func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, 
 		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
 		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(), id: policy.LimitID(p, l),
 	}
+	if l.CountsCredits() {
+		out.Rate = "prepaid credits"
+	}
 	if l.Ban != "" {
 		out.Rate += ", then a ban of " + l.Ban
 	}

@@ -204,8 +204,9 @@ func EachLimit(d *policy.Document, f func(inspect.Name, *policy.Policy, *policy.
 	}
 	for i := range d.Policies {
 		p := &d.Policies[i]
-		for j := range p.Limits {
-			f(inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: p.Limits[j].Name}, p, &p.Limits[j])
+		limits := p.CountedLimits()
+		for j := range limits {
+			f(inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: limits[j].Name}, p, &limits[j])
 		}
 	}
 }

@@ -72,6 +72,8 @@ func (r *reader) reasonOf(v *request.Verdict, c client) denial.Reason {
 		return denial.InvalidRequest
 	case v.Unavailable:
 		return denial.Unavailable
+	case v.Shortfall != 0:
+		return denial.UsedUp
 	case q.Requests == 0:
 		return denial.Blocked
 	case r.isBanned(c):

@@ -64,7 +64,7 @@ func addWarnings(e *inspect.Explanation, all []report.Unsupplied) {
 // Try implements admin.Inspector.
 func (i *Inspector) Try(r *inspect.Request) (*inspect.Answer, error) {
 	now := i.Now()
-	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID {
+	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []request.Insight {
 		return i.Engine.Inspector().Try(now, req, ans)
 	}, r)
 	if err == nil {
@@ -91,6 +91,9 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	client, err := i.find(c)
 	if err != nil {
 		return nil, err
+	}
+	if namesCredits(client) {
+		return i.lookCredits(c, client)
 	}
 	account, ok := i.Engine.Inspector().AccountOfClient(client)
 	if !ok {
@@ -125,7 +128,11 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	out.Node = i.Node
 	out.KeptBy = string(kept.By)
 	out.Lent = int64(kept.Lent)
-	return out, nil
+	out.Credits, err = i.lookCredits(c, client)
+	if errors.Is(err, inspect.ErrNoRow) {
+		return out, nil
+	}
+	return out, err
 }
 
 // Reset implements admin.Inspector.
@@ -133,6 +140,9 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	client, err := i.find(c)
 	if err != nil {
 		return nil, err
+	}
+	if namesCredits(client) {
+		return i.refillCredits(c, client)
 	}
 	charge, ok := i.Engine.Inspector().FillClient(i.Now(), client)
 	switch {

@@ -57,7 +57,7 @@ func (i *Inspector) Status() (*backup.Status, error) {
 	}
 	report := i.Engine.Inspector().Report()
 	s := &backup.Status{
-		Node: i.Node, SeedID: i.seed().ID(), MaxRecords: report.Store.MaxKeys, Evicted: report.Records.Evicted,
+		Node: i.Node, SeedID: i.seed().ID(), Credits: i.Engine.Records().Credits(), MaxRecords: report.Store.MaxKeys, Evicted: report.Records.Evicted,
 		Enforcers: max(m.Expected, len(m.Peers)+1), Reached: []string{}, Minority: m.Minority,
 		HandingOver: m.MovingRecords, Owns: backup.OwnedIn(m.Table, pool.Self),
 	}

@@ -39,7 +39,7 @@ func (e *Reporter) noteResets(r *engine.Report) {
 	for id, m := range quotas {
 		if _, logged := e.resetting.LoadOrStore(id, true); !logged {
 			e.Log.Warn("a quota has no room for all its clients, and has reset the usage of some: raise spec.maxKeys or --max-keys, unless its key lets callers invent clients",
-				"namespace", m.Quota.Namespace, "policy", m.Quota.Policy, "limit", m.Quota.Limit, "resets", r.Shortages[id].Lost)
+				"namespace", m.Quota.Namespace, "policy", m.Quota.Policy, "limit", m.Quota.Name(), "resets", r.Shortages[id].Lost)
 		}
 	}
 }

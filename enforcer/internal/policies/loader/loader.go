@@ -39,6 +39,9 @@ type Loader struct {
 	// Database says whether the enforcer stores its counts in PostgreSQL. Otherwise Global limits and notifyAt in files get a warning.
 	Database bool
 
+	// LacksStorage means that the enforcer has neither a folder nor a database. Files with credits are then invalid.
+	LacksStorage bool
+
 	// Tables may be nil if no policy has a table.
 	Tables TableSource
 
@@ -72,6 +75,7 @@ func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
 	}
 	files.Protection = l.Protection
 	files.Standalone = true
+	files.LacksStorage = l.LacksStorage
 	document, err := files.Load(ctx)
 	if err != nil {
 		return fmt.Errorf("--policies %s:\n%w", path, err)

@@ -32,12 +32,12 @@ func (s *session) queueLimits(b *pgx.Batch, snapshot *policy.Snapshot) {
 	var namespaces, policies, names []string
 	for i := range snapshot.Document.Policies {
 		p := &snapshot.Document.Policies[i]
-		for j := range p.Limits {
-			id := policy.LimitID(p, &p.Limits[j])
+		for _, l := range p.CountedLimits() {
+			id := policy.LimitID(p, &l)
 			if s.engine.RecordRule(id, 0) == nil {
 				continue
 			}
-			name := policy.CountsName(p, &p.Limits[j])
+			name := policy.CountsName(p, &l)
 			ids = append(ids, int64(id))
 			names = append(names, s.tender.Text(name.Limit))
 			namespaces = append(namespaces, s.tender.Text(name.Namespace))

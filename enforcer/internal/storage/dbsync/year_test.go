@@ -355,14 +355,18 @@ func (s *shop) sync() {
 // night cleans up, and runs the job for invoices. Each does so every few nights, to save time.
 func (s *shop) night() {
 	if s.rand.IntN(4) == 0 {
-		_, err := s.conn.Exec(s.t.Context(), "UPDATE sluice.cleanup SET due_at = '-infinity'")
-		s.must(err)
-		_, err = s.conn.Exec(s.t.Context(), "SELECT sluice.clean_up($1, '1 second', 65536, 1000000), sluice.separate_periods()", s.clock)
-		s.must(err)
+		s.cleanUp()
 	}
 	if s.rand.IntN(10) == 0 {
 		s.bill()
 	}
+}
+
+func (s *shop) cleanUp() {
+	_, err := s.conn.Exec(s.t.Context(), "UPDATE sluice.cleanup SET due_at = '-infinity'")
+	s.must(err)
+	_, err = s.conn.Exec(s.t.Context(), "SELECT sluice.clean_up($1, '1 second', 65536, 1000000), sluice.separate_periods()", s.clock)
+	s.must(err)
 }
 
 func (s *shop) bill() {

@@ -1,11 +1,13 @@
 package ruleset
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
@@ -53,6 +55,7 @@ func (c *IndexCache) Of(rules *Rules) *Index {
 	for i := range rules.Snapshot.Document.Policies {
 		x.addFormerNames(&rules.Snapshot.Document.Policies[i])
 	}
+	x.addCredits()
 	c.last.Store(x)
 	return x
 }
@@ -83,6 +86,29 @@ func (x *Index) addFormerNames(p *policy.Policy) {
 			x.byName[name] = append(x.byName[name], l)
 		}
 	}
+}
+
+// addCredits gives the credits of each limit all names of that limit, and their own. So a settlement need not know which of the
+// two has paid.
+func (x *Index) addCredits() {
+	own := map[string][]*IndexedLimit{}
+	for _, c := range x.rules.Snapshot.Credits {
+		l := *x.byID[c.Of.ID]
+		l.CompiledLimit = c.Limit
+		x.byID[l.ID] = &l
+		if c.IsTrial() { // a hold may be older than the trial
+			x.byID[c.Real.Rule.Limit] = &l
+		}
+		own[l.Name+request.CreditsSuffix] = append(own[l.Name+request.CreditsSuffix], &l)
+	}
+	for name, limits := range x.byName {
+		for _, l := range limits {
+			if l.Credits != nil {
+				x.byName[name] = append(x.byName[name], x.byID[l.Credits.Limit.ID])
+			}
+		}
+	}
+	maps.Copy(x.byName, own)
 }
 
 // ByID returns a limit, or nil.

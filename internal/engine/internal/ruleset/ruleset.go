@@ -33,6 +33,7 @@ type Rules struct {
 	MayWait   bool // some limit needs the owner of its counters
 	Queues    bool // some limit has the field wait
 	Slots     bool // some limit is on requests in flight
+	Credits   bool // some limit has credits
 	Uncounted limitstats.Uncounted
 	Seed      match.Seed
 	Since     limit.Instant
@@ -90,7 +91,7 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 
 // New returns the rules of a snapshot. Call SetRefs, ChooseBackends and FindApprovals before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
-	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Paused: s.Document.Paused}
+	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Paused: s.Document.Paused, Credits: len(s.Credits) > 0}
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		rules.MayWait = rules.MayWait || m.InFlight || m.Sharing == policy.Exact
@@ -205,6 +206,9 @@ func (rules *Rules) Claims() map[uint64]memquota.Claim {
 	}
 	for id, ban := range rules.Bans {
 		all[ban.Limit] = all[id]
+	}
+	for _, c := range rules.Snapshot.Credits { // real credits stay in force during a trial
+		all[c.Real.Rule.Limit] = all[c.Limit.ID]
 	}
 	return all
 }

@@ -61,7 +61,7 @@ class Balance:
     """What a client has of one limit. The numbers are None if it is denied or unlimited."""
 
     limit: str
-    """The name of the limit, as POLICY/LIMIT."""
+    """The name of the limit, as POLICY/LIMIT. Its prepaid credits are POLICY/LIMIT.credits."""
 
     quota: int | None = None
     used: int | None = None
@@ -69,7 +69,7 @@ class Balance:
     left: int | None = None
 
     reset_at: datetime | None = None
-    """When the client has its whole quota again."""
+    """When the client has its whole quota again. Credits never renew."""
 
     approximate: bool = False
     """Whether this is only what one enforcer knows."""

@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy/match"
+	"github.com/sluice-dev/sluice/internal/request"
+)
+
+// This file shows and resets credits for operators.
+
+// insightOf describes match i of a dry run. If the match has credits, it makes the verdict v describe only the quota's tokens.
+func (e *core) insightOf(now limit.Instant, s *scratch, i int, v *request.Verdict) request.Insight {
+	m := &s.matched[i]
+	if m.Credits.From == nil {
+		return request.Insight{Owner: e.backends.ownerOf(s.rules, m)}
+	}
+	var insight request.Insight
+	credits := *m
+	if m.PaysFor == nil {
+		insight.Owner = e.backends.ownerOf(s.rules, m)
+		credits = m.OnCredits()
+	} else {
+		v.Quota = m.PaysFor
+		v.Remaining = 0
+	}
+	c := &request.CreditsInsight{Bought: m.Credits.Bought()}
+	c.Needed = m.PaysFor != nil || m.Deny || s.results[s.results[i].first].needsCredits
+	if c.Bought > 0 {
+		c.Owner = e.backends.ownerOf(s.rules, &credits)
+		c.Left = e.backends.tokensLeft(now, s.rules, &credits)
+		c.Enough = c.Left >= s.neededTokens(m)
+	}
+	insight.Credits = c
+	return insight
+}
+
+// CreditsOf returns the account and the pack of the credits that a client's row gives it now. The client names a quota, or its
+// credits. CreditsOf may read the whole table. It returns false if the limit has no credits, or if no row belongs to the client.
+func (e Inspector) CreditsOf(now limit.Instant, client Client) (_ Account, pack string, found bool) {
+	rules := e.meters.rules()
+	client.Name.Limit = strings.TrimSuffix(client.Name.Limit, request.CreditsSuffix)
+	quota, ok := client.account(rules)
+	if !ok || quota.byKey.Credits == nil {
+		return Account{}, "", false
+	}
+	l := quota.byKey
+	counter := quota.charge.Key
+	if client.Handle == "" { // an override without a counter has no key
+		counter = match.Hash(rules.Seed, l.ID, client.Key)
+	}
+	c := match.Charge{Quota: l.Quota, Descriptor: match.AllDescriptors}
+	if c.Credits, pack, found = match.CreditsInTable(now, l, rules.Seed, counter); !found {
+		return Account{}, "", false
+	}
+	e.deductRealCredits(now, &c.Credits)
+	credits := Account{rules: rules, charge: c.OnCredits()}
+	if l.Credits.Bought.ReadsRequest() {
+		credits.byKey = l.Credits.Limit
+	}
+	return credits, pack, true
+}
+
+// Refill voids all that was spent of the credits from CreditsOf. Call it on every node of the pool.
+func (e Inspector) Refill(now limit.Instant, credits *Account) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := &credits.charge
+	e.backends.adjustLocked(now, counterID(c.Key, &credits.rules.Snapshot.Meters[c.Meter]), credits.rules.Refs[c.Meter], 0, causeReset)
+}

@@ -1,0 +1,122 @@
+package match
+
+import (
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/expression"
+)
+
+// Credits are the prepaid tokens of the client of a Charge. The zero value means that the limit offers it none.
+type Credits struct {
+	From  *policy.CompiledCredits
+	Terms *policy.Terms
+	Key   limit.Key // of their counter
+
+	// Estimate replaces the cost of a Charge that is Awaited. The engine sets it, because an estimate is capped at what its payer has left.
+	Estimate limit.Amount
+}
+
+// Bought returns the sum of the client's purchases.
+func (c *Credits) Bought() limit.Amount {
+	if c.Terms == nil {
+		return 0
+	}
+	return c.Terms.Quota.Requests
+}
+
+// RealKey returns the key of the counter that pays in mode Enforce.
+func (c *Credits) RealKey() limit.Key { return swapTrialKey(c.From, c.Key) }
+
+// swapTrialKey converts the key of real credits to that of a trial, or back. Both have the same owner.
+func swapTrialKey(credits *policy.CompiledCredits, key limit.Key) limit.Key {
+	if credits.IsTrial() {
+		key.Lo = ^key.Lo
+	}
+	return key
+}
+
+// OffersCredits reports whether this is the charge of a quota whose client may buy credits.
+func (c *Charge) OffersCredits() bool { return c.Credits.From != nil && c.PaysFor == nil }
+
+// HasCredits reports whether the client has also bought some. It may have spent them.
+func (c *Charge) HasCredits() bool { return c.OffersCredits() && c.Credits.Bought() > 0 }
+
+// OnCredits returns the charge for the client's credits. OffersCredits must be true.
+func (c *Charge) OnCredits() Charge {
+	paid := *c
+	paid.PaysFor = c.Quota
+	paid.Limit = c.Credits.From.Limit.ID
+	paid.Meter = c.Credits.From.Limit.Meter
+	paid.Quota = &c.Credits.Terms.Quota
+	paid.Rule = c.Credits.Terms.Rule
+	paid.Key = c.Credits.Key
+	paid.Deny = false
+	paid.Unlimited = false
+	paid.Refundable = false
+	if c.Awaited {
+		paid.Cost = c.Credits.Estimate
+	}
+	return paid
+}
+
+// MatchedLimit returns the ID of the limit that the request has matched. Unlike Limit, it is that of the quota if credits pay.
+func (c *Charge) MatchedLimit() uint64 {
+	if c.PaysFor != nil {
+		return c.Credits.From.Of.ID
+	}
+	return c.Limit
+}
+
+// addCredits gives a charge the credits of its client. They neither lift a block, nor pay for a rate that only slows the client down.
+func (m *Matcher) addCredits(l *policy.CompiledLimit, c *Charge) {
+	if m.override >= 0 {
+		if e := l.Exception(m.override); e.Deny || e.ForgetsUsage {
+			return
+		}
+	}
+	earlier := len(m.failures)
+	var pack string
+	c.Credits.From = l.Credits
+	c.Credits.Terms, pack, m.failures = l.Credits.For(m.Now, &m.in, m.failures)
+	m.failed += len(m.failures) - earlier
+	parts := withPack(m.parts, pack)
+	c.Credits.Key = swapTrialKey(l.Credits, m.keys.hash(l.Credits.Real.Rule.Limit, parts))
+	if l.PlainKey && m.NoteName != nil && c.HasCredits() {
+		m.NoteName(l.Credits.Limit.ID, c.Credits.Key, parts)
+	}
+}
+
+// withPack returns the parts of the key of a client's credits. An empty pack adds none, so that a limit can gain the field without
+// refilling any credits.
+func withPack(parts []string, pack string) []string {
+	if pack == "" {
+		return parts
+	}
+	return append(parts, pack)
+}
+
+// CreditsInTable returns the credits and the pack of the client that has a counter of the quota l. It searches all rows for the
+// first one of that client, and returns false if there is none.
+func CreditsInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter limit.Key) (_ Credits, pack string, found bool) {
+	rows := l.Table.Rows.Load()
+	if rows == nil {
+		return Credits{}, "", false
+	}
+	h := hasher{seed: seed}
+	var in expression.Input
+	for key, row := range rows.All() {
+		in.Reuse()
+		in.SetRow(l.Table.Table, row)
+		parts, ok := l.ClientOfRow(key, &in)
+		if !ok || h.compute(l.ID, parts) != counter {
+			continue
+		}
+		credits := Credits{From: l.Credits}
+		credits.Terms, pack, _ = l.Credits.For(now, &in, nil) // requests report the failures
+		credits.Key = swapTrialKey(l.Credits, h.compute(l.Credits.Real.Rule.Limit, withPack(parts, pack)))
+		return credits, strings.Clone(pack), true
+	}
+	return Credits{}, "", false
+}

@@ -1,0 +1,12 @@
+# want: use algorithm FixedWindow with a period of more than a minute
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  table: {name: customers, key: "request.headers['x-api-key']"}
+  limits:
+  - name: a
+    key: ["row['org']"]
+    algorithm: FixedWindow
+    rate: {requests: 5, per: 60s}
+    credits: {bought: "int(row['bought'])"}

@@ -1,0 +1,13 @@
+# want: remove refunds
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  table: {name: customers, key: "request.headers['x-api-key']"}
+  limits:
+  - name: a
+    key: ["row['org']"]
+    algorithm: FixedWindow
+    rate: {requests: 5, per: Month}
+    refunds: Allow
+    credits: {bought: "int(row['bought'])"}

@@ -1,0 +1,12 @@
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: credits}
+spec:
+  table: {name: customers, key: "request.headers['x-api-key']"}
+  limits:
+  - name: a
+    key: ["row['org']"]
+    algorithm: FixedWindow
+    rate: {requests: 5, per: Month}
+    onUnreachable: Deny
+    credits: {bought: "int(row['bought'])", pack: "row['pack']"}
