@@ -105,6 +105,8 @@ type account struct {
 	clients  []*client
 	calls    []*Call
 
+	quotas []*account // of the periods, in the account of credits
+
 	// These are for scripts with milestones.
 	optional map[*Call]int // admitted tokens that the pool need not count
 	previous *account      // of the period before this one, or nil

@@ -140,6 +140,8 @@ type Call struct {
 	RetryAfter time.Duration // of a denial without a Deadline
 	LostFrames int           // that a simulated network has dropped during the call
 
+	PaidByCredits []int // those of the Limits whose credits have paid
+
 	unit     int     // of Cost, see Tokens
 	terms    []Entry // that select the rate, see Entries
 	number   int     // of that rate; 0 without terms

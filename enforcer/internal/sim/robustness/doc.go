@@ -22,12 +22,14 @@
 //	quiet      an idle pool sends only its heartbeats
 //	timely     each node that gets calls has the true time, although one clock is wrong; an enforcer that is far off stays out
 //	billed     the usage view of the database shows the admitted costs
+//	credits    credits pay only if the quota has no room; bound, lost and doubled hold for each of the two
 //
 // promises.go has the first table of the manual: what a rollout, a crash or a split may add to a bound. Every other exception
 // is an Excuse, which checks its own cause. The checker prints how often each was needed.
 //
 // GenerateYear adds milestones to a seed, such as the end of a month or a rename. They run only in virtual time, and
 // yearlaws.go says what they mean for the laws. GenerateClocks adds wrong clocks to the end of a month, see clocks.go.
+// GenerateCredits adds prepaid credits and restores, see credits.go.
 //
 // WithCheckpoints gives a script the Secrets of a default pool. checkpoints.go has their laws.
 //

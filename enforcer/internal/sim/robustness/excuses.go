@@ -57,6 +57,9 @@ var (
 	returnUnstored = newExcuse("doubled: the storage missed the return of a long request's slot")
 )
 
+// The excuse for credits that pay early.
+var lastTokensLeased = newExcuse("credits: other nodes had leased the last tokens of the quota")
+
 // Excuses for calls without a decision.
 var (
 	nodeCrashed    = newExcuse("answered: the call's node crashed")

@@ -20,6 +20,9 @@ func (r *runner) inject(f Fault) {
 	case f.Kind.hitsClock():
 		r.injectClockFault(f)
 		return
+	case f.Kind == Restore:
+		r.archive.Restore(r.selected(f.Node, 1)[0])
+		return
 	case f.Outage != "":
 		r.playInOutage(&e)
 	default:
@@ -37,6 +40,8 @@ func (r *runner) canPlay(f Fault) bool {
 		return len(r.enforcers) >= 3
 	case KillGuests:
 		return len(r.guests) > 0
+	case Restore:
+		return r.Script.HasCredits()
 	}
 	return !f.changesPolicy() || r.version.after(f.Kind) != r.version
 }

@@ -122,7 +122,7 @@ func (h *History) openAccounts() {
 	for _, a := range h.accounts {
 		slices.SortStableFunc(a.calls, func(x, y *Call) int { return cmp.Compare(x.From, y.From) })
 		a.findTimeouts()
-		h.byPeriod = append(h.byPeriod, a.splitByPeriod()...)
+		h.byPeriod = append(h.byPeriod, a.splitByPayer()...)
 	}
 }
 
@@ -136,12 +136,12 @@ func (a *account) name() string {
 	if a.isFair() {
 		return "the capacity"
 	}
-	return "client " + a.clients[0].name
+	return "client " + a.clients[0].name + [...]string{itsQuota: " (quota)", itsCredits: " (credits)"}[a.payer]
 }
 
 // laws yields the checks for the kind of the limit. Each returns what is wrong, or "".
 func (a *account) laws(yield func(Law, func() string) bool) {
-	if a.Overrun && !yield(Denial, a.checkSteadyClient) {
+	if a.Overrun && !yield(Denial, a.checkSteadyClient) || a.payer == itsCredits && !yield(Credits, a.checkCredits) {
 		return
 	}
 	switch {

@@ -49,6 +49,11 @@ type Limit struct {
 
 	// Table means that a long FixedWindow reads its number from a row in the database. The script cannot have guests.
 	Table bool `json:"table,omitempty"`
+
+	// Credits means that the size of a long FixedWindow is that of its credits. It needs virtual time, storage, and no guests.
+	Credits bool `json:"credits,omitempty"`
+
+	payer payer // only in an account
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.
@@ -114,6 +119,9 @@ func (l Limit) onUnreachable() string {
 // size returns the tokens or slots of the limit.
 func (l Limit) size() int {
 	switch {
+	case l.payer == itsQuota:
+		l.payer = wholeLimit
+		return l.size() / creditsPerQuota
 	case l.Kind == Small:
 		return smallSize
 	case l.PerMinute > 0:
@@ -194,6 +202,7 @@ func policyOf(s *Script, v version, t time.Duration) (all []policy.Limit) {
 		l.setTerms(&out, v.factor)
 		s.setPeriod(l, &out.Rate, t)
 		l.setPlans(&out)
+		l.setCredits(&out)
 		s.setMilestones(l, &out, t)
 		if l.Table {
 			out.Rate.From.Requests = fmt.Sprintf("int(row['factor']) * %d", out.Rate.Requests)

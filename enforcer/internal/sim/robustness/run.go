@@ -76,6 +76,7 @@ type runner struct {
 	cluster  Cluster
 	database Database // nil unless the script has one
 	calendar Calendar // nil unless the cluster is one
+	archive  Archive  // the same
 	rand     *rand.Rand
 	version  version // of the policy
 
@@ -114,8 +115,9 @@ func Run(s Script, c Cluster) *History {
 		r.problems = []string{"the script has milestones: run it in virtual time, and without a crowd"}
 		return r.History
 	}
-	if s.Checkpoints && r.calendar == nil {
-		r.problems = []string{"the script has checkpoints: run it in virtual time"}
+	r.archive, _ = c.(Archive)
+	if (s.Checkpoints || s.HasCredits()) && r.calendar == nil {
+		r.problems = []string{"the script has checkpoints or credits: run it in virtual time"}
 		return r.History
 	}
 	r.clients = clientsOf(&s, r.rand)
@@ -131,6 +133,9 @@ func Run(s Script, c Cluster) *History {
 	r.waitUntil(r.Load.From + warmUp)
 	for _, node := range r.enforcers {
 		c.SaveVolume(node)
+	}
+	if s.HasCredits() {
+		r.archive.BackUp()
 	}
 	for i, f := range s.Faults {
 		r.waitUntil(r.Load.From + millis(f.At))
@@ -333,6 +338,9 @@ func (r *runner) send(call *Call, done func()) {
 		if call.client.changes.first > 0 && call.Op != Settle {
 			r.subscribe(call)
 		}
+	}
+	if r.Script.HasCredits() {
+		call.terms = append(call.terms, Entry{CustomerEntry, call.Client})
 	}
 	r.open++
 	call.unit = r.Script.Limits[call.Limits[0]].unit()

@@ -106,7 +106,7 @@ type Fault struct {
 // FaultKind is what happens in a Fault.
 type FaultKind string
 
-// The kinds of fault. database.go has more.
+// The kinds of fault. database.go and credits.go have more.
 const (
 	Rollout    FaultKind = "rollout"    // the enforcers are replaced one by one
 	Scale      FaultKind = "scale"      // enforcers stop or start together
@@ -262,7 +262,7 @@ func simplifications(s Script) (all []Script) {
 		with(f.Gap > 0, func(s *Script) { s.Faults = slices.Clone(s.Faults); s.Faults[i].Gap = 0 })
 	}
 	with(s.Guests > 0, func(s *Script) { s.Guests = 0 })
-	with(s.Storage, func(s *Script) { s.Storage = false })
+	with(s.Storage && !s.HasCredits(), func(s *Script) { s.Storage = false })
 	with(s.Enforcers > 3, func(s *Script) { s.Enforcers = 3 })
 	return all
 }

@@ -178,7 +178,9 @@ func (s *Script) Epoch() time.Time {
 }
 
 // renews reports whether the limit's period ends at a MonthEnd.
-func (l Limit) renews() bool { return l.isLong() && l.Algorithm == policy.FixedWindow }
+func (l Limit) renews() bool {
+	return l.isLong() && l.Algorithm == policy.FixedWindow && l.payer != itsCredits
+}
 
 // canBeEdited reports whether an Edit or a Typo applies to the limit. A start day needs the period Month.
 func (l Limit) canBeEdited() bool { return l.isLong() && l.Plans != From }

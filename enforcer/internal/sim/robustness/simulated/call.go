@@ -130,6 +130,7 @@ func (c *openCall) wait() {
 
 // end translates the result of the operation, as a front end does.
 func (c *openCall) end(err error) {
+	c.notePayers()
 	switch {
 	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrHoldExpired):
 		c.finish(robustness.Unknown)

@@ -13,9 +13,10 @@ import (
 var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 1, First: 1, Shrink: 40})
 
 var (
-	year   = flag.Bool("year", false, "give each seed the events of a customer's year")
-	clocks = flag.Bool("clocks", false, "give each seed wrong clocks at the end of a month")
-	udp    = flag.Bool("udp", true, "let UDP pass; without it, frames arrive late after a split")
+	year    = flag.Bool("year", false, "give each seed the events of a customer's year")
+	clocks  = flag.Bool("clocks", false, "give each seed wrong clocks at the end of a month")
+	credits = flag.Bool("credits", false, "give each seed prepaid credits, and restores of a backup")
+	udp     = flag.Bool("udp", true, "let UDP pass; without it, frames arrive late after a split")
 )
 
 // excuses counts those of the stored scripts and the fixed seeds.
@@ -44,6 +45,9 @@ func generate(seed uint64) robustness.Script {
 	}
 	if *clocks {
 		s = robustness.GenerateClocks(seed)
+	}
+	if *credits {
+		s = robustness.GenerateCredits(seed)
 	}
 	if !*udp {
 		s.UDP = robustness.Closed

@@ -1,0 +1,169 @@
+package robustness
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/sluice-dev/sluice/internal/policy"
+)
+
+// This file has the scripts and the law of prepaid credits. A client has one account for its quota and one for its credits, each
+// with the calls that it has paid. All laws of a quota hold for both, but the credits don't renew at the end of a month.
+
+// Credits is the law that credits pay only if the quota has no room.
+const Credits Law = "credits"
+
+// Restore is the fault that merges a backup from before the first fault into the pool. It excuses nothing.
+const Restore FaultKind = "restore"
+
+// CustomerEntry is the descriptor entry that selects the row of a client, in a script with credits. The row has the client's name
+// in a column with the same name.
+const CustomerEntry = "customer"
+
+// creditsPerQuota is how many times larger the credits are than the quota, so that most clients need them.
+const creditsPerQuota = 5
+
+// Archive is a Cluster that can back up its usage records, and merge the latest backup into an enforcer.
+type Archive interface {
+	BackUp()
+	Restore(node int)
+}
+
+// payer says which part of a limit with credits an account is about.
+type payer uint8
+
+const (
+	wholeLimit payer = iota
+	itsQuota
+	itsCredits
+)
+
+// GenerateCredits returns the script of a seed with two limits that have credits. It has the pool and the faults of GenerateYear,
+// with volumes, and may have a restore.
+func GenerateCredits(seed uint64) Script {
+	const stream = 0x63726564697473
+	r := rand.New(rand.NewPCG(seed, stream))
+	s := GenerateYear(seed)
+	s.Storage = true
+	s.Guests = 0 // they cannot read a table
+	s.Milestones = slices.DeleteFunc(s.Milestones, func(m Milestone) bool { return m.Kind != MonthEnd && m.Kind != Rename })
+	paid := Limit{Kind: Quota, Sharing: "Exact", OnUnreachable: pick(r, "", "Deny"), Large: r.IntN(2) == 0}
+	other := Limit{Kind: pick(r, Quota, Always, Budget, Priced), Sharing: pick(r, "", "Exact", "Exact")}
+	for i, l := range []Limit{paid, other} {
+		l.Algorithm = policy.FixedWindow
+		l.Credits = true
+		s.Limits[i] = l
+	}
+	s.Faults = append(s.Faults, generateFault(r, &s))
+	if r.IntN(3) > 0 {
+		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), Fault{Kind: Restore, Node: r.IntN(s.Enforcers)})
+	}
+	return s
+}
+
+// HasCredits reports whether any limit has credits. The cluster then needs a table with the Customers.
+func (s *Script) HasCredits() bool {
+	return slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Credits })
+}
+
+// Customers returns the names of all clients.
+func (s *Script) Customers() (names []string) {
+	for _, c := range clientsOf(s, rand.New(rand.NewPCG(s.Seed, 1))) {
+		names = append(names, c.name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// setCredits turns the size of a limit into its credits, and gives it a smaller quota.
+func (l Limit) setCredits(out *policy.Limit) {
+	if !l.Credits {
+		return
+	}
+	out.When = []string{out.Key[0] + " != ''"}
+	out.Key = []string{fmt.Sprintf("row[%q]", CustomerEntry)}
+	out.Credits = &policy.Credits{Bought: fmt.Sprint(out.Rate.Requests)}
+	out.Refunds = policy.RefundsDeny
+	out.Rate.Requests /= creditsPerQuota
+}
+
+// splitByPayer returns the accounts of the quota's periods, and that of the credits if the limit has any.
+func (a *account) splitByPayer() []*account {
+	if !a.Credits {
+		return a.splitByPeriod()
+	}
+	credits := a.paidBy(itsCredits)
+	credits.quotas = a.paidBy(itsQuota).splitByPeriod()
+	return append(slices.Clone(credits.quotas), credits)
+}
+
+// paidBy returns the account of one payer. A request without an answer belongs to both.
+func (a *account) paidBy(p payer) *account {
+	part := *a
+	part.payer = p
+	part.calls = slices.DeleteFunc(slices.Clone(a.calls), func(c *Call) bool {
+		decision := c.decision()
+		return decision.Outcome != NoAnswer && slices.Contains(decision.PaidByCredits, a.position) != (p == itsCredits)
+	})
+	return &part
+}
+
+// checkCredits looks for a request that the credits have paid, although the quota had room for it.
+func (a *account) checkCredits() string {
+	for _, c := range a.calls {
+		if c.Op == Settle || c.Outcome != Admitted || c.Cost == 0 {
+			continue
+		}
+		least := math.Inf(1) // near midnight, the call may have met either period
+		for _, quota := range a.quotas {
+			least = min(least, quota.spareAfter(c))
+		}
+		if least >= 0 && !a.excuses(lastTokensLeased, a.isExact() && least < withheldPart*a.quotas[0].sizeIn(c.Interval)+a.nodesIn(c.Interval)) {
+			return fmt.Sprintf("has paid %d credits at node %d at %v, although its quota had room for them and %.0f more", c.Cost, c.Node, c.To, least)
+		}
+	}
+	return ""
+}
+
+// spareAfter returns the fewest tokens that a quota's period would have left if it had paid for a call. That is negative if it may
+// have lacked room, and infinite if the call is of another period.
+func (a *account) spareAfter(c *Call) float64 {
+	midnight := a.Script.timeOf(MonthEnd).From
+	if a.hasEnded && c.From > midnight+clockError || a.previous != nil && c.To < midnight-clockError {
+		return math.Inf(1)
+	}
+	needed := c.Cost
+	if a.keepsDebt() {
+		needed = 1
+	}
+	return a.leastSizeIn(c.Interval) - a.mostCounted(c) - float64(needed)
+}
+
+// mostCounted returns the most tokens that may have counted while a call was decided. A parallel request may take tokens, and
+// return them when another limit denies it.
+func (a *account) mostCounted(c *Call) float64 {
+	tokens := a.mostDebt() + a.uncertain()
+	for _, other := range a.calls {
+		switch {
+		case other.From > c.To:
+		case other.Op == Reserve && other.Outcome == Admitted && !a.isKnownAsSettled(other, c):
+			tokens += float64(max(other.Cost, estimated))
+		case other.Op != Settle && other.Outcome != Admitted && other.overlaps(c.Interval):
+			tokens += float64(other.Cost)
+		default:
+			tokens += float64(a.admittedTokens(other))
+		}
+	}
+	return tokens
+}
+
+// isKnownAsSettled reports whether the node of a call must know that a reservation is settled.
+func (a *account) isKnownAsSettled(reserve, c *Call) bool {
+	return slices.ContainsFunc(a.calls, func(settle *Call) bool {
+		since := Interval{settle.From, c.To}
+		isKnown := settle.To+unsent < c.From && !a.anyEvent(since, (*Event).movesOwners)
+		return settle.releases == reserve && settle.Outcome == Admitted && isKnown
+	})
+}

@@ -1,0 +1,57 @@
+package simulated
+
+import (
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
+)
+
+// customers is the table of a script with credits.
+var customers = policy.Table{Name: "customers", Key: "descriptor['" + robustness.CustomerEntry + "']"}
+
+// addCustomers gives each client a row in the table of a snapshot.
+func (c *Cluster) addCustomers(s *policy.Snapshot) {
+	rows := table.New()
+	for _, name := range c.script.Customers() {
+		if err := rows.Put(name, []table.Field{{Column: robustness.CustomerEntry, Value: name}}); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	s.Tables.Of(table.Name{Namespace: "test", Name: customers.Name}).Store(rows.Table())
+}
+
+// notePayers copies from the answer which limits were paid by credits.
+func (c *openCall) notePayers() {
+	for _, v := range c.answer.Applied {
+		for _, position := range c.Limits {
+			if name, _, _ := strings.Cut(v.Quota.Limit, "-"); v.Quota.Credits && name == robustness.LimitName(position) {
+				c.PaidByCredits = append(c.PaidByCredits, position)
+			}
+		}
+	}
+}
+
+// BackUp implements robustness.Archive.
+func (c *Cluster) BackUp() {
+	c.backup = nil
+	for _, n := range c.nodes {
+		for part := 0; n.serves() && part < record.Parts; part++ {
+			c.backup = n.process.engine.Records().AppendPart(c.backup, part)
+			c.backupSeed = n.process.engine.Seed().Value
+		}
+	}
+}
+
+// Restore implements robustness.Archive. Like a user, it leaves a pool alone that has lost the hash seed of the backup.
+func (c *Cluster) Restore(number int) {
+	p := c.node(number).process
+	if p.engine.Seed().Value != c.backupSeed {
+		return
+	}
+	if _, err := p.engine.Storage().RestoreRecords(p.now(), c.backupSeed, c.backup); err != nil {
+		c.t.Errorf("restore at %s: %v", p.name(), err)
+	}
+}
