@@ -96,12 +96,12 @@ func TestTry(t *testing.T) {
 	shadow := &request.Quota{Namespace: "shop", Policy: "web", Limit: "shadow", Shadow: true}
 	never := request.Verdict{Quota: shadow, Denied: true, ResetAfter: limit.Second, RetryAfter: limit.Forever}
 	full := request.Verdict{Quota: client, Denied: true, Remaining: 0, ResetAfter: 2 * limit.Second, RetryAfter: 100 * limit.Millisecond}
-	got, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID {
+	got, err := inspect.Try(func(req *request.Request, ans *request.Answer) []request.Insight {
 		if req.Domain != "web" || req.Cost != 1 || req.HTTP.Path != "/" {
 			t.Errorf("tried %+v", req)
 		}
 		*ans = request.Answer{Outcome: request.Denied, KnownDomain: true, Verdict: full, Applied: []request.Verdict{full, {Quota: free}, never}}
-		return []limit.NodeID{"node-1", "", ""}
+		return []request.Insight{{Owner: "node-1"}, {}, {}}
 	}, ask(t, `{"domain": "web", "path": "/"}`))
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func TestTry(t *testing.T) {
 
 func TestInvalidQuestions(t *testing.T) {
 	try := func(r *inspect.Request) error {
-		_, err := inspect.Try(func(*request.Request, *request.Answer) []limit.NodeID { return nil }, r)
+		_, err := inspect.Try(func(*request.Request, *request.Answer) []request.Insight { return nil }, r)
 		return err
 	}
 	explain := func(r *inspect.Request) error {
