@@ -33,7 +33,7 @@ func (db usageDB) addClients(first, last int, at string) {
 			at - interval '10 days' AS starts, at + interval '10 days' AS ends, extract(epoch FROM at)::bigint * 1000000000 AS since
 		FROM generate_series(%d, %d) n, (SELECT %s::timestamptz AS at) a;
 		INSERT INTO sluice.clients SELECT counter, ARRAY[key] FROM given;
-		INSERT INTO sluice.totals SELECT counter, ends, starts, 1, 1, 0, false, 50, since FROM given;
+		INSERT INTO sluice.totals SELECT counter, ends, starts, 1, 1, since / 86400000000000 - 1, false, 50, since FROM given;
 		INSERT INTO sluice.records (counter, slice_end, since, writer, hold, limit_id, expires_at, period_start, period_end,
 			tokens, version, spaces, global, rank, data)
 		SELECT counter, since + 1, since, 1, 0, 1, ends, starts, ends, 10, 1, '{1}', false, '', repeat('x', 1000)::bytea FROM given WHERE mod(n, 20) = 0;
@@ -110,7 +110,7 @@ func TestDocumentedQueriesReadFewPages(t *testing.T) {
 	}
 
 	db.addClients(small+1, large, "'2021-03-15Z'")
-	usageOfAllClients := regexp.MustCompile(`usage_at|sluice\.usage\sWHERE (namespace|period_start)`)
+	usageOfAllClients := regexp.MustCompile(`usage_at|usage_by_day|sluice\.usage\sWHERE (namespace|period_start)`)
 	for query, role := range roles {
 		most := before[query] + 20 // indexes get deeper
 		if usageOfAllClients.MatchString(query) {

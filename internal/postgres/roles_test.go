@@ -38,6 +38,7 @@ var boundViews = []string{"crossings", "denials", "namespace_usage", "rows", "ta
 // boundSources adds calls of the functions for bound roles. Each asks for the rows of both namespaces.
 var boundSources = append([]string{
 	"usage_at('2021-03-02Z')", "crossings_at('2021-03-02Z')", "crossings_since('-infinity')", "denials_since('-infinity')",
+	"usage_by_day('2021-03-01', '2021-03-02')",
 }, boundViews...)
 
 func (db usageDB) wantNamespaces(want ...string) {
@@ -149,6 +150,7 @@ func TestAQueryPlanRevealsNoOtherNamespace(t *testing.T) {
 			"denials WHERE key = '{secret}'", "denials WHERE policy = 'secret'",
 			"rows WHERE key = 'secret'", "rows WHERE table_name = 'secret'", "tables WHERE table_name = 'secret'",
 			"crossings WHERE client = '" + hashOf(2) + "'", "usage_of('" + hashOf(2) + "')", "usage_at('2021-03-02Z') WHERE key = '{secret}'",
+			"usage_by_day('2021-03-01', '2021-03-02') WHERE key = '{secret}'",
 		} {
 			absent := strings.NewReplacer("secret", "absent", hashOf(2), hashOf(3))
 			plan := func(query string) string {

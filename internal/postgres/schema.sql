@@ -52,7 +52,8 @@ CREATE FUNCTION sluice.bound_privileges() RETURNS SETOF text
     VALUES ('SELECT ON sluice.namespace_usage, sluice.crossings, sluice.tables, sluice.rows, sluice.denials, sluice.own_table_readers'),
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
            ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash, sluice.may_see_plans'),
-           ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row')
+           ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row'),
+           ('EXECUTE ON FUNCTION sluice.usage_by_day')
 $$;
 
 CREATE FUNCTION sluice.check_copy() RETURNS void
@@ -1364,6 +1365,33 @@ BEGIN
     RETURN QUERY SELECT * FROM sluice.indexed_usage WHERE period_start <= at AND period_end > at;
 END $$;
 
+CREATE FUNCTION sluice.usage_by_day(since date, until date) RETURNS TABLE(pool text, namespace text, policy text, limit_name text, client text, key text[], day date, tokens numeric)
+    LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET plan_cache_mode TO 'force_custom_plan'
+    SET jit TO 'off'
+    SET debug_print_plan TO 'off'
+    AS $$
+DECLARE
+    -- In days since 1970. An infinite date cannot be subtracted.
+    first_day CONSTANT integer := CASE since WHEN '-infinity' THEN 0 WHEN 'infinity' THEN 2147483647 ELSE since - date 'epoch' END;
+    end_day CONSTANT integer := CASE until WHEN '-infinity' THEN 0 WHEN 'infinity' THEN 2147483647 ELSE until - date 'epoch' END;
+BEGIN
+    RETURN QUERY
+    SELECT s.pool, l.namespace, l.policy, l.name, encode(uuid_send(u.counter), 'hex'), c.key, date 'epoch' + u.day, sum(u.tokens)
+    FROM (
+        SELECT r.counter, r.space, r.global, r.limit_id, r.day, r.tokens FROM sluice.unsummed r
+        UNION ALL
+        SELECT t.counter, t.space, t.global, t.limit_id, t.day, t.tokens FROM sluice.totals t) u
+    LEFT JOIN sluice.spaces s ON s.id = u.space AND NOT u.global
+    LEFT JOIN sluice.limits l ON l.id = u.limit_id
+    LEFT JOIN sluice.clients c ON c.counter = u.counter
+    WHERE u.day >= first_day AND u.day < end_day
+      AND ((SELECT has_all FROM sluice.caller) OR l.namespace = ANY ((SELECT namespaces FROM sluice.caller)::text[]))
+    GROUP BY u.counter, u.day, s.pool, l.namespace, l.policy, l.name, c.key
+    HAVING sum(u.tokens) <> 0;
+END $$;
+
 CREATE FUNCTION sluice.usage_of(client text) RETURNS SETOF sluice.namespace_usage
     LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
@@ -1772,5 +1800,7 @@ REVOKE ALL ON FUNCTION sluice.denials_since(since timestamp with time zone) FROM
 REVOKE ALL ON FUNCTION sluice.get_row(namespace text, table_name text, key text) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.usage_at(at timestamp with time zone) FROM PUBLIC;
+
+REVOKE ALL ON FUNCTION sluice.usage_by_day(since date, until date) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.usage_of(client text) FROM PUBLIC;

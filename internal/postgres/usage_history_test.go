@@ -214,6 +214,12 @@ func (h *history) check(when string, want bill) {
 	if diff := cmp.Diff(want, h.db.bill()); diff != "" {
 		h.db.t.Fatalf("%s at %s (-want +got):\n%s", when, h.now, diff)
 	}
+	const sums = "SELECT pool, client, sum(tokens) FROM sluice.%s GROUP BY 1, 2 HAVING sum(tokens) <> 0 ORDER BY 1, 2"
+	byPeriod := h.db.lines(fmt.Sprintf(sums, "usage"))
+	byDay := h.db.lines(fmt.Sprintf(sums, "usage_by_day('-infinity', 'infinity')"))
+	if diff := cmp.Diff(byPeriod, byDay); diff != "" {
+		h.db.t.Fatalf("%s at %s (-periods +days):\n%s", when, h.now, diff)
+	}
 }
 
 func (h *history) cleanUp() {

@@ -109,6 +109,11 @@ func (r recordRow) in(spaces ...int64) recordRow {
 	return r
 }
 
+func (r recordRow) ofWriter(writer int64) recordRow {
+	r.Writer = writer
+	return r
+}
+
 func (r recordRow) until(expires time.Time) recordRow {
 	r.Expires = expires
 	return r

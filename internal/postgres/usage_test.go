@@ -99,8 +99,8 @@ func TestUsagePage(t *testing.T) {
 		{[]any{odd}, []string{"[monthly 2021-03-01 00:00:00+00 30]", "[monthly 2021-04-01 00:00:00+00 40]"}},
 		{[]any{march.Add(day)}, []string{"[shop api monthly (global) 1 5]", "[shop api monthly eu 3 20]", "[shop api monthly us 1 20]"}},
 	}
-	if len(blocks) != 2+len(examples) {
-		t.Fatalf("the page has %d blocks of SQL, want a role, the invoices, and %d examples", len(blocks), len(examples))
+	if len(blocks) != 3+len(examples) {
+		t.Fatalf("the page has %d blocks of SQL, want a role, the invoices, %d examples, and the days", len(blocks), len(examples))
 	}
 	db := newUsageDB(t)
 	db.put(cellAt(1, march, 10), cellAt(1, march.Add(9*day), 20).in(spaceUS), cellAt(1, march.Add(40*day), 40), cellAt(2, march, 5).in(spaceGlobal))
@@ -117,6 +117,8 @@ func TestUsagePage(t *testing.T) {
 		db.exec("INSERT INTO sluice.clients (counter, key) VALUES ($1, ARRAY[$2])", hashOf(client), zone.name)
 	}
 	db.cleanUp(march.Add(3 * day))
+	db.wantLines(blocks[len(blocks)-1][1],
+		"[2021-03-01 bob 5]", "[2021-03-01 "+odd+" 10]", "[2021-03-02 berlin 7]", "[2021-03-02 denver 3]", "[2021-03-10 "+odd+" 20]")
 
 	role := "billing_" + db.conn.Config().Database // roles belong to the whole server
 	db.exec("CREATE ROLE enforcers_of_" + role)
