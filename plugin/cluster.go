@@ -63,7 +63,7 @@ func newCluster(o *Options) (*cluster, error) {
 	}
 	config.Timeout = patience
 	c := &cluster{config: config, namespace: namespace, pools: o.PoolNamespace, defaultPool: o.Pool}
-	c.tokens = &tokens{cluster: func() (*cluster, error) { return c, nil }}
+	c.tokens = &tokens{account: o.ServiceAccount, cluster: func() (*cluster, error) { return c, nil }}
 	if c.client, err = rest.HTTPClientFor(config); err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
 	}

@@ -28,7 +28,7 @@ func newDirect(o *Options) (*direct, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--certificate-authority %s: %w", o.CertificateAuthority, err)
 	}
-	tokens := &tokens{cluster: sync.OnceValues(func() (*cluster, error) { return newCluster(o) })}
+	tokens := &tokens{account: o.ServiceAccount, cluster: sync.OnceValues(func() (*cluster, error) { return newCluster(o) })}
 	for _, text := range o.Enforcers {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {

@@ -27,6 +27,10 @@ type Options struct {
 	// one.
 	PoolNamespace, Pool string
 
+	// ServiceAccount is an account in Namespace, whose token the enforcers of a protected pool get.
+	// By default, the plugin selects an account that the user's roles allow.
+	ServiceAccount string
+
 	// Enforcers are URLs of admin ports, to call instead of the enforcers of a cluster.
 	Enforcers []string
 

@@ -24,6 +24,7 @@ const (
 // tokens creates the tokens for protected enforcers, with the permissions of the user. The user's own
 // credentials never reach an enforcer. It is safe for concurrent use.
 type tokens struct {
+	account string // Options.ServiceAccount
 	cluster func() (*cluster, error)
 	asked   sync.Map // has the URLs of the enforcers that have answered 401
 
@@ -54,14 +55,7 @@ func (t *tokens) get(ctx context.Context, p purpose) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the pool is protected, so the plugin needs a token from its API server: %w", err)
 	}
-	account := v1alpha1.ObserverAccount
-	if p.write {
-		account = v1alpha1.ResetterAccount
-	}
-	text, err := c.createToken(ctx, c.pools, account)
-	if forbidden(err) && p.team && !p.write {
-		text, err = c.createToken(ctx, c.namespace, teamAccount)
-	}
+	text, err := t.create(ctx, c, p)
 	if err != nil {
 		return "", fmt.Errorf("the pool is protected, and needs a token: %w", err)
 	}
@@ -70,6 +64,30 @@ func (t *tokens) get(ctx context.Context, p purpose) (string, error) {
 	}
 	t.created[p] = token{text, time.Now()}
 	return text, nil
+}
+
+// create selects the ServiceAccount for a purpose, and creates its token.
+func (t *tokens) create(ctx context.Context, c *cluster, p purpose) (string, error) {
+	if t.account != "" {
+		text, err := c.createToken(ctx, c.namespace, t.account)
+		if err != nil {
+			return "", fmt.Errorf("--service-account %s in namespace %s: %w", t.account, c.namespace, err)
+		}
+		return text, nil
+	}
+	account := v1alpha1.ObserverAccount
+	if p.write {
+		account = v1alpha1.ResetterAccount
+	}
+	text, err := c.createToken(ctx, c.pools, account)
+	switch {
+	case !forbidden(err) || !p.team:
+		return text, err
+	case p.write:
+		return "", fmt.Errorf("%w\nTo reset a client of your own namespace, add --service-account with an account that has the ClusterRole %s there: see docs/security.md",
+			err, v1alpha1.NamespaceResetterRole)
+	}
+	return c.createToken(ctx, c.namespace, teamAccount)
 }
 
 // userName returns the user's name at the API server, or "". It only serves the log of enforcers.

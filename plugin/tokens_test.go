@@ -17,9 +17,10 @@ import (
 func TestAnEnforcerThatAskedForATokenAlwaysGetsOne(t *testing.T) {
 	const accounts = "POST /api/v1/namespaces/sluice-system/serviceaccounts/"
 	api := serve(t, map[string]string{
-		accounts + "sluice-observer/token":                       `{"status": {"token": "reads"}}`,
-		accounts + "sluice-key-resetter/token":                   `{"status": {"token": "writes"}}`,
-		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews": `{"status": {"userInfo": {"username": "jane"}}}`,
+		accounts + "sluice-observer/token":                           `{"status": {"token": "reads"}}`,
+		accounts + "sluice-key-resetter/token":                       `{"status": {"token": "writes"}}`,
+		"POST /api/v1/namespaces/shop/serviceaccounts/support/token": `{"status": {"token": "support"}}`,
+		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews":     `{"status": {"userInfo": {"username": "jane"}}}`,
 	})
 	var mu sync.Mutex
 	var got []string
@@ -43,7 +44,22 @@ func TestAnEnforcerThatAskedForATokenAlwaysGetsOne(t *testing.T) {
 	if want := []string{"GET,,", "GET,reads,", "POST,reads,", "PUT,writes,jane"}; !slices.Equal(got, want) {
 		t.Errorf("requests %q, want %q", got, want)
 	}
+	got = nil
 	mu.Unlock()
+
+	o.Namespace = "shop"
+	o.ServiceAccount = "support"
+	if _, err := run(t, o, reset); err != nil {
+		t.Fatal(err)
+	}
+	mu.Lock()
+	if want := []string{"GET,,", "GET,support,", "POST,support,", "PUT,support,jane"}; !slices.Equal(got, want) {
+		t.Errorf("with a ServiceAccount: requests %q, want %q", got, want)
+	}
+	mu.Unlock()
+	o.ServiceAccount = "typo"
+	fails(t, o, reset, "--service-account typo in namespace shop: ")
+
 	o.Kubeconfig = "/nowhere"
 	fails(t, o, reset, "the pool is protected, so the plugin needs a token from its API server")
 }

@@ -24,6 +24,10 @@ const (
 	// resets, backups and restores. Any other ServiceAccount may read about its own namespace.
 	ObserverAccount = "sluice-observer"
 	ResetterAccount = "sluice-key-resetter"
+
+	// NamespaceResetterRole is the ClusterRole that allows update on ratelimitpolicies/counts. A ServiceAccount
+	// with that permission in its own namespace may reset the clients of that namespace.
+	NamespaceResetterRole = "sluice-namespace-resetter"
 )
 
 // TeamRole returns the name of the Role that lets all users reach the admin ports of a protected

@@ -24,6 +24,7 @@ func (c *command) common(set *pflag.FlagSet, o *plugin.Options) {
 	set.StringVar(&o.PoolNamespace, "pool-namespace", plugin.DefaultPoolNamespace, "`namespace` of the operator and its EnforcerPools")
 	if !c.onlyReadsAPI {
 		set.StringSliceVar(&o.Enforcers, "enforcer", nil, "`URL` of an enforcer's admin port, such as http://127.0.0.1:9090, to call instead of the enforcers of a cluster; repeat it for several enforcers")
+		set.StringVar(&o.ServiceAccount, "service-account", "", "`name` of a ServiceAccount in the namespace of the policies, whose token a protected pool gets; a team needs it for keys reset")
 		set.StringVar(&o.CertificateAuthority, "certificate-authority", "", "`path` of a PEM file with the authority that signed the certificate of --enforcer")
 		set.StringVar(&o.TLSServerName, "tls-server-name", "", "`name` in the certificate of --enforcer, such as sluice.sluice-system.svc (default: the host of the URL)")
 	}

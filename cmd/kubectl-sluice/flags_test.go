@@ -61,10 +61,12 @@ func TestParse(t *testing.T) {
 			args: []string{
 				"explain", "-f", "policies", "-n", "shop", "-o", "json", "--pool", "p", "--pool-namespace", "s", "--enforcer", "http://a,http://b",
 				"--certificate-authority", "ca", "--tls-server-name", "t", "--kubeconfig", "k", "--context", "c", "--as", "jane", "--as-group", "ops",
+				"--service-account", "support",
 			},
 			options: plugin.Options{
 				Namespace: "shop", Output: "json", Pool: "p", PoolNamespace: "s", Enforcers: []string{"http://a", "http://b"},
 				CertificateAuthority: "ca", TLSServerName: "t", Kubeconfig: "k", Context: "c", As: "jane", AsGroups: []string{"ops"},
+				ServiceAccount: "support",
 			},
 			want: plugin.Explain{Files: "policies", Question: question("", "", requestjson.Request{Method: "GET", Path: "/"})},
 		},

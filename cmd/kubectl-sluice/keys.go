@@ -36,6 +36,7 @@ Usage:
 Examples:
   kubectl sluice keys storefront per-client -n shop --key alice
   kubectl sluice keys reset storefront per-client -n shop --key alice
+  kubectl sluice keys reset storefront per-client -n shop --key alice --service-account support
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var k plugin.Keys

@@ -22,7 +22,20 @@ rules:
   resources: [ratelimitpolicies]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
-# The same for pools. Only pools in the operator's namespace have an effect, so the admins of
+# In a protected pool, this role lets a ServiceAccount reset the clients of its own namespace, and no others:
+#   kubectl create rolebinding -n NAMESPACE support --clusterrole sluice-namespace-resetter --serviceaccount NAMESPACE:support
+# Kubernetes adds it to the role admin, so that the admins of a namespace may bind it.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: sluice-namespace-resetter
+  labels: {rbac.authorization.k8s.io/aggregate-to-admin: "true"}
+rules:
+- apiGroups: [sluice.dev]
+  resources: [ratelimitpolicies/counts]
+  verbs: [update]
+---
+# The roles to view and edit pools. Only pools in the operator's namespace have an effect, so the admins of
 # that namespace manage them. A pool's spec.allowedNamespaces selects whose policies may use it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -164,7 +164,7 @@ func TestTheInstallationIsValid(t *testing.T) {
 			t.Errorf("%s %s: %v", object.GetKind(), object.GetName(), err)
 		}
 	}
-	if kinds["Deployment"] != 1 || kinds["ClusterRole"] != 9 {
+	if kinds["Deployment"] != 1 || kinds["ClusterRole"] != 10 {
 		t.Errorf("kinds %v, want a manager and the roles", kinds)
 	}
 	if kinds["EnforcerPool"] != 0 || kinds["RateLimitPolicy"] != 0 {

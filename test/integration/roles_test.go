@@ -47,8 +47,10 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 
 	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
 	team.gets(w.shop, explainShop, "has no ready pod with the argument --protection")
-	if code, text := team.proxy(http.MethodGet, "9090", "/v1/state"); code != http.StatusForbidden {
-		t.Errorf("a team reaches an enforcer that is still open: %d %s", code, text)
+	for method, path := range map[string]string{http.MethodGet: "/v1/state", http.MethodPut: "/v1/keys"} {
+		if code, text := team.proxy(method, "9090", path); code != http.StatusForbidden {
+			t.Errorf("a team reaches an enforcer that is still open with %s: %d %s", method, code, text)
+		}
 	}
 	observer.gets(w.shop, explainShop, "per-client applies")
 
@@ -112,10 +114,14 @@ func (w *rolesWorld) checkObserver(p *person) {
 
 	p.gets(w.shop, resetOfAlice, "is forbidden")
 	p.gets(w.shop, plugin.Backup{File: filepath.Join(w.TempDir(), "backup")}, "is forbidden")
-	for _, c := range [][3]string{{"POST", "8080", "/v1/check/storefront"}, {"GET", "8080", "/v1/auth/storefront"}, {"PUT", "9090", "/v1/keys"}} {
+	for _, c := range [][3]string{{"POST", "8080", "/v1/check/storefront"}, {"GET", "8080", "/v1/auth/storefront"}} {
 		if code, text := p.proxy(c[0], c[1], c[2]); code != http.StatusForbidden {
 			w.Errorf("an observer sends %v: %d %s", c, code, text)
 		}
+	}
+	// The API server refuses it for an open enforcer, and a protected enforcer does so itself.
+	if code, text := p.proxy(http.MethodPut, "9090", "/v1/keys"); code != http.StatusForbidden && code != http.StatusUnauthorized {
+		w.Errorf("an observer sends a reset: %d %s", code, text)
 	}
 }
 

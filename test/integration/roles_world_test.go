@@ -141,6 +141,7 @@ type person struct {
 	name       string
 	url        string // of the API server, with the credentials of this user
 	kubeconfig string
+	account    string // for --service-account
 }
 
 // person creates a user with a Role in the operator's namespace.
@@ -157,11 +158,7 @@ func (w *rolesWorld) team() *person {
 	w.Helper()
 	p := w.stranger("team")
 	for _, role := range []string{"system:aggregate-to-edit", "sluice-policy-editor"} {
-		w.create(&rbacv1.RoleBinding{
-			ObjectMeta: metav1.ObjectMeta{Namespace: w.shop, GenerateName: "team-"},
-			Subjects:   []rbacv1.Subject{{Kind: "User", APIGroup: rbacv1.GroupName, Name: p.name}},
-			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role},
-		})
+		w.bindIn(w.shop, rbacv1.Subject{Kind: rbacv1.UserKind, APIGroup: rbacv1.GroupName, Name: p.name}, "ClusterRole", role)
 	}
 	return p
 }
@@ -215,7 +212,7 @@ func (p podProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (p *person) options(namespace string, out io.Writer) plugin.Options {
-	return plugin.Options{Kubeconfig: p.kubeconfig, Namespace: namespace, PoolNamespace: p.w.operator, Pool: "default", Out: out}
+	return plugin.Options{Kubeconfig: p.kubeconfig, Namespace: namespace, PoolNamespace: p.w.operator, Pool: "default", ServiceAccount: p.account, Out: out}
 }
 
 // run runs a command of the plugin, and returns its output or its error.

@@ -44,6 +44,7 @@ func TestUserRights(t *testing.T) {
 		{"deletecollection", "ratelimitpolicies", "", []string{"edit", "admin"}},
 		{"patch", "enforcerpools", "", []string{"edit", "admin"}},
 		{"patch", "enforcerpools", "scale", []string{"edit", "admin"}},
+		{"update", "ratelimitpolicies", "counts", []string{"admin"}},
 		{"update", "ratelimitpolicies", "status", nil},
 		{"update", "enforcerpools", "status", nil},
 	} {

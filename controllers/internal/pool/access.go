@@ -63,7 +63,7 @@ func (r *accessReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		return ctrl.Result{}, err
 	}
 	ports := adminPorts(endpoints.Items)
-	observers := &rbacv1.Role{ObjectMeta: workload.Meta(pool, workload.Name(pool)+"-observers"), Rules: proxyRules(ports)}
+	observers := &rbacv1.Role{ObjectMeta: workload.Meta(pool, workload.Name(pool)+"-observers"), Rules: proxyRules(ports, "get", "create")}
 	teams, everyone := teamRole(pool, ports, pods.Items)
 	return ctrl.Result{}, errors.Join(r.grant(ctx, pool, observers, observersIn(bindings.Items)), r.grant(ctx, pool, teams, everyone))
 }
@@ -102,7 +102,8 @@ func teamRole(pool *v1alpha1.EnforcerPool, ports []adminPort, pods []corev1.Pod)
 		last := slices.MaxFunc(ports, func(a, b adminPort) int { return cmp.Or(len(a.pod)-len(b.pod), cmp.Compare(a.pod, b.pod)) })
 		role.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: last.pod, UID: protected[last.pod].UID}}
 	}
-	role.Rules = append(proxyRules(ports), rbacv1.PolicyRule{
+	// A team's reset needs update. These pods check the permission for each PUT themselves.
+	role.Rules = append(proxyRules(ports, "get", "create", "update"), rbacv1.PolicyRule{
 		APIGroups: []string{rbacv1.GroupName}, Resources: []string{"roles"}, ResourceNames: []string{role.Name}, Verbs: []string{"get"},
 	})
 	return role, []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: user.AllAuthenticated}}
@@ -125,12 +126,12 @@ func protectionArgs(p *corev1.Pod) (args []string) {
 	return args
 }
 
-// proxyRules allows GET and POST at some ports. Resets and backups use PUT.
-func proxyRules(ports []adminPort) []rbacv1.PolicyRule {
+// proxyRules allows verbs at some ports. The verb create is POST, and update is the PUT of resets, backups and restores.
+func proxyRules(ports []adminPort, verbs ...string) []rbacv1.PolicyRule {
 	if len(ports) == 0 {
 		return []rbacv1.PolicyRule{} // a rule without names would allow every port of every pod
 	}
-	rule := rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods/proxy"}, Verbs: []string{"get", "create"}}
+	rule := rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods/proxy"}, Verbs: verbs}
 	for _, p := range ports {
 		rule.ResourceNames = append(rule.ResourceNames, p.proxy)
 	}

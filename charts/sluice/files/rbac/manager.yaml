@@ -105,7 +105,7 @@ rules:
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [pods/proxy]  # only to grant it to users, for the admin ports
-  verbs: [get, create]
+  verbs: [get, create, update]
 - apiGroups: [""]
   resources: [serviceaccounts/token]  # to read the state of protected enforcers
   resourceNames: [sluice-observer]

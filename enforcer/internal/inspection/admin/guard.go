@@ -10,7 +10,7 @@ import (
 // Guard decides who may use the routes that need a permission.
 type Guard interface {
 	// Admit returns the caller of a request. If it refuses the request, it writes the answer and
-	// returns false. Namespaced reports whether the route can limit its answer to one namespace.
+	// returns false. Namespaced reports whether the route can limit its answer and its effect to one namespace.
 	Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (Caller, bool)
 }
 
@@ -19,7 +19,7 @@ type Caller struct {
 	// User is the verified name. Credential identifies its token in the API server's audit log.
 	User, Credential string
 
-	// Namespace is the only namespace that the caller may see, or "" for all.
+	// Namespace is the only namespace that the caller may see or change, or "" for all.
 	Namespace string
 }
 
@@ -47,11 +47,11 @@ func guarded(g Guard, mux *http.ServeMux) http.Handler {
 			asked = r.WithContext(r.Context())
 			asked.URL = &url.URL{Path: "/v1/state"}
 		case profilesRoute:
-			// It needs the permission for a reset, for the same reason.
+			// It needs the permission for resets in all namespaces, for the same reason.
 			asked = r.WithContext(r.Context())
 			asked.Method = http.MethodPut
 			asked.URL = &url.URL{Path: "/v1/keys"}
-		case "GET /v1/state", "GET /v1/requests", "GET /v1/shares", "POST /v1/explain", "POST /v1/try", "POST /v1/keys":
+		case "GET /v1/state", "GET /v1/requests", "GET /v1/shares", "POST /v1/explain", "POST /v1/try", "POST /v1/keys", "PUT /v1/keys":
 			namespaced = true
 		default:
 			open = !strings.Contains(route, " ") // routes without a method only answer 404 or 405

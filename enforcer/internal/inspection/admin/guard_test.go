@@ -86,8 +86,8 @@ func TestWhichRoutesAreGuarded(t *testing.T) {
 		nobody, team bool // whether they pass the guard
 	}{
 		{"GET /healthz,GET /readyz,GET /metrics,GET /,GET /console/console.js,GET /nothing,DELETE /v1/keys", true, true},
-		{"GET /v1/state,HEAD /v1/state,GET /v1/%73tate,GET /v1/requests,GET /v1/shares,POST /v1/explain,POST /v1/try,POST /v1/keys", false, true},
-		{"PUT /v1/keys,GET /v1/stored,GET /v1/figures,GET /v1/records,PUT /v1/records,PUT /v1/records/export,PUT /v1/records/seed", false, false},
+		{"GET /v1/state,HEAD /v1/state,GET /v1/%73tate,GET /v1/requests,GET /v1/shares,POST /v1/explain,POST /v1/try,POST /v1/keys,PUT /v1/keys", false, true},
+		{"GET /debug/pprof/heap,GET /v1/stored,GET /v1/figures,GET /v1/records,PUT /v1/records,PUT /v1/records/export,PUT /v1/records/seed", false, false},
 	} {
 		for route := range strings.SplitSeq(c.routes, ",") {
 			passes := func(h http.Handler) bool { return serve(h, route, "{}").Code != http.StatusUnauthorized }
@@ -127,6 +127,24 @@ func TestATeamSeesOnlyItsNamespace(t *testing.T) {
 	} {
 		if w := serve(h, c.route, c.body); w.Code != c.code || !strings.Contains(w.Body.String(), c.want) {
 			t.Errorf("%s %s: %d %s", c.route, c.body, w.Code, w.Body)
+		}
+	}
+}
+
+func TestATeamResetsOnlyInItsNamespace(t *testing.T) {
+	for body, want := range map[string]int{
+		`{"namespace": "shop", "key": ["a"]}`:                      200,
+		`{"namespace": "bank", "key": ["a"]}`:                      403,
+		`{"namespace": "bank", "key": ["#2bd806"], "handle": "x"}`: 403,
+		`{"namespace": "shop/../bank", "key": ["a"]}`:              403,
+		`{"policy": "bank", "key": ["a"]}`:                         403,
+	} {
+		i := &inspector{}
+		o := twoTeams(teamGuard{})
+		o.Inspect = i
+		w := serve(admin.New(o), "PUT /v1/keys", body)
+		if isReset := i.reset != nil; w.Code != want || isReset != (want == http.StatusOK) {
+			t.Errorf("%s: %d %s, want %d; the client is reset: %v", body, w.Code, w.Body, want, isReset)
 		}
 	}
 }

@@ -42,7 +42,7 @@ type Inspector interface {
 // server's proxy requires another permission for PUT than for POST.
 func handle(mux *http.ServeMux, o *Options, log *audit) {
 	reset := func(r *http.Request, c *inspect.Client) (*inspect.Counter, error) {
-		counter, err := o.Inspect.Reset(c)
+		counter, err := o.viewOf(r).reset(c)
 		if took(err) { // without the client, because keys are often credentials
 			log.write(r, "an operator reset a client's counter", "limit", c.Name)
 		}

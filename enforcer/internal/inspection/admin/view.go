@@ -135,3 +135,13 @@ func (v view) look(c *inspect.Client) (*inspect.Counter, error) {
 	}
 	return v.o.Inspect.Look(c)
 }
+
+// reset checks only the namespace of the limit. The name of a counter and the secret of a handle both depend on that
+// namespace, so no other field can select a counter outside it.
+func (v view) reset(c *inspect.Client) (*inspect.Counter, error) {
+	if v.namespace != "" && c.Namespace != v.namespace {
+		return nil, forbidden(fmt.Sprintf("this token resets only clients of namespace %s, not of limit %s: use a ServiceAccount of the limit's namespace, or the Role %s",
+			v.namespace, c.Name, v1alpha1.ResetterAccount))
+	}
+	return v.o.Inspect.Reset(c)
+}
