@@ -86,7 +86,11 @@ func askCounters(ctx context.Context, enforcers []enforcer, method string, clien
 func (o *Options) writeCounters(counters []*inspect.Counter, complete bool, outcome string) error {
 	var out strings.Builder
 	first := counters[0]
-	fmt.Fprintf(&out, "%s %q: %s\n", first.Name, first.Key, grant(first))
+	unused := outcome == "" && hasNoRecordedUsage(counters)
+	fmt.Fprintf(&out, "%s %q: %s\n", first.Name, first.Key, grant(first, unused))
+	if unused {
+		fmt.Fprintln(&out, noUsageText(first))
+	}
 	if outcome != "" {
 		fmt.Fprintln(&out, outcome)
 	}
@@ -105,6 +109,25 @@ func (o *Options) writeCounters(counters []*inspect.Counter, complete bool, outc
 	writeCounterTable(&out, counters)
 	_, err := fmt.Fprint(o.Out, out.String())
 	return err
+}
+
+// hasNoRecordedUsage reports whether the enforcers are sure that a client has no usage and no ban. A mistyped key looks like that.
+// A client with credits has a row, so its key is right, and its usage may be in the credits.
+func hasNoRecordedUsage(counters []*inspect.Counter) bool {
+	mayHaveUsage := func(c *inspect.Counter) bool {
+		return approximate(c) || c.Rate == nil || c.Rate.InFlight || c.Credits != nil || countsCredits(c)
+	}
+	return !slices.ContainsFunc(counters, mayHaveUsage) && standingOf(counters).isEmpty()
+}
+
+// noUsageText says that a client has no usage, and what its key should have been. Enforcers of release 0.9 do not send the key's expressions.
+func noUsageText(c *inspect.Counter) string {
+	const text = "No record of current usage exists for this key."
+	if len(c.KeyFrom) == 0 {
+		return text
+	}
+	return fmt.Sprintf("%s If you expected one, check that --key has the value of %s. kubectl sluice explain shows it for a request.",
+		text, printable(strings.Join(c.KeyFrom, ", ")))
 }
 
 func ownsCount(c *inspect.Counter) bool { return c.Node == c.KeptBy }
@@ -164,8 +187,8 @@ func ownerOf(counters []*inspect.Counter, ownerNotAsked bool) (string, []*inspec
 	return fmt.Sprintf("Enforcer %s owns the count, %s. The others may have an old count or none.", counters[0].KeptBy, problem), counters
 }
 
-// grant describes the quota of a client.
-func grant(c *inspect.Counter) string {
+// grant describes the quota of a client. Without usage, the enforcers may never have seen the client's own quota.
+func grant(c *inspect.Counter, unused bool) string {
 	switch {
 	case countsCredits(c):
 		return describeCredits(c)
@@ -173,7 +196,7 @@ func grant(c *inspect.Counter) string {
 		return "an override denies all requests"
 	case c.Unlimited:
 		return "an override admits all requests"
-	case c.ByRequest && approximate(c):
+	case c.ByRequest && (unused || approximate(c)):
 		return c.Rate.String() + ", unless its requests select another plan: kubectl sluice explain shows that"
 	case c.ByRequest:
 		return c.Rate.String() + " (the last known quota; the next request may bring another)"

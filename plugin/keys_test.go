@@ -119,3 +119,34 @@ a          3      1h0m0s    17     -      approximate
 		t.Errorf("slots: %v\n%s", err, out)
 	}
 }
+
+func TestKeysSaysThatAKeyHasNoRecord(t *testing.T) {
+	options := func(rest string) plugin.Options {
+		return plugin.Options{Enforcers: []string{serve(t, map[string]string{
+			"GET /v1/state": `{"node": "a", "policies": [{"namespace": "shop", "name": "api"}]}`,
+			"POST /v1/keys": `{"node": "a", "namespace": "shop", "policy": "api", "limit": "monthly", "key": ["carol"], "byRequest": true,
+				"rate": {"requests": 100, "per": "Month", "burst": 100}, "remaining": 100, ` + rest + `}`,
+		}).URL}}
+	}
+	look := plugin.Keys{Policy: "api", Limit: "monthly", Key: []string{"carol"}}
+	shows(t, options(`"keyFrom": ["row['org']"], "balance": {"left": 100}`), look, `
+shop/api/monthly ["carol"]: 100 per Month, unless its requests select another plan: kubectl sluice explain shows that
+No record of current usage exists for this key. If you expected one, check that --key has the value of row['org']. kubectl sluice explain shows it for a request.
+
+ENFORCER   LEFT   FULL IN   USED   HELD   BALANCE
+a          100    -         0      0      recorded
+`)
+	for rest, want := range map[string]bool{
+		`"balance": {}`:                                        true, // as from release 0.9
+		`"balance": {"used": 1}`:                               false,
+		`"balance": {"held": 1}`:                               false,
+		`"balance": {"approximate": true}`:                     false,
+		`"balance": {}, "bannedUntil": "2030-01-01T00:00:00Z"`: false,
+		`"balance": {}, "credits": {"balance": {"used": 1}}`:   false,
+		`"balance": {}, "rate": {"inFlight": true}`:            false,
+	} {
+		if out, err := run(t, options(rest), look); err != nil || strings.Contains(out, "No record") != want {
+			t.Errorf("%s: %v\n%s", rest, err, out)
+		}
+	}
+}

@@ -32,6 +32,9 @@ type Counter struct {
 	// Hashes has the long hash of each part of the key.
 	Hashes []string `json:"hashes,omitzero"`
 
+	// KeyFrom has the expression of each part of the key.
+	KeyFrom []string `json:"keyFrom,omitempty"`
+
 	// BannedUntil is the end of the client's ban, if it has one.
 	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 

@@ -123,6 +123,9 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
 	if l := i.Engine.Snapshot().Limit(client.Name); l != nil {
 		out.ByRequest = l.DependsOnRequest()
+		for _, part := range l.Key {
+			out.KeyFrom = append(out.KeyFrom, part.Source())
+		}
 	}
 	kept := i.Engine.Inspector().KeptClient(now, client)
 	out.Node = i.Node
