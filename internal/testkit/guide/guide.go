@@ -1,7 +1,7 @@
 // Package guide runs the commands of a tutorial, as a reader would paste them.
 //
-// A fenced block with a name after its language is a file to save. In a block of the language console, each line that begins
-// with "$ " is a command, and the lines below it are its output.
+// A fenced block with a name after its language is a file to save. With the language diff, it is an edit of that file.
+// In a block of the language console, each line that begins with "$ " is a command, and the lines below it are its output.
 package guide
 
 import (
@@ -47,7 +47,11 @@ func (r *Reader) Follow(page string, files ...string) {
 	commands := 0
 	for _, b := range block.FindAllStringSubmatch(r.read(page), -1) {
 		if name := b[2]; name != "" {
-			r.save(name, b[3])
+			text := b[3]
+			if b[1] == "diff" {
+				text = r.edited(name, text)
+			}
+			r.save(name, text)
 			continue
 		}
 		for _, step := range strings.Split("\n"+b[3], "\n$ ")[1:] {
@@ -67,8 +71,30 @@ func (r *Reader) read(file string) string {
 	return strings.NewReplacer(r.Ports...).Replace(string(text))
 }
 
+// save replaces a file at once, because an enforcer may be watching it.
 func (r *Reader) save(name, text string) {
-	r.must(os.WriteFile(filepath.Join(r.dir, name), []byte(text), 0o600))
+	path := filepath.Join(r.dir, name)
+	r.must(os.WriteFile(path+".new", []byte(text), 0o600))
+	r.must(os.Rename(path+".new", path))
+}
+
+// edited returns the text of a saved file after an edit. Each line of the edit begins with "-", "+" or a space.
+func (r *Reader) edited(name, edit string) string {
+	var before, after strings.Builder
+	for line := range strings.Lines(edit) {
+		if line[0] != '+' {
+			before.WriteString(line[1:])
+		}
+		if line[0] != '-' {
+			after.WriteString(line[1:])
+		}
+	}
+	text, err := os.ReadFile(filepath.Join(r.dir, name))
+	r.must(err)
+	if n := strings.Count(string(text), before.String()); n != 1 {
+		r.T.Fatalf("%s has these lines %d times, but an edit must match once:\n%s", name, n, &before)
+	}
+	return strings.Replace(string(text), before.String(), after.String(), 1)
 }
 
 func (r *Reader) must(err error) {

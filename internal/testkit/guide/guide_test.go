@@ -33,3 +33,11 @@ $ true
 		t.Errorf("the sleeps %q have run, want only 2", slept)
 	}
 }
+
+func TestADiffEditsASavedFile(t *testing.T) {
+	page := filepath.Join(t.TempDir(), "page.md")
+	r := Reader{T: t}
+	r.must(os.WriteFile(page, []byte("```text list\na\nb\nc\nb\n```\n```diff list\n a\n-b\n+x\n+y\n```\n```console\n$ cat list\na x y c b\n```"), 0o600))
+
+	r.Follow(page)
+}
