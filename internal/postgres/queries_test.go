@@ -50,13 +50,14 @@ func documentedQueries(t *testing.T) (queries []string) {
 	t.Helper()
 	pages, _ := filepath.Glob("../../docs/*.md") // the pattern is valid
 	query := regexp.MustCompile("SELECT ([^`\";]*FROM sluice\\.|sluice\\.get_row)[^`\";]*")
+	script := regexp.MustCompile("(?s)```sql \\S+\n.*?```") // a file for psql, with its variables
 	parameters := strings.NewReplacer("$1::text", "'alice'", "($1)", "(md5('0'))", "$1", "now()")
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, found := range query.FindAllString(string(text), -1) {
+		for _, found := range query.FindAllString(script.ReplaceAllString(string(text), ""), -1) {
 			queries = append(queries, parameters.Replace(found))
 		}
 	}

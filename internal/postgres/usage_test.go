@@ -175,3 +175,41 @@ func TestUsageOfANewPeriodIsNotQuadratic(t *testing.T) {
 		}
 	}
 }
+
+// The tutorial runs this job too, but has no usage in a period that has ended.
+func TestTheRolloverJobOfThePlansPage(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	page, err := os.ReadFile("../../docs/plans.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := regexp.MustCompile("(?s)```sql rollover.sql\n(.*?)```").FindStringSubmatch(string(page))[1]
+	db := newUsageDB(t)
+	role, team := db.login(t, "team")
+	db.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	april30 := time.Date(2021, 4, 30, 0, 0, 0, 0, time.UTC)
+	for n, c := range []struct {
+		name, since string
+		day, used   int64
+	}{
+		{"active", "2021-01-30", 30, 300},
+		{"heavy", "2021-01-30", 30, 1500},
+		{"idle", "2021-01-30", 30, 0},
+		{"last-day", "2021-01-31", 31, 400},
+		{"new", "2021-04-30", 30, 0},
+		{"other-day", "2021-01-29", 29, 0},
+		{"without-rollover", "", 30, 0},
+	} {
+		team.exec(putSQL, c.name, fmt.Sprintf(`{"org": %q, "quota": 1000, "day": %d, "rolloverSince": %q}`, c.name, c.day, c.since))
+		db.exec("INSERT INTO sluice.clients (counter, key) VALUES ($1, ARRAY[$2])", hashOf(n), c.name)
+		db.put(
+			cellAt(n, april30.Add(-5*day), c.used).during(april30.AddDate(0, -1, 0), april30),
+			cellAt(n, april30, 50).during(april30, april30.AddDate(0, 1, 0)),
+		)
+	}
+	for range 2 { // a repeated job changes nothing
+		team.lines(strings.ReplaceAll(job, ":'day'", "'2021-04-30'"))
+		team.wantLines("SELECT key, data ->> 'carry', data ->> 'carryFor' FROM sluice.rows WHERE data ? 'carry' ORDER BY key",
+			"[active 700 2021-04-30]", "[heavy 0 2021-04-30]", "[idle 1000 2021-04-30]", "[last-day 600 2021-04-30]")
+	}
+}

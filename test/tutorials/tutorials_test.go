@@ -26,7 +26,7 @@ func TestPlans(t *testing.T) {
 	team.User = url.UserPassword("shop_team", "secret")
 	r := newReader(t, "enforcer", "kubectl-sluice")
 	r.Path = append(r.Path, filepath.Dir(pgtest.Program(t, "psql")))
-	r.Env = append(r.Env, "URL="+db.URL(), "TEAM="+team.String())
+	r.Env = append(r.Env, "URL="+db.URL(), "TEAM="+team.String(), "PGTZ=UTC")
 	r.Follow(root + "/docs/plans.md")
 }
 
