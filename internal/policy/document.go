@@ -66,6 +66,18 @@ type Policy struct {
 	// KeepsStreamOptions means that a stream of completions is not asked for its usage.
 	KeepsStreamOptions bool   `json:"keepsStreamOptions,omitempty"`
 	Table              *Table `json:"table,omitempty"`
+
+	// Prices is the list by which usage.price is computed.
+	Prices []Price `json:"prices,omitempty"`
+}
+
+// Price has the prices of the models that match a pattern. Each is a decimal number, for a million tokens.
+type Price struct {
+	Model       string `json:"model"` // a name, a prefix with *, or *
+	Input       string `json:"input"`
+	CachedInput string `json:"cachedInput,omitempty"` // empty: Input
+	CacheWrite  string `json:"cacheWrite,omitempty"`  // empty: Input
+	Output      string `json:"output"`
 }
 
 // Table selects the row that row[…] reads.
