@@ -39,6 +39,7 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = c.verified(b, u)
 	case !u.Seen && c.isNative(b):
 		r.Usage = c.nativeUsage(b, r.Aborted)
+		r.RequestedModel = cmp.Or(c.pathModel, c.deployment) // the model in the body may be ignored
 		if c.failedAfterWork(b) {
 			r.Usage = c.atMost(b, r.Usage)
 		}

@@ -156,3 +156,12 @@ func TestADeploymentIsTheRequestedModel(t *testing.T) {
 		}
 	}
 }
+
+func TestTheModelInTheBodyOfANativeCallSetsNoPrice(t *testing.T) {
+	c := post("/generate", plainBody)
+	c.BeginResponse(200, nil)
+	c.Response([]byte(sglang(0, 3)), false)
+	if got := describe(c, 200, false); got.RequestedModel != "" || got.Usage.Model != "" {
+		t.Errorf("the models are %q and %q", got.RequestedModel, got.Usage.Model)
+	}
+}
