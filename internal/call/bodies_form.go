@@ -16,7 +16,7 @@ import (
 const modelField = "model"
 
 func readsModel(l *policy.CompiledLimit) bool {
-	return l.ResponseCost != nil && l.ResponseCost.Lookups().Uses(expression.UsageModel)
+	return l.Prices != nil || l.ResponseCost != nil && l.ResponseCost.Lookups().Uses(expression.UsageModel)
 }
 
 // prepareForm sets up b.form, if the request is such a form and a price depends on its model.

@@ -28,12 +28,23 @@ func withOverrides(l policy.Limit, format string, o policy.Override) []policy.Li
 	return []policy.Limit{l}
 }
 
+// branchingPrices returns a full price list in which each name parts from another one, which takes the most memory.
+func branchingPrices() []policy.Price {
+	all := []policy.Price{{Model: "*", Input: "1", Output: "1"}}
+	for i := range policy.MaxPrices - 1 {
+		all = append(all, policy.Price{Model: fmt.Sprintf("M%08b", i), Input: "1", Output: "1"})
+	}
+	return all
+}
+
 func TestMemoryIsNotUnderestimated(t *testing.T) {
 	suite.Only(t, suite.Long)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	rate := &policy.Rate{Requests: 5, Per: "24h"}
 	fair := perClient("fair", 100, "1s", 0)
 	fair.Algorithm = policy.FairShare
+	spending := total("l", 1, "24h")
+	spending.Cost = "usage.price"
 	when := func(format string) func(int) []policy.Limit {
 		return func(n int) []policy.Limit {
 			l := total("l", 1, "1s")
@@ -70,6 +81,7 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 			return withOverrides(perClient("l", 1, "1s", 0), "10.0.%d.0/24", policy.Override{Deny: true, Networks: true})
 		}},
 		"weights": {20, func(int) []policy.Limit { return withOverrides(fair, "c%d*", policy.Override{Weight: 2}) }},
+		"prices":  {20, func(int) []policy.Limit { return []policy.Limit{spending} }},
 	} {
 		var measurer policy.Measurer
 		var policies []policy.Policy
@@ -77,6 +89,9 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		for n := range c.policies {
 			id := fmt.Sprintf("policy-%05d", n)
 			p := policy.Policy{Namespace: "shop", Name: id, UID: fmt.Sprintf("%036d", n), Domain: "shop." + id, Limits: c.limits(n)}
+			if name == "prices" {
+				p.Prices = branchingPrices()
+			}
 			size, err := measurer.Measure(&p)
 			if err != nil {
 				t.Fatal(err)

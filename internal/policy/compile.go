@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy/capability"
 	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/policy/pricelist"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 	"github.com/sluice-dev/sluice/internal/request"
 )
@@ -108,6 +109,8 @@ type compiler struct {
 
 	// claims has the limits of the current namespace, by the names of their counts.
 	claims map[Name]Name
+
+	prices *pricelist.List // of the current policy, or nil
 }
 
 // add compiles a policy into the snapshot.
@@ -126,6 +129,7 @@ func (c *compiler) add(p *Policy) error {
 		c.snapshot.domains[p.Domain] = domain
 	}
 	c.selectTable(f, p)
+	c.prices = compilePrices(f, p.Prices)
 	limits := make([]*CompiledLimit, 0, len(p.Limits))
 	for i := range p.Limits {
 		l := &p.Limits[i]

@@ -84,6 +84,12 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 		out.AddsStreamOptions = p.Usage != Anthropic && !p.KeepsStreamOptions
 		checkUsage(f, field, p)
 	}
+	if e.Lookups().Uses(expression.UsagePrice) {
+		out.Prices = c.prices
+		if len(p.Prices) == 0 {
+			f.add(field+".cost", "usage.price needs a price list: add spec.usage.prices")
+		}
+	}
 	switch {
 	case l.InFlight != nil:
 		f.add(field+".cost", "a request takes its slot before the response: remove cost, or use a rate instead of inFlight")

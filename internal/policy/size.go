@@ -48,6 +48,7 @@ const (
 	partBytes     = 96   // an expression of a limit, a pattern of an override, or an entry that a limit reads
 	requireBytes  = 448  // the maps of an index for one look-up
 	valueBytes    = 96   // a value in these maps
+	priceBytes    = 448  // an entry of a price list, with two nodes of its tree
 
 	targetBytes = 896 // a target with a domain of its own
 	memberBytes = 32  // a limit in the domain of a target
@@ -98,6 +99,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters)) + targetBytes*int64(len(p.Targets))}
 	for i := range c.snapshot.Meters {
 		s.Memory += c.snapshot.Meters[i].extraMemory()
+	}
+	for i := range p.Prices {
+		s.Memory += priceBytes + 2*int64(len(p.Prices[i].Model)) // the tree may have a copy in lower case
 	}
 	counted := map[any]bool{}
 	selected := map[string]int64{}

@@ -5,6 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy/capability"
 	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/policy/pricelist"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/fair"
@@ -266,6 +267,9 @@ type CompiledLimit struct {
 	// request first takes its own cost as an estimate. Needs has the parts of the response that it reads.
 	ResponseCost *expression.Int
 	Needs        request.Needs
+
+	// Prices is the list of the policy if ResponseCost reads usage.price, and otherwise nil.
+	Prices *pricelist.List
 
 	// Parameters has the names of the query parameters that its expressions read, or is nil.
 	Parameters []string

@@ -9,7 +9,8 @@ type Response struct {
 
 	Usage Usage
 
-	// RequestedModel is the model that the request has named, or "". It sets the price if Usage.Model has none.
+	// RequestedModel is the model that the request has named, or "". It sets the price if Usage.Model has none, and
+	// is the least that usage.price charges if it is listed.
 	RequestedModel string
 
 	// Aborted means that the response has not reached its end, for example because the client has left.

@@ -66,7 +66,7 @@ var only = []struct {
 var pure = []string{
 	"internal/limit/...", "internal/request", "internal/request/canonical", "internal/sharing/...", "internal/engine/...", "internal/format/hook",
 	"internal/policy", "internal/policy/expression", "internal/policy/match", "internal/policy/capability", "internal/policy/clientname",
-	"internal/policy/table",
+	"internal/policy/pricelist", "internal/policy/table",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/sluice-dev/sluice/internal/policy/pricelist"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/request/canonical"
@@ -30,6 +31,9 @@ type Input struct {
 
 	// Response is nil until the request has ended. Only a cost can read it.
 	Response *request.Response
+
+	// Prices gives usage.price its value. An expression cannot keep the list, because policies share equal expressions.
+	Prices *pricelist.List
 
 	// PeriodStart is the value of period.start, or "" if it is unknown.
 	PeriodStart string

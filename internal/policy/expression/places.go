@@ -37,6 +37,7 @@ const (
 	UsageCacheWrite  // usage.cacheWrite
 	UsageOutput      // usage.output
 	UsageTotal       // usage.total
+	UsagePrice       // usage.price
 	UsageModel       // usage.model
 
 	JSON        // request.json['x']
@@ -57,7 +58,7 @@ const variables = "request.method, request.path, request.rawPath, request.host, 
 	"request.cookies['x'], request.json['x'], source.address, source.principal, source.namespace, source.serviceAccount, " +
 	"jwt['x'], row['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
 	"and a cost also sees response.status, response.headers['x'], response.trailers['x'], " +
-	"usage.input, usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model"
+	"usage.input, usage.cachedInput, usage.cacheWrite, usage.output, usage.total, usage.price and usage.model"
 
 // variableNames has the name of each place in CEL. Don't change it.
 //
@@ -71,7 +72,7 @@ var variableNames = [...]string{
 	RouteName: "route.name", RouteNamespace: "route.namespace", RouteRule: "route.rule",
 	ResponseStatus: "response.status", ResponseHeader: "response.headers", ResponseTrailer: "response.trailers",
 	UsageInput: "usage.input", UsageCachedInput: "usage.cachedInput", UsageCacheWrite: "usage.cacheWrite",
-	UsageOutput: "usage.output", UsageTotal: "usage.total", UsageModel: "usage.model",
+	UsageOutput: "usage.output", UsageTotal: "usage.total", UsagePrice: "usage.price", UsageModel: "usage.model",
 }
 
 // placeOf returns the place of a variable, or 0.
@@ -90,7 +91,7 @@ func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || 
 func (p Place) IsIdentity() bool { return p >= SourcePrincipal && p <= SourceServiceAccount }
 
 // numeric reports whether the value of a place is a number. All others are texts.
-func (p Place) numeric() bool { return p == ResponseStatus || p >= UsageInput && p <= UsageTotal }
+func (p Place) numeric() bool { return p == ResponseStatus || p >= UsageInput && p <= UsagePrice }
 
 // inResponse reports whether a place has its value only after the request has ended.
 func (p Place) inResponse() bool { return p >= ResponseStatus && p <= UsageModel }

@@ -61,7 +61,7 @@ func (r *Reads) add(p Place) {
 		r.Route = true
 	case ResponseStatus, ResponseHeader, ResponseTrailer:
 		r.Response = true
-	case UsageInput, UsageCachedInput, UsageCacheWrite, UsageOutput, UsageTotal, UsageModel:
+	case UsageInput, UsageCachedInput, UsageCacheWrite, UsageOutput, UsageTotal, UsagePrice, UsageModel:
 		r.Usage = true
 	default:
 		r.HTTP = true

@@ -1,6 +1,7 @@
 package expression
 
 import (
+	"errors"
 	"math"
 	"strings"
 
@@ -8,6 +9,8 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/request"
 )
+
+var errNoPrices = errors.New("usage.price needs a price list")
 
 // stringHeaderBytes is the memory of a string in a list, without its text.
 const stringHeaderBytes = 16
@@ -83,6 +86,12 @@ func (p Place) number(in *Input) int64 {
 		return u.CacheWrite
 	case UsageOutput:
 		return u.Output
+	case UsagePrice:
+		if in.Prices == nil {
+			in.fail(errNoPrices)
+			return 0
+		}
+		return in.Prices.Cost(in.Response)
 	default:
 		var total int64
 		for _, n := range [...]int64{u.Input, u.CachedInput, u.CacheWrite, u.Output} {

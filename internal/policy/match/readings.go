@@ -190,6 +190,7 @@ func chargeHighest(charges []Charge) {
 
 // ResponseCost returns the response cost of a limit for the most expensive reading. It fails only if that of each reading does.
 func ResponseCost(l *policy.CompiledLimit, in *expression.Input) (int64, error) {
+	in.Prices = l.Prices
 	first, err := tokensAfterResponse(l, in)
 	hasOtherPaths := in.HTTP != nil && in.HTTP.AmbiguousPath && l.ReadsPath()
 	lookups := l.ResponseCost.Lookups()

@@ -1,7 +1,6 @@
 package costs
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -9,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/expression"
 	"github.com/sluice-dev/sluice/internal/policy/match"
+	"github.com/sluice-dev/sluice/internal/policy/pricelist"
 	"github.com/sluice-dev/sluice/internal/request"
 )
 
@@ -42,7 +42,7 @@ func (f Formula) ReadsRequest() bool {
 
 // Expected returns the cost of the usage that a request states.
 func (f Formula) Expected(req *request.Request, usage *request.Usage) limit.Amount {
-	if p := f.price(req, &request.Response{Status: statusOK, Usage: *usage}); !p.failed {
+	if p := f.priceOfStated(req, usage); !p.failed {
 		return p.cost
 	}
 	return limit.Amount(usage.Total()) // the cost may need a header of the response
@@ -54,8 +54,12 @@ func (f Formula) LacksPrice(req *request.Request, usage *request.Usage) bool {
 	if reads := f.Limit.ResponseCost.Reads(); !reads.Usage || reads.Response {
 		return false
 	}
-	p := f.price(req, &request.Response{Status: statusOK, Usage: *usage})
+	p := f.priceOfStated(req, usage)
 	return p.failed || p.ofOtherModel && usage.Model != ""
+}
+
+func (f Formula) priceOfStated(req *request.Request, usage *request.Usage) price {
+	return f.price(req, &request.Response{Status: statusOK, Usage: *usage, RequestedModel: usage.Model})
 }
 
 // Outcome is what a response shows of its cost.
@@ -130,9 +134,9 @@ type price struct {
 	failed       bool
 }
 
-// price evaluates the cost. Servers answer with names that a list of prices may lack, such as a dated one. So if the expression
+// price evaluates the cost. Servers answer with names that a map of prices may lack, such as a dated one. So if the expression
 // fails, the requested model sets the price. If that has none either, the response's name without its date does, or else the most
-// expensive model in the expression.
+// expensive model in the expression. usage.price never fails, so pricelist.List.Cost chooses its model.
 func (f Formula) price(req *request.Request, resp *request.Response) price {
 	cost, err := f.evaluate(req, resp)
 	if err == nil {
@@ -143,14 +147,11 @@ func (f Formula) price(req *request.Request, resp *request.Response) price {
 		// Some servers ignore the model of a request, so a client could name a cheaper one than it gets.
 		return f.highestPrice(req, resp, resp.RequestedModel, longestIn(resp.Usage.Model, listed))
 	}
-	if undated := f.highestPrice(req, resp, finalDate.ReplaceAllString(resp.Usage.Model, "")); !undated.failed {
+	if undated := f.highestPrice(req, resp, pricelist.Undated(resp.Usage.Model)); !undated.failed {
 		return undated
 	}
 	return f.highestPrice(req, resp, listed...)
 }
-
-// finalDate matches the end of a name such as gpt-5-2025-08-07 or claude-sonnet-4-5-20250929.
-var finalDate = regexp.MustCompile(`[-@]20\d\d-?\d\d-?\d\d$`)
 
 // highestPrice returns the most that a response would cost from one of some models. It skips empty names.
 func (f Formula) highestPrice(req *request.Request, resp *request.Response, models ...string) price {
