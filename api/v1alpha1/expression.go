@@ -15,7 +15,8 @@ package v1alpha1
 // an empty string. sha256(text) is the hash of a text, in hexadecimal.
 // Only a cost can read response.status, response.headers['x'],
 // response.trailers['x'], and the tokens of a language model: usage.input,
-// usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
+// usage.cachedInput, usage.cacheWrite, usage.output, usage.total, usage.model and
+// usage.price.
 //
 // request.query.anyCase('x') reads the parameter x whatever the case of its name.
 //

@@ -56,6 +56,7 @@ type RateLimitPolicyList struct {
 // RateLimitPolicySpec describes the limits of a policy and where they apply.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.domain) || !has(self.targetRefs)",message="a policy applies to its targetRefs or to a domain: remove one of them"
+// +kubebuilder:validation:XValidation:rule="has(self.usage) && has(self.usage.prices) || self.limits.all(l, !has(l.cost) || !l.cost.matches(r'^([^\\x27\\x22]|\\x27[^\\x27]*\\x27|\\x22[^\\x22]*\\x22)*\\busage[.]price\\b'))",message="usage.price needs a price list: add spec.usage.prices"
 type RateLimitPolicySpec struct {
 	// TargetRefs are the Gateways, HTTPRoutes and GRPCRoutes whose requests the
 	// policy limits. They are in the namespace of the policy. sectionName selects
@@ -106,7 +107,8 @@ type RateLimitPolicySpec struct {
 	JWT *JWT `json:"jwt,omitempty"`
 
 	// Usage says how responses report the tokens of a language model. A cost
-	// needs it to read usage.input, usage.output and the like from a response.
+	// needs it to read usage.input, usage.output and the like from a response. It
+	// also has the prices for usage.price.
 	//
 	// +optional
 	Usage *UsageSource `json:"usage,omitempty"`

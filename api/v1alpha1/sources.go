@@ -12,7 +12,8 @@ type JWT struct {
 	Issuer string `json:"issuer"`
 }
 
-// UsageSource says how responses report the tokens of a language model.
+// UsageSource says how responses report the tokens of a language model, and what
+// the tokens cost.
 type UsageSource struct {
 	// Format is the API of the responses. Auto covers those of OpenAI,
 	// Anthropic, Gemini and Ollama. The values OpenAI and Anthropic read the same
@@ -29,7 +30,59 @@ type UsageSource struct {
 	//
 	// +optional
 	StreamOptions StreamOptions `json:"streamOptions,omitempty"`
+
+	// Prices lists what models cost. A cost reads the result as usage.price, in
+	// millionths of your currency, rounded up once for each request. The longest
+	// pattern that matches a model applies, so the order does not matter. The list
+	// needs an entry with the model "*", for all other models.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=model
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=256
+	// +kubebuilder:validation:XValidation:rule="self.exists(p, p.model == '*')",message="a model that is not listed needs a price too: add an entry with the model '*'"
+	Prices []ModelPrice `json:"prices,omitempty"`
 }
+
+// ModelPrice has the prices of a model, each for a million tokens.
+type ModelPrice struct {
+	// Model is a name such as gpt-5, a prefix such as gpt-5-mini*, or * alone. Case
+	// does not matter.
+	//
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[^*]*[*]?$')",message="write the name of a model, a prefix that ends with *, or * alone"
+	Model string `json:"model"`
+
+	// Input is the price of usage.input.
+	//
+	// +required
+	Input Price `json:"input"`
+
+	// CachedInput is the price of usage.cachedInput. The default is input.
+	//
+	// +optional
+	CachedInput Price `json:"cachedInput,omitempty"`
+
+	// CacheWrite is the price of usage.cacheWrite. The default is input.
+	//
+	// +optional
+	CacheWrite Price `json:"cacheWrite,omitempty"`
+
+	// Output is the price of usage.output.
+	//
+	// +required
+	Output Price `json:"output"`
+}
+
+// Price is what a million tokens cost: a number in quotes with at most six
+// decimals, such as "0.25".
+//
+// +kubebuilder:validation:MaxLength=32
+// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9]{1,9}([.][0-9]{1,6})?$')",message="write a number from 0 to 999999999 with at most six decimals, such as '0.25'"
+type Price string
 
 // StreamOptions says whether Sluice asks a stream of completions for its usage.
 //

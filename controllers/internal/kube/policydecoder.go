@@ -31,8 +31,8 @@ const (
 // OutlineInterval is how often the manager looks for room for a policy that it has only as an outline.
 const OutlineInterval = 2 * time.Second
 
-// PolicyDecoder decodes policies for the cache. Above a budget it keeps only an outline: the policy without its limits. It
-// decides again with each event of the policy. Its zero value is ready, and it is safe for concurrent use.
+// PolicyDecoder decodes policies for the cache. Above a budget it keeps only an outline: the policy without its limits and
+// prices. It decides again with each event of the policy. Its zero value is ready, and it is safe for concurrent use.
 type PolicyDecoder struct {
 	mu         sync.Mutex
 	kept       map[types.NamespacedName]int64 // the size of each policy that uses the budgets
@@ -76,7 +76,7 @@ func (d *PolicyDecoder) decode(change watch.EventType, text []byte) (runtime.Obj
 	if err := utiljson.Unmarshal(text, p); err != nil || change == watch.Bookmark {
 		return p, err // the CRD bounds all numbers of the spec, so teams cannot cause an error
 	}
-	size := limitsMemory(p.Spec.Limits)
+	size := limitsMemory(p.Spec.Limits) + pricesMemory(p.Spec.Usage)
 	accepted := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionAccepted)
 	inForce := accepted != nil && accepted.Status == metav1.ConditionTrue && accepted.ObservedGeneration == p.Generation
 	if change == watch.Deleted || inForce || size <= smallPolicy {
@@ -84,6 +84,7 @@ func (d *PolicyDecoder) decode(change watch.EventType, text []byte) (runtime.Obj
 	}
 	if !d.reserve(types.NamespacedName{Namespace: p.Namespace, Name: p.Name}, size) {
 		p.Spec.Limits = nil
+		p.Spec.Usage = nil
 	}
 	slim(p)
 	return p, nil
@@ -164,4 +165,16 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 		}
 	}
 	return int64(size)
+}
+
+// pricesMemory is limitsMemory for a price list. The argument may be nil.
+func pricesMemory(usage *v1alpha1.UsageSource) (size int64) {
+	const priceBytes = 448 // with four numbers, and the spare capacity of both lists
+	if usage == nil {
+		return 0
+	}
+	for i := range usage.Prices {
+		size += priceBytes + int64(len(usage.Prices[i].Model))
+	}
+	return size
 }

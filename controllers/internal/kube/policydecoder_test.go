@@ -103,3 +103,15 @@ func TestLimitsMemoryIsNotUnderestimated(t *testing.T) {
 		runtime.KeepAlive(kept)
 	}
 }
+
+func TestPricesThatAreNotAcceptedUseTheBudget(t *testing.T) {
+	d := &PolicyDecoder{}
+	d.reserve(client.ObjectKey{Namespace: "blog", Name: "other"}, maxUnacceptedOfNamespace)
+	p := fixture.PolicyAt(1)
+	p.Namespace = "blog"
+	p.Status = v1alpha1.RateLimitPolicyStatus{}
+	p.Spec.Usage = &v1alpha1.UsageSource{Prices: make([]v1alpha1.ModelPrice, 256)}
+	if got := decoded(t, d, watch.Added, p); !IsOutline(got) || got.Spec.Usage != nil {
+		t.Error("a full namespace keeps a further price list")
+	}
+}

@@ -47,6 +47,9 @@ func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
 	if p.Spec.Usage != nil {
 		out.Usage = string(p.Spec.Usage.Format)
 		out.KeepsStreamOptions = p.Spec.Usage.StreamOptions == v1alpha1.StreamOptionsUnchanged
+		for _, price := range p.Spec.Usage.Prices {
+			out.Prices = append(out.Prices, priceOf(price))
+		}
 	}
 	if t := p.Spec.Table; t != nil {
 		out.Table = &policy.Table{Name: t.Name, Key: string(t.Key)}
@@ -58,6 +61,10 @@ func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
 		}
 	}
 	return out
+}
+
+func priceOf(p v1alpha1.ModelPrice) policy.Price {
+	return policy.Price{Model: p.Model, Input: string(p.Input), CachedInput: string(p.CachedInput), CacheWrite: string(p.CacheWrite), Output: string(p.Output)}
 }
 
 func domainOf(p *v1alpha1.RateLimitPolicy) string {

@@ -1,0 +1,12 @@
+# want: write the name of a model
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  usage:
+    format: Auto
+    prices:
+    - {model: "*", input: "1", output: "2"}
+    - {model: "a*b", input: "1", output: "2"}
+  limits:
+  - {name: one, cost: usage.price, rate: {requests: 1, per: 1h}}
