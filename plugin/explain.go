@@ -297,6 +297,11 @@ func rows(f *inspect.Finding) (all [][]string) {
 	default:
 		all = append(all, []string{"cost", fmt.Sprint(f.Cost)})
 	}
+	if p := f.Price; p != nil {
+		prices := fmt.Sprintf("input %s, cachedInput %s, cacheWrite %s, output %s per million tokens",
+			p.Input, cmp.Or(p.CachedInput, p.Input), cmp.Or(p.CacheWrite, p.Input), p.Output)
+		all = append(all, []string{"price", p.Model, prices})
+	}
 	if f.InvalidCost != "" {
 		all = append(all, []string{"invalid", f.InvalidCost, "gets 400 with onInvalidCost: Deny, with ext_proc, or with the module"})
 	}

@@ -82,6 +82,9 @@ type Finding struct {
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
 
+	// Price is nil unless CostFrom reads usage.price. It is the entry for the model in the JSON of the request, or that of *.
+	Price *policy.Price `json:"price,omitempty"`
+
 	// Needs names what the limit needs of a front end, such as claims or slots.
 	Needs []string `json:"needs"`
 
@@ -205,6 +208,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 	}
 	out := &Explanation{Domain: r.Domain, Limits: []Finding{}}
 	records := s.Records()
+	model := r.model()
 	findings := r.findings(limit.InstantOf(time.Now()), domain, req)
 	for i, f := range findings {
 		finding := findingOf(s, &f)
@@ -213,6 +217,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 		if finding.Applies {
 			finding.Records = r.Kept
 			finding.RecordsReason = r.Reason
+			finding.Price = priceAt(s, f.Limit, model)
 		}
 		out.Limits = append(out.Limits, finding)
 	}
