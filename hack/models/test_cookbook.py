@@ -20,11 +20,11 @@ def policies(header: str, *names: str) -> str:
 
 class Cookbook(Case):
     def test_each_model_has_its_price(self) -> None:
-        for model, price in ("gpt-5-mini-2025-08-07", 1), ("claude-sonnet-4-5", 3), ("gpt-5-mini-pro", 15):
+        for model, price in ("gpt-5-mini-2025-08-07", 125), ("claude-sonnet-4-5", 1050), ("gpt-5-mini-pro", 45_000):
             with self.subTest(model):
                 c = self.client()
                 c.chat(100, model)
-                c.paid(SPEND, (100 * 10 + 50 * 40) * price)
+                c.paid(SPEND, price)  # for 100 tokens of input and 50 of output
 
     def test_a_used_up_budget_stops_both_sdks(self) -> None:
         c = self.client()

@@ -16,9 +16,10 @@ tests:
     repeat: 2
     expect: {outcome: admitted}
   - expect: {status: 402, limit: spend}
+  # 800 million tokens of this model cost $200.
   - request: {claims: {org: c}}
     response:
-      json: {object: chat.completion, model: gpt-5-mini-2025-08-07, usage: {prompt_tokens: 20000000, completion_tokens: 0}}
+      json: {object: chat.completion, model: gpt-5-mini-2025-08-07, usage: {prompt_tokens: 800000000, completion_tokens: 0}}
     repeat: 25
     expect: {outcome: admitted}
   - expect: {status: 402, limit: spend}

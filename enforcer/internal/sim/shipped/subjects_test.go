@@ -156,7 +156,8 @@ func (s *subject) setCost(n int64) bool {
 		s.charge.Cost = 1
 		s.charge.Meter = compiled.Meter
 	} else if s.charge.Awaited {
-		cost, _ := compiled.ResponseCost.Tokens(&expression.Input{HTTP: s.request.HTTP, Descriptor: &s.request.Descriptors[0], Response: &s.response})
+		in := expression.Input{HTTP: s.request.HTTP, Descriptor: &s.request.Descriptors[0], Response: &s.response, Prices: compiled.Prices}
+		cost, _ := compiled.ResponseCost.Tokens(&in)
 		s.charge.Cost = limit.Amount(cost)
 	}
 	s.meter = &s.snapshot.Meters[s.charge.Meter]
