@@ -140,8 +140,10 @@ func Rescale(s State, now limit.Instant, from, to *Params) State {
 	if to.algorithm == Bucket && used == from.burst && isAlgorithmChange(from, to) {
 		next = to.nextTokenWithin(next, now, from.retryAfter(s, now, 1))
 	}
-	if to.calendar != 0 && to.calendar == from.calendar { // the period goes on until the new start day
-		return to.withAside(next, total-counted, to.WindowEnd(now))
+	sameWindows := to.algorithm == Fixed && from.algorithm == Fixed && to.per == from.per
+	sameCalendar := to.calendar != 0 && to.calendar == from.calendar // the period goes on until the new start day
+	if sameWindows || sameCalendar {
+		return to.withAside(next, total-counted, to.WindowEnd(now)) // with an overdraft, IdleAt is in a later period
 	}
 	return to.withAside(next, total-counted, from.IdleAt(s))
 }

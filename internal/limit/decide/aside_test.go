@@ -205,3 +205,19 @@ func TestAsideCode(t *testing.T) {
 		}
 	})
 }
+
+func TestUsageAboveALoweredQuotaEndsWithItsWindow(t *testing.T) {
+	high, err := decide.FixedWindow(800, limit.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	low := high.With(40, 1)
+	now := limit.Instant(1000*limit.Minute + limit.Second)
+	s := high.Debit(decide.State{}, now, 801) // the overdraft lasts into the next window
+	s = decide.Rescale(s, now, &high, &low)
+	for at, want := range map[limit.Instant]limit.Amount{now.Add(limit.Second): 800, now.Add(limit.Minute): 0} {
+		if used := high.Used(decide.Rescale(s, at, &low, &high), at); used != want {
+			t.Errorf("after a raise %v later, %d tokens are used, want %d", at.Sub(now).Duration(), used, want)
+		}
+	}
+}
