@@ -47,7 +47,7 @@ type Rate struct {
 	StartDay int32 `json:"startDay,omitempty"`
 
 	// From computes the number and the start day for each client. It needs
-	// algorithm FixedWindow, a period of more than a minute, and any sharing except
+	// algorithm FixedWindow, a period of at least a minute, and any sharing except
 	// Local. If a client's number or day changes, its usage still counts.
 	//
 	// +optional

@@ -160,7 +160,9 @@ func (c *compiler) compileFrom(f *faults, field string, out *CompiledLimit, l *L
 		return nil
 	}
 	field += ".rate.from"
-	checkPeriods(f, field, l, &m.Params)
+	if checkWindow(f, field, l) && m.Params.Period() < limit.Minute {
+		f.add(field, "this field needs a period of at least a minute: use a longer rate.per, or remove the field")
+	}
 	from := c.newFrom(m.Limit, m)
 	from.Requests = c.compileNumber(f, field+".requests", out, source.Requests)
 	from.StartDay = c.compileNumber(f, field+".startDay", out, source.StartDay)
@@ -205,16 +207,17 @@ func (c *compiler) compileNumber(f *faults, field string, out *CompiledLimit, so
 	return e
 }
 
-// checkPeriods reports a rate that is not counted in records, period by period. Field is the one that needs that.
-func checkPeriods(f *faults, field string, l *Limit, params *decide.Params) {
+// checkWindow reports a limit that records cannot count period by period. Field is the one that needs that.
+func checkWindow(f *faults, field string, l *Limit) (ok bool) {
 	switch {
 	case l.Algorithm != FixedWindow || l.InFlight != nil:
 		f.add(field, "this field needs a rate with algorithm FixedWindow: use it, or remove the field")
 	case l.Sharing == Local.String():
 		f.add(field, "with sharing Local no enforcer knows a client's whole usage: remove sharing: Local, or use Exact")
-	case params.Period() <= limit.Minute:
-		f.add(field, "this field needs a period of more than a minute: use a longer rate.per, or remove the field")
+	default:
+		return true
 	}
+	return false
 }
 
 // MaxThresholds is the highest length of Limit.NotifyAt.
@@ -227,7 +230,9 @@ func (c *compiler) addThresholds(f *faults, field string, out *CompiledLimit, l 
 		return
 	}
 	field += ".notifyAt"
-	checkPeriods(f, field, l, params)
+	if checkWindow(f, field, l) && params.Period() <= limit.Minute { // only long limits have crossings
+		f.add(field, "this field needs a period of more than a minute: use a longer rate.per, or remove the field")
+	}
 	sorted := slices.Compact(slices.Sorted(slices.Values(l.NotifyAt)))
 	if len(sorted) > MaxThresholds || sorted[0] < 1 || sorted[len(sorted)-1] > 100 {
 		f.add(field, "%v: use at most %d percentages from 1 to 100", l.NotifyAt, MaxThresholds)

@@ -28,7 +28,15 @@ func TestErrorsInPlans(t *testing.T) {
 		"spec.table.key: the row must be known":       func(p *policy.Policy, _ *policy.Limit) { p.Table.Key = "request.json['user']" },
 		"spec.table.name: a table needs":              func(p *policy.Policy, _ *policy.Limit) { p.Table.Name = "" },
 		"rate.from: with sharing Local":               func(_ *policy.Policy, l *policy.Limit) { l.Sharing = "Local" },
-		"rate.from: this field needs a period":        func(_ *policy.Policy, l *policy.Limit) { l.Rate.Per = "1m" },
+		"rate.from: this field needs a period":        func(_ *policy.Policy, l *policy.Limit) { l.Rate.Per = "59s" },
+		"notifyAt: this field needs a period": func(_ *policy.Policy, l *policy.Limit) {
+			l.Rate.Per = "1m"
+			l.NotifyAt = []int32{80}
+		},
+		"scope Global needs more than a minute": func(_ *policy.Policy, l *policy.Limit) {
+			l.Rate.Per = "1m"
+			l.Scope = policy.ScopeGlobal
+		},
 		"rate.from: this field needs a rate": func(_ *policy.Policy, l *policy.Limit) {
 			l.Algorithm = policy.TokenBucket
 			l.Rate.Per = "1h"

@@ -74,7 +74,7 @@ func (m *Meter) records() Records {
 		return Records{true, "credits never renew"}
 	case m.Ban > 0:
 		return Records{true, "it has a ban"}
-	case !record.Covers(&m.Params), m.Shadow != nil && !record.Covers(&m.Shadow.Params):
+	case m.From == nil && !record.Covers(&m.Params), m.Shadow != nil && !record.Covers(&m.Shadow.Params):
 		return Records{Reason: "it refills within a minute"}
 	case m.Variant > 0:
 		return Records{true, fmt.Sprintf("overrides[%d] %s, which gives records to all clients", m.Variant-1, m.whyCovered())}
@@ -82,7 +82,7 @@ func (m *Meter) records() Records {
 	return Records{true, "it " + m.whyCovered()}
 }
 
-// whyCovered describes a rate for which record.Covers is true.
+// whyCovered describes a rate that has From, or for which record.Covers is true.
 func (m *Meter) whyCovered() string {
 	switch p := &m.Params; {
 	case m.ResponseCost:
@@ -93,6 +93,8 @@ func (m *Meter) whyCovered() string {
 		return "is strict"
 	case p.Period() > limit.Minute:
 		return "takes more than a minute to refill"
+	case m.From != nil:
+		return "has rate.from"
 	}
 	return "has a rate above 10^9"
 }

@@ -33,6 +33,10 @@ func TestWhichLimitsHaveRecordsAndWhy(t *testing.T) {
 			l.Algorithm = policy.FixedWindow
 			l.Rate.Requests = 2e9
 		}},
+		"it has rate.from": {true, func(l *policy.Limit) {
+			l.Algorithm = policy.FixedWindow
+			l.Rate.From.Requests = "5"
+		}},
 		"it limits requests in flight": {false, func(l *policy.Limit) {
 			l.Rate = policy.Rate{}
 			l.InFlight = &policy.InFlight{Requests: 1, Timeout: "1h"}

@@ -40,7 +40,9 @@ func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 		if c.Deny && c.Quota.Paused { // a quota of 0 has no counter, but its client is billed
 			c.Deny = false
 			c.Unlimited = true
-			m.setBillDay(from, c)
+			if from.Rule.IsLong() { // a shorter rate is billed in the periods of the limit's own
+				m.setBillDay(from, c)
+			}
 		}
 	}
 	m.failed += len(m.failures)

@@ -187,7 +187,7 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 //
 // A Grant says when the counter resets, which is the end of the owner's window.
 func (n *Node) usedAt(now limit.Instant, c *Charge) limit.Instant {
-	if c.chargedTo != toLease || !c.Params.IsFixed() || !c.Rule.IsLong() {
+	if c.chargedTo != toLease || !c.Params.IsFixed() || (!c.Rule.IsLong() && !c.Rule.PerClient) { // see maxSkew
 		return now
 	}
 	answer := &n.shardOf(c.ID.Key).holders.find(c.ID.Key).answer

@@ -12,14 +12,23 @@ import (
 // A client asks one node 40 times a second, from before the end of a window until after it, by all clocks.
 func TestLeasedTokensCountInTheOwnersWindow(t *testing.T) {
 	const gap, margin = 25 * ms, 4 * sec
-	for _, size := range []limit.Amount{20, largeQuota} { // only the large quota has allowances
+	for _, c := range []struct {
+		size   limit.Amount
+		window limit.Span
+	}{
+		{20, limit.Minute}, // with rate.from
+		{20, 2 * limit.Minute},
+		{largeQuota, 2 * limit.Minute}, // only this one has allowances
+	} {
+		size := c.size
 		for _, ownerAhead := range []limit.Span{-2 * sec, -100 * ms, 0, 100 * ms, 2 * sec} {
-			t.Run(fmt.Sprint(size, " ", ownerAhead.Duration()), func(t *testing.T) {
-				params, err := decide.FixedWindow(size, 2*limit.Minute)
+			t.Run(fmt.Sprint(size, " per ", c.window.Duration(), " ", ownerAhead.Duration()), func(t *testing.T) {
+				params, err := decide.FixedWindow(size, c.window)
 				if err != nil {
 					t.Fatal(err)
 				}
 				p := newRecordingTrio(t, params)
+				p.rule.PerClient = c.window == limit.Minute
 				if ownerAhead > 0 {
 					p.owner.sim.SetClock(ownerAhead, 0)
 				} else {

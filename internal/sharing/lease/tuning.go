@@ -34,7 +34,7 @@ const (
 	largeCostPart = 6
 
 	// maxSkew is the largest difference between two clocks at which leased tokens still count in the owner's window. It must be
-	// at most half of the shortest long window, or a node could not tell which window a Grant means.
+	// at most half of the shortest window that is long or has rate.from, or a node could not tell which window a Grant means.
 	maxSkew = 30 * limit.Second
 
 	// Patience is how long a request may wait for the owner's answer. Without an answer it is
