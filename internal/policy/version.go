@@ -40,6 +40,9 @@ func (p *Policy) fieldOfVersion17() string {
 }
 
 func (l *Limit) fieldOfVersion17() string {
+	if l.Credits != nil {
+		return "credits"
+	}
 	if l.Rate.isComputedPerMinute() {
 		return "rate.from with a period of a minute"
 	}

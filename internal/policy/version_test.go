@@ -19,6 +19,7 @@ func TestWhatNeedsVersion17(t *testing.T) {
 		{16, "the policy", func(_ *policy.Policy, l *policy.Limit) { l.Rate = computed("61s") }},
 		{16, "the policy", func(_ *policy.Policy, l *policy.Limit) { l.Rate = computed("Month") }},
 		{17, "spec.usage.prices", func(p *policy.Policy, _ *policy.Limit) { p.Prices = []policy.Price{{Model: "*"}} }},
+		{17, "spec.limits[0].credits", func(_ *policy.Policy, l *policy.Limit) { l.Credits = &policy.Credits{Bought: "5"} }},
 		{17, "spec.limits[0].rate.from with a period of a minute", func(_ *policy.Policy, l *policy.Limit) { l.Rate = computed("1m") }},
 		{17, "spec.limits[0].overrides[1].rate.from with a period of a minute", func(_ *policy.Policy, l *policy.Limit) {
 			l.Overrides = []policy.Override{{Deny: true}, {Rate: new(computed("60s"))}}
