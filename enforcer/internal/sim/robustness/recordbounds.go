@@ -60,7 +60,11 @@ func (a *account) unseen(e *Event) float64 {
 	case e.Kind == Link:
 		return a.tolerates(linkBroke, a.sum(e.start().widen(0, 2*time.Second), nil))
 	case e.Kind == Pause:
-		return a.tolerates(enforcerPaused, a.sum(e.start().widen(0, unsent), nil)+a.sum(Interval{e.To, e.To + unreplicated}, nil))
+		resumed := e.To
+		if e.ScalesTo > 0 { // the event goes on until the pool has scaled
+			resumed = e.From + millis(e.Millis)
+		}
+		return a.tolerates(enforcerPaused, a.sum(e.start().widen(0, unsent), nil)+a.sum(Interval{resumed, resumed + unreplicated}, nil))
 	}
 	return 0
 }
