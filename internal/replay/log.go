@@ -128,6 +128,10 @@ func has(v *accesslog.Values, l expression.Lookup) bool {
 		return v.Route
 	case expression.ResponseStatus:
 		return v.Status
+	case expression.UsageInput, expression.UsageCachedInput, expression.UsageCacheWrite, expression.UsageOutput, expression.UsageTotal, expression.UsagePrice:
+		return v.Tokens
+	case expression.UsageModel:
+		return v.Model
 	case expression.Row, expression.PeriodStart, expression.PeriodToday: // the key of the row has lookups of its own
 		return true
 	}

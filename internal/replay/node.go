@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/match"
+	"github.com/sluice-dev/sluice/internal/replay/accesslog"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
@@ -97,9 +98,9 @@ func (n *node) setClock(to limit.Instant) {
 	}
 }
 
-// decide decides a request that starts now, and gets a response with a status after a duration. It reports whether the
-// engine had room for the holds of the request.
-func (n *node) decide(req *request.Request, ans *request.Answer, status int, duration limit.Span) (hadRoom bool) {
+// decide decides a request that starts now, and gets the response of its entry in the log. It reports whether the engine had
+// room for the holds of the request.
+func (n *node) decide(req *request.Request, ans *request.Answer, e *accesslog.Entry) (hadRoom bool) {
 	n.sinceTick++
 	if !n.reserves {
 		n.engine.Decide(n.now, req, ans, nil)
@@ -107,8 +108,8 @@ func (n *node) decide(req *request.Request, ans *request.Answer, status int, dur
 	}
 	n.serial++
 	id := n.serial * 0x9e3779b97f4a7c15 // the IDs of holds must look random
-	timeout := duration + holdMargin
-	r := &openRequest{end: n.now.Add(duration), Reservation: engine.Reservation{
+	timeout := e.Duration + holdMargin
+	r := &openRequest{end: n.now.Add(e.Duration), Reservation: engine.Reservation{
 		Hold: hold.ID{Hi: id, Lo: id}, Timeout: timeout, SlotTimeout: timeout, SlotsOnly: true, AwaitsResponse: true, WantsTickets: true,
 	}}
 	if _, err := n.engine.Reserve(n.now, req, ans, &r.Reservation, nil); err != nil {
@@ -118,7 +119,8 @@ func (n *node) decide(req *request.Request, ans *request.Answer, status int, dur
 	if ans.Outcome == request.Denied || len(holds)+len(r.Handle().Slots) == 0 {
 		return true
 	}
-	n.response.Status = status
+	n.response.Status = e.Status
+	n.response.Usage = e.Usage
 	for i := range holds { // now, because the next line of the log overwrites the request
 		r.costs = append(r.costs, n.engine.ResponseCost(&holds[i], req, &n.response))
 	}

@@ -67,6 +67,10 @@ func (p *plan) compile(has *accesslog.Values) (*policy.Snapshot, error) {
 			l.skipped = "it limits requests in flight, and the log does not say how long they took"
 		case l.spec.InFlight != nil && l.spec.InFlight.PerEndpointOf != "":
 			l.skipped = "the log does not say how many endpoints its Service had; remove perEndpointOf, and set inFlight.requests to the total"
+		case l.compiled.Reads.Usage && !has.Tokens:
+			l.skipped = "its cost reads usage.*, which the log lacks; if it has such fields, name them, as in --field usage.input=FIELD"
+		case l.compiled.Prices != nil && !has.Model:
+			l.skipped = "its cost reads usage.price, and the log names no model; add --field usage.model=FIELD"
 		case p.needsRoutes(l.policy) && !has.Route:
 			l.skipped = "its policy has routes as targets, and the log names no route; " + allRequestsHint(l.policy)
 		default:
@@ -157,8 +161,6 @@ func (p *plan) add(all *policy.Snapshot, from *policy.Policy, spec *policy.Limit
 	switch {
 	case l.compiled.Reads.Descriptor:
 		l.skipped = "it reads descriptors, which a log does not have; to replay it, write source.address or request.* in their place"
-	case l.compiled.Reads.Usage:
-		l.skipped = "its cost reads usage.*, which a log does not have"
 	case lookups.Uses(expression.ResponseHeader), lookups.Uses(expression.ResponseTrailer):
 		l.skipped = "its cost reads response.headers or response.trailers, which a log does not have"
 	case p.needsRoutes(from) && slices.ContainsFunc(from.Targets, func(t policy.Target) bool { return t.Rule != "" }):

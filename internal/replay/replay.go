@@ -144,7 +144,7 @@ func (r *run) decide(e *accesslog.Entry) {
 		}
 	}
 	r.input.HTTP = req.HTTP
-	if hadRoom := r.node.decide(req, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
+	if hadRoom := r.node.decide(req, &r.answer, e); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
 	}
 	now := r.node.now

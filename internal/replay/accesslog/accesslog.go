@@ -47,6 +47,7 @@ type Entry struct {
 	Duration limit.Span    // 0 if unknown
 	HTTP     request.HTTP  // canonical, as an enforcer would see it
 	Status   int           // 0 if unknown
+	Usage    request.Usage // only from Options.Fields
 	File     string
 	Line     int // from 1
 }

@@ -25,6 +25,11 @@ const (
 	durationRole
 	forwardedRole // X-Forwarded-For, to which the proxy may have added its peer
 	headerRole
+	modelRole // this and the following ones are the usage of a language model
+	inputRole
+	cachedInputRole
+	cacheWriteRole
+	outputRole
 	roleCount
 )
 
@@ -82,12 +87,14 @@ var nginxFields = newFieldMap(NginxJSON, []field{
 })
 
 // FieldValues lists what a field of Options.Fields can hold.
-const FieldValues = "time, end, client, request, method, host, path, query, status, duration.UNIT or header.NAME"
+const FieldValues = "time, end, client, request, method, host, path, query, status, duration.UNIT, header.NAME, " +
+	"usage.model, usage.input, usage.cachedInput, usage.cacheWrite or usage.output"
 
 var (
 	roleNames = map[string]role{
 		"time": startRole, "end": endRole, "client": clientRole, "request": requestRole, "method": methodRole, "host": hostRole,
 		"path": pathRole, "query": queryRole, "status": statusRole, "header.host": hostRole, "header." + forwardedFor: forwardedRole,
+		"usage.model": modelRole, "usage.input": inputRole, "usage.cachedinput": cachedInputRole, "usage.cachewrite": cacheWriteRole, "usage.output": outputRole,
 	}
 	durationUnits = map[string]limit.Span{"s": limit.Second, "ms": limit.Millisecond, "us": limit.Millisecond / 1000, "ns": 1}
 )

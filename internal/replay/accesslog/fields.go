@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/request/canonical"
 )
 
@@ -25,6 +26,7 @@ var (
 
 	errColumns  = errors.New("the row does not have as many columns as the heading")
 	errDuration = errors.New("the duration is not a number such as 12 or 0.012")
+	errTokens   = errors.New("a count of tokens is not a whole number")
 	errMethod   = errors.New("the method or the request line is invalid")
 )
 
@@ -59,6 +61,7 @@ type values struct {
 	duration limit.Span
 	timed    bool // the line has a duration
 	status   int
+	usage    request.Usage
 
 	method, host, target, client string
 	route                        string // KIND/NAMESPACE/NAME

@@ -19,6 +19,7 @@ func appendRecord(b []byte, f *fields, file, line int) []byte {
 	for _, n := range [...]int64{int64(f.duration), int64(file), int64(line), int64(f.status)} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
+	b = appendUsage(b, &f.usage)
 	for _, text := range [...]string{f.method, f.host, f.target, f.client, f.route} {
 		b = appendText(b, text)
 	}
@@ -28,6 +29,17 @@ func appendRecord(b []byte, f *fields, file, line int) []byte {
 		}
 	}
 	return b
+}
+
+// appendUsage takes only one byte for a request without usage.
+func appendUsage(b []byte, u *request.Usage) []byte {
+	if !u.Seen {
+		return append(b, 0)
+	}
+	for _, n := range [...]int64{1, u.Input, u.CachedInput, u.CacheWrite, u.Output} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return appendText(b, u.Model)
 }
 
 func appendText(b []byte, text string) []byte {
@@ -54,6 +66,13 @@ func (d *decoder) decode(at limit.Instant, record []byte, inputs []input) *Entry
 	e.File = inputs[d.number()].name
 	e.Line = int(d.number())
 	e.Status = int(d.number())
+	e.Usage = request.Usage{Seen: d.number() == 1, Final: true}
+	if u := &e.Usage; u.Seen {
+		for _, tokens := range [...]*int64{&u.Input, &u.CachedInput, &u.CacheWrite, &u.Output} {
+			*tokens = int64(d.number())
+		}
+		u.Model = d.text()
+	}
 	received := canonical.Received{Method: d.text(), Host: d.text(), Target: d.text(), Client: d.text()}
 	e.HTTP = request.HTTP{Route: d.route(d.text()), Headers: &d.headers, Query: &d.query}
 	d.query, _ = received.Describe(&e.HTTP) // a malformed escape stays in the path as text

@@ -76,6 +76,9 @@ func (f *fields) setRow(r *row) error {
 			return errDuration
 		}
 	}
+	if err := f.setUsage(r); err != nil {
+		return err
+	}
 	if has[forwardedRole] && f.headers.Get(forwardedFor) == "" {
 		// Envoy and $proxy_add_x_forwarded_for append the peer. Without the PROXY protocol, the example of ingress-nginx has it only there.
 		list := v[forwardedRole]
@@ -83,6 +86,22 @@ func (f *fields) setRow(r *row) error {
 		f.appended = f.client == "" && r.format == NginxJSON || isHostOf(strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]), f.client)
 	}
 	return f.setRowRequest(r)
+}
+
+// setUsage sets the model and its tokens. A row without any count has no usage, like a request that no model has worked on.
+func (f *fields) setUsage(r *row) error {
+	u := &f.usage
+	u.Model = r.values[modelRole]
+	for i, tokens := range [...]*int64{&u.Input, &u.CachedInput, &u.CacheWrite, &u.Output} {
+		text := r.values[inputRole+role(i)]
+		if text == "" {
+			continue
+		}
+		if *tokens, u.Seen = number(strings.TrimSuffix(text, ".0")); !u.Seen {
+			return errTokens
+		}
+	}
+	return nil
 }
 
 // setRowRequest sets the method and the target. It prefers the request line, because a proxy may have rewritten the other fields.

@@ -76,7 +76,9 @@ type Values struct {
 	Source   bool `json:"source"`
 	Status   bool `json:"status"`
 	Duration bool `json:"duration"`
-	Route    bool `json:"route"` // its kind, namespace and name, but neither its Gateway nor its rule
+	Route    bool `json:"route"`  // its kind, namespace and name, but neither its Gateway nor its rule
+	Tokens   bool `json:"tokens"` // of a language model
+	Model    bool `json:"model"`
 
 	// Headers has the names of the logged headers, in lower case and sorted.
 	Headers []string `json:"headers,omitempty"`
@@ -159,6 +161,8 @@ func (r *recorder) addRequest(f *fields) {
 	has.Route = has.Route || f.route != ""
 	has.Query = has.Query || f.target != "" && !f.noQuery
 	has.Duration = has.Duration || f.timed
+	has.Tokens = has.Tokens || f.usage.Seen
+	has.Model = has.Model || f.usage.Model != ""
 	has.AllHeaders = has.AllHeaders || f.allHeaders
 	for i, h := range f.headers {
 		if recent := &r.recent[i%len(r.recent)]; *recent != h.Name {
