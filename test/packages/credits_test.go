@@ -37,7 +37,7 @@ func TestTheGoClientShowsCredits(t *testing.T) {
 	defer func() { check(t, c.Close()) }()
 	r := client.Request{Domain: "prepaid", Path: "/go"}
 	for range 3 {
-		if d := must(c.Allow(t.Context(), r)); !d.Allowed {
+		if d := must(c.Allow(t.Context(), r)); !d.Admitted {
 			t.Fatalf("the decision is %+v", d)
 		}
 	}
