@@ -51,7 +51,8 @@ func (e Inspector) CreditsOf(now limit.Instant, client Client) (_ Account, pack 
 		counter = match.Hash(rules.Seed, l.ID, client.Key)
 	}
 	c := match.Charge{Quota: l.Quota, Descriptor: match.AllDescriptors}
-	if c.Credits, pack, found = match.CreditsInTable(now, l, rules.Seed, counter); !found {
+	c.Credits, pack, found = match.CreditsInTable(now, l, rules.Seed, counter)
+	if !found {
 		return Account{}, "", false
 	}
 	e.deductRealCredits(now, &c.Credits)

@@ -97,7 +97,8 @@ func (f *fields) setUsage(r *row) error {
 		if text == "" {
 			continue
 		}
-		if *tokens, u.Seen = number(strings.TrimSuffix(text, ".0")); !u.Seen {
+		*tokens, u.Seen = number(strings.TrimSuffix(text, ".0"))
+		if !u.Seen {
 			return errTokens
 		}
 	}
