@@ -49,7 +49,7 @@ func TestWhatAProxiedCallHoldsAndPaysByAPriceList(t *testing.T) {
 		"a listed model":   {`{"model":"small","max_tokens":200}`, answer("small"), 100, 51},
 		"a dated response": {`{"model":"small","max_tokens":200}`, answer("small-2026-08-07"), 100, 51},
 		"an alias":         {`{"model":"small","max_tokens":200}`, answer("tiny"), 100, 51},
-		"a dated request":  {`{"model":"small-2026-08-07","max_tokens":200}`, answer("small-2026-08-07"), 2000, 1010},
+		"a dated request":  {`{"model":"small-2026-08-07","max_tokens":200}`, answer("small-2026-08-07"), 100, 51},
 		"no model":         {`{"max_tokens":200}`, answer("small"), 2000, 51},
 		"no usage":         {`{"model":"small","max_tokens":200}`, `{}`, 100, 100},
 		"a form":           {form("model", "small"), answer(""), 512, 51},

@@ -91,8 +91,9 @@ func (n *node) next(text string) *node {
 }
 
 // find returns the entry with the longest pattern for a model in lower case, or nil if it is not listed. A name wins over an
-// equal prefix, and also matches if the model has it before its last dateLength bytes.
-func (l *List) find(model string, dateLength int) (longest *entry) {
+// equal prefix, and also matches if the model has a date after it.
+func (l *List) find(model string) (longest *entry) {
+	dateLength := len(model) - len(Undated(model))
 	for n := l.root.next(model); n != nil; n = n.next(model) {
 		model = model[len(n.label):]
 		if n.name != nil && (model == "" || len(model) == dateLength) {
@@ -104,14 +105,22 @@ func (l *List) find(model string, dateLength int) (longest *entry) {
 	return longest
 }
 
-// findWithin returns the entry with the longest text that a name in lower case contains, or nil.
+// findWithin returns the entry with the longest text that a name in lower case contains as whole words, or nil. The text of a
+// prefix may end within a word.
 func (l *List) findWithin(name string) (longest *entry) {
 	most := 0
 	for start := range len(name) {
+		if isInWord(name, start) {
+			continue
+		}
 		end := start
 		for n := l.root.next(name[end:]); n != nil; n = n.next(name[end:]) {
 			end += len(n.label)
-			if e := cmp.Or(n.name, n.prefix); e != nil && end-start > most {
+			e := n.prefix
+			if !isInWord(name, end) {
+				e = cmp.Or(n.name, e)
+			}
+			if e != nil && end-start > most {
 				longest = e
 				most = end - start
 			}
@@ -120,9 +129,15 @@ func (l *List) findWithin(name string) (longest *entry) {
 	return longest
 }
 
+// isInWord reports whether a position in a name in lower case is between two letters or digits.
+func isInWord(name string, at int) bool {
+	isPart := func(c byte) bool { return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' }
+	return at > 0 && at < len(name) && isPart(name[at-1]) && isPart(name[at])
+}
+
 // Position returns the position of the entry for the model that a request names.
 func (l *List) Position(model string) int {
-	return cmp.Or(l.find(strings.ToLower(model), 0), l.root.prefix).position
+	return cmp.Or(l.find(strings.ToLower(model)), l.root.prefix).position
 }
 
 // Cost returns the price of a response's usage in millionths, rounded up. A result beyond 63 bits is math.MaxInt64.
@@ -132,15 +147,11 @@ func (l *List) Position(model string) int {
 func (l *List) Cost(r *request.Response) int64 {
 	requested := strings.ToLower(r.RequestedModel)
 	reported := strings.ToLower(r.Usage.Model)
-	asked := l.find(requested, 0)
+	asked := l.find(requested)
 	if reported == requested { // as in each estimate
 		return cmp.Or(asked, l.root.prefix).cost(&r.Usage)
 	}
-	date := reported[len(Undated(reported)):]
-	if strings.HasSuffix(requested, date) { // a dated model that the client has chosen may cost more than the undated one
-		date = ""
-	}
-	served := l.find(reported, len(date))
+	served := l.find(reported)
 	if asked == nil {
 		return cmp.Or(served, l.root.prefix).cost(&r.Usage)
 	}

@@ -142,8 +142,11 @@ func TestWhichModelSetsThePrice(t *testing.T) {
 		{"a date hides no name", "gpt-mini", "gpt-mini-2026-08-07", 1},
 		{"a short date", "", "gpt-mini@20260807", 1},
 		{"a pattern for the date", "gpt-mini", "gpt-mini-2024-01-01", 3},
-		{"a date that the client has chosen", "small-2026-08-07", "small-2026-08-07", 50},
-		{"the same through a router", "vendor/small-2026-08-07", "small-2026-08-07", 50},
+		{"a date that the client has chosen", "small-2026-08-07", "small-2026-08-07", 2},
+		{"it does not fall to a shorter prefix", "gpt-mini-2026-08-07", "gpt-mini-2026-08-07", 1},
+		{"the same through a router", "vendor/small-2026-08-07", "small-2026-08-07", 2},
+		{"a model within a word", "small", "/enlarge/x.gguf", 2},
+		{"a model that begins a word", "small", "/larger/x.gguf", 2},
 		{"a number that is no date", "", "gpt-mini-12345678", 5},
 	} {
 		if got := l.Cost(&request.Response{RequestedModel: c.requested, Usage: request.Usage{Output: 1, Model: c.reported}}); got != c.want {
