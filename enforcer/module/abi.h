@@ -61,7 +61,7 @@ typedef struct {
   size_t denied, failed, estimated; // counters in Envoy's statistics
 } filter_config;
 
-enum { max_fields = 14, max_counted = 8 };
+enum { max_fields = 15, max_counted = 8 };
 
 // stream is what the module keeps for each request.
 typedef struct {

@@ -3,6 +3,7 @@ package quotafields_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -136,8 +137,11 @@ func TestTheHeadersOfAProvider(t *testing.T) {
 			}
 		}
 	})
-	if n := len(new(quotafields.Writer).Of(decidedBy(verdictOf("tokens", 0, openAI), verdictOf("a", 7, nil)))); n != quotafields.MaxFields {
-		t.Errorf("the longest answer has %d fields, but MaxFields is %d", n, quotafields.MaxFields)
+	held := verdictOf("tokens", 0, &request.OnDeny{Status: 402, Format: request.FormatOpenAI})
+	held.RetryAfter = limit.Second
+	longest := new(quotafields.Writer).Of(decidedBy(held, verdictOf("a", 7, nil)))
+	if len(longest) != quotafields.MaxFields || !slices.Contains(longest, quotafields.Field{Name: "x-should-retry", Value: "true"}) {
+		t.Errorf("a 402 for open holds has the fields %v, want MaxFields of them, and that the SDK retries", longest)
 	}
 }
 

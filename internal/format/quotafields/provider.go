@@ -1,6 +1,7 @@
 package quotafields
 
 import (
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,7 @@ import (
 const maxSDKWait = 500 * limit.Millisecond
 
 // MaxFields is the most fields that a Writer returns.
-const MaxFields = 13
+const MaxFields = 14
 
 // ReplacedPrefixes returns how the names of the providers' quota headers begin, in lower case. It has those of both
 // providers, because one limit can cover both APIs.
@@ -63,6 +64,9 @@ func providerOf(on *request.OnDeny) request.ErrorFormat {
 func appendProvider(fields []Field, ans *request.Answer, format request.ErrorFormat) []Field {
 	if v := &ans.Verdict; ans.Outcome == request.Denied {
 		fields = appendRetry(fields, v)
+		if status := ans.OnDeny().Status; status != 0 && status != http.StatusTooManyRequests && fields[len(fields)-1].Name == "retry-after-ms" {
+			fields = append(fields, Field{"x-should-retry", "true"}) // an SDK does not retry 402 or 403 by itself
+		}
 		if v.Quota.Hidden() {
 			return fields // the other limits would claim that quota is left
 		}
