@@ -196,6 +196,8 @@ func grant(c *inspect.Counter, unused bool) string {
 		return "an override denies all requests"
 	case c.Unlimited:
 		return "an override admits all requests"
+	case c.Credits != nil && c.Rate == nil:
+		return "no quota, so only credits pay"
 	case c.ByRequest && (unused || approximate(c)):
 		return c.Rate.String() + ", unless its requests select another plan: kubectl sluice explain shows that"
 	case c.ByRequest:

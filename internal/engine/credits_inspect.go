@@ -36,31 +36,32 @@ func (e *core) insightOf(now limit.Instant, s *scratch, i int, v *request.Verdic
 	return insight
 }
 
-// CreditsOf returns the account and the pack of the credits that a client's row gives it now. The client names a quota, or its
-// credits. CreditsOf may read the whole table. It returns false if the limit has no credits, or if no row belongs to the client.
-func (e Inspector) CreditsOf(now limit.Instant, client Client) (_ Account, pack string, found bool) {
+// CreditsOf returns the account of the credits that a client's row gives it now, and the plan in that row. The client names a
+// quota, or its credits. CreditsOf may read the whole table. It returns false if the limit has no credits, or if no row belongs to
+// the client.
+func (e Inspector) CreditsOf(now limit.Instant, client Client) (_ Account, _ match.Plan, found bool) {
 	rules := e.meters.rules()
 	client.Name.Limit = strings.TrimSuffix(client.Name.Limit, request.CreditsSuffix)
 	quota, ok := client.account(rules)
 	if !ok || quota.byKey.Credits == nil {
-		return Account{}, "", false
+		return Account{}, match.Plan{}, false
 	}
 	l := quota.byKey
 	counter := quota.charge.Key
 	if client.Handle == "" { // an override without a counter has no key
 		counter = match.Hash(rules.Seed, l.ID, client.Key)
 	}
-	c := match.Charge{Quota: l.Quota, Descriptor: match.AllDescriptors}
-	c.Credits, pack, found = match.CreditsInTable(now, l, rules.Seed, counter)
+	plan, found := match.PlanInTable(now, l, rules.Seed, counter)
 	if !found {
-		return Account{}, "", false
+		return Account{}, match.Plan{}, false
 	}
+	c := match.Charge{Quota: l.Quota, Descriptor: match.AllDescriptors, Credits: plan.Credits}
 	e.deductRealCredits(now, &c.Credits)
 	credits := Account{rules: rules, charge: c.OnCredits()}
 	if l.Credits.Bought.ReadsRequest() {
 		credits.byKey = l.Credits.Limit
 	}
-	return credits, pack, true
+	return credits, plan, true
 }
 
 // Refill voids all that was spent of the credits from CreditsOf. Call it on every node of the pool.

@@ -351,9 +351,9 @@ func TestTryAndResetShowAndSpareTheCredits(t *testing.T) {
 		c.engine.Inspector().Fill(c.now, acme.Name, acme.Key)
 		c.now = c.now.Add(limit.Second)
 		c.hasUsed(0, 20)
-		credits, pack, found := c.engine.Inspector().CreditsOf(c.now, acme)
-		if !found || pack != "june" {
-			t.Fatalf("the credits are found: %t, in the pack %q", found, pack)
+		credits, row, found := c.engine.Inspector().CreditsOf(c.now, acme)
+		if !found || row.Pack != "june" || row.Quota.Requests != 10 {
+			t.Fatalf("the credits are found: %t, with the plan %+v", found, row)
 		}
 		c.engine.Inspector().Refill(c.now, &credits)
 		c.now = c.now.Add(limit.Second)

@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/expression"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // Credits are the prepaid tokens of the client of a Charge. The zero value means that the limit offers it none.
@@ -97,12 +98,21 @@ func withPack(parts []string, pack string) []string {
 	return append(parts, pack)
 }
 
-// CreditsInTable returns the credits and the pack of the client that has a counter of the quota l. It searches all rows for the
-// first one of that client, and returns false if there is none.
-func CreditsInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter limit.Key) (_ Credits, pack string, found bool) {
+// Plan is what a row says about a client of a limit with credits.
+type Plan struct {
+	Credits Credits
+	Pack    string
+
+	// Quota is nil unless rate.from computes it from the row alone.
+	Quota *request.Quota
+}
+
+// PlanInTable returns the plan of the client that has a counter of the quota l. It searches all rows for the first one of that
+// client, and returns false if there is none.
+func PlanInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter limit.Key) (_ Plan, found bool) {
 	rows := l.Table.Rows.Load()
 	if rows == nil {
-		return Credits{}, "", false
+		return Plan{}, false
 	}
 	h := hasher{seed: seed}
 	var in expression.Input
@@ -113,10 +123,23 @@ func CreditsInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, count
 		if !ok || h.compute(l.ID, parts) != counter {
 			continue
 		}
-		credits := Credits{From: l.Credits}
-		credits.Terms, pack, _ = l.Credits.For(now, &in, nil) // requests report the failures
-		credits.Key = swapTrialKey(l.Credits, h.compute(l.Credits.Real.Rule.Limit, withPack(parts, pack)))
-		return credits, strings.Clone(pack), true
+		terms, pack, _ := l.Credits.For(now, &in, nil) // requests report the failures
+		ofCredits := swapTrialKey(l.Credits, h.compute(l.Credits.Real.Rule.Limit, withPack(parts, pack)))
+		return Plan{Credits{From: l.Credits, Terms: terms, Key: ofCredits}, strings.Clone(pack), quotaOfRow(now, l, parts, &in)}, true
 	}
-	return Credits{}, "", false
+	return Plan{}, false
+}
+
+// quotaOfRow returns Plan.Quota for the client whose row is set in the input.
+func quotaOfRow(now limit.Instant, l *policy.CompiledLimit, client []string, in *expression.Input) *request.Quota {
+	variant, ok := l.VariantOfRow(client, in)
+	from := l.From
+	if e := l.ExceptionOf(variant); e != nil {
+		from = e.From
+	}
+	if !ok || from == nil || from.ReadsRequest() {
+		return nil
+	}
+	terms, _ := from.For(now, in, nil)
+	return &terms.Quota
 }

@@ -17,10 +17,31 @@ func namesCredits(client *engine.Client) bool {
 
 // lookCredits returns the counter of a client's credits, or inspect.ErrNoRow if it has none.
 func (i *Inspector) lookCredits(c *inspect.Client, client *engine.Client) (*inspect.Counter, error) {
-	account, pack, found := i.Engine.Inspector().CreditsOf(i.Now(), *client)
+	account, plan, found := i.Engine.Inspector().CreditsOf(i.Now(), *client)
 	if !found {
 		return nil, inspect.ErrNoRow
 	}
+	return i.counterOfCredits(c, account, plan.Pack)
+}
+
+// addCredits adds the credits to the counter of a client's quota, if its row has any. A client that has only spent credits has no
+// last known quota, so the row also says how large that is.
+func (i *Inspector) addCredits(out *inspect.Counter, client *engine.Client) (err error) {
+	account, plan, found := i.Engine.Inspector().CreditsOf(i.Now(), *client)
+	if !found {
+		return nil
+	}
+	if q := plan.Quota; q != nil && out.Rate != nil && out.Rate.Requests != int64(q.Requests) {
+		out.Rate = inspect.RateOf(q)
+		out.Remaining = max(0, int64(q.Requests)-out.Balance.Used-out.Balance.Held)
+		out.Balance.Left = out.Remaining
+	}
+	out.ByRequest = out.ByRequest && plan.Quota == nil
+	out.Credits, err = i.counterOfCredits(&out.Client, account, plan.Pack)
+	return err
+}
+
+func (i *Inspector) counterOfCredits(c *inspect.Client, account engine.Account, pack string) (*inspect.Counter, error) {
 	balance := &call.Balance{Engine: i.Engine, Accounts: []engine.Account{account}}
 	if err := i.Runner.Run(nil, balance); err != nil {
 		return nil, inspect.Unavailable(err.Error())

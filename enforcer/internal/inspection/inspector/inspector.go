@@ -131,11 +131,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	out.Node = i.Node
 	out.KeptBy = string(kept.By)
 	out.Lent = int64(kept.Lent)
-	out.Credits, err = i.lookCredits(c, client)
-	if errors.Is(err, inspect.ErrNoRow) {
-		return out, nil
-	}
-	return out, err
+	return out, i.addCredits(out, client)
 }
 
 // Reset implements admin.Inspector.
