@@ -76,6 +76,14 @@ type CompiledCredits struct {
 // IsTrial reports whether the limit only pretends to spend the credits.
 func (c *CompiledCredits) IsTrial() bool { return c.Real != c.Limit.From }
 
+// columns returns those that say how many credits a client has.
+func (c *CompiledCredits) columns() []string {
+	if c.Pack == nil {
+		return c.Bought.Columns().Columns
+	}
+	return slices.Concat(c.Bought.Columns().Columns, c.Pack.Columns().Columns)
+}
+
 // For returns the credits and the pack of a request, and appends its failures. Now is 0 if the time is unknown. A client whose
 // expressions fail has no credits.
 func (c *CompiledCredits) For(now limit.Instant, in *expression.Input, failures []Failure) (_ *Terms, pack string, _ []Failure) {

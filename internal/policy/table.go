@@ -112,6 +112,9 @@ func (s *Snapshot) TableReads() map[table.Name]table.Reads {
 			for _, e := range l.expressions() {
 				reads = reads.Union(e.Columns())
 			}
+			if c := l.Credits; c != nil {
+				reads = reads.Union(table.Reads{Credits: c.columns()})
+			}
 			for _, from := range l.DaysFromRow() {
 				if onlyConverts.MatchString(from.StartDay.Source()) {
 					reads = reads.Union(table.Reads{Days: from.StartDay.Columns().Numbers})

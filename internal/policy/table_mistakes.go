@@ -3,16 +3,21 @@ package policy
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sluice-dev/sluice/internal/policy/expression"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 )
 
-// WarningsWith returns the warnings that depend on the rows of the limit's table: overrides for a key that no row yields.
-// Each begins with the name of the policy. It may read all rows.
+// WarningsWith returns the warnings that depend on the rows of the limit's table: overrides for a key that no row yields,
+// and rows of one client with different credits. Each begins with the name of the policy. It may read all rows.
 func (l *CompiledLimit) WarningsWith(rows *table.Table) (all []string) {
 	if !l.keyFromRow() || rows.Len() == 0 {
 		return nil
+	}
+	if client, found := l.clientWithSeveralPacks(rows); found {
+		all = append(all, fmt.Sprintf("%s/%s: %s of limit %s has rows with different credits, so it can spend those of each: give all its rows the same %s",
+			l.Quota.Namespace, l.Quota.Policy, client, l.Quota.Limit, strings.Join(l.Credits.columns(), ", ")))
 	}
 	unseen := map[keyParts]bool{}
 	for _, o := range l.overrides.list() {
@@ -32,6 +37,47 @@ func (l *CompiledLimit) WarningsWith(rows *table.Table) (all []string) {
 
 type keyParts [MaxKey]string
 
+// clientWithSeveralPacks describes a client whose rows differ in a column of its credits. It names the client only with
+// keyVisibility: Plain. Its memory grows with the number of clients that have such values.
+func (l *CompiledLimit) clientWithSeveralPacks(rows *table.Table) (client string, found bool) {
+	if l.Credits == nil || l.HasRowKey() {
+		return "", false
+	}
+	columns := l.Credits.columns()
+	firstValues := map[keyParts]string{}
+	for _, adds := range []bool{true, false} { // a row without values may come before those with some
+		for _, row := range rows.All() {
+			var values string
+			for _, column := range columns {
+				values += row.Get(column) + "\x00"
+			}
+			if hasValues := len(values) > len(columns); hasValues != adds {
+				continue
+			}
+			key := l.clientOf(row)
+			switch first, known := firstValues[key]; {
+			case known && first != values && l.PlainKey:
+				return fmt.Sprintf("the client %.80q", key[:len(l.Key)]), true
+			case known && first != values:
+				return "a client", true
+			case adds:
+				firstValues[key] = values
+			}
+		}
+	}
+	return "", false
+}
+
+// clientOf returns the key of the requests that have a row.
+func (l *CompiledLimit) clientOf(row table.Row) (key keyParts) {
+	var in expression.Input
+	in.SetRow(l.Table.Table, row)
+	for i, e := range l.Key {
+		key[i], _ = e.Eval(&in) // a request would get "" too
+	}
+	return key
+}
+
 // onlyClient returns the key of an override that is in force and names one client in plain text.
 func (o *override) onlyClient() (key keyParts, ok bool) {
 	for i, p := range o.parts {
@@ -43,22 +89,12 @@ func (o *override) onlyClient() (key keyParts, ok bool) {
 
 // removeClientsOf removes the key of each row from a set, and the key of the requests that have no row.
 func (l *CompiledLimit) removeClientsOf(rows *table.Table, keys map[keyParts]bool) {
-	var in expression.Input
-	remove := func(row table.Row) {
-		in = expression.Input{}
-		in.SetRow(l.Table.Table, row)
-		var key keyParts
-		for i, e := range l.Key {
-			key[i], _ = e.Eval(&in) // a request would get "" too
-		}
-		delete(keys, key)
-	}
-	remove(table.Row{})
+	delete(keys, l.clientOf(table.Row{}))
 	for _, row := range rows.All() {
 		if len(keys) == 0 {
 			return
 		}
-		remove(row)
+		delete(keys, l.clientOf(row))
 	}
 }
 

@@ -53,54 +53,10 @@ CREATE FUNCTION sluice.bound_privileges() RETURNS SETOF text
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
            ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash, sluice.may_see_plans'),
            ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row'),
-           ('EXECUTE ON FUNCTION sluice.usage_by_day')
+           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns')
 $$;
 
-CREATE FUNCTION sluice.check_copy() RETURNS void
-    LANGUAGE plpgsql
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    AS $$
-DECLARE
-    bad record;
-BEGIN
-    IF (SELECT count(*) FROM pg_attribute WHERE attrelid = to_regclass('pg_temp.sluice_rows') AND attname IN ('key', 'data')) < 2 THEN
-        RAISE undefined_table USING MESSAGE = 'there are no rows to copy: run CREATE TEMPORARY TABLE sluice_rows (key text, data jsonb) '
-            'ON COMMIT DROP in the same transaction, and fill that table';
-    END IF;
-    SELECT key::text COLLATE "C" AS key, count(*) AS copies INTO bad FROM pg_temp.sluice_rows
-    GROUP BY 1 HAVING count(*) > 1 OR bool_or(data IS NULL) LIMIT 1;
-    IF FOUND THEN
-        RAISE invalid_parameter_value USING MESSAGE = format('row %L: %s', left(bad.key, 80), CASE
-            WHEN coalesce(bad.key, '') = '' THEN 'the key is empty: give the row a key'
-            WHEN bad.copies > 1 THEN format('the key appears %s times: keep one row for each key', bad.copies)
-            ELSE 'the data is NULL: write an object, or leave the row out to delete it' END);
-    END IF;
-END $$;
-
-CREATE FUNCTION sluice.check_drop() RETURNS void
-    LANGUAGE plpgsql
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    SET jit TO 'off'
-    AS $$
-DECLARE
-    our_views CONSTANT text[] := '{caller, crossings, denials, indexed_crossings, indexed_denials, indexed_rows, indexed_usage,
-        moved_crossings, namespace_usage, own_crossings, own_denials, own_heads, own_limits, own_periods, own_rows, own_table_readers,
-        own_usage, own_usage_parts, own_wanted_tables, pool_periods, rows, tables, timed_records, timed_totals, unsummed, usage, usage_parts}';
-    objects text;
-BEGIN
-    SELECT string_agg(DISTINCT coalesce(pg_describe_object('pg_class'::regclass, r.ev_class, 0), pg_describe_object(d.classid, d.objid, d.objsubid)), ', ')
-    INTO objects
-    FROM pg_depend d LEFT JOIN pg_rewrite r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid,
-         pg_identify_object_as_address(d.classid, d.objid, 0) dependent
-    WHERE d.deptype = 'n' AND (pg_identify_object(d.refclassid, d.refobjid, 0)).schema = 'sluice'
-      AND (dependent.object_names[1] <> 'sluice' OR r.oid IS NOT NULL AND dependent.object_names[2] <> ALL (our_views));
-    IF objects IS NOT NULL THEN
-        RAISE dependent_objects_still_exist USING MESSAGE = format(
-            'dropping the schema sluice would also drop %s: save their definitions and grants, drop them, and create them again after the restore', objects);
-    END IF;
-END $$;
-
-CREATE FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) RETURNS void
+CREATE FUNCTION sluice.check_columns(namespace text, table_name text, force boolean) RETURNS void
     LANGUAGE plpgsql
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET jit TO 'off'
@@ -170,6 +126,75 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = format(
             'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
             emptied.name, namespace, table_name, emptied.has, emptied.had);
+    END LOOP;
+END $$;
+
+CREATE FUNCTION sluice.check_copy() RETURNS void
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+DECLARE
+    bad record;
+BEGIN
+    IF (SELECT count(*) FROM pg_attribute WHERE attrelid = to_regclass('pg_temp.sluice_rows') AND attname IN ('key', 'data')) < 2 THEN
+        RAISE undefined_table USING MESSAGE = 'there are no rows to copy: run CREATE TEMPORARY TABLE sluice_rows (key text, data jsonb) '
+            'ON COMMIT DROP in the same transaction, and fill that table';
+    END IF;
+    SELECT key::text COLLATE "C" AS key, count(*) AS copies INTO bad FROM pg_temp.sluice_rows
+    GROUP BY 1 HAVING count(*) > 1 OR bool_or(data IS NULL) LIMIT 1;
+    IF FOUND THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('row %L: %s', left(bad.key, 80), CASE
+            WHEN coalesce(bad.key, '') = '' THEN 'the key is empty: give the row a key'
+            WHEN bad.copies > 1 THEN format('the key appears %s times: keep one row for each key', bad.copies)
+            ELSE 'the data is NULL: write an object, or leave the row out to delete it' END);
+    END IF;
+END $$;
+
+CREATE FUNCTION sluice.check_drop() RETURNS void
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET jit TO 'off'
+    AS $$
+DECLARE
+    our_views CONSTANT text[] := '{caller, crossings, denials, indexed_crossings, indexed_denials, indexed_rows, indexed_usage,
+        moved_crossings, namespace_usage, own_crossings, own_denials, own_heads, own_limits, own_periods, own_rows, own_table_readers,
+        own_usage, own_usage_parts, own_wanted_tables, pool_periods, rows, tables, timed_records, timed_totals, unsummed, usage, usage_parts}';
+    objects text;
+BEGIN
+    SELECT string_agg(DISTINCT coalesce(pg_describe_object('pg_class'::regclass, r.ev_class, 0), pg_describe_object(d.classid, d.objid, d.objsubid)), ', ')
+    INTO objects
+    FROM pg_depend d LEFT JOIN pg_rewrite r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid,
+         pg_identify_object_as_address(d.classid, d.objid, 0) dependent
+    WHERE d.deptype = 'n' AND (pg_identify_object(d.refclassid, d.refobjid, 0)).schema = 'sluice'
+      AND (dependent.object_names[1] <> 'sluice' OR r.oid IS NOT NULL AND dependent.object_names[2] <> ALL (our_views));
+    IF objects IS NOT NULL THEN
+        RAISE dependent_objects_still_exist USING MESSAGE = format(
+            'dropping the schema sluice would also drop %s: save their definitions and grants, drop them, and create them again after the restore', objects);
+    END IF;
+END $$;
+
+CREATE FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) RETURNS void
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET jit TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    name text;
+    counts record;
+BEGIN
+    PERFORM sluice.check_columns(namespace, table_name, force);
+    FOR name IN SELECT DISTINCT unnest(r.credits) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) AND NOT force ORDER BY 1 LOOP
+        -- As in replace_rows, a full join cannot be a nested loop.
+        SELECT count(old.key || c.key::text) AS had, count(old.key || c.key::text) FILTER (WHERE coalesce(c.data::jsonb ->> name, '') IN ('', '\N')) AS lost
+        INTO counts FROM pg_temp.sluice_rows c FULL JOIN (
+            SELECT s.key FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name AND sluice.is_value(s.data ->> name)
+        ) old ON old.key = c.key::text;
+        IF 2 * counts.lost > counts.had THEN
+            RAISE invalid_parameter_value USING MESSAGE = format(
+                'credits depend on the column %L of the table %s/%s, and %s of the %s rows with a value would lose it, which can refill credits or take them away: '
+                'check the query of the export, or pass force => true', name, namespace, table_name, counts.lost, counts.had);
+        END IF;
     END LOOP;
 END $$;
 
@@ -1573,7 +1598,8 @@ CREATE TABLE sluice.table_readers (
     days text[] NOT NULL,
     dates text[] NOT NULL,
     max_bytes bigint NOT NULL,
-    wanted_at timestamp with time zone NOT NULL
+    wanted_at timestamp with time zone NOT NULL,
+    credits text[] DEFAULT '{}'::text[] NOT NULL
 )
 WITH (fillfactor='20');
 
@@ -1586,7 +1612,8 @@ CREATE VIEW sluice.own_table_readers WITH (security_barrier='true') AS
     r.days,
     r.dates,
     r.max_bytes,
-    r.wanted_at
+    r.wanted_at,
+    r.credits
    FROM (sluice.table_readers r
      JOIN sluice.own_wanted_tables w USING (namespace, name))
   WHERE (r.wanted_at > (w.wanted_at - '01:00:00'::interval))
@@ -1790,6 +1817,8 @@ ALTER TABLE ONLY sluice.table_readers
 
 ALTER TABLE ONLY sluice.volume_values
     ADD CONSTRAINT volume_values_volume_fkey FOREIGN KEY (volume) REFERENCES sluice.volumes(id) ON DELETE CASCADE;
+
+REVOKE ALL ON FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.crossings_at(at timestamp with time zone) FROM PUBLIC;
 

@@ -156,6 +156,31 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 	}
 }
 
+func TestAnExportThatEmptiesAColumnOfCreditsNeedsForce(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(addReader, 10_000)
+	db.exec("UPDATE sluice.table_readers SET credits = '{pack}'")
+	withPacks := func(packs string) string { // of the first of nine rows
+		return "SELECT n, jsonb_strip_nulls(jsonb_build_object('org', n, 'pack', ('{" + packs + "}'::text[])[n])) FROM generate_series(1, 9) n"
+	}
+	for _, c := range []struct {
+		packs string
+		force bool
+		want  string
+	}{
+		{"a,b,c", false, "(9,0,0)"},
+		{`"","",c`, false, "credits depend on the column 'pack' of the table shop/customers, and 2 of the 3 rows with a value would lose it"},
+		{"", false, "3 of the 3 rows"},
+		{`d,"",f`, false, "(0,3,0)"},
+		{"", true, "(0,3,0)"},
+	} {
+		if got := db.replace(withPacks(c.packs), c.force); !strings.Contains(got, c.want) {
+			t.Errorf("the packs %s with force %t return %s, want %s", c.packs, c.force, got, c.want)
+		}
+	}
+}
+
 func TestRowsMayOmitEmptyFields(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)

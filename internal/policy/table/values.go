@@ -12,6 +12,7 @@ type Reads struct {
 	Numbers []string // the columns that int() converts
 	Days    []string // the columns whose number is a start day, without any fallback
 	Dates   []string // the columns that are compared with period.start
+	Credits []string // the columns of credits.bought and credits.pack
 }
 
 // Union returns what r or other expressions read.
@@ -23,7 +24,7 @@ func (r Reads) Union(o Reads) Reads {
 	}
 	return Reads{
 		Columns: union(r.Columns, o.Columns), Numbers: union(r.Numbers, o.Numbers),
-		Days: union(r.Days, o.Days), Dates: union(r.Dates, o.Dates),
+		Days: union(r.Days, o.Days), Dates: union(r.Dates, o.Dates), Credits: union(r.Credits, o.Credits),
 	}
 }
 

@@ -51,7 +51,27 @@ func suspect(old, next *version, reads table.Reads) string {
 			return fmt.Sprintf("has only %d values other than 0 in the column %q that limits read, instead of %d: check the query of the export", has, column, had)
 		}
 	}
+	for _, column := range reads.Credits {
+		if had, lost := lostValues(old, next, column); 2*lost > had {
+			return fmt.Sprintf("empties the column %q in %d of the %d rows that had a value, which can refill credits or take them away: check the query of the export", column, lost, had)
+		}
+	}
 	return ""
+}
+
+// lostValues counts the rows of both versions that had a value in a column, and those of them that no longer have one.
+func lostValues(old, next *version, column string) (had, lost int) {
+	for key, before := range old.rows.All() {
+		after, stays := next.rows.Find(key)
+		if value := before.Get(column); !stays || value == "" || value == "0" {
+			continue
+		}
+		had++
+		if after.Get(column) == "" {
+			lost++
+		}
+	}
+	return had, lost
 }
 
 // droppedColumns returns the columns in use that a new version seems to lack by mistake. JSON may omit empty fields, so a rare

@@ -62,11 +62,13 @@ func TestJSONMayOmitEmptyFields(t *testing.T) {
 	for name, c := range map[string]struct{ old, next, problem string }{
 		"the last top-up ends":    {first, `{"id": "a", "quota": 1}` + others, ""},
 		"a first trial begins":    {first, `{"id": "a", "quota": 1, "trial": 1}` + others, ""},
+		"the packs are emptied":   {"id,pack\na,june\nb,\nc,\n", "id,pack\na,\nb,\nc,\n", `empties the column "pack" in 1 of the 1 rows`},
+		"one of two packs ends":   {"id,pack\na,june\nb,may\nc,\n", "id,pack\na,\nb,july\nc,\n", ""},
 		"a rare field is renamed": {first, `{"id": "a", "quota": 1, "top_up": 5}` + others, `lacks the columns ["topUp"]`},
 		"a usual field is gone":   {first, `{"id": "a", "topUp": 5} {"id": "b"} {"id": "c"}`, `lacks the columns ["quota"]`},
 		"CSV drops a rare column": {"id,topUp\na,5\nb,\nc,\n", "id\na\nb\nc\n", `lacks the columns ["topUp"]`},
 	} {
-		got := suspect(parse(c.old), parse(c.next), table.Reads{Columns: []string{"quota", "topUp", "trial"}})
+		got := suspect(parse(c.old), parse(c.next), table.Reads{Columns: []string{"quota", "topUp", "trial"}, Credits: []string{"pack"}})
 		if (got == "") != (c.problem == "") || !strings.Contains(got, c.problem) {
 			t.Errorf("%s: got the problem %q, want %q", name, got, c.problem)
 		}

@@ -34,15 +34,19 @@ INSERT INTO sluice.table_readers VALUES ($1, $2, $3, $4, $5, $6, $7, $8, now())
 ON CONFLICT (namespace, name, pool) DO UPDATE
 SET (columns, numbers, days, dates, max_bytes, wanted_at) = (excluded.columns, excluded.numbers, excluded.days, excluded.dates, excluded.max_bytes, now())`
 
+// creditsSQL follows readerSQL, if the schema has the column.
+const creditsSQL = `UPDATE sluice.table_readers SET credits = $4 WHERE (namespace, name, pool) = ($1, $2, $3) AND credits <> $4`
+
 // announce writes the announcements of some tables if they have changed, or if it is time to repeat them.
 func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 	all := s.announcements(names)
 	if s.poller.Conn != nil && reflect.DeepEqual(all, s.announced) && s.now().Sub(s.announcedAt) <= announceInterval {
 		return nil
 	}
-	var hasReaders bool
+	var hasReaders, hasCredits bool
 	b := &pgx.Batch{}
 	postgres.QueueHasReaders(b, &hasReaders)
+	postgres.QueueIsCurrent(b, &hasCredits)
 	if err := s.poller.Read(ctx, b); err != nil {
 		return err
 	}
@@ -65,6 +69,9 @@ func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 	for _, a := range all {
 		b.Queue(readerSQL, a.name.Namespace, a.name.Name, s.Pool,
 			texts(a.reads.Columns), texts(a.reads.Numbers), texts(a.reads.Days), texts(a.reads.Dates), a.room)
+		if hasCredits {
+			b.Queue(creditsSQL, a.name.Namespace, a.name.Name, s.Pool, texts(a.reads.Credits))
+		}
 	}
 	return s.poller.Read(ctx, b)
 }
