@@ -21,7 +21,7 @@ test("the headers of frameworks, and the balance", async () => {
 
 test("credits have a balance", async () => {
   const prepaid = new Client({ url: process.env.PREPAID_URL ?? "", timeoutMs: patienceMs });
-  await prepaid.check("prepaid", { path: "/typescript" }, { cost: 3 });
+  await prepaid.check("prepaid", { path: "/typescript", cost: 3 });
   const [, credits] = await prepaid.balance("prepaid", { path: "/typescript" });
   assert.deepEqual(credits, { limit: "prepaid/yearly.credits", quota: 10, used: 3, held: 0, left: 7 });
 });
