@@ -1,4 +1,4 @@
-# want: remove ban or credits
+# want: a client that has used up its quota either spends credits or is banned: remove ban or credits
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

@@ -1,4 +1,4 @@
-# want: use algorithm FixedWindow with a period of more than a minute
+# want: credits pay when a quota is used up: use algorithm FixedWindow with a period of more than a minute, or remove credits
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

@@ -1,4 +1,4 @@
-# want: remove scope Global or credits
+# want: each pool could spend the same credits: remove scope Global or credits
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

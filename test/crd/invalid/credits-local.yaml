@@ -1,4 +1,4 @@
-# want: remove sharing Local and firstBurst
+# want: credits need one count for the whole pool: remove sharing Local and firstBurst
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

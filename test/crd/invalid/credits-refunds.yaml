@@ -1,4 +1,4 @@
-# want: remove refunds
+# want: a negative cost does not say whether the quota or the credits have paid: remove refunds, and settle a hold with 0 or raise credits.bought instead
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

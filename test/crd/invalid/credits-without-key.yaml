@@ -1,4 +1,4 @@
-# want: write a key that reads the row
+# want: credits belong to a client: write a key that reads the row, with at most 3 expressions if credits has a pack
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}
