@@ -193,7 +193,7 @@ const (
 	ReasonBansSuspended = "BansSuspended"
 
 	// ReasonSuspectRows: the policy's table has values that limits may misread,
-	// or no row for the key of an override.
+	// no row for the key of an override, or rows of one client with different credits.
 	ReasonSuspectRows = "SuspectRows"
 
 	// ReasonLimitsPaused: the pool has spec.limitsPaused, so its limits deny and

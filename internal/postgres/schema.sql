@@ -186,7 +186,8 @@ BEGIN
     PERFORM sluice.check_columns(namespace, table_name, force);
     FOR name IN SELECT DISTINCT unnest(r.credits) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) AND NOT force ORDER BY 1 LOOP
         -- As in replace_rows, a full join cannot be a nested loop.
-        SELECT count(old.key || c.key::text) AS had, count(old.key || c.key::text) FILTER (WHERE coalesce(c.data::jsonb ->> name, '') IN ('', '\N')) AS lost
+        SELECT count(old.key || c.key::text) AS had, count(old.key || c.key::text) FILTER (
+            WHERE (sluice.is_value(c.data::jsonb ->> name) OR c.data::jsonb ->> name = '0') IS NOT TRUE) AS lost -- a chargeback may leave 0
         INTO counts FROM pg_temp.sluice_rows c FULL JOIN (
             SELECT s.key FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name AND sluice.is_value(s.data ->> name)
         ) old ON old.key = c.key::text;

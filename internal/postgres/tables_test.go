@@ -172,6 +172,7 @@ func TestAnExportThatEmptiesAColumnOfCreditsNeedsForce(t *testing.T) {
 		{"a,b,c", false, "(9,0,0)"},
 		{`"","",c`, false, "credits depend on the column 'pack' of the table shop/customers, and 2 of the 3 rows with a value would lose it"},
 		{"", false, "3 of the 3 rows"},
+		{`"NULL",#N/A,0`, false, "2 of the 3 rows"},
 		{`d,"",f`, false, "(0,3,0)"},
 		{"", true, "(0,3,0)"},
 	} {

@@ -101,7 +101,7 @@ func (t *tables) check(name table.Name, reads table.Reads, last checkedTable) ch
 	}
 	isEdited := next.overrides.policies != last.overrides.policies // silence would look as if the edit had helped
 	if isEdited || next.overrides.warnings != last.overrides.warnings {
-		warn("an override has no effect", next.overrides.warnings)
+		warn("a limit does not fit the rows of its table", next.overrides.warnings)
 	}
 	return next
 }

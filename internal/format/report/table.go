@@ -25,7 +25,7 @@ type Table struct {
 	// Problem is the reason why the enforcer lacks the current rows, or "". It never contains a password.
 	Problem string `json:"problem,omitempty"`
 
-	// SuspectValues describes values that limits may misread and overrides that match no row, or is "".
+	// SuspectValues describes values that limits may misread, overrides that match no row and clients with several packs, or is "".
 	SuspectValues string `json:"suspectValues,omitempty"`
 
 	// OverBudget means that Problem is about the memory of the namespace.

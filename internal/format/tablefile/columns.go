@@ -36,8 +36,11 @@ type example struct {
 	value string
 }
 
-// nulls are the marks of databases, spreadsheets and scripts for no value. The function sluice.check_readers has them too.
+// nulls are the marks of databases, spreadsheets and scripts for no value. The function sluice.is_value has them too.
 var nulls = []string{`\N`, "NULL", "null", "None", "NaN", "#N/A"}
+
+// IsMissing reports whether a value is empty, or is what an export writes for a missing one.
+func IsMissing(value string) bool { return value == "" || slices.Contains(nulls, value) }
 
 var (
 	// formatted matches a whole number as spreadsheets write it: 2,500,000 or 2.5E+06.

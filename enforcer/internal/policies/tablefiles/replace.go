@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sluice-dev/sluice/internal/format/tablefile"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 	"github.com/sluice-dev/sluice/internal/process/textfile"
 )
@@ -63,11 +64,11 @@ func suspect(old, next *version, reads table.Reads) string {
 func lostValues(old, next *version, column string) (had, lost int) {
 	for key, before := range old.rows.All() {
 		after, stays := next.rows.Find(key)
-		if value := before.Get(column); !stays || value == "" || value == "0" {
+		if value := before.Get(column); !stays || tablefile.IsMissing(value) || value == "0" {
 			continue
 		}
 		had++
-		if after.Get(column) == "" {
+		if tablefile.IsMissing(after.Get(column)) {
 			lost++
 		}
 	}

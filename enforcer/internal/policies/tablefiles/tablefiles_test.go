@@ -63,6 +63,7 @@ func TestJSONMayOmitEmptyFields(t *testing.T) {
 		"the last top-up ends":    {first, `{"id": "a", "quota": 1}` + others, ""},
 		"a first trial begins":    {first, `{"id": "a", "quota": 1, "trial": 1}` + others, ""},
 		"the packs are emptied":   {"id,pack\na,june\nb,\nc,\n", "id,pack\na,\nb,\nc,\n", `empties the column "pack" in 1 of the 1 rows`},
+		"the packs become NULL":   {"id,pack\na,june\nb,\nc,\n", "id,pack\na,NULL\nb,\nc,\n", `empties the column "pack"`},
 		"one of two packs ends":   {"id,pack\na,june\nb,may\nc,\n", "id,pack\na,\nb,july\nc,\n", ""},
 		"a rare field is renamed": {first, `{"id": "a", "quota": 1, "top_up": 5}` + others, `lacks the columns ["topUp"]`},
 		"a usual field is gone":   {first, `{"id": "a", "topUp": 5} {"id": "b"} {"id": "c"}`, `lacks the columns ["quota"]`},
