@@ -42,6 +42,7 @@ func (h *History) mayBeUnavailable(c *Call) bool {
 	return h.excuses(ownerReplaced, h.anyEvent(c.Interval, func(e *Event) bool { return e.replacesOwner(c) })) ||
 		h.excuses(nodeInMinority, h.anyEvent(c.Interval, func(e *Event) bool { return e.isolates(c) })) ||
 		h.excuses(framesLost, c.followsLostFrames()) ||
+		h.excuses(secondOwnerLate, h.mayMissSecondOwner(c)) ||
 		h.mayMissHold(c)
 }
 

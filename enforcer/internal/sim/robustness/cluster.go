@@ -140,7 +140,10 @@ type Call struct {
 	RetryAfter time.Duration // of a denial without a Deadline
 	LostFrames int           // that a simulated network has dropped during the call
 
-	PaidByCredits []int // those of the Limits whose credits have paid
+	// PaidByCredits has those of the Limits whose credits have paid. HidesPayer marks a denial that does not say that the credits
+	// are used up: it names the quota, whichever of the two has denied.
+	PaidByCredits []int
+	HidesPayer    bool
 
 	unit     int     // of Cost, see Tokens
 	terms    []Entry // that select the rate, see Entries

@@ -96,16 +96,34 @@ func (a *account) splitByPayer() []*account {
 	}
 	credits := a.paidBy(itsCredits)
 	credits.quotas = a.paidBy(itsQuota).splitByPeriod()
-	return append(slices.Clone(credits.quotas), credits)
+	all := append(slices.Clone(credits.quotas), credits)
+	for _, part := range all {
+		part.noteUnknownPayers()
+	}
+	return all
 }
 
-// paidBy returns the account of one payer. A request without an answer belongs to both.
+// noteUnknownPayers makes the costs optional that count although they were denied, if the answer does not say who has paid them.
+func (a *account) noteUnknownPayers() {
+	for _, c := range a.calls {
+		if a.Kind != Always || !c.HidesPayer {
+			continue
+		}
+		if a.optional == nil {
+			a.optional = map[*Call]int{}
+		}
+		a.optional[c] = a.admittedTokens(c)
+	}
+}
+
+// paidBy returns the account of one payer. A request that names none, or that only peeks, belongs to both.
 func (a *account) paidBy(p payer) *account {
 	part := *a
 	part.payer = p
 	part.calls = slices.DeleteFunc(slices.Clone(a.calls), func(c *Call) bool {
 		decision := c.decision()
-		return decision.Outcome != NoAnswer && slices.Contains(decision.PaidByCredits, a.position) != (p == itsCredits)
+		isOfBoth := decision.Outcome == NoAnswer || decision.HidesPayer || decision.Cost == 0
+		return !isOfBoth && slices.Contains(decision.PaidByCredits, a.position) != (p == itsCredits)
 	})
 	return &part
 }
@@ -120,11 +138,16 @@ func (a *account) checkCredits() string {
 		for _, quota := range a.quotas {
 			least = min(least, quota.spareAfter(c))
 		}
-		if least >= 0 && !a.excuses(lastTokensLeased, a.isExact() && least < withheldPart*a.quotas[0].sizeIn(c.Interval)+a.nodesIn(c.Interval)) {
+		if least >= 0 && !a.excuses(lastTokensLeased, a.isExact() && least < a.lastTokens(c)) {
 			return fmt.Sprintf("has paid %d credits at node %d at %v, although its quota had room for them and %.0f more", c.Cost, c.Node, c.To, least)
 		}
 	}
 	return ""
+}
+
+// lastTokens returns how many tokens of an Exact quota a call may miss: the leases, and one request for each node.
+func (a *account) lastTokens(c *Call) float64 {
+	return withheldPart*a.quotas[0].sizeIn(c.Interval) + a.nodesIn(c.Interval)*float64(c.Cost)
 }
 
 // spareAfter returns the fewest tokens that a quota's period would have left if it had paid for a call. That is negative if it may
@@ -166,4 +189,11 @@ func (a *account) isKnownAsSettled(reserve, c *Call) bool {
 		isKnown := settle.To+unsent < c.From && !a.anyEvent(since, (*Event).movesOwners)
 		return settle.releases == reserve && settle.Outcome == Admitted && isKnown
 	})
+}
+
+// mayMissSecondOwner reports whether one lost frame explains a timeout, because the call asks the owner of its quota first, and then
+// that of its credits.
+func (h *History) mayMissSecondOwner(c *Call) bool {
+	hasCredits := slices.ContainsFunc(c.Limits, func(i int) bool { return h.Script.Limits[i].Credits })
+	return hasCredits && c.LostFrames > 0 && slices.Contains(c.timeouts, c)
 }

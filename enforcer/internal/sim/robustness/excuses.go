@@ -62,17 +62,18 @@ var lastTokensLeased = newExcuse("credits: other nodes had leased the last token
 
 // Excuses for calls without a decision.
 var (
-	nodeCrashed    = newExcuse("answered: the call's node crashed")
-	callTimedOut   = newExcuse("answered: the call timed out at a paused node")
-	deadlineMissed = newExcuse("answered: up to 1 % of the answers came after a short deadline")
-	nodeDrained    = newExcuse("answered: a stopping node ended the wait")
-	ownerReplaced  = newExcuse("answered: the owner was being replaced")
-	nodeInMinority = newExcuse("answered: the call's node was in a minority")
-	handOverLasted = newExcuse("answered: a hand-over outlasted a short deadline, or overloaded a slowed pool")
-	framesLost     = newExcuse("answered: two frames were lost within a short deadline")
-	holdMoved      = newExcuse("answered: a settlement came while its limit gained or lost records")
-	lostHoldSought = newExcuse("answered: the pool was changing, and could not tell yet that a hold was lost")
-	holdOutOfReach = newExcuse("answered: a hold that was granted without the owner was out of reach")
+	nodeCrashed     = newExcuse("answered: the call's node crashed")
+	callTimedOut    = newExcuse("answered: the call timed out at a paused node")
+	deadlineMissed  = newExcuse("answered: up to 1 % of the answers came after a short deadline")
+	nodeDrained     = newExcuse("answered: a stopping node ended the wait")
+	ownerReplaced   = newExcuse("answered: the owner was being replaced")
+	nodeInMinority  = newExcuse("answered: the call's node was in a minority")
+	handOverLasted  = newExcuse("answered: a hand-over outlasted a short deadline, or overloaded a slowed pool")
+	framesLost      = newExcuse("answered: two frames were lost within a short deadline")
+	secondOwnerLate = newExcuse("answered: a frame was lost, and a short deadline left no time for the owner of the credits")
+	holdMoved       = newExcuse("answered: a settlement came while its limit gained or lost records")
+	lostHoldSought  = newExcuse("answered: the pool was changing, and could not tell yet that a hold was lost")
+	holdOutOfReach  = newExcuse("answered: a hold that was granted without the owner was out of reach")
 )
 
 // Excuses for denials of honest clients.

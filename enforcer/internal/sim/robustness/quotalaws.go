@@ -51,15 +51,19 @@ func (a *account) checkQuota() string {
 	return ""
 }
 
-// inFlightAfterPause returns how many requests of one token a paused node has let pass together by some time, before their
-// costs arrived.
-func (a *account) inFlightAfterPause(by time.Duration) (requests float64) {
+// inFlightAfterPause returns the tokens of the requests that a paused node has let pass together by some time, before their
+// costs arrived. Only a quota with credits is so small that it ends within a client's burst, whose requests cost more than 1.
+func (a *account) inFlightAfterPause(by time.Duration) (tokens float64) {
+	cost := 1
+	if a.payer == itsQuota {
+		cost = max(1, a.clients[0].cost)
+	}
 	for _, c := range a.calls {
 		if a.Kind == Always && c.Cost == 0 && c.Outcome == Admitted && c.To <= by && a.wasPaused(c) {
-			requests++
+			tokens += float64(cost)
 		}
 	}
-	return requests
+	return tokens
 }
 
 func (a *account) checkLost() string {

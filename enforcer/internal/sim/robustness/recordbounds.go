@@ -78,8 +78,12 @@ func (a *account) unsettled(e *Event) (tokens float64) {
 	if a.Script.Checkpoints {
 		lost = e.unsaved()
 	}
+	var copied Interval // the only copy of the records has the holds that were open when it was made
+	if e.Volume == OldVolume && a.losesRecords(e) {
+		copied = Interval{a.Load.From + warmUp - stored, a.Load.From + warmUp + a.clients[0].keeps + answerTime}
+	}
 	for _, c := range a.calls {
-		if a.settlesCosts() && c.Op == Settle && e.losesBoth() && lost.contains(c.To) {
+		if a.settlesCosts() && c.Op == Settle && e.losesBoth() && (lost.contains(c.To) || copied.contains(c.To)) {
 			tokens += estimated
 		}
 	}

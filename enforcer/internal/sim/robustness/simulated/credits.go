@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
@@ -25,6 +26,7 @@ func (c *Cluster) addCustomers(s *policy.Snapshot) {
 
 // notePayers copies from the answer which limits were paid by credits.
 func (c *openCall) notePayers() {
+	c.HidesPayer = c.answer.Outcome == request.Denied && c.answer.Verdict.Shortfall == 0
 	for _, v := range c.answer.Applied {
 		for _, position := range c.Limits {
 			if name, _, _ := strings.Cut(v.Quota.Limit, "-"); v.Quota.Credits && name == robustness.LimitName(position) {
