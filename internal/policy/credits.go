@@ -20,6 +20,9 @@ import (
 // trialSuffix ends the name under which the credits of a limit in mode Shadow are billed.
 const trialSuffix = ".shadow"
 
+// CreditsName returns the name under which the credits of a limit are shown.
+func CreditsName(name string) string { return name + request.CreditsSuffix }
+
 // CountedLimits returns the limits of the policy, and after each one with credits the limit that counts them. Don't change the
 // result.
 func (p *Policy) CountedLimits() []Limit {
@@ -53,7 +56,7 @@ func creditsLimit(p *Policy, l *Limit, mode string) *Limit {
 		counts.Limit += trialSuffix
 	}
 	return &Limit{
-		Name: l.Name + request.CreditsSuffix, Formerly: &FormerName{Policy: counts.Policy, Limit: counts.Limit},
+		Name: CreditsName(l.Name), Formerly: &FormerName{Policy: counts.Policy, Limit: counts.Limit},
 		Key: l.Key, KeyVisibility: l.KeyVisibility, Algorithm: FixedWindow, Rate: Rate{Per: decide.Never.String()},
 		Cost: l.Cost, Charge: l.Charge, Refunds: RefundsDeny, Mode: mode, Sharing: l.Sharing, OnUnreachable: l.OnUnreachable,
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/kube"
 	"github.com/sluice-dev/sluice/controllers/internal/observe"
 	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/assemble"
-	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // policyFacts is the input of policyStatus, besides the policy.
@@ -213,7 +213,7 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 	}
 	var admitted, limited, wouldDeny int64
 	hasTrial := false
-	for name, l := range countedLimits(policy) {
+	for name, l := range countedLimits(policy.Spec.Limits) {
 		status.Limits = append(status.Limits, f.withEndpoints(f.withRecords(f.usageOf(name, shown.Limits))))
 		calls := f.measured(name)
 		switch {
@@ -243,11 +243,11 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 }
 
 // countedLimits yields each limit with its name, and a limit with credits once more with theirs.
-func countedLimits(policy *v1alpha1.RateLimitPolicy) iter.Seq2[string, *v1alpha1.Limit] {
+func countedLimits(limits []v1alpha1.Limit) iter.Seq2[string, *v1alpha1.Limit] {
 	return func(yield func(string, *v1alpha1.Limit) bool) {
-		for i := range policy.Spec.Limits {
-			l := &policy.Spec.Limits[i]
-			if !yield(l.Name, l) || l.Credits != nil && !yield(l.Name+request.CreditsSuffix, l) {
+		for i := range limits {
+			l := &limits[i]
+			if !yield(l.Name, l) || l.Credits != nil && !yield(policy.CreditsName(l.Name), l) {
 				return
 			}
 		}

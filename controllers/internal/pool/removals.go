@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,7 +15,6 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/observe"
 	"github.com/sluice-dev/sluice/controllers/internal/poolcache"
 	"github.com/sluice-dev/sluice/internal/policy"
-	"github.com/sluice-dev/sluice/internal/request"
 )
 
 const (
@@ -89,7 +87,7 @@ func (r *removals) compare(now time.Time, before, after *policy.Document, usage 
 		}
 		q.Until = metav1.NewTime(now.Add(lasts)).Rfc3339Copy()
 		isUsed := func(u observe.LimitUsage) bool {
-			return strings.TrimSuffix(u.Name, request.CreditsSuffix) == l.Name && u.ActiveKeys > 0
+			return (u.Name == l.Name || u.Name == policy.CreditsName(l.Name)) && u.ActiveKeys > 0
 		}
 		if usage == nil || slices.ContainsFunc(usage[types.UID(p.UID)], isUsed) {
 			gone = append(gone, q)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sluice-dev/sluice/internal/policy"
 )
@@ -206,10 +207,10 @@ func TestShrinkRemovesUnneededParts(t *testing.T) {
 	}
 	original := large()
 	want := Script{Seed: 7, Enforcers: 3, Storage: true, Limits: []Limit{{Kind: Slots}}, Faults: []Fault{{Kind: Split}}}
-	if diff := cmp.Diff(want, Shrink(original, 100, fails)); diff != "" {
+	if diff := cmp.Diff(want, Shrink(original, 100, fails), cmpopts.EquateComparable(Limit{})); diff != "" {
 		t.Errorf("shrunk script (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff(large(), original); diff != "" {
+	if diff := cmp.Diff(large(), original, cmpopts.EquateComparable(Limit{})); diff != "" {
 		t.Errorf("Shrink changed its argument (-before +after):\n%s", diff)
 	}
 	runs = 0
@@ -223,7 +224,7 @@ func TestASeedDeterminesItsScript(t *testing.T) {
 	distinct := map[string]bool{}
 	for seed := range uint64(seeds) {
 		s := Generate(seed)
-		if diff := cmp.Diff(s, Generate(seed)); diff != "" {
+		if diff := cmp.Diff(s, Generate(seed), cmpopts.EquateComparable(Limit{})); diff != "" {
 			t.Fatalf("seed %d gives two scripts:\n%s", seed, diff)
 		}
 		s.Seed = 0
