@@ -64,7 +64,7 @@ func (a *account) mayDeny(c *Call) bool {
 
 // mayMissTurn reports whether a request that may wait has an excuse for getting no turn.
 func (a *account) mayMissTurn(c *Call) bool {
-	if a.excuses(slotsCutOff, a.Limit.Usage && c.awaitsSettlement()) {
+	if a.excuses(slotsCutOff, a.Limit.Usage && a.awaitsSettlement(c)) {
 		return true
 	}
 	if c.length() < upTo { // the patient client is always at its limit, and does not wait for a bucket that cannot be checked
@@ -77,9 +77,15 @@ func (a *account) mayMissTurn(c *Call) bool {
 
 // awaitsSettlement reports whether a settlement of the call's client could not reach the owner meanwhile, or up to one wait
 // earlier. Its estimate then counts in the order of the queue, and the client's requests pile up behind it.
-func (c *Call) awaitsSettlement() bool {
+// When a split ends, the nodes briefly disagree on the owner, so even a confirmed settlement can miss the queue.
+func (a *account) awaitsSettlement(c *Call) bool {
 	return slices.ContainsFunc(c.client.calls, func(settle *Call) bool {
-		return settle.Op == Settle && settle.Outcome == Unavailable && settle.overlaps(c.widen(upTo, 0))
+		if settle.Op != Settle || !settle.overlaps(c.widen(upTo, 0)) {
+			return false
+		}
+		return settle.Outcome == Unavailable || a.anyEvent(settle.Interval, func(e *Event) bool {
+			return e.Kind == Split && settle.overlaps(Interval{e.To, e.To + unreplicated})
+		})
 	})
 }
 
