@@ -122,6 +122,20 @@ func TestTwelveCallersGetTheQuotaAndTheCreditsThroughARollout(t *testing.T) {
 	letCall(2000)
 	close(more)
 	callers.Wait()
+	next := 0
+	p.must(p.stage.Eventually("the last credits", func() error { // a caller may be denied while another enforcer has leased them
+		next++
+		for {
+			if _, err := check(p.enforcers[next%poolSize], "ann", 1); err != nil {
+				break
+			}
+			admitted.Add(1)
+		}
+		if n := admitted.Load(); n < 1500 {
+			return fmt.Errorf("%d requests are admitted", n)
+		}
+		return nil
+	}))
 	if got := admitted.Load(); got != 1500 {
 		t.Errorf("%d requests are admitted, want 1500", got)
 	}
