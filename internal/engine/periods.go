@@ -163,10 +163,7 @@ func (f *rowFollower) rule(last *record.Rule) *record.Rule {
 // rule, or if the rule may differ from one request to the next.
 func (f *rowFollower) wholeRule() *record.Rule {
 	variant, ok := f.limit.VariantOfRow(f.client, &f.in)
-	from := f.limit.From
-	if e := f.limit.ExceptionOf(variant); e != nil {
-		from = e.From
-	}
+	from := f.limit.FromOf(variant)
 	switch {
 	case !ok:
 		return nil

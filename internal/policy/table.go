@@ -186,6 +186,14 @@ func (l *CompiledLimit) VariantOfRow(parts []string, in *expression.Input) (vari
 	return variant, variant == 0 || l.ExceptionOf(variant) != nil
 }
 
+// FromOf returns the rate.from of the rate with a Meter.Variant, or nil if that rate has none.
+func (l *CompiledLimit) FromOf(variant uint16) *From {
+	if e := l.ExceptionOf(variant); e != nil {
+		return e.From
+	}
+	return l.From
+}
+
 // ReadsRequest reports whether the rate depends on more than the client's row.
 func (f *From) ReadsRequest() bool {
 	return (f.Requests != nil && f.Requests.ReadsRequest()) || (f.StartDay != nil && f.StartDay.ReadsRequest())

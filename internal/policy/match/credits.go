@@ -108,7 +108,7 @@ type Plan struct {
 }
 
 // PlanInTable returns the plan of the client that has a counter of the quota l. It searches all rows for the first one of that
-// client, and returns false if there is none.
+// client, and returns false if the client has no row.
 func PlanInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter limit.Key) (_ Plan, found bool) {
 	rows := l.Table.Rows.Load()
 	if rows == nil {
@@ -133,10 +133,7 @@ func PlanInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter 
 // quotaOfRow returns Plan.Quota for the client whose row is set in the input.
 func quotaOfRow(now limit.Instant, l *policy.CompiledLimit, client []string, in *expression.Input) *request.Quota {
 	variant, ok := l.VariantOfRow(client, in)
-	from := l.From
-	if e := l.ExceptionOf(variant); e != nil {
-		from = e.From
-	}
+	from := l.FromOf(variant)
 	if !ok || from == nil || from.ReadsRequest() {
 		return nil
 	}
