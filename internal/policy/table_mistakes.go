@@ -44,26 +44,29 @@ func (l *CompiledLimit) clientWithSeveralPacks(rows *table.Table) (client string
 		return "", false
 	}
 	columns := l.Credits.columns()
-	firstValues := map[keyParts]string{}
-	for _, adds := range []bool{true, false} { // a row without values may come before those with some
-		for _, row := range rows.All() {
-			var values string
-			for _, column := range columns {
-				values += row.Get(column) + "\x00"
-			}
-			if hasValues := len(values) > len(columns); hasValues != adds {
-				continue
-			}
-			key := l.clientOf(row)
-			switch first, known := firstValues[key]; {
-			case known && first != values && l.PlainKey:
-				return fmt.Sprintf("the client %.80q", key[:len(l.Key)]), true
-			case known && first != values:
-				return "a client", true
-			case adds:
-				firstValues[key] = values
-			}
+	valuesOf := func(row table.Row) (joined string) {
+		for _, column := range columns {
+			joined += row.Get(column) + "\x00"
 		}
+		return joined
+	}
+	noValues := valuesOf(table.Row{})
+	withCredits := map[keyParts]string{} // the values in one of the client's rows
+	for _, row := range rows.All() {
+		if values := valuesOf(row); values != noValues {
+			withCredits[l.clientOf(row)] = values
+		}
+	}
+	for _, row := range rows.All() {
+		key := l.clientOf(row)
+		values, hasCredits := withCredits[key]
+		if !hasCredits || values == valuesOf(row) {
+			continue
+		}
+		if l.PlainKey {
+			return fmt.Sprintf("the client %.80q", key[:len(l.Key)]), true
+		}
+		return "a client", true
 	}
 	return "", false
 }
