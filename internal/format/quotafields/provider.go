@@ -63,10 +63,7 @@ func providerOf(on *request.OnDeny) request.ErrorFormat {
 // appendProvider appends the fields that the SDK of a provider reads.
 func appendProvider(fields []Field, ans *request.Answer, format request.ErrorFormat) []Field {
 	if v := &ans.Verdict; ans.Outcome == request.Denied {
-		fields = appendRetry(fields, v)
-		if status := ans.OnDeny().Status; status != 0 && status != http.StatusTooManyRequests && fields[len(fields)-1].Name == "retry-after-ms" {
-			fields = append(fields, Field{"x-should-retry", "true"}) // an SDK does not retry 402 or 403 by itself
-		}
+		fields = appendRetry(fields, v, ans.OnDeny().Status)
 		if v.Quota.Hidden() {
 			return fields // the other limits would claim that quota is left
 		}
@@ -93,16 +90,21 @@ func appendProvider(fields []Field, ans *request.Answer, format request.ErrorFor
 	return fields
 }
 
-// appendRetry tells an SDK whether and when to retry a denied request.
-func appendRetry(fields []Field, v *request.Verdict) []Field {
+// appendRetry tells an SDK whether and when to retry a denied request. Status is that of onDeny, or 0.
+func appendRetry(fields []Field, v *request.Verdict, status int) []Field {
+	wait := min(v.RetryAfter, maxSDKWait)
 	switch {
 	case v.Quota.InFlight && v.RetryAfter != limit.Forever: // a slot can return at any moment
-		return append(fields, Field{"retry-after-ms", strconv.FormatInt(ceilMilliseconds(maxSDKWait), 10)})
+		wait = maxSDKWait
 	case v.RetryAfter > limit.Second: // a budget that open requests have reserved has a wait of exactly this
 		return append(fields, Field{"x-should-retry", "false"})
 	}
 	// Retry-After has whole seconds, and two of those would already be too long.
-	return append(fields, Field{"retry-after-ms", strconv.FormatInt(max(1, ceilMilliseconds(min(v.RetryAfter, maxSDKWait))), 10)})
+	fields = append(fields, Field{"retry-after-ms", strconv.FormatInt(max(1, ceilMilliseconds(wait)), 10)})
+	if status != 0 && status != http.StatusTooManyRequests { // an SDK does not retry 402 or 403 by itself
+		fields = append(fields, Field{"x-should-retry", "true"})
+	}
+	return fields
 }
 
 func ceilMilliseconds(s limit.Span) int64 {
