@@ -13,7 +13,7 @@ import (
 const balanceTimeout = 3 * time.Second
 
 // Balance is what one client has of one limit, in tokens or slots. Prepaid credits have a Balance of their own, whose Quota is
-// what the client has bought.
+// the sum of the client's purchases.
 type Balance struct {
 	Limit string // policy/limit, or policy/limit.credits
 

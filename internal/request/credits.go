@@ -24,7 +24,7 @@ const (
 
 // Insight is what a dry run knows about a limit beyond its Verdict.
 type Insight struct {
-	// Owner is the node that alone knows the exact count, or "" if there is none or it is unknown.
+	// Owner is the only node that knows the exact count. It is "" if the counter has no owner, or if the owner is unknown.
 	Owner limit.NodeID
 
 	// Credits is nil unless the limit has credits for the client.

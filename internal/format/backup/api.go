@@ -64,7 +64,7 @@ type Status struct {
 	SeedID string `json:"seedID"`
 
 	Records    int    `json:"records"`           // with usage or holds, copies included
-	Credits    int    `json:"credits,omitempty"` // those of them that count prepaid credits
+	Credits    int    `json:"credits,omitempty"` // the records that count prepaid credits
 	MaxRecords int    `json:"maxRecords"`
 	Evicted    uint64 `json:"evicted"` // records that a full table has dropped since the start
 

@@ -1,4 +1,4 @@
-// Package pricelist computes usage.price: what the tokens of a call to a language model cost.
+// Package pricelist computes usage.price, which is the price of a call to a language model.
 //
 // A pattern is the name of a model, a prefix followed by *, or * alone. Case does not matter, because some servers ignore it.
 // A model is listed if it matches another pattern than *.

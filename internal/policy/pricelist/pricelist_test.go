@@ -45,7 +45,7 @@ func TestACostIsRoundedUpOnce(t *testing.T) {
 		"four tiny parts":          {Rates{1, 1, 1, 1}, request.Usage{Input: 1, CachedInput: 1, CacheWrite: 1, Output: 1}, 1},
 		"a whole number":           {Rates{Input: 250_000, Output: 2e6}, request.Usage{Input: 100, Output: 50}, 125},
 		"a total, as output":       {Rates{Input: 1e6, Output: 3e6}, request.Usage{Input: 10, Overlap: 10, Output: 100}, 300},
-		"a total with dear input":  {Rates{Input: 3e6, Output: 1e6}, request.Usage{Input: 10, Overlap: 10, Output: 100}, 120},
+		"a total, expensive input": {Rates{Input: 3e6, Output: 1e6}, request.Usage{Input: 10, Overlap: 10, Output: 100}, 120},
 		"a product beyond 64 bits": {Rates{Output: 1e9}, request.Usage{Output: 1e15}, 1e18},
 		"a result beyond 63 bits":  {Rates{Output: 1e10}, request.Usage{Output: 1e15}, math.MaxInt64},
 		"just beyond":              {Rates{Input: 1, Output: 1e6}, request.Usage{Input: 1, Output: math.MaxInt64}, math.MaxInt64},

@@ -41,7 +41,7 @@ type Node struct {
 
 	shards    [Parts]shard
 	count     atomic.Int64 // records in all shards
-	credits   atomic.Int64 // those of them that count credits
+	credits   atomic.Int64 // records that count credits
 	holds     atomic.Int64 // open holds of this process, about
 	dueAt     atomic.Int64 // earliest shard.dueAt
 	tickAt    atomic.Int64 // when the driver calls Tick, at the latest

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// checkCredits reports a change that refills spent credits. Call it after the checks of the limit's identity and key: whatever
-// resets the quota there also does that.
+// checkCredits reports a change that refills spent credits. Call it after the checks of the limit's identity and key, because
+// a change that resets the quota also refills the credits.
 func (r *report) checkCredits(old, next *limit) {
 	if old.Credits == nil || next.Credits == nil {
 		return
