@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math"
 	"net"
+	"os/exec"
 	"time"
 
 	h2 "golang.org/x/net/http2"
@@ -78,4 +80,19 @@ func awaitWave(conn net.Conn) {
 			answered[header.StreamID] = true
 		}
 	}
+}
+
+// closesForResets reports whether Contour's Envoy has closed such a connection while clients hung up relentlessly. Contour cannot
+// raise the bound, so docs/proxies/contour.md says that other clients then get 500.
+func (r *row) closesForResets() (bool, error) {
+	if r.caller.name != "Contour" || !r.relentless {
+		return false, nil
+	}
+	const counter = "cluster." + translatedCluster + ".http2.outbound_control_flood: "
+	words := append(r.pod.Command("curl"), "--silent", "--fail", "--noproxy", "*", "http://127.0.0.1:9901/stats")
+	stats, err := exec.CommandContext(r.Context, words[0], words[1:]...).Output()
+	if err != nil {
+		return false, fmt.Errorf("reading Envoy's statistics: %w", err)
+	}
+	return bytes.Contains(stats, []byte(counter)) && !bytes.Contains(stats, []byte(counter+"0\n")), nil
 }

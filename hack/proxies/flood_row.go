@@ -43,6 +43,8 @@ type outcome struct {
 	connects int     // to the enforcers
 	blocked  int     // ports of the caller
 	memory   float64 // the highest peak of an enforcer, in bytes
+
+	hasClosed bool // see closesForResets
 }
 
 func (r *row) id() string { return r.caller.name + "-" + r.name }
@@ -173,6 +175,9 @@ func (r *row) measure() (o outcome, err error) {
 		return o, err
 	}
 	o.connects = after - before
+	if o.hasClosed, err = r.closesForResets(); err != nil {
+		return o, err
+	}
 	if o.blocked, err = r.pod.BlockedPorts(); err != nil {
 		return o, err
 	}
@@ -211,7 +216,12 @@ func (r *row) faults(o *outcome) (all []string) {
 	add(o.spent > 0, "a used-up quota admits %d requests", o.spent)
 	add(o.fast > o.allowed, "a rate admits too much")
 	add(o.fast == 0 && o.allowed > 0 && !r.hangUp, "a rate admits nothing")
-	add(o.honest.statuses[http.StatusOK] < o.honest.sent && !r.starved, "the honest client gets the statuses %v", o.honest.statuses)
+	served := o.honest.statuses[http.StatusOK]
+	if o.hasClosed {
+		served += o.honest.statuses[http.StatusInternalServerError]
+		r.Say("EXCUSED: in %s, Envoy has closed a connection for its resets, so the honest client may get 500", r.id())
+	}
+	add(served < o.honest.sent && !r.starved, "the honest client gets the statuses %v", o.honest.statuses)
 	add(o.memory > podDefaults().MemoryLimit, "an enforcer exceeds the memory limit of its pod")
 	mustReuse := r.caller.generator != nil && r.name == "patient"
 	add(mustReuse && o.connects > poolSize*r.connections+o.sent/20, "the caller does not reuse its connections")
