@@ -138,6 +138,9 @@ func (b *Bodies) endSecond(op *Reserve) {
 	if x := b.first.frontend.holdsOf(op); x != nil {
 		b.first.attach(x)
 	}
+	if f := b.first.frontend; !b.isDenied() && !b.responded && !b.passed {
+		f.Engine.RefundTrials(f.Runner.now(), &b.final, b.ans)
+	}
 	b.awaited = b.leavesOut
 	b.atHeaders = false
 	switch {

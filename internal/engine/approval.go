@@ -123,7 +123,7 @@ func ifApproved(limit.Key) (approval.Verdict, decide.Reading) {
 // returns true if the owner of an Exact counter must answer first.
 func (b *backendSet) planQuestions(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	s.setVerdicts(ifApproved)
-	if !peekWith(now, s, true, b.all[ruleset.Recorded:]) {
+	if !peekWith(now, s, b.all[ruleset.Recorded:]) {
 		return false
 	}
 	probes := holdWaiter(w) != nil && (exactBackend{b}).seemsToDeny(now, s)

@@ -51,8 +51,9 @@ type backend interface {
 	// called again without an undo, and must not charge twice.
 	take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome
 
-	// undo reverts an admitted take, because a later backend has denied the request.
-	undo(now limit.Instant, s *scratch)
+	// undo reverts an admitted take, because a later backend has denied the request. If the request is allowed, it reverts only
+	// the charges of the trials that deny it.
+	undo(now limit.Instant, s *scratch, allowed bool)
 
 	// peek writes the results that take would, as far as this node knows. It changes nothing.
 	peek(now limit.Instant, s *scratch, so standing) outcome
@@ -87,7 +88,7 @@ func outcomeOf(admits bool) outcome {
 
 // standing tells a backend whether one of the backends before it has denied the request.
 type standing struct {
-	allowed bool // without it, only shadow limits and costs that are already incurred are charged
+	allowed bool // without it, only paused limits and costs that are already incurred are charged
 	vetoed  bool
 }
 
@@ -103,7 +104,7 @@ func (b *backendSet) assign(s *scratch, i int) {
 }
 
 // takeAll charges a request through all backends, notes each limit's decision in s.results, and returns whether the request is
-// admitted, denied or pending. If an enforced limit denies, only shadow limits and those with charge: Always are charged. Pass
+// admitted, denied or pending. If an enforced limit denies, only paused limits and those with charge: Always are charged. Pass
 // allowed=false if the request is already denied, for example by a ban.
 func (b *backendSet) takeAll(now limit.Instant, s *scratch, q *queues, allowed bool, w lease.Waiter) outcome {
 	so := standing{allowed: allowed}
@@ -120,10 +121,15 @@ func (b *backendSet) takeAll(now limit.Instant, s *scratch, q *queues, allowed b
 		}
 		if o == outcomeDenied && so.allowed {
 			for _, earlier := range slices.Backward(b.all[:k]) {
-				earlier.undo(now, s)
+				earlier.undo(now, s, false)
 			}
 		}
 		so = so.after(o)
+	}
+	if so.allowed && len(s.deniedTrials) > 0 {
+		for _, each := range slices.Backward(b.all[:]) {
+			each.undo(now, s, true)
+		}
 	}
 	return outcomeOf(so.allowed)
 }
@@ -131,10 +137,18 @@ func (b *backendSet) takeAll(now limit.Instant, s *scratch, q *queues, allowed b
 // peekAll checks a request against all backends without charging it. It notes each limit's decision in s.results, as far as
 // this node knows, and reports whether the request would be admitted. Pass allowed=false if the request is already denied.
 func (b *backendSet) peekAll(now limit.Instant, s *scratch, allowed bool) bool {
-	return peekWith(now, s, allowed, b.all[:])
+	return peekEach(now, s, allowed, b.all[:])
 }
 
-func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) bool {
+// peekWith is peekAll for some backends, before the request is decided. It forgets which trials they find denied.
+func peekWith(now limit.Instant, s *scratch, backends []backend) bool {
+	known := len(s.deniedTrials)
+	allowed := peekEach(now, s, true, backends)
+	s.deniedTrials = s.deniedTrials[:known]
+	return allowed
+}
+
+func peekEach(now limit.Instant, s *scratch, allowed bool, backends []backend) bool {
 	so := standing{allowed: allowed}
 	for _, next := range backends {
 		so = so.after(next.peek(now, s, so))
@@ -147,7 +161,7 @@ func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) b
 func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	waits = (exactBackend{b}).probe(now, s, w)
 	if !waits {
-		peekWith(now, s, true, b.all[ruleset.Recorded:])
+		peekWith(now, s, b.all[ruleset.Recorded:])
 	}
 	return waits
 }
@@ -155,7 +169,7 @@ func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (
 // peekRates notes in s.results whether each of a request's token limits would admit it, as far as this node knows. It charges
 // nothing, and asks no other node.
 func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
-	peekWith(now, s, true, b.all[ruleset.Exact:])
+	peekWith(now, s, b.all[ruleset.Exact:])
 }
 
 // ownerOf returns the node that keeps the exact count of a match's counter, or "" if no single node does.

@@ -62,6 +62,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 	lacksPayer := false // of a cost that counts even if the request is denied
 	for i := range s.exact {
 		x := &s.exact[i]
+		m := &s.matched[x.match]
 		r := &s.results[x.match]
 		if r.fromQueue {
 			r.hold = nil // the owner has recorded the tokens, so they cannot become a ticket of this node
@@ -75,17 +76,17 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		}
 		// The owner of a default limit has rejected the request, so lease no tokens for it. The requests that were approved would
 		// then lack those tokens.
-		if s.rejected && !x.shadow {
+		if s.rejected && !decidesAlone(m.Quota) {
 			x.Cost = 0
 			b.admitUncharged(now, x)
 			continue
 		}
 		waiter := w
-		x.exempt = !admits && !x.shadow
+		x.exempt = !s.stands(m, admits)
 		if x.exempt {
 			waiter = nil
 		}
-		if s.matched[x.match].Quota.Paused && x.Rule != nil && x.Rule.IsLong() {
+		if m.Quota.Paused && x.Rule != nil && x.Rule.IsLong() {
 			waiter = b.countWithoutOwner(now, x, waiter)
 		}
 		b.takeUnlessExempt(now, s, x, waiter)
@@ -93,10 +94,15 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 			b.orCredits(now, s, x, func(credits *exactCharge) { b.takeUnlessExempt(now, s, credits, waiter) })
 		}
 		waits = waits || x.Outcome == lease.Pending
-		admits = admits && (x.shadow || x.Outcome != lease.Denied)
+		if x.Outcome == lease.Denied {
+			admits = admits && x.shadow
+			s.noteDenial(m)
+		}
 	}
 	if lacksPayer || waits && admits || !admits && so.allowed && b.doubtsDenial(now, s, w) {
-		b.refund(now, s, true)
+		for i := range s.exact {
+			b.refund(now, &s.exact[i])
+		}
 		b.keepForRetry(now, s)
 		return outcomePending
 	}
@@ -104,12 +110,15 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		x := &s.exact[i]
 		if x.incurred() {
 			b.lease.Take(now, &x.Charge, nil)
-			admits = admits && (x.shadow || x.Outcome == lease.Admitted)
+			if x.Outcome != lease.Admitted {
+				admits = admits && x.shadow
+				s.noteDenial(&s.matched[x.match])
+			}
 		}
 		x.write(s)
 	}
 	if !admits {
-		b.undo(now, s)
+		b.undo(now, s, false)
 	}
 	return outcomeOf(admits)
 }
@@ -148,27 +157,24 @@ func (x *exactCharge) write(s *scratch) {
 	r.unavailable = deniedUnchecked || answerNotAwaited
 }
 
-func (b exactBackend) undo(now limit.Instant, s *scratch) {
-	b.refund(now, s, false)
+func (b exactBackend) undo(now limit.Instant, s *scratch, allowed bool) {
 	for i := range s.exact {
-		if x := &s.exact[i]; x.Outcome != lease.Denied && x.Cost > 0 && !x.incurred() {
+		x := &s.exact[i]
+		if s.stands(&s.matched[x.match], allowed) {
+			continue
+		}
+		b.refund(now, x)
+		if x.Outcome != lease.Denied && x.Cost > 0 && !x.incurred() {
 			b.lease.Forgo(&x.Charge)
 		}
 	}
 }
 
-// refund undoes a request's admitted Exact charges, except for costs that are already incurred. It includes shadow limits only
-// if shadow is set.
-func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
-	for i := range s.exact {
-		x := &s.exact[i]
-		if x.shadow && !shadow {
-			continue
-		}
-		tookTokens := x.Outcome == lease.Admitted && !x.exempt
-		if tookTokens && !x.incurred() {
-			b.lease.Undo(now, &x.Charge)
-		}
+// refund undoes an admitted charge, unless its cost is already incurred.
+func (b exactBackend) refund(now limit.Instant, x *exactCharge) {
+	tookTokens := x.Outcome == lease.Admitted && !x.exempt
+	if tookTokens && !x.incurred() {
+		b.lease.Undo(now, &x.Charge)
 	}
 }
 
@@ -176,14 +182,17 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	allowed := so.allowed
 	for i := range s.exact {
 		x := &s.exact[i]
-		if !allowed && !x.shadow && !x.incurred() { // take would exempt it too
+		if !s.stands(&s.matched[x.match], allowed) && !x.incurred() { // take would exempt it too
 			x.Cost = 0
 		}
 		b.lease.Look(now, &x.Charge)
 		x.write(s)
 		r := &s.results[x.match]
 		r.admits = r.admits || b.creditsSeemToPay(now, s, x.match)
-		allowed = allowed && (x.shadow || r.admits)
+		if !r.admits {
+			allowed = allowed && x.shadow
+			s.noteDenial(&s.matched[x.match])
+		}
 	}
 	return outcomeOf(allowed)
 }

@@ -20,6 +20,9 @@ type pricedCharge struct {
 	bucket *account.Charge
 	result *matchResult
 	meter  *policy.Meter
+	match  *match.Charge
+
+	mayPass bool // the backends before the store admit the request, and the trial of this charge
 }
 
 func (b fairBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
@@ -27,13 +30,12 @@ func (b fairBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 		return b.storeBackend.take(now, s, so, w)
 	}
 	defer s.releaseClaims()
-	blocked := b.prepare(now, s, so.allowed)
+	blocked := b.prepare(now, s, so)
 	s.countCallsOnce()
 	admits := b.charge(now, s, so) && !blocked
-	othersAdmit := so.allowed && !so.vetoed && s.onlyTotalsDeny()
 	for i := range s.priced {
 		p := &s.priced[i]
-		tokens, fee := p.Take(now, p.verdict(admits && so.allowed, othersAdmit))
+		tokens, fee := p.Take(now, s.verdictOf(p, admits && so.allowed))
 		if tokens != 0 {
 			b.store.Charge(now, []account.Charge{totalCharge(s.rules, p.meter, tokens)})
 		}
@@ -50,12 +52,11 @@ func (b fairBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 
 func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	defer s.releaseClaims()
-	blocked := b.prepare(now, s, so.allowed)
+	blocked := b.prepare(now, s, so)
 	admits := b.ask(now, s, so) && !blocked
-	othersAdmit := so.allowed && !so.vetoed && s.onlyTotalsDeny()
 	for i := range s.priced {
 		p := &s.priced[i]
-		if fee := p.Peek(p.verdict(admits && so.allowed, othersAdmit)); fee > 0 {
+		if fee := p.Peek(s.verdictOf(p, admits && so.allowed)); fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
 			b.store.Ask(now, charge)
 			p.result.reading = charge[0].Reading
@@ -65,21 +66,22 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	return outcomeOf(admits)
 }
 
-// prepare gets a request's charges ready for the store, converting FairShare costs to prices. Pass allowed=false if the
-// request is already denied.
+// prepare gets a request's charges ready for the store, converting FairShare costs to prices.
 //
 // If a total bucket lacks tokens, prepare picks a price that the store will deny. That does not work for an enforced limit
 // with charge: Always. In that case it returns true, and zeroes the costs that a denied request does not pay.
-func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
-	s.findPriced()
+func (b fairBackend) prepare(now limit.Instant, s *scratch, so standing) (blocked bool) {
+	s.findPriced(so)
 	for i := range s.priced {
 		if p := &s.priced[i]; p.Always {
 			b.checkRoom(now, s.rules, p)
-			totalDenies := p.NoRoom() && !p.Shadow
-			blocked = blocked || totalDenies
+			if p.NoRoom() {
+				blocked = blocked || !p.bucket.Shadow
+				s.noteDenial(p.match)
+			}
 		}
 	}
-	s.prepareCharges(allowed && !blocked)
+	s.prepareCharges(so.allowed && !blocked)
 	for i := range s.priced {
 		p := &s.priced[i]
 		if !p.Always {
@@ -103,7 +105,7 @@ func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *price
 
 // findPriced collects in s.priced the request's charges to FairShare rates in the store, whose costs must be converted to
 // prices.
-func (s *scratch) findPriced() {
+func (s *scratch) findPriced(so standing) {
 	s.priced = s.priced[:0]
 	for i, r := range s.counters {
 		m := &s.matched[i]
@@ -114,20 +116,21 @@ func (s *scratch) findPriced() {
 		c := &s.charges[r.index]
 		if meter.Fair != nil {
 			c.SetCost(c.Tokens()) // a request that may wait has been priced before
-			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, Charge: fair.Charge{
+			mayPass := s.stands(m, so.allowed && !so.vetoed)
+			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, match: m, mayPass: mayPass, Charge: fair.Charge{
 				Capacity: s.rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,
-				Always: meter.Params.ChargesAlways() && c.Work != account.Reserved, Shadow: c.Shadow,
+				Always: meter.Params.ChargesAlways() && c.Work != account.Reserved,
 			}})
 		}
 	}
 }
 
-// verdict returns the decision on a FairShare charge for package fair. It also marks the match as denied if the total bucket
-// lacks tokens, which the store does not check. Set admitted if the whole request was admitted, and othersAdmit if nothing but
-// total buckets denied the request.
-func (p *pricedCharge) verdict(admitted, othersAdmit bool) fair.Verdict {
+// verdictOf returns the decision on a FairShare charge for package fair. It also marks the match as denied if the total bucket
+// lacks tokens, which the store does not check. Set admitted if the whole request was admitted.
+func (s *scratch) verdictOf(p *pricedCharge, admitted bool) fair.Verdict {
 	p.result.admits = p.result.admits && !p.NoRoom()
-	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: admitted, OthersAdmit: othersAdmit}
+	othersAdmit := p.NoRoom() && (decidesAlone(p.match.Quota) || p.mayPass && s.onlyTotalsDeny(p.bucket.Trial))
+	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: s.stands(p.match, admitted), OthersAdmit: othersAdmit}
 }
 
 func (s *scratch) releaseClaims() {
@@ -137,16 +140,17 @@ func (s *scratch) releaseClaims() {
 }
 
 // onlyTotalsDeny reports whether the store would have admitted the request if the total buckets of its FairShare limits had
-// enough tokens.
-func (s *scratch) onlyTotalsDeny() bool {
+// enough tokens. It counts the limits of one trial as enforced, or with 0 those of none.
+func (s *scratch) onlyTotalsDeny(trial uint64) bool {
+	denies := func(c *account.Charge) bool { return !c.Admitted && (!c.Shadow || trial != 0 && c.Trial == trial) }
 	denials := 0
 	for i := range s.charges {
-		if c := &s.charges[i]; !c.Admitted && !c.Shadow {
+		if denies(&s.charges[i]) {
 			denials++
 		}
 	}
 	for i := range s.priced {
-		if p := &s.priced[i]; p.NoRoom() && !p.bucket.Admitted && !p.bucket.Shadow {
+		if p := &s.priced[i]; p.NoRoom() && denies(p.bucket) {
 			denials--
 		}
 	}

@@ -14,8 +14,7 @@ type recordBackend struct{ *backendSet }
 // recordedCharge is a request's charge to a Gossip counter that has a usage record.
 type recordedCharge struct {
 	record.Charge
-	match    int // in decision.matched
-	shadow   bool
+	match    int  // in decision.matched
 	rejected bool // by the owner, see package approval
 }
 
@@ -28,7 +27,7 @@ func (s *scratch) recordedChargeOf(i int) recordedCharge {
 	m := &s.matched[i]
 	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reservesFor(m)}
 	c.Cautious = m.Meter != match.OwnMeter && s.rules.Snapshot.Meters[m.Meter].Cautious
-	return recordedCharge{Charge: c, match: i, shadow: m.Quota.Shadow}
+	return recordedCharge{Charge: c, match: i}
 }
 
 func (b recordBackend) take(now limit.Instant, s *scratch, so standing, _ lease.Waiter) outcome {
@@ -56,7 +55,9 @@ func (s *scratch) decideRecorded(allowed bool, decide func(*recordedCharge)) out
 	o := outcomeAdmitted
 	for i := range s.recorded {
 		c := &s.recorded[i]
-		if exempt := !allowed && !c.shadow && !c.Incurred(); exempt || c.rejected {
+		m := &s.matched[c.match]
+		isChecked := s.stands(m, allowed) || allowed && s.isVetoed(m)
+		if exempt := !isChecked && !c.Incurred(); exempt || c.rejected {
 			c.Cost = 0
 		}
 		r := &s.results[c.match]
@@ -66,16 +67,19 @@ func (s *scratch) decideRecorded(allowed bool, decide func(*recordedCharge)) out
 		r.admits = c.Admitted
 		r.incurred = c.Incurred()
 		r.reading = c.Reading
-		if !c.Admitted && !c.shadow {
+		if !c.Admitted {
+			s.noteVeto(m)
+		}
+		if !c.Admitted && !m.Quota.Shadow {
 			o = outcomeVetoed
 		}
 	}
 	return o
 }
 
-func (b recordBackend) undo(now limit.Instant, s *scratch) {
+func (b recordBackend) undo(now limit.Instant, s *scratch, allowed bool) {
 	for i := range s.recorded {
-		if c := &s.recorded[i]; !c.shadow && !c.Incurred() {
+		if c := &s.recorded[i]; !s.stands(&s.matched[c.match], allowed) && !c.Incurred() {
 			b.records.Undo(now, &c.Charge)
 		}
 	}

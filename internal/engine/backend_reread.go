@@ -12,11 +12,14 @@ import (
 // not charged. These functions read such counters again, so that the answer has what is really left.
 
 // reread refreshes the readings of counters that admitted a request before another limit denied it. Their first readings
-// include a cost that was not charged after all, so the answer would show too little left.
-func (b *backendSet) reread(now limit.Instant, s *scratch) {
+// include a cost that was not charged after all, so the answer would show too little left. allowed is the outcome of the request.
+func (b *backendSet) reread(now limit.Instant, s *scratch, allowed bool) {
+	if allowed && len(s.deniedTrials) == 0 {
+		return
+	}
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if !r.admits || r.incurred || m.Quota.Shadow {
+		if !r.admits || s.isCharged(m, r, allowed) {
 			continue
 		}
 		switch r.kind {

@@ -115,7 +115,7 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 	for i := range s.slots {
 		c := &s.slots[i]
 		free := true
-		if so.allowed || c.shadow { // otherwise another limit denies, so this one is not asked
+		if s.stands(&s.matched[c.match], so.allowed) { // otherwise another limit denies, so this one is not asked
 			c.result = b.askLocked(now, c, holdWaiter(w))
 			waits = waits || c.result == hold.Waiting
 			s.waitedForSlot = max(s.waitedForSlot, b.holds.Doubted(c.ask.Number))
@@ -127,10 +127,20 @@ func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Wa
 	if waits {
 		return outcomePending
 	}
+	s.noteFullSlots()
 	if !admits {
-		b.undoLocked(now, s)
+		b.undoLocked(now, s, false)
 	}
 	return outcomeOf(admits)
+}
+
+// noteFullSlots notes the trials that have no slot for the request.
+func (s *scratch) noteFullSlots() {
+	for i := range s.slots {
+		if at := s.slots[i].match; !s.results[at].admits {
+			s.noteDenial(&s.matched[at])
+		}
+	}
 }
 
 // probeSlots asks the owners whether slots are free, without taking any, for the enforced limits at which the request cannot
@@ -204,18 +214,20 @@ func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	}
 }
 
-func (b slotBackend) undo(now limit.Instant, s *scratch) {
+func (b slotBackend) undo(now limit.Instant, s *scratch, allowed bool) {
 	if len(s.slots) == 0 {
 		return
 	}
 	b.holds.Lock()
 	defer b.holds.close()
-	b.undoLocked(now, s)
+	b.undoLocked(now, s, allowed)
 }
 
-func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
+func (b slotBackend) undoLocked(now limit.Instant, s *scratch, allowed bool) {
 	for i := range s.slots {
-		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
+		c := &s.slots[i]
+		isInFlight := allowed && s.stands(&s.matched[c.match], true) // a denied request is not, even for a paused limit
+		if c.ask.Op == hold.Take && !isInFlight {
 			mayHaveGotIt := s.waited && c.result != hold.Full && c.result != hold.PushedOut // in an earlier attempt
 			// An owner may have set the slot aside for the request, and it need not be the owner that refuses the slot now.
 			wasKept := s.turn != nil && s.turn.HadTurnFor(limit.Key(c.ask.Hold))
@@ -240,6 +252,7 @@ func (b slotBackend) peek(_ limit.Instant, s *scratch, _ standing) outcome {
 		c.write(s, inUse < c.ask.Most, inUse)
 		admits = admits && (inUse < c.ask.Most || c.shadow)
 	}
+	s.noteFullSlots()
 	return outcomeOf(admits)
 }
 
@@ -256,13 +269,13 @@ func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
 }
 
 // returnSlots gives up the slots that earlier attempts of a request may have got.
-func (b *backendSet) returnSlots(now limit.Instant, s *scratch) { slotBackend{b}.undo(now, s) }
+func (b *backendSet) returnSlots(now limit.Instant, s *scratch) { slotBackend{b}.undo(now, s, false) }
 
-// cancelMissedSlots stops asking for the slots that an admitted request has not got from its shadow limits. The request will not
+// cancelMissedSlots stops asking for the slots that an admitted request has not got from its paused limits. The request will not
 // return such a slot, so a late grant would keep it in use until its timeout.
 func (b *backendSet) cancelMissedSlots(now limit.Instant, s *scratch) {
 	for i := range s.slots {
-		if c := &s.slots[i]; c.ask.Op == hold.Take && c.result != hold.Done {
+		if c := &s.slots[i]; c.ask.Op == hold.Take && c.result != hold.Done && s.stands(&s.matched[c.match], true) {
 			b.holds.Lock()
 			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))
 			b.holds.close()
@@ -274,7 +287,7 @@ func (b *backendSet) cancelMissedSlots(now limit.Instant, s *scratch) {
 // needs, because the second half is the reservation's.
 func (s *scratch) appendSlots(to []uint64) []uint64 {
 	for i := range s.slots {
-		if c := &s.slots[i]; s.results[c.match].admits {
+		if c := &s.slots[i]; s.results[c.match].admits && s.stands(&s.matched[c.match], true) {
 			to = append(to, c.ask.Hold.Hi)
 		}
 	}

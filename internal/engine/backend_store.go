@@ -43,7 +43,7 @@ func (b storeBackend) charge(now limit.Instant, s *scratch, so standing) bool {
 	return admits
 }
 
-func (storeBackend) undo(limit.Instant, *scratch) {}
+func (storeBackend) undo(limit.Instant, *scratch, bool) {}
 
 // ask reports whether the store would admit a request, and writes the decision for each of its counters there to s.results. It
 // charges nothing.
@@ -78,6 +78,8 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 	c.Key = m.Key
 	c.Meter = ref
 	c.Shadow = m.Quota.Shadow
+	c.Trial = m.Quota.Trial
+	c.Vetoed = false
 	c.Work = s.work
 	if m.Quota.Paused { // see reservesFor
 		c.Work = account.Reserved
@@ -86,15 +88,18 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 	c.SetCost(m.Cost)
 }
 
-// prepareCharges keeps the store from charging a denied request: if allowed is false, it sets the costs in s.charges to 0.
-// Shadow limits keep their costs, and so do limits with charge: Always whose cost is already incurred.
+// prepareCharges keeps the store from charging a request that is not allowed, or a trial that denies it: it sets their costs in
+// s.charges to 0. Limits with charge: Always keep a cost that is already incurred.
 func (s *scratch) prepareCharges(allowed bool) {
 	for i, r := range s.counters {
-		if allowed || r.kind != ruleset.InStore {
+		if r.kind != ruleset.InStore {
 			continue
 		}
-		if m := &s.matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.index]) {
-			s.charges[r.index].Cost = 0
+		m := &s.matched[i]
+		c := &s.charges[r.index]
+		c.Vetoed = allowed && s.isVetoed(m)
+		if !s.stands(m, allowed) && !c.Vetoed && s.isRevocable(m, c) {
+			c.Cost = 0
 		}
 	}
 }
@@ -102,11 +107,15 @@ func (s *scratch) prepareCharges(allowed bool) {
 // readCharges copies what the store has decided for each counter (whether it admits, and its reading) from s.charges to
 // s.results, from which the request's answer is built.
 func (s *scratch) readCharges() {
-	for _, r := range s.counters {
-		if r.kind == ruleset.InStore {
-			c := &s.charges[r.index]
-			r.admits = c.Admitted
-			r.reading = c.Reading
+	for i, r := range s.counters {
+		if r.kind != ruleset.InStore {
+			continue
+		}
+		c := &s.charges[r.index]
+		r.admits = c.Admitted
+		r.reading = c.Reading
+		if !r.admits {
+			s.noteDenial(&s.matched[i])
 		}
 	}
 }
@@ -128,7 +137,7 @@ func (b *backendSet) decideOne(now limit.Instant, s *scratch, ans *request.Answe
 	ans.Outcome = request.Admitted
 	if !b.store.Charge(now, s.charges) {
 		ans.Outcome = request.Denied
-		s.rules.Uncounted.Count(m, false, false)
+		s.rules.Uncounted.Count(m, false)
 	}
 	setVerdict(&s.applied(ans)[0], m, &c.Reading, c.Admitted)
 	setVerdict(&ans.Verdict, m, &c.Reading, c.Admitted)
@@ -170,12 +179,15 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 	for i := range applied {
 		c := &s.charges[i]
 		m := &s.matched[i]
-		if !allowed && c.Admitted && !c.Shadow {
+		if c.Dropped {
 			c.Reading = b.readStore(now, c)
 		}
 		setVerdict(&applied[i], m, &c.Reading, c.Admitted)
-		if !allowed || !c.Admitted {
-			rules.Uncounted.Count(m, c.Admitted, allowed)
+		if !c.Admitted {
+			s.noteDenial(m)
+		}
+		if !c.Admitted || c.Dropped {
+			rules.Uncounted.Count(m, false)
 		}
 	}
 	s.summarize(allowed, ans)

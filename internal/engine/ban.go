@@ -116,7 +116,7 @@ func (e *core) beginBans(now limit.Instant, s *decision, allowed bool) {
 		if ban == nil || !r.kind.CountsTokens() || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
 			continue
 		}
-		switch charged := r.isCharged(m, allowed); {
+		switch charged := s.isCharged(m, r, allowed); {
 		case r.admits && !ban.BansAtLastToken(e.paramsOf(r)):
 		case charged && r.reading.Remaining == 0:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)

@@ -2,7 +2,6 @@ package engine_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -115,7 +114,7 @@ func countCalls(all map[string]calls, ans *request.Answer, cost limit.Amount) {
 		switch {
 		case denied:
 			c.Limited++
-		case cost > 0 && (ans.Outcome != request.Denied || strings.HasSuffix(name, trial)):
+		case cost > 0 && ans.Outcome != request.Denied:
 			c.Admitted++
 		}
 		all[name] = c

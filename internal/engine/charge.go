@@ -13,7 +13,8 @@ import (
 type charge struct {
 	hold.Part
 	onBill  bool
-	billDay uint8 // the start day of the client's billing period, or 0 for the limit's own
+	billDay uint8  // the start day of the client's billing period, or 0 for the limit's own
+	trial   uint64 // see request.Quota
 
 	numbering *ruleset.Numbering // in which the variant of the Counter is valid
 }
@@ -31,13 +32,13 @@ func (s *scratch) chargeOf(m *match.Charge) charge {
 	if m.Unlimited {
 		return billCharge(m)
 	}
-	return charge{Part: hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}, numbering: s.rules.Numbering}
+	return charge{Part: hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}, trial: m.Quota.Trial, numbering: s.rules.Numbering}
 }
 
 // billCharge returns what a match adds to its client's bill.
 func billCharge(m *match.Charge) charge {
 	part := hold.Part{Counter: estimate.ID{Key: m.Key, Limit: m.Limit}, Tokens: m.Cost}
-	return charge{Part: part, onBill: true, billDay: m.BillDay}
+	return charge{Part: part, onBill: true, billDay: m.BillDay, trial: m.Quota.Trial}
 }
 
 // billRuleOf returns the rule for the bill of a charge, or nil if its limit is no longer billed.

@@ -71,6 +71,9 @@ func (r EstimateReason) String() string {
 // unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
 // never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
+	if h.isWaived {
+		return 0
+	}
 	cost := e.costOf(h, req, resp)
 	if !h.countedAsOne {
 		return cost

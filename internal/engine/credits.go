@@ -13,7 +13,7 @@ import (
 
 // A quota and its credits are one match. If the quota has no room when its backend takes the tokens, the match becomes that of the
 // credits, and the backend tries again. Holds, bills and statistics then see one ordinary limit: the one that has paid. Repeating the
-// whole decision instead would count shadow limits and incurred costs twice.
+// whole decision instead would count paused limits and incurred costs twice.
 //
 // Until then, nothing changes the match, so a request that only looks at its limits asks creditsSeemToPay.
 

@@ -135,6 +135,9 @@ func (e *core) match(now limit.Instant, req *request.Request, ans *request.Answe
 	if s.failed > 0 && s.refuseUnreadable(ans) {
 		return false
 	}
+	if s.failed > 0 || conflicts.exist() || s.stage != nil {
+		s.keepOnlyRefusals()
+	}
 	if req.UnknownCost {
 		e.expect(s.rules, req, s.matched)
 	}
@@ -198,9 +201,8 @@ func (e *core) decide(now limit.Instant, s *scratch, allowed bool, ans *request.
 	e.countUsage(now, s, allowed)
 	if allowed {
 		e.backends.cancelMissedSlots(now, s)
-	} else {
-		e.backends.reread(now, s)
 	}
+	e.backends.reread(now, s, allowed)
 	if s.questions != nil {
 		e.backends.endQuestions(now, s, allowed)
 		e.announceBans(now, &s.decision)
@@ -223,9 +225,7 @@ func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Ans
 		return nil
 	}
 	allowed := e.peek(now, s)
-	if !allowed {
-		e.backends.reread(now, s)
-	}
+	e.backends.reread(now, s, allowed)
 	s.answer(allowed, ans)
 	for i := range s.matched {
 		insights = append(insights, e.insightOf(now, s, i, &ans.Applied[i]))
@@ -259,6 +259,10 @@ func (e *core) gather(now limit.Instant, s *scratch) (allowed bool) {
 		s.results = append(s.results, r)
 	}
 	allowed = true
+	deny := func(m *match.Charge) {
+		allowed = allowed && m.Quota.Shadow
+		s.noteDenial(m)
+	}
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		r.tokens = m.Cost
@@ -266,7 +270,7 @@ func (e *core) gather(now limit.Instant, s *scratch) (allowed bool) {
 			s.checkRefund(m, r)
 		}
 		if s.rules.Bans != nil && !s.rules.Paused && e.checkBan(now, &s.decision, m, r) {
-			allowed = allowed && m.Quota.Shadow
+			deny(m)
 		}
 		if len(s.refusals) > 0 {
 			s.applyRefusal(i)
@@ -274,13 +278,13 @@ func (e *core) gather(now limit.Instant, s *scratch) (allowed bool) {
 		switch r.kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
 			r.reading.RetryAfter = cmp.Or(max(r.banLeft, r.reading.RetryAfter), limit.Forever)
-			allowed = allowed && m.Quota.Shadow
+			deny(m)
 			if m.Unavailable {
 				r.unavailable = true
 				r.reading.RetryAfter = retryWithoutTable
 			}
 		case ruleset.MissedTurn:
-			allowed = allowed && m.Quota.Shadow
+			deny(m)
 		case ruleset.Unlimited:
 			if !m.Deny {
 				r.reading.Remaining = limit.MaxAmount

@@ -180,8 +180,8 @@ func TestADeniedRequestChargesNothing(t *testing.T) {
 			if got := remaining(t, e, "all"); got != 100-before {
 				t.Errorf("the other enforced limit has %d tokens left, want %d", got, 100-before)
 			}
-			if got, want := remaining(t, e, "watched"), 80-before; got != want {
-				t.Errorf("the shadow limit has %d tokens left, want %d: denied requests are charged too", got, want)
+			if got, want := remaining(t, e, "watched"), 100-before; got != want {
+				t.Errorf("the shadow limit has %d tokens left, want %d", got, want)
 			}
 		})
 	}

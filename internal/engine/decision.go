@@ -34,6 +34,8 @@ type decision struct {
 	firsts firsts
 	groups []int32 // those that the request matched, see numberOf
 
+	deniedTrials []trialDenial
+
 	buffers struct {
 		_       [64]byte
 		matched [typicalLimits]match.Charge
@@ -101,12 +103,9 @@ type matchResult struct {
 }
 
 // isCharged reports whether the limit of match m keeps its charge. admitted is the outcome of the whole request. A denial
-// undoes all charges, except for incurred costs and those of shadow limits.
-func (r *matchResult) isCharged(m *match.Charge, admitted bool) bool {
-	if r.incurred {
-		return true
-	}
-	return r.admits && (admitted || m.Quota.Shadow)
+// undoes all charges, except for incurred costs and those of paused limits.
+func (s *decision) isCharged(m *match.Charge, r *matchResult, admitted bool) bool {
+	return r.incurred || r.admits && s.stands(m, admitted)
 }
 
 // tracksTokens reports whether a counter or a bill tracks the tokens of the match, so that a refund would have an effect.
@@ -127,6 +126,7 @@ func (s *decision) init() {
 func (s *decision) reset() {
 	s.results = s.results[:0]
 	s.groups = s.groups[:0]
+	s.deniedTrials = s.deniedTrials[:0]
 	s.firsts.indexed = 0
 }
 
@@ -194,10 +194,9 @@ func (s *decision) refusesRefunds(m *match.Charge) bool {
 }
 
 // countsAfterDenial reports whether the charge of a match stays if the request is denied later, by a limit that reads its
-// body. That is so for shadow limits, and for charge: Always without a response cost.
+// body. That is so for charge: Always without a response cost.
 func (s *decision) countsAfterDenial(m *match.Charge) bool {
-	isTrial := m.Quota.Shadow && !m.Quota.Paused
-	return isTrial || (!m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways())
+	return !m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
 }
 
 // maxGroups is the most groups (the limits of one policy and mode) whose statistics count one request. They must fit into the

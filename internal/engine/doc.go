@@ -45,6 +45,10 @@
 //
 // If Alice's monthly quota has no room, its backend turns to her prepaid credits, see credits.go.
 //
+// # Trials
+//
+// The limits of a policy in mode Shadow take the same steps, but their denial ends only their own part of the request, see trial.go.
+//
 // # Reservations
 //
 // Reserve decides a request whose cost or end is not known yet. The Reservation then has any of these kinds of hold:

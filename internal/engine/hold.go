@@ -156,6 +156,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.dropHolds(now, s, plans)
 		return false, nil
 	}
+	r.Stage.endDeniedTrials(&s.decision)
 	e.noteCharges(now, s, req, r, plans)
 	if len(r.grant.tickets) > 0 {
 		r.Hold = hold.ID(e.records.MarkOrigin(limit.Key(r.Hold)))
@@ -225,10 +226,15 @@ func (e *core) undoReservation(now limit.Instant, charges []charge, h hold.Handl
 		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: askNumber(hold.Settle, id)}, nil)
 	}
 	for _, c := range charges {
-		e.addToChargeLocked(now, c, -c.Tokens)
-		e.records.DropRefunded(c.Counter.Key, c.Tokens)
+		e.refundLocked(now, c)
 	}
 	e.holds.sendLocked()
+}
+
+// refundLocked undoes a charge that was made just now.
+func (e *core) refundLocked(now limit.Instant, c charge) {
+	e.addToChargeLocked(now, c, -c.Tokens)
+	e.records.DropRefunded(c.Counter.Key, c.Tokens)
 }
 
 // RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the

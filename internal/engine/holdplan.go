@@ -66,13 +66,13 @@ func (s *scratch) chargesTokens(i int) bool {
 	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.CountsTokens()
 }
 
-// dropHolds ends the holds that shadow limits have taken for a denied request. The tokens stay charged, except that estimates
+// dropHolds ends the holds that paused limits have taken for a denied request. The tokens stay charged, except that estimates
 // of response costs are refunded, because there will be no response.
 func (e *core) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	for i, p := range plans {
 		m := &s.matched[i]
 		result := &s.results[i]
-		if result.billsHold && result.admits && m.Quota.Shadow && !p.response {
+		if result.billsHold && result.admits && decidesAlone(m.Quota) && !p.response {
 			e.records.Bill(now, m.Key, result.bill, m.Cost)
 		}
 		switch {
@@ -81,7 +81,7 @@ func (e *core) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 			e.records.Release(now, result.hold, m.Cost)
 		case result.hold != nil:
 			e.records.Release(now, result.hold, 0)
-		case m.Quota.Shadow:
+		case decidesAlone(m.Quota):
 			e.undoReservation(now, []charge{s.chargeOf(m)}, hold.Handle{})
 		}
 	}
@@ -97,7 +97,7 @@ func (e *core) noteCharges(now limit.Instant, s *scratch, req *request.Request, 
 		m := &s.matched[i]
 		result := &s.results[i]
 		switch {
-		case int(result.first) != i || !s.chargesTokens(i) || !result.admits: // a shadow limit may have denied
+		case int(result.first) != i || !s.chargesTokens(i) || !result.admits || !s.stands(m, true): // a shadow limit may have denied
 		case result.hold != nil:
 			if result.hold.Ticket == nil { // the estimate is 0
 				e.records.Reserve(now, m.Key, result.rule, 0, result.hold)

@@ -8,8 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
 )
 
-// A paused limit counts like a limit in mode Shadow, so it leaves no debt. This file handles the two differences. A paused limit
-// still bills its clients, so the bills must include every request that passes, and no others. And it still refuses refunds.
+// A paused limit counts only what fits and denies nothing, so it leaves no debt. Unlike a limit in mode Shadow, it still bills
+// its clients, so the bills must include every request that passes, and no others. And it still refuses refunds.
 
 // pauseMatches prepares the matches of a request for a pool whose limits are paused.
 func (s *scratch) pauseMatches() {

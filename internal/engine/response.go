@@ -36,6 +36,8 @@ type ResponseHold struct {
 	// the real cost. The settlement adds the rest.
 	countedAsOne bool
 
+	isWaived bool // the trial of the limit has denied the request after all, so the response costs it nothing
+
 	hasQueue  bool          // the limit has a queue, so the real cost updates the client's highest recent cost
 	revisedAt limit.Instant // 0 unless Revise has replaced the Estimate
 }

@@ -106,7 +106,7 @@ func (b *backendSet) counterInDoubt(now limit.Instant, s *scratch) (client limit
 		return client, false
 	}
 	s.setVerdicts(ifApproved)
-	peekWith(now, s, true, b.all[ruleset.Recorded:])
+	peekWith(now, s, b.all[ruleset.Recorded:])
 	s.setVerdicts(s.questions.About)
 	for i, r := range s.counters {
 		m := &s.matched[i]

@@ -141,7 +141,8 @@ func (e *core) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge
 			return true
 		}
 		m.Awaited = false
-		return !l.OnlyCounts() && e.backends.tokensLeft(now, s.rules, m) <= 0 && e.backends.creditsLeft(now, s, m) <= 0
+		mayDeny := !l.OnlyCounts() || l.Quota.Trial != 0
+		return mayDeny && e.backends.tokensLeft(now, s.rules, m) <= 0 && e.backends.creditsLeft(now, s, m) <= 0
 	}
 	return true
 }

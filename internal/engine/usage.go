@@ -20,7 +20,7 @@ func (e *core) countUsage(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if m.Cost < 0 {
-			e.countRefund(m, r, admitted)
+			e.countRefund(m, r, s.isCharged(m, r, admitted))
 			if rule := s.approvalRule(m); rule != nil && admitted {
 				e.approvals.Refund(now, rule, approval.Use{Key: m.Key, Tokens: -m.Cost, Burst: m.Quota.Burst})
 			}
@@ -29,13 +29,13 @@ func (e *core) countUsage(now limit.Instant, s *scratch, admitted bool) {
 			e.bill(now, s, m, r, admitted)
 		}
 		if r.kind.CountsTokens() {
-			s.rules.Uncounted.Count(m, r.admits, admitted)
+			s.rules.Uncounted.Count(m, r.admits && s.stands(m, admitted))
 		}
 		if r.kind == ruleset.InStore || r.ref == noRef {
 			continue
 		}
 		undecided := r.unavailable && !r.incurred
-		deniedByOtherLimit := r.admits && !r.isCharged(m, admitted)
+		deniedByOtherLimit := r.admits && !s.isCharged(m, r, admitted)
 		if undecided || deniedByOtherLimit {
 			continue
 		}
@@ -83,13 +83,12 @@ func (s *scratch) checkRefund(m *match.Charge, r *matchResult) {
 	}
 }
 
-// countRefund adds a granted or refused refund (a match with a negative cost) to its limit's statistics. Set admitted if the
-// whole request was admitted. Otherwise a refund counts as granted only for a shadow limit or an already incurred cost.
-func (e *core) countRefund(m *match.Charge, r *matchResult, admitted bool) {
+// countRefund adds a granted or refused refund (a match with a negative cost) to its limit's statistics.
+func (e *core) countRefund(m *match.Charge, r *matchResult, isCharged bool) {
 	switch {
 	case r.kind == ruleset.RefusedRefund:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Refused: 1})
-	case r.tracksTokens() && r.admits && r.isCharged(m, admitted):
+	case r.tracksTokens() && r.admits && isCharged:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Granted: 1})
 	}
 }
@@ -102,7 +101,7 @@ func (e *core) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 func (e *core) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
 	incurredWithoutCounter := m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
 	passedOverLimit := r.excess && admitted
-	charged := r.isCharged(m, admitted) || incurredWithoutCounter || passedOverLimit
+	charged := s.isCharged(m, r, admitted) || incurredWithoutCounter || passedOverLimit
 	switch {
 	case !charged || r.billsHold:
 	case m.Deny:
@@ -124,7 +123,7 @@ func (e *core) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []
 	for i, p := range plans {
 		m := &s.matched[i]
 		result := &s.results[i]
-		passed := result.admits || result.excess
+		passed := result.admits && s.stands(m, true) || result.excess
 		switch {
 		case result.bill == nil || !passed || m.Cost < 0:
 		case result.billsHold:

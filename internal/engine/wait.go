@@ -236,7 +236,7 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 
 // chargesDespiteDenial reports whether a limit charges a request that is denied.
 func (q *queues) chargesDespiteDenial(s *scratch, m *match.Charge, r *matchResult) bool {
-	if m.Quota.Shadow && r.kind != ruleset.InFlight { // a denial returns even the slots of shadow limits
+	if decidesAlone(m.Quota) && r.kind != ruleset.InFlight { // a denial returns even the slots of paused limits
 		return true
 	}
 	return q.chargesAlways(r) && !s.reservesFor(m)

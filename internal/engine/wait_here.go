@@ -38,7 +38,7 @@ func (q *queues) awaitRejected(now limit.Instant, s *scratch, w lease.Waiter) (w
 			r.admits = false
 			r.reading = owned
 		} else { // there is no answer, so this node's copy decides
-			peekWith(now, s, true, q.backends.all[ruleset.Recorded:])
+			peekWith(now, s, q.backends.all[ruleset.Recorded:])
 		}
 		if r.admits {
 			continue

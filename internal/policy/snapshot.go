@@ -1,6 +1,11 @@
 package policy
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+	"maps"
+	"slices"
+
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy/capability"
@@ -342,15 +347,35 @@ func quota(p *Policy, l *Limit, params *decide.Params) *request.Quota {
 	return &request.Quota{
 		Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 		Requests: params.Requests(), Burst: params.Burst(), Per: params.Per(), Calendar: params.Calendar().String(),
-		Shadow: l.onlyCounts(), InFlight: l.InFlight != nil, KeepAbandoned: keepAbandonedOf(l),
+		Shadow: l.onlyCounts(), Trial: trialOf(p, l), InFlight: l.InFlight != nil, KeepAbandoned: keepAbandonedOf(l),
 	}
+}
+
+// trialOf returns request.Quota.Trial. It depends only on the name of the policy, because a request can outlast a snapshot.
+func trialOf(p *Policy, l *Limit) uint64 {
+	if l.Mode != Shadow {
+		return 0
+	}
+	sum := sha256.Sum256([]byte(p.String()))
+	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
 // exceptionQuota describes an override without a rate.
 func exceptionQuota(p *Policy, l *Limit, unlimited bool) *request.Quota {
-	q := &request.Quota{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Shadow: l.onlyCounts()}
+	q := &request.Quota{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Shadow: l.onlyCounts(), Trial: trialOf(p, l)}
 	if unlimited {
 		q.Requests, q.Burst = limit.MaxAmount, limit.MaxAmount
 	}
 	return q
+}
+
+// Limits iterates over the limits of all policies, without their credits.
+func (s *Snapshot) Limits(yield func(*CompiledLimit) bool) {
+	for _, name := range slices.Sorted(maps.Keys(s.domains)) {
+		for _, l := range s.domains[name].Limits {
+			if !yield(l) {
+				return
+			}
+		}
+	}
 }

@@ -197,6 +197,9 @@ type Quota struct {
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool
 
+	// Trial is the same for the limits of one policy in mode Shadow, which decide together. It is 0 for all other limits.
+	Trial uint64
+
 	// Paused is set together with Shadow if the limit would be enforced, but the limits of its pool are paused.
 	Paused bool
 }

@@ -18,6 +18,12 @@ type Charge struct {
 	// Shadow charges are decided and counted, but do not affect the outcome of the request.
 	Shadow bool
 
+	// Trial is 0, or the same for Shadow charges that take their tokens all or none, and only if the request is admitted.
+	Trial uint64
+
+	// Vetoed means that a counter elsewhere has denied the Trial.
+	Vetoed bool
+
 	// Work says whether the cost is already incurred.
 	Work Work
 
@@ -25,9 +31,11 @@ type Charge struct {
 	// belong to one policy. With 0 it counts the tokens only.
 	Group uint8
 
-	// Admitted is a result: the counter had enough tokens. If the request as a whole is denied,
-	// only shadow charges take tokens, and those of meters with decide.Params.ChargeAlways.
+	// Admitted is a result: the counter had enough tokens.
 	Admitted bool
+
+	// Dropped is a result: it has not taken them, because another counter has denied the request or the Trial.
+	Dropped bool
 
 	// Reading is a result: the state of the counter after the charge.
 	Reading decide.Reading
@@ -106,11 +114,11 @@ func (c *Charge) drainsBucket() bool {
 func (c *Charge) takes() bool { return c.Admitted || c.always }
 
 // Charge takes the tokens of all charges of one request, and returns true. If a counter that is
-// not Shadow has too few tokens, it charges the Shadow counters only, and those that charge
+// not Shadow has too few tokens, it charges only the Shadow counters without a Trial, and those that charge
 // always. Then it returns false. Several charges of one counter add up.
 func (s *Store) Charge(now limit.Instant, charges []Charge) bool {
 	rows := s.meters.Load().rows
-	if len(charges) == 1 && charges[0].Work == 0 {
+	if len(charges) == 1 && charges[0].Work == 0 && !charges[0].Vetoed {
 		return s.chargeOne(rows, now, &charges[0])
 	}
 	return s.chargeAll(rows, now, charges, takeIfAdmitted)
@@ -281,15 +289,35 @@ func lastOn(charges []Charge, key limit.Key, last map[limit.Key]int) *Charge {
 	return nil
 }
 
-// applyLocked applies the charges of an admitted request. Of a denied one, it applies the Shadow
-// charges, those that were denied, and those that count always. The first charge of a group that
-// denied counts the request, or else the first that takes tokens.
+// appendDeniedTrials appends each Trial that has a denied charge, once.
+func appendDeniedTrials(denied []uint64, charges []Charge) []uint64 {
+	for i := range charges {
+		if c := &charges[i]; c.Trial != 0 && (!c.Admitted || c.Vetoed) && !slices.Contains(denied, c.Trial) {
+			denied = append(denied, c.Trial)
+		}
+	}
+	return denied
+}
+
+// stands reports whether the other counters of a request let a charge take its tokens.
+func (c *Charge) stands(admitted bool, deniedTrials []uint64) bool {
+	if c.Trial == 0 {
+		return admitted || c.Shadow
+	}
+	return admitted && !slices.Contains(deniedTrials, c.Trial)
+}
+
+// applyLocked applies the charges that stand, those that were denied, and those that count always. The first charge of a
+// group that denied counts the request, or else the first that takes tokens.
 func (s *Store) applyLocked(now limit.Instant, charges []Charge, admitted bool) {
+	var room [typicalCharges]uint64
+	deniedTrials := appendDeniedTrials(room[:0], charges)
 	denied := deniedGroups(charges)
 	counted := uint64(0)
 	for i := range charges {
 		c := &charges[i]
-		if !admitted && !c.Shadow && c.Admitted && !c.always {
+		c.Dropped = !c.stands(admitted, deniedTrials) && c.Admitted && !c.always
+		if c.Dropped {
 			continue
 		}
 		bit := groupBit(c)
@@ -324,6 +352,7 @@ func (sh *shard) find(rows []meterRow, now limit.Instant, c *Charge) {
 // check decides one charge, and computes the state after it.
 func (sh *shard) check(now limit.Instant, c *Charge) {
 	c.Admitted = true
+	c.Dropped = false
 	c.needsOwner = false
 	c.always = false
 	if c.params == nil {

@@ -20,7 +20,6 @@ type Charge struct {
 	Variant  uint16
 	Burst    limit.Amount // the highest cost that the limit admits
 	Always   bool         // the bucket takes the price even if the request is denied
-	Shadow   bool
 
 	cost, tokens, price limit.Amount
 	claimed, others     limit.Amount // by this request and by concurrent ones, see Capacity.Claim
@@ -96,7 +95,7 @@ func (c *Charge) needs() float64 {
 // Verdict is the decision on the request of a Charge.
 type Verdict struct {
 	BucketAdmits bool // the client's bucket admits Price
-	Admitted     bool // all enforced limits admit
+	Admitted     bool // the other limits let the request pay
 	OthersAdmit  bool // only total buckets deny
 }
 
@@ -118,11 +117,11 @@ func (c *Charge) Peek(v Verdict) (fee limit.Amount) {
 
 func (c *Charge) outcome(v Verdict) (tokens, fee limit.Amount) {
 	switch {
-	case c.Always, v.BucketAdmits && (v.Admitted || c.Shadow):
+	case c.Always, v.BucketAdmits && v.Admitted:
 		return c.tokens, 0
 	case c.lost:
 		return 0, BucketSize
-	case c.noRoom && (v.OthersAdmit || c.Shadow):
+	case c.noRoom && v.OthersAdmit:
 		return 0, c.price
 	}
 	return 0, 0

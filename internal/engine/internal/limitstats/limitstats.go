@@ -101,13 +101,11 @@ func (l *Losses) SetLimits(s *policy.Snapshot) Uncounted {
 	return all
 }
 
-// Count looks for a cost of 0, and for later costs that are denied. Admits is the decision of
-// the limit, and admitted that of the whole request.
-func (all Uncounted) Count(m *match.Charge, admits, admitted bool) {
+// Count looks for a cost of 0, and for later costs that are not charged.
+func (all Uncounted) Count(m *match.Charge, charged bool) {
 	if m.Meter == match.OwnMeter || all[m.Meter] == nil {
 		return
 	}
-	charged := admits && (admitted || m.Quota.Shadow)
 	switch u := all[m.Meter]; {
 	case m.Cost == 0 && !u.asked.Load():
 		u.asked.Store(true)

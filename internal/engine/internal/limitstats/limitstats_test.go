@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/limit/decide"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/match"
-	"github.com/sluice-dev/sluice/internal/request"
 )
 
 func TestRefundsAddUpUntilTheirLimitIsDeleted(t *testing.T) {
@@ -28,23 +27,20 @@ func TestADeniedCostIsLostAfterACostOfZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
-		firstCost                         limit.Amount
-		ownCost, shadow, admits, admitted bool
-		want                              uint64
+		firstCost        limit.Amount
+		ownCost, charged bool
+		want             uint64
 	}{
-		"denied":                          {want: 5},
-		"denied by another limit":         {admits: true, want: 5},
-		"Shadow, denied by another limit": {admits: true, shadow: true},
-		"admitted":                        {admits: true, admitted: true},
-		"no cost of 0":                    {firstCost: 1},
-		"a limit with its own cost":       {ownCost: true},
+		"not charged":               {want: 5},
+		"charged":                   {charged: true},
+		"no cost of 0":              {firstCost: 1},
+		"a limit with its own cost": {ownCost: true},
 	} {
 		var losses Losses
 		s := &policy.Snapshot{Meters: []policy.Meter{{Limit: 1, Params: params, OwnCost: c.ownCost}}}
-		quota := &request.Quota{Shadow: c.shadow}
 		counters := losses.SetLimits(s)
-		counters.Count(&match.Charge{Quota: quota, Cost: c.firstCost}, true, true)
-		counters.Count(&match.Charge{Quota: quota, Cost: 5}, c.admits, c.admitted)
+		counters.Count(&match.Charge{Cost: c.firstCost}, true)
+		counters.Count(&match.Charge{Cost: 5}, c.charged)
 		losses.SetLimits(s) // the count must survive a reload
 		if got := losses.Tokens()[1]; got != c.want {
 			t.Errorf("%s: %d tokens are lost, want %d", name, got, c.want)
