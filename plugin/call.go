@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
 
 // maxAnswer is the highest number of bytes to read from an answer.
@@ -118,6 +120,8 @@ type enforcer struct {
 
 	protected bool // it is known to need a token
 	team      bool // the command needs only what it shows about the namespace of the policies
+
+	search string // see inspect.SearchHeader
 }
 
 // call calls the enforcer.
@@ -134,6 +138,9 @@ func (e enforcer) call(ctx context.Context, method, path string, body, into any)
 
 // deliver is the function send for a path of the enforcer.
 func (e enforcer) deliver(ctx context.Context, method, path string, header http.Header, body any) (*http.Response, error) {
+	if e.search != "" {
+		header.Set(inspect.SearchHeader, e.search)
+	}
 	if e.route != nil {
 		return e.route.send(ctx, e.client, method, path, header, body)
 	}

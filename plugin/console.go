@@ -7,10 +7,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
 )
 
 // Console serves the console of a pool on this machine, until it is stopped. A browser cannot send
@@ -25,11 +29,9 @@ func (c Console) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	relay := &consoleRelay{pools: where}
-	first, err := relay.get(ctx, "/v1/figures") // a missing permission belongs in the terminal
-	if err != nil {
+	if _, err := relay.get(ctx, "/v1/figures", ""); err != nil { // a missing permission belongs in the terminal
 		return err
 	}
-	_ = first.Body.Close()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Port)))
 	if err != nil {
 		return fmt.Errorf("--port %d: %w", c.Port, err)
@@ -49,6 +51,9 @@ func (c Console) run(ctx context.Context, o *Options) error {
 	return nil
 }
 
+// consolePatience is how long the relay waits for its enforcer before it turns to another one. The page waits 5 s.
+const consolePatience = 3 * time.Second
+
 // consoleRelay passes the requests of a browser to an enforcer.
 type consoleRelay struct {
 	pools pools
@@ -57,25 +62,52 @@ type consoleRelay struct {
 	current *enforcer // the last one that answered; rates need two questions to the same enforcer
 }
 
-// get asks the current enforcer. If that fails, it looks up the enforcers again.
-func (c *consoleRelay) get(ctx context.Context, path string) (*http.Response, error) {
+// consoleFile is an enforcer's answer.
+type consoleFile struct {
+	header http.Header
+	body   []byte
+}
+
+// get asks the current enforcer. If that fails, it looks up the enforcers again. The text of a search is percent-encoded.
+func (c *consoleRelay) get(ctx context.Context, path, search string) (*consoleFile, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	failed := ""
 	if c.current != nil {
-		if resp, err := c.current.send(ctx, http.MethodGet, path, nil); err == nil {
-			return resp, nil
+		patient, cancel := context.WithTimeout(ctx, consolePatience)
+		defer cancel()
+		file, err := c.current.getConsoleFile(patient, path, search)
+		if code, _ := rejected(err); err == nil || ctx.Err() != nil || code == http.StatusBadRequest {
+			return file, err
 		}
+		failed = c.current.name
+		ctx = context.WithoutCancel(ctx) // the page may give up meanwhile, and its next request must find the new enforcer
 	}
 	enforcers, err := c.pools.pool(ctx, false)
-	for _, e := range enforcers {
-		var resp *http.Response
-		if resp, err = e.send(ctx, http.MethodGet, path, nil); err == nil {
+	last := slices.IndexFunc(enforcers, func(e enforcer) bool { return e.name == failed })
+	for _, e := range slices.Concat(enforcers[last+1:], enforcers[:last+1]) {
+		var file *consoleFile
+		if file, err = e.getConsoleFile(ctx, path, search); err == nil {
 			c.current = &e
-			return resp, nil
+			return file, nil
 		}
 		err = fmt.Errorf("enforcer %s: %w", e.name, err)
 	}
 	return nil, err
+}
+
+func (e enforcer) getConsoleFile(ctx context.Context, path, search string) (*consoleFile, error) {
+	e.search = search
+	resp, err := e.send(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err != nil {
+		return nil, incomplete(err)
+	}
+	return &consoleFile{resp.Header, body}, nil
 }
 
 // ServeHTTP implements http.Handler.
@@ -84,14 +116,13 @@ func (c *consoleRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	resp, err := c.get(r.Context(), r.URL.EscapedPath())
+	file, err := c.get(r.Context(), r.URL.EscapedPath(), r.Header.Get(inspect.SearchHeader))
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadGateway)
+		jsonhttp.Problem(w, http.StatusBadGateway, err.Error())
 		return
 	}
-	defer resp.Body.Close()
 	for _, name := range []string{"Content-Type", "Content-Security-Policy", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"} {
-		w.Header()[name] = resp.Header[name]
+		w.Header()[name] = file.header[name]
 	}
-	_, _ = io.Copy(w, io.LimitReader(resp.Body, maxAnswer)) // the page asks again
+	_, _ = w.Write(file.body) // the page asks again
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
 
-// Top shows how much limits admit and deny, lists the most denied and the banned clients, and names the busiest
+// Top shows how much limits admit and deny, lists the clients that are denied most or shut out, and names the busiest
 // clients of limits with keyVisibility: Plain. It updates the figures until it is stopped.
 type Top struct {
 	Policy   string // "" for all policies in the namespace
@@ -86,8 +86,8 @@ func (t Top) write(o *Options, usage []Usage, clients map[inspect.Name][]namedCl
 		}
 		var all []withClients
 		for i := range usage {
-			denied, moreBans := recent.Of(func(n inspect.Name) bool { return n == usage[i].Name }).Denied(len(recent.Clients))
-			all = append(all, withClients{usage[i], clients[usage[i].Name], denied, moreBans})
+			denied := recent.Of(func(n inspect.Name) bool { return n == usage[i].Name }).List(len(recent.Clients))
+			all = append(all, withClients{usage[i], clients[usage[i].Name], denied.Clients, denied.MoreBans})
 		}
 		return o.writeJSON(all)
 	}
@@ -161,6 +161,9 @@ func (u *Usage) load() (part float64, label, colour string) {
 	}
 	if u.Limited > 0 {
 		colour = red
+	}
+	if u.Shadow {
+		label += " (Shadow)"
 	}
 	return part, label, colour
 }

@@ -58,10 +58,11 @@ func (o *Options) writeNote(text string) {
 	}
 }
 
-// deniedTable returns a table of the most denied and the banned clients, or "" without any. It offers hashes for copying even
+// deniedTable returns a table of the clients that are denied most or shut out, or "" without any. It offers hashes for copying even
 // where names are allowed, because a client can choose a name such as *, which an override would read as a pattern.
 func deniedTable(recent *inspect.Recent) string {
-	clients, moreBans := recent.Denied(topClients)
+	listing := recent.List(topClients)
+	clients := listing.Clients
 	var out strings.Builder
 	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
 	if len(clients) > 0 {
@@ -69,21 +70,30 @@ func deniedTable(recent *inspect.Recent) string {
 	}
 	for i := range clients {
 		c := &clients[i]
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", c.Namespace, c.Policy, c.Limit, c.Denied, stateOfClient(c), hashesText(c.Hashes), knownAs(c))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", c.Namespace, c.Policy, c.Limit, c.Denied+c.WouldDeny, stateOfClient(c), hashesText(c.Hashes), knownAs(c))
 	}
 	_ = table.Flush() // to a strings.Builder
-	if moreBans > 0 {
-		fmt.Fprintf(&out, "\n%s not shown. -o json lists all clients that the enforcers remember.\n", counted(moreBans, "more ban"))
+	if listing.IsCut {
+		fmt.Fprintln(&out, "\nThis list is cut. -o json lists all clients that the enforcers remember.")
+	}
+	if listing.MoreBans > 0 {
+		fmt.Fprintf(&out, "\n%s not shown: no enforcer remembers the client. kubectl sluice keys shows a ban by the client's own value.\n", counted(listing.MoreBans, "more ban"))
 	}
 	return out.String()
 }
 
 func stateOfClient(c *inspect.RecentClient) string {
 	switch {
+	case c.Shadow:
+		return "would be denied (Shadow)"
 	case c.Blocked:
 		return "blocked by an override"
 	case !c.BannedUntil.IsZero():
 		return "banned until " + utcText(c.BannedUntil)
+	case c.UsedUp && c.UsedUpUntil.IsZero():
+		return "credits used up"
+	case c.UsedUp:
+		return "quota used up until " + utcText(c.UsedUpUntil)
 	}
 	return "last denied at " + c.LastDenied.UTC().Format(time.TimeOnly+" MST")
 }

@@ -19,6 +19,9 @@ type Usage struct {
 	Admitted   float64 `json:"admittedPerSecond"` // tokens
 	Limited    float64 `json:"limitedPerSecond"`
 
+	// Shadow means that the limit denies nothing, so Limited is what it would deny.
+	Shadow bool `json:"shadow,omitempty"`
+
 	// OverAdmission is the fraction of admitted tokens above the limit, from 0 to 1.
 	OverAdmission float64 `json:"overAdmission"`
 
@@ -110,6 +113,7 @@ func (s *sums) add(scope *scope, before, after *report.State) {
 			u := s.of(name)
 			went := l.Since(counted[name])
 			u.Capacity = float64(l.Capacity) / 1000
+			u.Shadow = u.Shadow || l.Shadow
 			u.plainKeys = u.plainKeys || l.PlainKeys
 			u.matched = u.matched || l.HasMatched()
 			u.NeverMatched = (u.NeverMatched || l.HasTraffic) && !u.matched

@@ -94,7 +94,7 @@ func value[T any](p *page, expression string) T {
 func (p *page) sees(selector string, texts ...string) {
 	p.t.Helper()
 	wait.For(p.t, selector, func() error {
-		got := value[string](p, fmt.Sprintf("document.querySelector(%q).innerText", selector))
+		got := p.text(selector)
 		for _, want := range texts {
 			if !strings.Contains(got, want) {
 				return fmt.Errorf("%q is missing in:\n%s", want, got)

@@ -22,8 +22,9 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 	load(t, pool)
 	p := open(t, "http://"+pool[0].Admin+"/")
 
-	p.sees("#summary", "Figures of all 3 enforcers · 4 policies", "deny requests now")
-	p.sees("#limits", "per-customer", "shop/storefront · 10 per 1s for each client", "fullest client: 10 of 10", "of 80/s")
+	p.sees("#summary", "Figures of all 3 enforcers · 4 policies")
+	p.sees("#denying", "shop/storefront/per-customer")
+	p.sees("#limits", "per-customer", "shop/storefront · 10 per 1s for each client", "fullest client: 10 of 10", "of 80 requests/s")
 	p.sees("#trials", "stricter", "shop/checkout-trial", "%)")
 	p.sees("#denied", "acme", fmt.Sprintf("'#%.8x'", sha256.Sum256([]byte("acme"))), "last denied at")
 	p.sees("#clients", "acme", fmt.Sprintf("#%.4x", sha256.Sum256([]byte("secret-0"))))

@@ -120,7 +120,7 @@ func TestTheFirstViewDoesNotDenyTheTraffic(t *testing.T) {
 	p := open(t, server.URL+"/")
 	defer p.close()
 	p.sees("#limits", "per-customer")
-	if got := value[string](p, "document.querySelector('#figures').innerText"); strings.Contains(strings.ToLower(got), "no requests") || strings.Contains(got, "0 of 80/s") {
+	if got := value[string](p, "document.querySelector('#figures').innerText"); strings.Contains(strings.ToLower(got), "no requests") || strings.Contains(got, "0 of 80") {
 		t.Errorf("the page says:\n%s", got)
 	}
 

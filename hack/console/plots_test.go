@@ -40,7 +40,7 @@ func checkPlots(t *testing.T, e *program.Enforcer) {
 	value[bool](p, "document.activeElement.blur(), true")
 	p.point("h1", 0)
 	p.looksEverywhere("pool")
-	p.picture("console", 972)
+	p.picture("console", 1100)
 	p.isClean()
 }
 

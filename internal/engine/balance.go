@@ -163,3 +163,16 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	}
 	return b
 }
+
+// NextTokenIn returns how long the client of an account must wait for a token, or 0 if it has one. Like Balance, it needs the
+// account's record.
+func (e *Engine) NextTokenIn(now limit.Instant, a *Account) limit.Span {
+	c := e.chargeOfAccount(now, a)
+	if c.Deny || c.Unlimited {
+		return 0
+	}
+	if key, rule := a.Record(); rule != nil {
+		return e.records.Balance(now, key, rule).RetryAfter
+	}
+	return e.read(now, a.rules, c).RetryAfter
+}

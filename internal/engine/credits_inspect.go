@@ -3,7 +3,9 @@ package engine
 import (
 	"strings"
 
+	"github.com/sluice-dev/sluice/internal/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/request"
 )
@@ -51,17 +53,53 @@ func (e Inspector) CreditsOf(now limit.Instant, client Client) (_ Account, _ mat
 	if client.Handle == "" { // an override without a counter has no key
 		counter = match.Hash(rules.Seed, l.ID, client.Key)
 	}
-	plan, found := match.PlanInTable(now, l, rules.Seed, counter)
+	plan, found := match.PlansInTable(now, l, rules.Seed, counter)[counter]
 	if !found {
 		return Account{}, match.Plan{}, false
 	}
+	return e.creditsOfPlan(now, rules, l, &plan), plan, true
+}
+
+// Plan is what its row gives a client now. The last request of the client may have found another row.
+type Plan struct {
+	Quota   *request.Quota // see match.Plan
+	Credits *Account       // nil unless the limit has credits
+}
+
+// PlansOf returns the Plan of each account from AccountOfClient, which is zero without a row. It may read each table once for
+// each limit.
+func (e Inspector) PlansOf(now limit.Instant, accounts []Account) []Plan {
+	counters := map[*policy.CompiledLimit][]limit.Key{}
+	for i := range accounts {
+		if l := accounts[i].byKey; l.Table != nil && (l.Credits != nil || l.DependsOnRequest()) {
+			counters[l] = append(counters[l], accounts[i].charge.Key)
+		}
+	}
+	found := map[*policy.CompiledLimit]map[limit.Key]match.Plan{}
+	plans := make([]Plan, len(accounts))
+	for i := range accounts {
+		a := &accounts[i]
+		if keys := counters[a.byKey]; keys != nil {
+			found[a.byKey] = match.PlansInTable(now, a.byKey, a.rules.Seed, keys...)
+			delete(counters, a.byKey)
+		}
+		plan := found[a.byKey][a.charge.Key]
+		plans[i].Quota = plan.Quota
+		if plan.Credits.From != nil {
+			plans[i].Credits = new(e.creditsOfPlan(now, a.rules, a.byKey, &plan))
+		}
+	}
+	return plans
+}
+
+func (e *core) creditsOfPlan(now limit.Instant, rules *ruleset.Rules, l *policy.CompiledLimit, plan *match.Plan) Account {
 	c := match.Charge{Quota: l.Quota, Descriptor: match.AllDescriptors, Credits: plan.Credits}
 	e.deductRealCredits(now, &c.Credits)
 	credits := Account{rules: rules, charge: c.OnCredits()}
 	if l.Credits.Bought.ReadsRequest() {
 		credits.byKey = l.Credits.Limit
 	}
-	return credits, plan, true
+	return credits
 }
 
 // Refill voids all that was spent of the credits from CreditsOf. Call it on every node of the pool.

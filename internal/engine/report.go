@@ -155,6 +155,13 @@ func (e Inspector) Report() Report {
 	return r
 }
 
+// Peers returns only Report.Peers.
+func (e Inspector) Peers() []gossip.Peer {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.Peers(nil)
+}
+
 // SlotUsage is a node's part of the slots of one limit. The parts of a pool add up to the whole.
 type SlotUsage struct {
 	Meter *policy.Meter

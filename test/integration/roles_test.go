@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -122,31 +121,6 @@ func (w *rolesWorld) checkObserver(p *person) {
 	// The API server refuses it for an open enforcer, and a protected enforcer does so itself.
 	if code, text := p.proxy(http.MethodPut, "9090", "/v1/keys"); code != http.StatusForbidden && code != http.StatusUnauthorized {
 		w.Errorf("an observer sends a reset: %d %s", code, text)
-	}
-}
-
-func (w *rolesWorld) checkConsole(p *person) {
-	w.Helper()
-	ctx, stop := context.WithCancel(w.Context())
-	out := &syncBuffer{}
-	done := make(chan error, 1)
-	go func() { done <- plugin.Run(ctx, p.options("", out), plugin.Console{}) }()
-	defer func() { stop(); w.must(<-done) }()
-	var url string
-	wait.For(w, "the console prints its address", func() error {
-		_, err := fmt.Sscanf(out.String(), "Open %s", &url)
-		return err
-	})
-	for path, want := range map[string]string{
-		"/": "console/console.js", "/console/console.js": "v1/figures", "/v1/figures": w.bank,
-		"/v1/state": "404 page not found", "/console/..%2Fv1%2Fstate": "404 page not found",
-	} {
-		if code, text := w.call(http.MethodGet, url+path, "", nil); !strings.Contains(text, want) {
-			w.Errorf("GET %s: %d %s, want %q", path, code, text, want)
-		}
-	}
-	if code, _ := w.call(http.MethodGet, url+"/v1/figures", "", http.Header{"Host": {"example.com"}}); code != http.StatusNotFound {
-		w.Errorf("the console answers %d for the name of another site", code)
 	}
 }
 

@@ -13,8 +13,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -43,9 +45,17 @@ type rolesWorld struct {
 	enforcer *pool
 	log      *syncBuffer // of the enforcer
 	policies []*v1alpha1.RateLimitPolicy
+
+	frozen atomic.Pointer[member] // its admin port never answers the API server
 }
 
 func newRolesWorld(t *testing.T) *rolesWorld {
+	t.Helper()
+	return newRolesWorldOf(t, 1)
+}
+
+// newRolesWorldOf returns a world with several enforcers. Only the first one has a pod.
+func newRolesWorldOf(t *testing.T, size int) *rolesWorld {
 	t.Helper()
 	w := &rolesWorld{world: newEmptyWorld(t), log: &syncBuffer{}}
 	w.bank = w.createNamespace("bank")
@@ -53,7 +63,7 @@ func newRolesWorld(t *testing.T) *rolesWorld {
 	w.openPool()
 	w.install("users.yaml", "")
 	w.install("manager.yaml", "sluice-reviewer")
-	w.enforcer = newPool(w.world, 1)
+	w.enforcer = newPool(w.world, size)
 	w.startManagerAs(w.managerUser(), false, controllers.Options{Discover: func(string, string) discovery.Source { return w.enforcer.admins() }})
 	for _, of := range [][2]string{{w.shop, "storefront"}, {w.bank, "accounts"}} {
 		w.create(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: of[0], Name: "default"}})
@@ -65,16 +75,19 @@ func newRolesWorld(t *testing.T) *rolesWorld {
 	}
 	w.awaitPolicies()
 	w.create(w.pod())
-	w.create(endpointSlice(w.operator, w.epool.Service(), []discoveryv1.Endpoint{
-		{Addresses: []string{"10.1.0.1"}, TargetRef: &corev1.ObjectReference{Kind: "Pod", Name: "sluice-0"}},
-	}))
+	var endpoints []discoveryv1.Endpoint
+	for i, m := range w.enforcer.members {
+		pod := &corev1.ObjectReference{Kind: "Pod", Name: m.options.Node}
+		endpoints = append(endpoints, discoveryv1.Endpoint{Addresses: []string{fmt.Sprint("10.1.0.", i+1)}, TargetRef: pod})
+	}
+	w.create(endpointSlice(w.operator, w.epool.Service(), endpoints))
 	return w
 }
 
 func (w *rolesWorld) awaitPolicies() {
 	w.Helper()
 	for _, p := range w.policies {
-		w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isTrue, fmt.Sprintf("generation %d runs on 1 of 1 enforcers", p.Generation))
+		w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isTrue, fmt.Sprintf("generation %d runs on %d of %[2]d enforcers", p.Generation, len(w.enforcer.members)))
 	}
 	w.enforcer.awaitReady(0)
 }
@@ -90,19 +103,25 @@ func (w *rolesWorld) pod(args ...string) *corev1.Pod {
 // replaceEnforcer replaces the open enforcer by a protected one, as a rollout does.
 func (w *rolesWorld) replaceEnforcer() {
 	w.Helper()
+	w.protect(0)
+	w.delete(w.pod())
+	w.create(w.pod("--protection=Baseline"))
+}
+
+// protect restarts an enforcer with protection Baseline.
+func (w *rolesWorld) protect(i int) {
+	w.Helper()
 	name := "system:serviceaccount:" + w.operator + ":default-enforcers"
 	account, err := controlPlane.AddUser(envtest.User{Name: name, Groups: []string{"system:serviceaccounts:" + w.operator}}, nil)
 	w.must(err)
 	kubeconfig, err := account.KubeConfig()
 	w.must(err)
-	w.enforcer.members[0].stop()
-	o := &w.enforcer.members[0].options
+	w.enforcer.members[i].stop()
+	o := &w.enforcer.members[i].options
 	o.Protection = v1alpha1.ProtectionBaseline
 	o.Kubeconfig = w.writeFile(kubeconfig)
 	o.Log = slog.New(slog.NewTextHandler(w.log, nil))
-	w.enforcer.start(0)
-	w.delete(w.pod())
-	w.create(w.pod("--protection=Baseline"))
+	w.enforcer.start(i)
 }
 
 func (w *rolesWorld) writeFile(text []byte) string {
@@ -174,7 +193,7 @@ func (w *rolesWorld) stranger(name string) *person {
 	api, err := url.Parse(account.Config().Host)
 	w.must(err)
 	front := httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(api) }, Transport: podProxy{transport, w.enforcer.members[0].options.AdminListen},
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(api) }, Transport: podProxy{transport, w},
 	})
 	w.Cleanup(front.Close)
 	p.url = front.URL
@@ -187,14 +206,20 @@ clusters: [{name: c, cluster: {server: %q}}], contexts: [{name: c, context: {clu
 // server still decides whether the user may make the request.
 type podProxy struct {
 	apiServer http.RoundTripper
-	admin     string
+	w         *rolesWorld
 }
 
 // RoundTrip implements http.RoundTripper.
 func (p podProxy) RoundTrip(r *http.Request) (*http.Response, error) {
-	_, path, ok := strings.Cut(r.URL.Path, "/pods/sluice-0:9090/proxy")
-	if !ok {
+	pod, path, _ := strings.Cut(r.URL.Path, ":9090/proxy")
+	at := slices.IndexFunc(p.w.enforcer.members, func(m *member) bool { return strings.HasSuffix(pod, "/pods/"+m.options.Node) })
+	if at < 0 || path == "" {
 		return p.apiServer.RoundTrip(r)
+	}
+	m := p.w.enforcer.members[at]
+	if p.w.frozen.Load() == m {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
 	}
 	probe := r.Clone(r.Context())
 	probe.Body = nil
@@ -205,7 +230,7 @@ func (p podProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	_ = verdict.Body.Close()
 	out := r.Clone(r.Context())
-	out.URL = &url.URL{Scheme: "http", Host: p.admin, Path: path, RawQuery: r.URL.RawQuery}
+	out.URL = &url.URL{Scheme: "http", Host: m.options.AdminListen, Path: path, RawQuery: r.URL.RawQuery}
 	out.Header.Del("Authorization")
 	out.Header.Set("X-Forwarded-Uri", r.URL.Path)
 	return http.DefaultTransport.RoundTrip(out)

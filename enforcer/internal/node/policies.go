@@ -41,6 +41,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	}
 	l := &loader.Loader{Engine: m.engine.Driver(), Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
 	l.Tables = m.tables
+	l.Changed = m.notePolicies
 	l.LacksStorage = o.Storage == "" && !o.Postgres.on()
 	m.policyFiles = l.FileVersions
 	m.limitsLoader = l
@@ -90,6 +91,7 @@ func (m policyMode) newServers() error {
 	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Runner: m.runner, Now: m.clock.Now, Log: m.opts.Log, Unsupplied: m.observer.Unsupplied}
 	i.Checkpoints = m.checkpoints
 	i.FlushFolder = m.storage.flush
+	m.observer.Roster.Check = i.Check
 	admin, err := m.newAdmin(i, m.storage.list(i))
 	if err != nil {
 		return err

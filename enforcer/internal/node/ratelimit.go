@@ -135,7 +135,11 @@ func (m *dropInMode) openSources(context.Context) (err error) {
 		Address: r.XDS, Node: r.XDSNode, Log: o.Log,
 		TLS: r.XDSTLS, CertFile: r.XDSCertFile, KeyFile: r.XDSKeyFile, CAFile: r.XDSCAFile, ServerName: r.XDSServerName,
 	}
-	m.loader = &dropin.Loader{Files: files, XDS: client, AllowEmpty: r.allowsEmpty(), Engine: m.engine.Driver(), Changed: m.reportHealth, Log: o.Log}
+	m.loader = &dropin.Loader{Files: files, XDS: client, AllowEmpty: r.allowsEmpty(), Engine: m.engine.Driver(), Log: o.Log}
+	m.loader.Changed = func() {
+		m.notePolicies()
+		m.reportHealth()
+	}
 	m.limitsLoader = m
 	m.limitsHealth = m.loader.Health
 	m.replicas = dropin.Replicas{Others: m.otherReplicas, Log: o.Log}

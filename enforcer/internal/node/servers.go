@@ -46,12 +46,20 @@ func (e *Enforcer) newServers() (err error) {
 	}
 	e.reporter = e.newReporter()
 	e.console = e.reporter.NewConsole()
+	e.notePolicies()
 	e.limits = e.newLimits(nil)
 	return errors.Join(
 		e.mode.newServers(), e.reporter.Register(e.registry),
 		e.registry.Register(collectors.NewGoCollector()),
 		e.registry.Register(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})),
 	)
+}
+
+// notePolicies makes a trial count from the moment at which it has changed. Policies from files are older than the console.
+func (e *Enforcer) notePolicies() {
+	if e.console != nil {
+		e.observer.Roster.ForgetDenials(e.console.NotePolicies())
+	}
 }
 
 func (e *Enforcer) newReporter() *state.Reporter {

@@ -156,8 +156,8 @@ func TestTheConsoleUsesTLS(t *testing.T) {
 			return body
 		}
 		files := regexp.MustCompile(`(?:href|src)="(console/[^"]+)"`).FindAllStringSubmatch(get(""), -1)
-		if len(files) != 6 {
-			t.Errorf("the page uses the files %q, want three styles, two scripts and an icon", files)
+		if len(files) != 9 {
+			t.Errorf("the page uses the files %q, want three styles, five scripts and an icon", files)
 		}
 		for _, file := range files {
 			if get(file[1]) == "" {

@@ -5,15 +5,20 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // DeniedMinutes is the time over which RecentClient.Denied counts. It includes the current minute.
 const DeniedMinutes = 5
 
+// SearchHeader makes GET /v1/figures search for a percent-encoded text. That text may be a client's secret, and URLs appear in logs.
+const SearchHeader = "Sluice-Search"
+
 // Recent has the clients that an enforcer has recently denied, banned, or shown among the busiest.
 type Recent struct {
 	Clients []RecentClient `json:"clients"`
 	Bans    []BanCount     `json:"bans,omitempty"`
+	IsCut   bool           `json:"cut,omitempty"` // the enforcer knows further clients
 }
 
 // RecentClient is a client of a limit.
@@ -30,6 +35,36 @@ type RecentClient struct {
 	LastDenied  time.Time `json:"lastDenied,omitzero"`
 	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 	Blocked     bool      `json:"blocked,omitempty"` // by an override
+
+	// Shadow means that the limit denies nothing. WouldDeny then counts instead of Denied, and the other fields say what the
+	// limit would do.
+	Shadow    bool  `json:"shadow,omitempty"`
+	WouldDeny int64 `json:"wouldDeny,omitempty"`
+
+	Standing
+
+	// IsTyped means that a search had the client's own value.
+	IsTyped bool `json:"typed,omitempty"`
+}
+
+// Standing says what a client has left of its quota.
+type Standing struct {
+	// UsedUp means that the client has neither tokens nor credits. UsedUpUntil is zero if it gets none by waiting.
+	UsedUp      bool      `json:"usedUp,omitempty"`
+	UsedUpUntil time.Time `json:"usedUpUntil,omitzero"`
+
+	// These are tokens, and are known only for a limit with records.
+	Used    int64 `json:"used,omitempty"`
+	Quota   int64 `json:"quota,omitempty"`
+	Credits int64 `json:"creditsLeft,omitempty"`
+
+	// Unchecked means that the enforcers that keep the count have not answered. The other fields may then be old or empty.
+	Unchecked bool `json:"unchecked,omitempty"`
+}
+
+// IsShutOut reports whether the client's next request will be denied.
+func (c *RecentClient) IsShutOut() bool {
+	return !c.Shadow && (c.Blocked || c.UsedUp || !c.BannedUntil.IsZero())
 }
 
 // BanCount is the number of a limit's running bans. It includes those whose clients no enforcer remembers.
@@ -47,6 +82,7 @@ func JoinRecent(all ...*Recent) *Recent {
 		if r == nil {
 			continue
 		}
+		out.IsCut = out.IsCut || r.IsCut
 		for _, b := range r.Bans {
 			bans[b.Name] = max(bans[b.Name], b.Count) // each enforcer has a copy of a ban
 		}
@@ -65,13 +101,18 @@ func JoinRecent(all ...*Recent) *Recent {
 	}
 	slices.SortFunc(out.Bans, func(a, b BanCount) int { return cmp.Compare(a.String(), b.String()) })
 	slices.SortStableFunc(out.Clients, func(a, b RecentClient) int {
-		return cmp.Or(cmp.Compare(b.Denied, a.Denied), slices.Compare(a.Hashes, b.Hashes), cmp.Compare(a.Limit, b.Limit))
+		return cmp.Or(cmp.Compare(b.Denied, a.Denied), cmp.Compare(b.WouldDeny, a.WouldDeny), slices.Compare(a.Hashes, b.Hashes), cmp.Compare(a.Limit, b.Limit))
 	})
 	return out
 }
 
 func (c *RecentClient) add(other *RecentClient) {
 	c.Denied += other.Denied
+	c.WouldDeny += other.WouldDeny
+	c.IsTyped = c.IsTyped || other.IsTyped
+	if other.UsedUp && (!c.UsedUp || c.Unchecked) {
+		c.Standing = other.Standing
+	}
 	c.Blocked = c.Blocked || other.Blocked
 	c.Handle = cmp.Or(c.Handle, other.Handle)
 	if c.PlainKey == nil {
@@ -97,19 +138,66 @@ func (r *Recent) Of(wanted func(Name) bool) *Recent {
 	return out
 }
 
-// Denied returns the first n banned clients and the first n other denied ones, without their handles. MoreBans is the number
-// of bans that are not among them.
-func (r *Recent) Denied(n int) (clients []RecentClient, moreBans int) {
-	listed := map[bool]int{}
+// Listing has the recent clients that operators see.
+type Listing struct {
+	Clients []RecentClient `json:"clients,omitempty"` // without their handles
+	IsCut   bool           `json:"cut,omitempty"`     // the enforcers remember further ones
+
+	// MoreBans is the number of running bans whose clients are not in the Recent.
+	MoreBans int `json:"moreBans,omitempty"`
+}
+
+// reason says why a client is listed.
+type reason int
+
+const (
+	notListed reason = iota
+	isBanned
+	hasUsedUp
+	wasDenied
+	wouldBeDenied
+)
+
+func (c *RecentClient) reason() reason {
+	switch {
+	case c.WouldDeny > 0:
+		return wouldBeDenied
+	case c.Shadow:
+		return notListed
+	case !c.BannedUntil.IsZero():
+		return isBanned
+	case c.UsedUp:
+		return hasUsedUp
+	case c.Denied > 0:
+		return wasDenied
+	}
+	return notListed
+}
+
+// List returns the first n clients of each kind: those that are banned, have used up a quota, were denied, or would have been.
+func (r *Recent) List(n int) Listing {
+	out := Listing{IsCut: r.IsCut}
+	found := map[reason]int{}
 	for _, c := range r.Clients {
-		if banned := !c.BannedUntil.IsZero(); (banned || c.Denied > 0) && listed[banned] < n {
-			listed[banned]++
+		why := c.reason()
+		found[why]++
+		switch {
+		case why == notListed:
+		case found[why] > n:
+			out.IsCut = true
+		default:
 			c.Handle = ""
-			clients = append(clients, c)
+			out.Clients = append(out.Clients, c)
 		}
 	}
 	for _, b := range r.Bans {
-		moreBans += b.Count
+		out.MoreBans += b.Count
 	}
-	return clients, max(0, moreBans-listed[true])
+	out.MoreBans = max(0, out.MoreBans-found[isBanned])
+	return out
+}
+
+// SearchWords splits the text of a search at spaces, commas and quotes, so that a key can be copied as Sluice shows it.
+func SearchWords(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,'"`, r) })
 }

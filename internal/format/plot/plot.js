@@ -43,6 +43,7 @@ class Plot {
   //   length    the number of steps
   //   series    [{kind, label, values}], from the bottom up; kind is a class of plot.css
   //   unit      follows each value, such as "/s"
+  //   longUnit  replaces it where there is room, such as " tokens/s"; optional
   //   lines     the number of horizontal lines above zero: 1 or 2
   //   ticks     [{at, label}], where at is from 0 to 1
   //   when      returns the time of a step as text
@@ -73,7 +74,7 @@ class Plot {
       addPath(`${s.kind} edge`, base.map((_, i) => faint(i) ? `M${i} ${y(i)}h1` : "").join(""));
     }
     this.drawing.replaceChildren(...Plot.#axes(data, top), svg, ...Plot.#hatches(data.length, coverage));
-    this.area.setAttribute("aria-label", `${data.title}. The highest value is ${Plot.number(highest)}${data.unit}. The arrow keys read each value.`);
+    this.area.setAttribute("aria-label", `${data.title}. The highest value is ${Plot.number(highest)}${data.longUnit ?? data.unit}. The arrow keys read each value.`);
     this.#select(this.#at);
   }
 
@@ -119,7 +120,8 @@ class Plot {
     this.#at = i;
     this.cursor.hidden = this.tip.hidden = i < 0;
     if (i < 0) return;
-    const { length, series, unit, when, coverage } = this.#data;
+    const { length, series, when, coverage } = this.#data;
+    const unit = this.#data.longUnit ?? this.#data.unit;
     const known = coverage?.[i] ?? "all";
     const lines = known === "none" ? ["No data"] : series.map((s) => {
       const value = s.values[i] ?? 0;

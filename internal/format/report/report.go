@@ -228,6 +228,9 @@ type Usage struct {
 	Admitted int64 `json:"admitted"` // tokens admitted on this enforcer
 	Limited  int64 `json:"limited"`  // tokens denied on this enforcer; in mode Shadow: that would have been denied
 
+	// Shadow means that the limit denies nothing: it is in that mode, or paused.
+	Shadow bool `json:"shadow,omitempty"`
+
 	// Calls counts requests. Only one limit of a policy counts each request, so sum Calls over the
 	// limits of a policy. Limits in mode Shadow count apart from the others.
 	Calls *Calls `json:"calls,omitempty"`

@@ -98,8 +98,9 @@ func withPack(parts []string, pack string) []string {
 	return append(parts, pack)
 }
 
-// Plan is what a row says about a client of a limit with credits.
+// Plan is what a row says about a client of a quota.
 type Plan struct {
+	// These are zero unless the limit has credits.
 	Credits Credits
 	Pack    string
 
@@ -107,27 +108,43 @@ type Plan struct {
 	Quota *request.Quota
 }
 
-// PlanInTable returns the plan of the client that has a counter of the quota l. It searches all rows for the first one of that
-// client, and returns false if the client has no row.
-func PlanInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counter limit.Key) (_ Plan, found bool) {
+// PlansInTable returns the plans of the clients that have some counters of the quota l. It searches all rows for the first one
+// of each client, and leaves out those without a row.
+func PlansInTable(now limit.Instant, l *policy.CompiledLimit, seed Seed, counters ...limit.Key) map[limit.Key]Plan {
 	rows := l.Table.Rows.Load()
 	if rows == nil {
-		return Plan{}, false
+		return nil
 	}
+	wanted := map[limit.Key]bool{}
+	for _, counter := range counters {
+		wanted[counter] = true
+	}
+	plans := map[limit.Key]Plan{}
 	h := hasher{seed: seed}
 	var in expression.Input
 	for key, row := range rows.All() {
 		in.Reuse()
 		in.SetRow(l.Table.Table, row)
 		parts, ok := l.ClientOfRow(key, &in)
-		if !ok || h.compute(l.ID, parts) != counter {
-			continue
+		if !ok || len(wanted) == 0 {
+			break
 		}
-		terms, pack, _ := l.Credits.For(now, &in, nil) // requests report the failures
-		ofCredits := swapTrialKey(l.Credits, h.compute(l.Credits.Real.Rule.Limit, withPack(parts, pack)))
-		return Plan{Credits{From: l.Credits, Terms: terms, Key: ofCredits}, strings.Clone(pack), quotaOfRow(now, l, parts, &in)}, true
+		if counter := h.compute(l.ID, parts); wanted[counter] {
+			delete(wanted, counter)
+			plans[counter] = h.planOfRow(now, l, parts, &in)
+		}
 	}
-	return Plan{}, false
+	return plans
+}
+
+// planOfRow returns the plan of the client whose row is set in the input.
+func (h *hasher) planOfRow(now limit.Instant, l *policy.CompiledLimit, client []string, in *expression.Input) Plan {
+	if l.Credits == nil {
+		return Plan{Quota: quotaOfRow(now, l, client, in)}
+	}
+	terms, pack, _ := l.Credits.For(now, in, nil) // requests report the failures
+	ofCredits := swapTrialKey(l.Credits, h.compute(l.Credits.Real.Rule.Limit, withPack(client, pack)))
+	return Plan{Credits{From: l.Credits, Terms: terms, Key: ofCredits}, strings.Clone(pack), quotaOfRow(now, l, client, in)}
 }
 
 // quotaOfRow returns Plan.Quota for the client whose row is set in the input.

@@ -33,6 +33,14 @@ const (
 	parallelLookups = 8
 )
 
+// Planned returns how many enforcers and guests the pool would have if all that discovery lists were running. Unlike
+// View.Expected, it includes those that have left or are not ready, unless their pods are being deleted.
+func (m *Membership) Planned() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roster.planned()
+}
+
 // setSeeds stores a new list from discovery.
 func (m *Membership) setSeeds(members []discovery.Endpoint) {
 	m.mu.Lock()
@@ -61,7 +69,7 @@ func seedsOf(members []discovery.Endpoint, port string, resolved map[string][]ne
 		if !ok {
 			continue
 		}
-		s := seed{host: e.Host, port: uint16(number), serving: e.Serving, zone: zoneOf(e, byNode)}
+		s := seed{host: e.Host, port: uint16(number), serving: e.Serving, terminating: e.Terminating, zone: zoneOf(e, byNode)}
 		if a, err := netip.ParseAddr(e.Host); err == nil {
 			s.addrs = []netip.AddrPort{netip.AddrPortFrom(a.Unmap(), s.port)}
 		} else {

@@ -53,6 +53,8 @@ type seed struct {
 	// serving reports whether discovery lists it as serving.
 	serving bool
 	zone    string // according to discovery, empty if unknown
+
+	terminating bool // its pod is being deleted
 }
 
 func seedAt(a netip.AddrPort) seed {
@@ -224,6 +226,21 @@ func (r *roster) missing() []seed {
 		}
 	}
 	return missing
+}
+
+// planned returns Membership.Planned.
+func (r *roster) planned() int {
+	type place struct {
+		host string
+		port uint16
+	}
+	missing := map[place]bool{}
+	for _, s := range r.missing() {
+		if !s.terminating {
+			missing[place{s.host, s.port}] = true
+		}
+	}
+	return len(r.met()) + len(missing)
 }
 
 // met returns the addresses of this enforcer and of the members that answer.

@@ -63,6 +63,15 @@ type Options struct {
 	// Used returns how much the pool has used of a limit whose clients share one counter.
 	Used func(inspect.Name) Use
 
+	// Planned returns how many enforcers the pool should have.
+	Planned func() int
+
+	// Find returns at most n clients that this enforcer knows for the text of a search.
+	Find func(text string, n int) *inspect.Recent
+
+	// Check sets the Standing of clients that any enforcer has found.
+	Check func([]inspect.RecentClient)
+
 	// Send sends a message to another enforcer, whose Console receives it with Receive.
 	Send func(node string, message []byte) error
 }
@@ -73,6 +82,9 @@ type Console struct {
 	http.Handler
 	opts     Options
 	recorder *recorder
+	trials   trials
+	losses   losses
+	searches sync.Map // the channel for the answers to each running search, by its ID
 
 	mu      sync.Mutex
 	own     Share // this enforcer's last Share
@@ -92,20 +104,24 @@ type answer struct {
 //go:embed page
 var files embed.FS
 
-// New returns a Console. Its plots need Run.
+// New returns a Console. Its plots need Run, and its trials need NotePolicies.
 func New(o Options) *Console {
 	c := &Console{opts: o, recorder: newRecorder(time.Now()), answers: map[string]answer{}, arrived: make(chan struct{})}
 	mux := http.NewServeMux()
-	for path, file := range map[string]string{
-		"/{$}": "console.html", "/console/console.css": "console.css", "/console/console.js": "console.js", "/console/icon.svg": "icon.svg",
-	} {
-		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "page/"+file) })
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "page/console.html") })
+	for _, file := range []string{"console.css", "cells.js", "limits.js", "clients.js", "console.js", "icon.svg"} {
+		mux.HandleFunc("GET /console/"+file, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "page/"+file) })
 	}
 	for _, file := range []string{"base.css", "plot.css", "plot.js"} {
 		mux.HandleFunc("GET /console/"+file, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, plot.Files, file) })
 	}
 	mux.HandleFunc("GET /v1/figures", func(w http.ResponseWriter, r *http.Request) {
-		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, c.Figures(r.Context()))
+		text, err := searchOf(r)
+		if err != nil {
+			jsonhttp.Problem(w, http.StatusBadRequest, err.Error())
+			return
+		}
+		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, c.Figures(r.Context(), text))
 	})
 	c.Handler = protect(mux)
 	return c
@@ -124,12 +140,36 @@ func protect(next http.Handler) http.Handler {
 	})
 }
 
-// Figures asks the other enforcers, and returns the figures of the pool.
-func (c *Console) Figures(ctx context.Context) *Figures {
+// Figures asks the other enforcers, and returns the figures of the pool. With a text, it also searches for clients.
+func (c *Console) Figures(ctx context.Context, text string) *Figures {
 	shares := c.shares(ctx)
-	f := merge(c.opts.Document(), shares, shares[0].Peers)
+	words := inspect.SearchWords(text)
+	f := merge(c.opts.Document(), shares, words)
 	c.addPlots(ctx, f, shares)
+	if len(words) > 0 {
+		f.Found = c.search(ctx, text, shares, f.Enforcers)
+	}
 	return f
+}
+
+// NotePolicies must be called as soon as other policies are in force. It returns the limits that have begun or ended a trial.
+func (c *Console) NotePolicies() (changed map[inspect.Name]bool) {
+	changed = c.trials.follow(c.opts.Document(), c.readOwn)
+	if len(changed) > 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.ownAt = time.Time{}
+	}
+	return changed
+}
+
+// read returns the counts of this enforcer, with those of trials apart.
+func (c *Console) read() Reading { return c.trials.split(c.readOwn) }
+
+func (c *Console) readOwn() Reading {
+	r := c.opts.Read()
+	c.losses.note(r.Peers)
+	return r
 }
 
 // shares returns this enforcer's Share, and then those of the others that answer.
@@ -187,10 +227,15 @@ func (c *Console) Receive(text []byte) {
 	switch {
 	case err != nil:
 	case m.AskPast != nil:
-		answer := c.recorder.past(m.AskPast, c.opts.Read)
+		answer := c.recorder.past(m.AskPast, c.read)
 		_ = c.opts.Send(m.From, encode(&message{From: c.share().Node, Past: answer})) // the page asks again
 	case m.Past != nil:
 		c.keepPast(m.From, m.Past)
+	case m.Search != nil:
+		answer := &searchAnswer{ID: m.Search.ID, Found: c.opts.Find(m.Search.Text, maxFound)}
+		_ = c.opts.Send(m.From, encode(&message{From: c.share().Node, Found: answer})) // the page asks again
+	case m.Found != nil:
+		c.keepFound(m.From, m.Found)
 	case m.Share == nil:
 		own := c.share()
 		_ = c.opts.Send(m.From, encode(&message{From: own.Node, Share: &own})) // the page asks again

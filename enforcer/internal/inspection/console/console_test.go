@@ -36,10 +36,12 @@ type pool struct {
 	digest   map[string]string
 
 	apiServer map[string]string // why an enforcer cannot watch it
+
+	knows map[string][]inspect.RecentClient // what each enforcer finds in any search
 }
 
 func newPool(names ...string) *pool {
-	p := &pool{time.Now(), map[string]*console.Console{}, map[string]bool{}, map[string]string{}, map[string]string{}}
+	p := &pool{time.Now(), map[string]*console.Console{}, map[string]bool{}, map[string]string{}, map[string]string{}, nil}
 	for _, name := range names {
 		p.consoles[name] = console.New(console.Options{
 			State:    func() report.State { return p.state(name) },
@@ -59,8 +61,11 @@ func newPool(names ...string) *pool {
 					{Client: inspect.Client{Name: inspect.Name{Namespace: "shop", Policy: "web", Limit: "capacity"}}, PerSecond: 4},
 				}
 			},
-			Queues: func() []inspect.Queue { return nil },
-			Used:   func(inspect.Name) console.Use { return console.Use{Used: 250, Allowed: 1000} },
+			Planned: func() int { return len(names) },
+			Find:    func(string, int) *inspect.Recent { return &inspect.Recent{Clients: p.knows[name]} },
+			Check:   func([]inspect.RecentClient) {},
+			Queues:  func() []inspect.Queue { return nil },
+			Used:    func(inspect.Name) console.Use { return console.Use{Used: 250, Allowed: 1000} },
 			Send: func(node string, message []byte) error {
 				switch {
 				case p.consoles[node] == nil:
@@ -71,6 +76,7 @@ func newPool(names ...string) *pool {
 				return nil
 			},
 		})
+		p.consoles[name].NotePolicies()
 	}
 	return p
 }
@@ -132,8 +138,10 @@ func TestEachEnforcerHasTheFiguresOfThePool(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("limits (-want +got):\n%s", diff)
 		}
-		// #a is also the fullest client of the trial, but the limit in force matters more.
-		if diff := cmp.Diff([]console.Client{client("per-client", "#a", 9, 4), client("trial", "#b", 3, 5)}, f.Clients); diff != "" {
+		clients := []console.Client{client("per-client", "#a", 9, 4), client("trial", "#a", 9, 10), client("trial", "#b", 3, 5)}
+		clients[1].Shadow = true
+		clients[2].Shadow = true
+		if diff := cmp.Diff(clients, f.Clients); diff != "" {
 			t.Errorf("clients (-want +got):\n%s", diff)
 		}
 		if f.Node != "b" || !f.Measured || f.Policies != 1 || len(f.Warnings) != 2 || !strings.HasPrefix(f.Warnings[1], "c cannot watch the API server") {
@@ -153,7 +161,7 @@ func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
 		{Clients: []console.Client{named("trial"), named("per-client")}},
 		{Clients: []console.Client{client("trial", "#a", 5, 1)}},
 	}
-	for visibility, want := range map[string]string{policy.KeyPlain: "trial [alice] 6, per-client [] 1, ", "": "per-client [] 1, "} {
+	for visibility, want := range map[string]string{policy.KeyPlain: "per-client [] 1, trial [alice] 6, ", "": "per-client [] 1, trial [] 6, "} {
 		p := document.Policies[0]
 		p.Limits = slices.Clone(p.Limits)
 		p.Limits[3].KeyVisibility = visibility
@@ -180,6 +188,7 @@ func TestAnOwnerWithoutRequestsReportsItsSlots(t *testing.T) {
 		Document: func() *policy.Document { return document },
 		Peers:    func() []console.Peer { return nil },
 		Clients:  func() []console.Client { return nil },
+		Planned:  func() int { return 1 },
 		Queues:   func() []inspect.Queue { return []inspect.Queue{{Name: name}} },
 	})}}
 	if got, want := p.figures(t, "a").Limits[1].Fullest, (console.Use{Used: 3, Allowed: 4}); got != want {
@@ -220,6 +229,7 @@ func TestANamedAddressAppearsOnce(t *testing.T) {
 	p := document.Policies[0]
 	p.Limits = slices.Clone(p.Limits)
 	p.Limits[3].KeyVisibility = policy.KeyPlain
+	p.Limits[3].Mode = policy.Enforce
 	shares := []console.Share{{Clients: []console.Client{named, client("per-client", "10.1.2.3", 1, 1)}}}
 	if got := console.Merge(policy.New("default", []policy.Policy{p}), shares, nil).Clients; len(got) != 1 {
 		t.Errorf("clients %+v, want one", got)
@@ -274,6 +284,7 @@ func TestThePageLoadsOnlyItsOwnFiles(t *testing.T) {
 	for path, kind := range map[string]string{
 		"console/console.css": "text/css", "console/console.js": "text/javascript", "console/icon.svg": "image/svg+xml",
 		"console/base.css": "text/css", "console/plot.css": "text/css", "console/plot.js": "text/javascript",
+		"console/cells.js": "text/javascript", "console/limits.js": "text/javascript", "console/clients.js": "text/javascript",
 	} {
 		if !strings.Contains(page.Body.String(), `"`+path+`"`) {
 			t.Errorf("the page does not use %s by a relative path, which the proxy of the API server needs", path)
@@ -287,10 +298,68 @@ func TestThePageLoadsOnlyItsOwnFiles(t *testing.T) {
 	}
 }
 
+func TestASearchJoinsTheClientsOfAllEnforcers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		found := func(hash string, denied int64) inspect.RecentClient {
+			return inspect.RecentClient{Name: client("per-client", "", 0, 0).Name, Hashes: []string{hash}, Denied: denied, Handle: "secret"}
+		}
+		banned := found("#banned", 0)
+		banned.BannedUntil = time.Now().Add(time.Hour)
+		named := found("#named", 9) // by an enforcer whose limit still has keyVisibility: Plain
+		named.PlainKey = []string{"alice"}
+		stranger := found("#stranger", 0)
+		stranger.IsTyped = true
+		p := newPool("a", "b", "c")
+		p.silent["c"] = true
+		p.knows = map[string][]inspect.RecentClient{"a": {found("#both", 1), stranger}, "b": {found("#both", 2), banned, named}}
+
+		f := p.consoles["a"].Figures(t.Context(), "text").Found
+		var got []string
+		for _, c := range f.Clients {
+			got = append(got, fmt.Sprint(c.Hashes, c.Denied, c.Handle))
+		}
+		if want := []string{"[#banned] 0", "[#both] 3"}; !slices.Equal(got, want) || !slices.Equal(f.Lacks, []string{"c"}) || f.IsCut {
+			t.Errorf("got %q in %+v, want %q without enforcer c", got, f, want)
+		}
+
+		for i := range 60 {
+			p.knows["b"] = append(p.knows["b"], found(fmt.Sprint("#", i), 1))
+		}
+		if f := p.consoles["a"].Figures(t.Context(), "text").Found; !f.IsCut || len(f.Clients) > 50 {
+			t.Errorf("%d clients, cut: %v", len(f.Clients), f.IsCut)
+		}
+	})
+}
+
+func TestASearchBeyondItsBoundsIsRefused(t *testing.T) {
+	c := newPool("a").consoles["a"]
+	for text, want := range map[string]int{"m%C3%BCller": 200, "100%": 400, strings.Repeat("a", 5000): 400, strings.Repeat("a%20", 17): 400} {
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodGet, "/v1/figures", nil)
+		r.Header.Set(inspect.SearchHeader, text)
+		c.ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("%.20s: %d %.200s, want %d", text, w.Code, w.Body, want)
+		}
+	}
+}
+
+func TestASearchFindsALimitBeyondTheBusiest(t *testing.T) {
+	var policies []policy.Policy
+	for i := range 600 {
+		policies = append(policies, policy.Policy{Namespace: "shop", Name: fmt.Sprintf("p%03d", i), Limits: []policy.Limit{{Name: "l"}}})
+	}
+	f := console.Merge(policy.New("default", policies), []console.Share{{}}, []string{"P599", "shop"})
+	if last := f.Limits[len(f.Limits)-1]; last.Policy != "p599" || f.MoreLimits != 100 {
+		t.Errorf("the last limit is %s, and %d are left out", last.Name, f.MoreLimits)
+	}
+}
+
 // Enforcers of other releases may send anything.
 func FuzzReceive(f *testing.F) {
 	f.Add([]byte("x"))
 	f.Add(console.Question("b"))
 	f.Add(console.QuestionForPast("b", math.MinInt64))
+	f.Add(console.QuestionForClients("b", "acme"))
 	f.Fuzz(func(_ *testing.T, text []byte) { newPool("a", "b").consoles["a"].Receive(text) })
 }

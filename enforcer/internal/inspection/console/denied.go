@@ -1,27 +1,31 @@
 package console
 
-import "github.com/sluice-dev/sluice/internal/format/inspect"
+import (
+	"slices"
 
-// Denied has the most denied clients of a pool, and the banned ones.
-type Denied struct {
-	Clients  []inspect.RecentClient `json:"clients,omitempty"`
-	MoreBans int                    `json:"moreBans,omitempty"`
-}
+	"github.com/sluice-dev/sluice/internal/format/inspect"
+)
 
-func mergeDenied(shares []Share, plain map[inspect.Name]bool) *Denied {
+// mergeDenied returns the clients that are shut out, were denied most, or would have been.
+func mergeDenied(shares []Share, shadow, plain map[inspect.Name]bool) *inspect.Listing {
 	if shares[0].Recent == nil {
 		return nil
 	}
-	d := &Denied{}
 	var all []*inspect.Recent
 	for i := range shares {
-		all = append(all, shares[i].Recent)
+		if r := shares[i].Recent; r != nil {
+			current := *r
+			current.Clients = slices.DeleteFunc(slices.Clone(r.Clients), func(c inspect.RecentClient) bool {
+				return c.Shadow != shadow[c.Name] && !c.Blocked // that enforcer has other policies, or its answer is older than these
+			})
+			all = append(all, &current)
+		}
 	}
-	d.Clients, d.MoreBans = inspect.JoinRecent(all...).Denied(maxClients)
-	for i := range d.Clients {
-		if c := &d.Clients[i]; !plain[c.Name] { // as in mergeClients
+	listing := inspect.JoinRecent(all...).List(maxClients)
+	for i := range listing.Clients {
+		if c := &listing.Clients[i]; !plain[c.Name] { // as in mergeClients
 			c.PlainKey = nil
 		}
 	}
-	return d
+	return &listing
 }

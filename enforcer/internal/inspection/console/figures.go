@@ -7,13 +7,14 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
 const (
-	maxLimits  = 500 // limits in Figures: those with the most traffic
+	maxLimits  = 500 // limits in Figures: those that a search names, and those with the most traffic
 	maxClients = 10  // also in each queue
 	maxQueues  = 50  // the first by name
 )
@@ -38,7 +39,19 @@ type Figures struct {
 	Queues []inspect.Queue `json:"queues,omitempty"`
 
 	// Denied is nil if the answering enforcer has no policies.
-	Denied *Denied `json:"denied,omitempty"`
+	Denied *inspect.Listing `json:"denied,omitempty"`
+
+	// Found is nil without a search.
+	Found *Found `json:"found,omitempty"`
+
+	// Planned is the number of enforcers that the pool should have. Enforcers lacks those whose names no other one knows.
+	Planned int `json:"planned"`
+
+	Started time.Time `json:"started"`       // of the oldest enforcer that answers
+	Lost    Loss      `json:"lost,omitzero"` // the latest one
+
+	// DenialsPartial means that the counts of the denied clients lack the part of an enforcer.
+	DenialsPartial bool `json:"denialsPartial,omitempty"`
 }
 
 // Enforcer is one enforcer of the pool.
@@ -65,11 +78,17 @@ type Limit struct {
 	Rate   string `json:"rate"`
 	Shadow bool   `json:"shadow,omitempty"`
 
+	// Unit is what the limit counts: "requests", "tokens", or "millionths" of the currency of its prices.
+	Unit string `json:"unit"`
+
 	// Targets are those of the policy, as in report.Policy.
 	Targets []string `json:"targets,omitempty"`
 
 	// PerClient reports whether each client has its own counter.
 	PerClient bool `json:"perClient"`
+
+	// InFlight reports whether the limit is on requests in flight.
+	InFlight bool `json:"inFlight,omitempty"`
 
 	// Queued reports whether requests can wait for the limit's slots or shared rate.
 	Queued bool `json:"queued,omitempty"`
@@ -84,19 +103,24 @@ type Limit struct {
 	id uint64 // see policy.LimitID
 }
 
-// merge adds up the Shares. The first one is that of the answering enforcer, and peers are the
-// others that it knows.
-func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
+// merge adds up the Shares. The first one is that of the answering enforcer. The words of a search may be nil.
+func merge(d *policy.Document, shares []Share, words []string) *Figures {
 	own := &shares[0]
 	f := &Figures{Node: own.Node, Measured: own.Measured, Limits: []Limit{}, Warnings: []string{}}
 	if d != nil {
 		f.Policies = len(d.Policies)
 	}
 	usage := map[inspect.Name]*Usage{}
+	trialOf := func(name inspect.Name) *Trial {
+		if p := own.phases[name]; p.Version != "" {
+			return &p.Trial
+		}
+		return nil
+	}
 	for i := range shares {
 		for _, u := range shares[i].Limits {
 			if usage[u.Name] == nil {
-				usage[u.Name] = &Usage{Name: u.Name, NeverMatched: true}
+				usage[u.Name] = &Usage{Name: u.Name, NeverMatched: true, Trial: trialOf(u.Name)}
 			}
 			usage[u.Name].add(&u)
 		}
@@ -110,31 +134,54 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 	plain := map[inspect.Name]bool{}
 	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
 		shadow[name] = d.ModeOf(l) == policy.Shadow
-		f.Limits = append(f.Limits, limitOf(name, p, l, shadow[name], usage[name]))
+		f.Limits = append(f.Limits, limitOf(name, p, l, shadow[name], cmp.Or(usage[name], &Usage{Name: name, Trial: trialOf(name)})))
 		plain[name] = l.KeyVisibility == policy.KeyPlain
 	})
-	f.Limits, f.MoreLimits = busiest(f.Limits)
+	f.Limits, f.MoreLimits = busiest(f.Limits, words)
 	f.Clients = mergeClients(shares, shadow, plain)
 	f.Queues = mergeQueues(shares, plain)
-	f.Denied = mergeDenied(shares, plain)
-	f.Enforcers = enforcers(shares, peers)
+	f.Denied = mergeDenied(shares, shadow, plain)
+	f.Enforcers = enforcers(shares)
+	markGaps(f, shares)
 	return f
 }
 
 // add adds the usage on another enforcer.
 func (u *Usage) add(o *Usage) {
 	u.Admitted += o.Admitted
-	u.Limited += o.Limited
-	u.AdmittedTotal += min(o.AdmittedTotal, math.MaxInt64-u.AdmittedTotal)
-	u.LimitedTotal += min(o.LimitedTotal, math.MaxInt64-u.LimitedTotal)
+	u.HasCosts = u.HasCosts || o.HasCosts
 	u.NeverMatched = u.NeverMatched && o.NeverMatched
 	u.Fullest = u.Fullest.fuller(o.Fullest)
+	if isStillTried := u.Trial == nil && o.Trial != nil; !isStillTried {
+		u.Limited += o.Limited
+	}
+	if u.Trial != nil {
+		u.addTrial(o)
+	} else {
+		u.addTotals(o)
+	}
 }
 
-// limitOf describes a limit. Usage is nil if it is unused.
+func (u *Usage) addTotals(o *Usage) {
+	u.AdmittedTotal += min(o.AdmittedTotal, math.MaxInt64-u.AdmittedTotal)
+	u.LimitedTotal += min(o.LimitedTotal, math.MaxInt64-u.LimitedTotal)
+}
+
+// unitOf returns Limit.Unit.
+func unitOf(l *policy.Limit, usage *Usage) string {
+	switch {
+	case strings.TrimSpace(l.Cost) == "usage.price":
+		return "millionths"
+	case l.Cost != "" || usage.HasCosts && l.InFlight == nil:
+		return "tokens"
+	}
+	return "requests"
+}
+
+// limitOf describes a limit.
 func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, usage *Usage) Limit {
 	out := Limit{
-		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
+		Usage: *usage, Unit: unitOf(l, usage), Domain: p.Domain, Shadow: shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
 		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(), id: policy.LimitID(p, l),
 	}
 	if l.CountsCredits() {
@@ -145,13 +192,11 @@ func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, 
 	}
 	if f := l.InFlight; f != nil {
 		out.Rate = fmt.Sprintf("%d in flight", f.Requests)
+		out.InFlight = true
 		out.Queued = l.Wait != nil && !out.Shadow
 	}
 	if l.Wait != nil {
 		out.Rate += ", waits up to " + l.Wait.UpTo
-	}
-	if usage != nil {
-		out.Usage = *usage
 	}
 	if per, calendar, err := policy.ParsePer(l.Rate.Per); !out.PerClient && (l.Algorithm == policy.TokenBucket || l.Algorithm == policy.FairShare) && err == nil {
 		if calendar != 0 {
@@ -162,17 +207,22 @@ func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, 
 	return out
 }
 
-// busiest returns the limits with the most traffic in their order, and the number of the others.
-func busiest(all []Limit) (kept []Limit, more int) {
+// busiest returns the limits with the most traffic in their order, and the number of the others. Limits with the words of a
+// search go first.
+func busiest(all []Limit, words []string) (kept []Limit, more int) {
 	if len(all) <= maxLimits {
 		return all, 0
 	}
 	order := make([]int, len(all))
+	misses := make([]int, len(all))
 	for i := range order {
 		order[i] = i
+		if len(words) > 0 && !all[i].matches(words) {
+			misses[i] = 1
+		}
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Compare(all[b].Admitted+all[b].Limited, all[a].Admitted+all[a].Limited)
+		return cmp.Or(cmp.Compare(misses[a], misses[b]), cmp.Compare(all[b].Admitted+all[b].Limited, all[a].Admitted+all[a].Limited))
 	})
 	order = order[:maxLimits]
 	slices.Sort(order)
@@ -184,7 +234,7 @@ func busiest(all []Limit) (kept []Limit, more int) {
 
 // mergeClients returns the busiest clients. It adds up the requests at several enforcers. If several
 // limits have a client with the same key, it appears once, with the limit that gets most of its
-// requests. A trial counts only if no other limit has the client. A client with a name never stands
+// requests. Trials have a list of their own, which comes second. A client with a name never stands
 // for one of a limit without names, unless both show the same text, as for a private address.
 func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client {
 	byLimit := map[string]*Client{}
@@ -196,6 +246,7 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 			if !plain[c.Name] {
 				c.PlainKey = nil // the other enforcer has other policies, or its answer is older than these
 			}
+			c.Shadow = shadow[c.Name]
 			id := c.ID()
 			if known := byLimit[id]; known != nil {
 				c.PerSecond += known.PerSecond
@@ -214,8 +265,8 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 	for _, id := range slices.Sorted(maps.Keys(byLimit)) {
 		c := byLimit[id]
 		revealed := c.PlainKey != nil && !slices.Equal(c.PlainKey, c.Key)
-		key := fmt.Sprint(revealed, strings.Join(c.Key, "\x00"))
-		if known := byKey[key]; known == nil || matters(c, known, shadow) {
+		key := fmt.Sprint(revealed, c.Shadow, strings.Join(c.Key, "\x00"))
+		if known := byKey[key]; known == nil || matters(c, known) {
 			byKey[key] = c
 		}
 	}
@@ -224,7 +275,13 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 		all = append(all, *byKey[key])
 	}
 	slices.SortStableFunc(all, func(a, b Client) int { return cmp.Compare(b.PerSecond, a.PerSecond) })
-	return all[:min(len(all), maxClients)]
+	listed := map[bool][]Client{false: {}}
+	for _, c := range all {
+		if len(listed[c.Shadow]) < maxClients {
+			listed[c.Shadow] = append(listed[c.Shadow], c)
+		}
+	}
+	return append(listed[false], listed[true]...)
 }
 
 // mergeQueues returns the queues with clients that have slots or wait for them.
@@ -249,25 +306,22 @@ func mergeQueues(shares []Share, plain map[inspect.Name]bool) (out []inspect.Que
 
 // matters reports whether c says more about a client than o, which is the same client of another
 // limit.
-func matters(c, o *Client, shadow map[inspect.Name]bool) bool {
-	switch {
-	case shadow[c.Name] != shadow[o.Name]:
-		return shadow[o.Name]
-	case c.PerSecond != o.PerSecond:
+func matters(c, o *Client) bool {
+	if c.PerSecond != o.PerSecond {
 		return c.PerSecond > o.PerSecond
 	}
 	return o.Use.fuller(c.Use) != o.Use
 }
 
-// enforcers lists all enforcers, with how they see each other.
-func enforcers(shares []Share, peers []Peer) []Enforcer {
+// enforcers lists all enforcers that any of them knows, with how they see each other.
+func enforcers(shares []Share) []Enforcer {
 	zones := map[string]string{}
 	for i := range shares {
 		for _, p := range shares[i].Peers {
 			zones[p.Node] = cmp.Or(p.Zone, zones[p.Node])
 		}
 	}
-	out := make([]Enforcer, 0, len(peers)+1)
+	out := make([]Enforcer, 0, len(zones)+1)
 	for i := range shares {
 		s := &shares[i]
 		e := Enforcer{
@@ -283,9 +337,9 @@ func enforcers(shares []Share, peers []Peer) []Enforcer {
 		}
 		out = append(out, e)
 	}
-	for _, p := range peers {
-		if !slices.ContainsFunc(out, func(e Enforcer) bool { return e.Node == p.Node }) {
-			out = append(out, Enforcer{Node: p.Node, Zone: p.Zone, Connected: []string{}, Apart: []string{}})
+	for node, zone := range zones {
+		if !slices.ContainsFunc(out, func(e Enforcer) bool { return e.Node == node }) {
+			out = append(out, Enforcer{Node: node, Zone: zone, Connected: []string{}, Apart: []string{}})
 		}
 	}
 	slices.SortStableFunc(out[1:], func(a, b Enforcer) int { return cmp.Compare(a.Node, b.Node) })

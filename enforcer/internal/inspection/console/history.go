@@ -32,7 +32,7 @@ type Reading struct {
 // Totals are the tokens of one limit.
 type Totals struct {
 	Admitted, Limited int64
-	Shadow            bool // the limit is in mode Shadow now
+	WouldDeny         int64 // the part of Limited from mode Shadow; the Console sets it
 }
 
 // recorder keeps the recent usage of one enforcer. It reads the counters that the metrics also use,
@@ -53,10 +53,10 @@ type recorded struct {
 }
 
 // ring has the tokens of each interval.
-type ring struct {
-	admitted, limited [intervals]float32
-	shadow            [intervals]bool
-}
+type ring [intervals]interval
+
+// interval has the tokens between two readings.
+type interval struct{ admitted, denied, wouldDeny float32 }
 
 // presence has the first and the last reading with a peer.
 type presence struct{ first, last time.Time }
@@ -78,7 +78,7 @@ func (c *Console) Run(ctx context.Context) {
 			return
 		case <-time.After(wait):
 		}
-		c.recorder.record(c.opts.Read)
+		c.recorder.record(c.read)
 		c.dropOldRound()
 	}
 }
@@ -114,10 +114,10 @@ func (r *recorder) record(read func() Reading) {
 
 // add ends the interval before a reading.
 func (l *recorded) add(reading int, totals Totals) {
-	admitted, limited := totals.since(l.last)
+	tokens := totals.since(l.last)
 	l.last = totals
 	switch {
-	case admitted > 0 || limited > 0:
+	case tokens != interval{}:
 		l.used = reading
 		if l.ring == nil {
 			l.ring = &ring{}
@@ -126,18 +126,16 @@ func (l *recorded) add(reading int, totals Totals) {
 		l.ring = nil
 		return
 	}
-	at := reading % intervals
-	l.ring.admitted[at] = float32(admitted)
-	l.ring.limited[at] = float32(limited)
-	l.ring.shadow[at] = totals.Shadow
+	l.ring[reading%intervals] = tokens
 }
 
-// since returns the tokens since earlier totals. If a total has decreased, both have begun again at zero.
-func (t Totals) since(before Totals) (admitted, limited float64) {
+// since returns the tokens since earlier totals. If a total has decreased, all have begun again at zero.
+func (t Totals) since(before Totals) interval {
 	if t.Admitted < before.Admitted || t.Limited < before.Limited {
 		before = Totals{}
 	}
-	return float64(t.Admitted - before.Admitted), float64(t.Limited - before.Limited)
+	wouldDeny := max(0, t.WouldDeny-before.WouldDeny)
+	return interval{float32(t.Admitted - before.Admitted), float32(t.Limited - before.Limited - wouldDeny), float32(wouldDeny)}
 }
 
 func (r *recorder) notePeers(peers []Peer, now time.Time) {
@@ -178,11 +176,10 @@ func (r *recorder) past(q *pastQuestion, read func() Reading) *past {
 		last := len(r.times) - 1
 		for i := 0; i < last && l.ring != nil; i++ {
 			at := (r.taken - last + i + 1) % intervals
-			sums.add(edges[i], edges[i+1], float64(l.ring.admitted[at]), float64(l.ring.limited[at]), l.ring.shadow[at])
+			sums.add(edges[i], edges[i+1], l.ring[at])
 		}
 		if totals, present := reading.Totals[id]; present {
-			admitted, limited := totals.since(l.last)
-			sums.add(edges[last], edges[last+1], admitted, limited, totals.Shadow)
+			sums.add(edges[last], edges[last+1], totals.since(l.last))
 		}
 		if sums != (stepSums{}) {
 			out.Limits[id] = tokens{whole(&sums.admitted), whole(&sums.denied), whole(&sums.wouldDeny)}
@@ -195,15 +192,12 @@ func (r *recorder) past(q *pastQuestion, read func() Reading) *past {
 type stepSums struct{ admitted, denied, wouldDeny [steps]float64 }
 
 // add spreads the tokens of an interval evenly between two positions.
-func (s *stepSums) add(from, to, admitted, limited float64, shadow bool) {
-	denied := &s.denied
-	if shadow {
-		denied = &s.wouldDeny
-	}
+func (s *stepSums) add(from, to float64, tokens interval) {
 	for i := int(min(max(0, from), steps)); i < steps && float64(i) < to && from < to; i++ {
 		part := (min(to, float64(i+1)) - max(from, float64(i))) / (to - from)
-		s.admitted[i] += part * admitted
-		denied[i] += part * limited
+		s.admitted[i] += part * float64(tokens.admitted)
+		s.denied[i] += part * float64(tokens.denied)
+		s.wouldDeny[i] += part * float64(tokens.wouldDeny)
 	}
 }
 

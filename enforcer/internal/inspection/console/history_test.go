@@ -17,7 +17,12 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 )
 
-var oneLimit = policy.New("default", []policy.Policy{{Namespace: "shop", Name: "web", Limits: []policy.Limit{{Name: "l"}}}})
+func documentOf(l policy.Limit) *policy.Document {
+	l.Name = "l"
+	return policy.New("default", []policy.Policy{{Namespace: "shop", Name: "web", Limits: []policy.Limit{l}}})
+}
+
+var oneLimit = documentOf(policy.Limit{})
 
 // changingPool is a pool whose enforcers come and go. Each admits 10 tokens per second and denies 1.
 type changingPool struct {
@@ -25,14 +30,16 @@ type changingPool struct {
 
 	mu      sync.Mutex
 	members map[string]*member
-	shadow  bool
+	limit   policy.Limit
+	starts  uint64
 	pasts   int // messages with a history
 }
 
 type member struct {
 	*Console
-	stop   func()
-	silent bool
+	stop    func()
+	silent  bool
+	process uint64
 }
 
 func (p *changingPool) change(f func()) {
@@ -40,6 +47,20 @@ func (p *changingPool) change(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f()
+}
+
+// edit gives all enforcers another version of the limit.
+func (p *changingPool) edit(l policy.Limit) {
+	p.change(func() { p.limit = l })
+	for _, m := range p.members {
+		m.NotePolicies()
+	}
+}
+
+func (p *changingPool) document() *policy.Document {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return documentOf(p.limit)
 }
 
 func (p *changingPool) leave(name string) {
@@ -54,21 +75,30 @@ func (p *changingPool) join(names ...string) {
 			defer p.mu.Unlock()
 			n := int64(time.Since(started) / time.Second)
 			d := &oneLimit.Policies[0]
-			r := Reading{Totals: map[uint64]Totals{policy.LimitID(d, &d.Limits[0]): {10 * n, n, p.shadow}}}
-			for other := range p.members {
+			r := Reading{Totals: map[uint64]Totals{policy.LimitID(d, &d.Limits[0]): {Admitted: 10 * n, Limited: n}}}
+			for other, m := range p.members {
 				if other != name {
-					r.Peers = append(r.Peers, Peer{Node: other})
+					r.Peers = append(r.Peers, Peer{Node: other, Process: m.process})
 				}
 			}
 			return r
 		}
+		state := func() report.State {
+			n := int64(time.Since(started) / time.Second)
+			limits := []report.Usage{{Name: "l", Admitted: 10 * n, Limited: n}}
+			return report.State{Node: name, Started: started, Now: time.Now(), Policies: []report.Policy{{Namespace: "shop", Name: "web", Limits: limits}}}
+		}
 		c := New(Options{
-			State: func() report.State { return report.State{Node: name} }, Document: func() *policy.Document { return oneLimit },
+			State: state, Document: p.document, Planned: func() int { return 2 }, Used: func(inspect.Name) Use { return Use{} },
 			Read: read, Peers: func() []Peer { return read().Peers }, Clients: func() []Client { return nil }, Send: p.send,
 			Queues: func() []inspect.Queue { return nil },
 		})
 		ctx, stop := context.WithCancel(p.t.Context())
-		p.change(func() { p.members[name] = &member{Console: c, stop: stop} })
+		p.change(func() {
+			p.starts++
+			p.members[name] = &member{Console: c, stop: stop, process: p.starts}
+		})
+		c.NotePolicies()
 		go c.Run(ctx)
 	}
 }
@@ -91,7 +121,7 @@ func (p *changingPool) send(node string, text []byte) error {
 // plot describes the runs of equal steps, as "STEPS×COVERAGE ADMITTED/DENIED/WOULD DENY".
 func (p *changingPool) plot(name string) string {
 	synctest.Wait()
-	f := p.members[name].Figures(p.t.Context())
+	f := p.members[name].Figures(p.t.Context(), "")
 	at := func(values []float32, i int) float32 {
 		return append(slices.Clone(values), make([]float32, steps)...)[i]
 	}
@@ -127,7 +157,12 @@ func TestPlots(t *testing.T) {
 		"this one restarts":    {func(p *changingPool) { p.leave("a"); p.join("a") }, "60×some 10/1/0, 30×all 20/2/0"},
 		"all are replaced":     {func(p *changingPool) { p.leave("a"); p.leave("b"); p.join("a", "c") }, "60×none, 30×all 20/2/0"},
 		"one does not answer":  {func(p *changingPool) { p.change(func() { p.members["b"].silent = true }) }, "90×some 10/1/0"},
-		"a limit is now tried": {func(p *changingPool) { p.change(func() { p.shadow = true }) }, "60×all 20/2/0, 30×all 20/0/2"},
+		"a limit is now tried": {func(p *changingPool) { p.edit(policy.Limit{Mode: policy.Shadow}) }, "60×all 20/2/0, 30×all 20/0/2"},
+		"a trial ends within a step": {func(p *changingPool) {
+			p.edit(policy.Limit{Mode: policy.Shadow})
+			time.Sleep(15 * time.Second)
+			p.edit(policy.Limit{})
+		}, "59×all 20/2/0, 1×all 20/0/2, 1×all 20/1/1, 29×all 20/2/0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

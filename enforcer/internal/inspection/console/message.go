@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"sync"
 )
 
 // maxMessage is the highest size of a message that decode accepts, in bytes of JSON.
@@ -19,12 +20,25 @@ type message struct {
 
 	AskPast *pastQuestion `json:"askPast,omitempty"`
 	Past    *past         `json:"past,omitempty"`
+
+	Search *searchQuestion `json:"search,omitempty"`
+	Found  *searchAnswer   `json:"found,omitempty"`
 }
+
+// compressors keeps gzip.Writers, because a new one takes longer than most messages.
+//
+//nolint:gochecknoglobals // it has no state that matters
+var compressors = sync.Pool{New: func() any {
+	zip, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
+	return zip
+}}
 
 // encode returns a message as compressed JSON.
 func encode(m *message) []byte {
 	var out bytes.Buffer
-	zip := gzip.NewWriter(&out)
+	zip := compressors.Get().(*gzip.Writer)
+	defer compressors.Put(zip)
+	zip.Reset(&out)
 	_ = json.NewEncoder(zip).Encode(m) // JSON can represent all fields, and a Buffer takes all bytes
 	_ = zip.Close()
 	return out.Bytes()

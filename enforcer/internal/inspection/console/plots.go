@@ -82,7 +82,7 @@ func (c *Console) addPlots(ctx context.Context, f *Figures, shares []Share) {
 	for _, node := range missing {
 		q := &pastQuestion{Round: r.id, Age: time.Since(r.end), Limits: r.limits}
 		if node == f.Node {
-			c.keepPast(node, c.recorder.past(q, c.opts.Read))
+			c.keepPast(node, c.recorder.past(q, c.read))
 			continue
 		}
 		go func() {

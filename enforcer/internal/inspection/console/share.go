@@ -31,6 +31,10 @@ type Share struct {
 	Warnings []string `json:"warnings,omitempty"` // problems of proxies and limits, and with the API server
 	Peers    []Peer   `json:"peers"`              // the other enforcers, as this one sees them
 
+	Planned int       `json:"planned,omitempty"` // see Options
+	Started time.Time `json:"started,omitzero"`
+	Lost    Loss      `json:"lost,omitzero"` // the latest among its peers
+
 	// HasPast reports that the enforcer keeps a history. Release 0.9 asks only for that of such enforcers.
 	HasPast bool `json:"hasPast,omitempty"`
 
@@ -41,6 +45,8 @@ type Share struct {
 
 	Queues []inspect.Queue `json:"queues,omitempty"`
 	Recent *inspect.Recent `json:"recent,omitempty"` // nil without policies
+
+	phases map[inspect.Name]phase // only in this enforcer's own
 }
 
 // Peer is an enforcer, as another one sees it.
@@ -50,6 +56,9 @@ type Peer struct {
 
 	// Connected reports whether a message has arrived in the last seconds.
 	Connected bool `json:"connected"`
+
+	// Process differs for each start of the enforcer. It is 0 while that is unknown.
+	Process uint64 `json:"-"`
 }
 
 // Usage is how much clients used a limit.
@@ -58,8 +67,14 @@ type Usage struct {
 	Admitted float64 `json:"admittedPerSecond"` // tokens
 	Limited  float64 `json:"limitedPerSecond"`  // denied, or in mode Shadow: would have been denied
 
-	AdmittedTotal int64 `json:"admitted"` // tokens since the enforcer started
+	AdmittedTotal int64 `json:"admitted"` // tokens since the enforcer started, or since Trial.Since
 	LimitedTotal  int64 `json:"limited"`
+
+	// Trial is nil unless the limit is in mode Shadow.
+	Trial *Trial `json:"trial,omitempty"`
+
+	// HasCosts means that the limit has counted more tokens than its policy has had requests.
+	HasCosts bool `json:"hasCosts,omitempty"`
 
 	// NeverMatched means that its domain has had requests, and that it has applied to none.
 	NeverMatched bool `json:"neverMatched,omitempty"`
@@ -91,6 +106,9 @@ type Client struct {
 	// PlainKey is the key as text, if the limit has keyVisibility: Plain.
 	PlainKey []string `json:"plainKey,omitempty"`
 
+	// Shadow means that the limit is in that mode. Only Figures have it.
+	Shadow bool `json:"shadow,omitempty"`
+
 	// Hashes is as in inspect.RecentClient. It is nil for a very long key.
 	Hashes []string `json:"hashes,omitempty"`
 }
@@ -107,7 +125,9 @@ func (c *Console) share() Share {
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
 		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(), HasPast: true,
+		Planned: c.opts.Planned(), Started: state.Started.UTC(), phases: c.trials.phases(),
 	}
+	s.Lost = c.losses.note(s.Peers)
 	if c.opts.Recent != nil {
 		s.Recent = c.opts.Recent()
 	}
@@ -117,7 +137,7 @@ func (c *Console) share() Share {
 	if state.Document != nil {
 		s.Document = state.Document.Digest
 	}
-	s.Limits, s.Measured = c.meter.measure(&state)
+	s.Limits, s.Measured = c.meter.measure(&state, s.phases)
 	fullest := map[inspect.Name]Use{}
 	for i := range clients {
 		fullest[clients[i].Name] = fullest[clients[i].Name].fuller(clients[i].Use)
@@ -155,8 +175,8 @@ func sharedWindows(d *policy.Document) map[inspect.Name]bool {
 // meter measures rates between two states of an enforcer.
 type meter struct{ before, last *report.State }
 
-// measure returns the limits with traffic, and whether their rates are known.
-func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
+// measure returns the limits with traffic, and whether their rates are known. It leaves out the tokens from before a limit's phase.
+func (m *meter) measure(now *report.State, phases map[inspect.Name]phase) (usages []Usage, measured bool) {
 	if m.last == nil || now.Now.Sub(m.last.Now) >= minMeasured {
 		m.before = m.last
 		m.last = now
@@ -171,20 +191,44 @@ func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 		each(base, func(name inspect.Name, u report.Usage) { counted[name] = u })
 		elapsed = now.Now.Sub(base.Now).Seconds()
 	}
+	calls := callsOfPolicies(now)
 	each(now, func(name inspect.Name, u report.Usage) {
 		if u.Admitted == 0 && u.Limited == 0 && !u.HasTraffic && u.Shares == nil { // the owner of a capacity may get no requests itself
 			return
 		}
 		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited, NeverMatched: u.HasTraffic && !u.HasMatched()}
+		out.HasCosts = u.Admitted > calls[policyOf(name)] || u.Limited > calls[policyOf(name)]
+		p := phases[name]
+		inPhase := u.Since(report.Usage{Admitted: p.base.Admitted, Limited: p.base.Limited})
+		if p.Version != "" {
+			out.Trial = &p.Trial
+			out.AdmittedTotal = inPhase.Admitted
+			out.LimitedTotal = inPhase.Limited
+		}
 		if elapsed > 0 {
 			went := u.Since(counted[name])
-			out.Admitted = float64(went.Admitted) / elapsed
-			out.Limited = float64(went.Limited) / elapsed
+			out.Admitted = float64(min(went.Admitted, inPhase.Admitted)) / elapsed
+			out.Limited = float64(min(went.Limited, inPhase.Limited)) / elapsed
 		}
 		usages = append(usages, out)
 	})
 	slices.SortStableFunc(usages, func(a, b Usage) int { return cmp.Compare(b.Admitted+b.Limited, a.Admitted+a.Limited) })
 	return usages[:min(len(usages), maxUsages)], elapsed > 0
+}
+
+func policyOf(name inspect.Name) inspect.Name {
+	return inspect.Name{Namespace: name.Namespace, Policy: name.Policy}
+}
+
+// callsOfPolicies returns how many requests each policy has counted.
+func callsOfPolicies(s *report.State) map[inspect.Name]int64 {
+	calls := map[inspect.Name]int64{}
+	each(s, func(name inspect.Name, u report.Usage) {
+		if u.Calls != nil {
+			calls[policyOf(name)] += u.Calls.Admitted + u.Calls.Limited
+		}
+	})
+	return calls
 }
 
 // each calls f for every limit of a state.
@@ -209,4 +253,15 @@ func EachLimit(d *policy.Document, f func(inspect.Name, *policy.Policy, *policy.
 			f(inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: limits[j].Name}, p, &limits[j])
 		}
 	}
+}
+
+// PlainLimits returns the limits with keyVisibility: Plain. The document may be nil.
+func PlainLimits(d *policy.Document) map[inspect.Name]bool {
+	out := map[inspect.Name]bool{}
+	EachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
+		if l.KeyVisibility == policy.KeyPlain {
+			out[name] = true
+		}
+	})
+	return out
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
 	"github.com/sluice-dev/sluice/internal/request"
 )
@@ -27,7 +26,7 @@ const (
 	// rosterKey is the size of the longest key that a Roster keeps, in bytes. It bounds all keys to 2 MB.
 	rosterKey = 2 << 10
 
-	// remembered is how long an operator has to use a hash, after the client's last denial or the end of its ban.
+	// remembered is how long an operator has to use a hash, after the client's last denial, or after it was shut out.
 	remembered = 15 * limit.Minute
 
 	// After exactPerSecond denials of a limit in one second, a Roster reads only one in floodWeight. So a flood stays cheap.
@@ -35,15 +34,20 @@ const (
 	floodWeight    = 64
 )
 
-// Roster remembers the clients that this enforcer has lately denied, banned or shown, so that operators can list them and name
-// them by their hashes. Unlike the Log, it is always on: a banned client may never call again. It is safe for concurrent use.
+// Roster remembers the clients that this enforcer has lately denied or shown, and those that are shut out, so that operators can
+// list them and name them by their hashes. Unlike the Log, it is always on: a banned client may never call again. It is safe for concurrent use.
 // Make one with NewRoster.
 type Roster struct {
+	// Check sets the Standing of clients. Set it before the first request. While it is nil, no quota counts as used up.
+	Check func([]inspect.RecentClient)
+
 	engine  engine.Inspector
 	now     func() limit.Instant
 	seed    maphash.Seed
 	readers sync.Pool // of *reader
 	gates   [256]gate // limits share them by a hash of their names
+
+	checking sync.Mutex // held while Check runs
 
 	mu      sync.Mutex
 	members map[memberID]*member
@@ -64,6 +68,11 @@ type member struct {
 	lastDenied limit.Instant
 	banEnd     limit.Instant // the latest time at which a ban of the client can end
 	forgetAt   limit.Instant
+
+	// See roster_usedup.go.
+	waitEnd  limit.Instant // of a long wait for tokens, by the last answer or check
+	standing inspect.Standing
+	checkAt  limit.Instant
 }
 
 // gate thins out a flood.
@@ -92,12 +101,12 @@ func NewRoster(e engine.Inspector, now func() limit.Instant) *Roster {
 	return ro
 }
 
-// Record notes the clients of a decided request that are denied, or that have used their last token and so may be banned.
+// Record notes the clients of a decided request that are denied or would be, or that have used their last token.
 func (ro *Roster) Record(req *request.Request, ans *request.Answer) {
 	var r *reader
 	for i := range ans.Applied {
 		v := &ans.Applied[i]
-		if !v.Denied && v.Remaining > 0 || v.Quota.Shadow || v.Unavailable || ro.engine.Snapshot() == nil {
+		if !v.Denied && (v.Remaining > 0 || v.Quota.Shadow) || v.Unavailable || ro.engine.Snapshot() == nil {
 			continue
 		}
 		now := ro.now()
@@ -121,7 +130,12 @@ func (ro *Roster) Record(req *request.Request, ans *request.Answer) {
 func (ro *Roster) record(r *reader, at int, weight int64) {
 	v := &r.ans.Applied[at]
 	l := r.limitOf(nameOf(v.Quota))
-	if l == nil || l.ban == nil && (!v.Denied || len(l.Key) == 0) {
+	if l == nil {
+		return
+	}
+	wait := longWait(v)
+	mayBan := l.ban != nil && !v.Quota.Shadow
+	if !mayBan && (!v.Denied && wait == 0 || len(l.Key) == 0) {
 		return
 	}
 	c := r.clientOf(v.Quota, at)
@@ -135,9 +149,23 @@ func (ro *Roster) record(r *reader, at int, weight int64) {
 	if v.Denied {
 		m.count(r.now, weight)
 	}
-	if l.ban != nil {
+	if mayBan {
 		m.banEnd = r.now.Add(l.ban.Params.Per())
-		m.forgetAt = m.banEnd.Add(remembered)
+	}
+	if wait > 0 {
+		m.waitEnd = r.now.Add(wait)
+	}
+}
+
+// ForgetDenials forgets how often some limits have denied their clients, because they have another mode or other numbers now.
+func (ro *Roster) ForgetDenials(limits map[inspect.Name]bool) {
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
+	for id, m := range ro.members {
+		if limits[id.limit] {
+			clear(m.denied[:])
+			m.lastDenied = 0
+		}
 	}
 }
 
@@ -158,17 +186,29 @@ func (ro *Roster) admitLocked(now limit.Instant, id memberID, key []string, isPl
 				delete(ro.members, last.id)
 			}
 		}
-		m = &member{id: id, key: keptKey(key), hashes: clientname.OfKey(key), shown: recent.Shown(key)}
+		m = newMember(id, key)
 		ro.members[id] = m
 	}
-	// A key that looks like a hash is not shown, or its client could pose as another one.
-	if isPlain && m.plain == nil && !slices.ContainsFunc(key, clientname.IsHash) {
-		for _, part := range key {
-			m.plain = append(m.plain, recent.PlainPart(part))
-		}
+	if isPlain && m.plain == nil {
+		m.plain = plainKey(key)
 	}
-	m.forgetAt = max(m.forgetAt, now.Add(remembered))
+	m.forgetAt = now.Add(remembered)
 	return m
+}
+
+func newMember(id memberID, key []string) *member {
+	return &member{id: id, key: keptKey(key), hashes: clientname.OfKey(key), shown: recent.Shown(key)}
+}
+
+// plainKey returns the name of a client. A key that looks like a hash has none, or its client could pose as another one.
+func plainKey(key []string) (parts []string) {
+	if slices.ContainsFunc(key, clientname.IsHash) {
+		return nil
+	}
+	for _, part := range key {
+		parts = append(parts, recent.PlainPart(part))
+	}
+	return parts
 }
 
 func keptKey(key []string) []string {
@@ -205,18 +245,32 @@ func (m *member) denials(now limit.Instant) (sum int64) {
 	return sum
 }
 
+// hasExpired reports whether operators no longer need the member.
+func (m *member) hasExpired(now limit.Instant) bool {
+	return now >= m.forgetAt && now >= max(m.banEnd, m.waitEnd).Add(remembered)
+}
+
+// isDenied reports whether the client was denied lately, or may be shut out.
+func (m *member) isDenied(now limit.Instant) bool {
+	return m.denials(now) > 0 || max(m.banEnd, m.waitEnd) > now
+}
+
 // rankLocked forgets the expired members, and returns the others, the most important first. Namespaces take turns, and so do
 // their limits, so a flood displaces only the clients of its own limit.
 func (ro *Roster) rankLocked(now limit.Instant) []*member {
+	maps.DeleteFunc(ro.members, func(_ memberID, m *member) bool { return m.hasExpired(now) })
+	return rank(now, slices.Collect(maps.Values(ro.members)))
+}
+
+func rank(now limit.Instant, all []*member) []*member {
 	type group struct {
-		limit                 inspect.Name
-		isDenied, mayBeBanned bool
+		limit                              inspect.Name
+		isDenied, mayBeBanned, mayBeUsedUp bool
 	}
-	maps.DeleteFunc(ro.members, func(_ memberID, m *member) bool { return m.forgetAt <= now })
-	all := slices.SortedFunc(maps.Values(ro.members), func(a, b *member) int {
+	slices.SortFunc(all, func(a, b *member) int {
 		return cmp.Or(cmp.Compare(b.denials(now), a.denials(now)), cmp.Compare(b.forgetAt, a.forgetAt))
 	})
-	all = inTurns(all, func(m *member) group { return group{m.id.limit, m.denials(now) > 0, m.banEnd > now} })
+	all = inTurns(all, func(m *member) group { return group{m.id.limit, m.denials(now) > 0, m.banEnd > now, m.waitEnd > now} })
 	return inTurns(all, func(m *member) string { return m.id.limit.Namespace })
 }
 
@@ -234,47 +288,4 @@ func inTurns[G comparable](all []*member, groupOf func(*member) G) []*member {
 		rounds[turn] = append(rounds[turn], m)
 	}
 	return slices.Concat(rounds...)
-}
-
-// first returns copies of the n most important members.
-func (ro *Roster) first(now limit.Instant, n int) (copies []member) {
-	ro.mu.Lock()
-	defer ro.mu.Unlock()
-	all := ro.rankLocked(now)
-	for _, m := range all[:min(len(all), n)] {
-		copies = append(copies, *m)
-	}
-	return copies
-}
-
-// Clients describes at most n members, under the policies in force. The result is not nil.
-func (ro *Roster) Clients(n int) []inspect.RecentClient {
-	now := ro.now()
-	members := ro.first(now, n)
-	s := ro.engine.Snapshot()
-	all := []inspect.RecentClient{}
-	for i := range members {
-		m := &members[i]
-		name := policy.Name(m.id.limit)
-		l := s.Limit(name)
-		if l == nil || len(l.Key) != len(m.hashes) {
-			continue
-		}
-		c := inspect.RecentClient{Name: m.id.limit, Hashes: m.hashes, Key: m.shown, Denied: m.denials(now)}
-		if l.PlainKey {
-			c.PlainKey = m.plain
-		}
-		if m.lastDenied != 0 {
-			c.LastDenied = m.lastDenied.Time().UTC()
-		}
-		if account, ok := ro.engine.AccountOf(name, m.key); ok {
-			c.Handle = account.Handle(m.key)
-			c.Blocked = account.Blocked()
-			if left := ro.engine.BanLeft(now, &account); left > 0 && !l.Shadow() {
-				c.BannedUntil = now.Add(left).Time().UTC()
-			}
-		}
-		all = append(all, c)
-	}
-	return all
 }

@@ -28,7 +28,7 @@ func TestAFloodDisplacesOnlyItsOwnClientsFromTheRoster(t *testing.T) {
 			t.Errorf("the client of %s is %v, among %d", id.limit, ro.members[id], len(ro.members))
 		}
 	}
-	if left := ro.first(now.Add(remembered), RosterSize); len(left) > 0 {
+	if left := ro.rankLocked(now.Add(remembered)); len(left) > 0 {
 		t.Errorf("%d clients never expire", len(left))
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
-// sharedClients is the number of the busiest clients that an enforcer reports to the console.
-const sharedClients = 100
+// An enforcer reports so many of its busiest clients to the console, and so many of those that it has denied.
+const sharedClients, sharedDenied = 100, 100
 
 // NewConsole returns the console, which shows the figures of the whole pool. It asks guests
 // directly, so each enforcer contributes only its own usage.
@@ -19,10 +19,10 @@ func (e *Reporter) NewConsole() *console.Console {
 		State:    e.consoleState,
 		Document: e.document,
 		Read:     e.reading,
-		Peers:    func() []console.Peer { return e.consolePeers(e.Engine.Report().Peers) },
+		Peers:    func() []console.Peer { return e.consolePeers(e.Engine.Peers()) },
 		Clients: func() []console.Client {
 			var out []console.Client
-			plain := plainLimits(e.document())
+			plain := console.PlainLimits(e.document())
 			for _, b := range e.Observer.Busiest(sharedClients) {
 				c := console.Client{Client: b.Client, PerSecond: b.PerSecond}
 				if !b.IsCut() {
@@ -35,11 +35,29 @@ func (e *Reporter) NewConsole() *console.Console {
 			}
 			return out
 		},
-		Recent: func() *inspect.Recent { return e.ownRecent(sharedClients) },
-		Queues: e.consoleQueues,
-		Used:   func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
-		Send:   func(node string, message []byte) error { return e.Membership.Send(node, message) },
+		Recent:  func() *inspect.Recent { return e.withBans(e.Observer.Roster.Denied(sharedDenied)) },
+		Planned: e.planned,
+		Find:    e.Observer.Roster.Find,
+		Check:   e.checkClients,
+		Queues:  e.consoleQueues,
+		Used:    func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
+		Send:    func(node string, message []byte) error { return e.Membership.Send(node, message) },
 	})
+}
+
+// planned returns how many enforcers the pool should have.
+func (e *Reporter) planned() int {
+	if e.Membership == nil {
+		return 1
+	}
+	return e.Membership.Planned()
+}
+
+// checkClients sets the Standing of clients. With the rules of envoyproxy/ratelimit, the Roster has none.
+func (e *Reporter) checkClients(clients []inspect.RecentClient) {
+	if check := e.Observer.Roster.Check; check != nil && len(clients) > 0 {
+		check(clients)
+	}
 }
 
 // consoleQueues returns the queues, with the busiest clients that this enforcer owns or has sampled.
@@ -63,17 +81,6 @@ func (e *Reporter) document() *policy.Document {
 	return nil
 }
 
-// plainLimits returns the limits with keyVisibility: Plain. The document may be nil.
-func plainLimits(d *policy.Document) map[inspect.Name]bool {
-	out := map[inspect.Name]bool{}
-	console.EachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
-		if l.KeyVisibility == policy.KeyPlain {
-			out[name] = true
-		}
-	})
-	return out
-}
-
 // reading returns the counts of this enforcer, without those of its guests.
 func (e *Reporter) reading() console.Reading {
 	r := e.report()
@@ -81,25 +88,17 @@ func (e *Reporter) reading() console.Reading {
 	for id, u := range r.Usage {
 		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited}
 	}
-	d := e.document()
-	console.EachLimit(d, func(_ inspect.Name, p *policy.Policy, l *policy.Limit) {
-		if d.ModeOf(l) == policy.Shadow {
-			id := policy.LimitID(p, l)
-			if t, used := totals[id]; used {
-				t.Shadow = true
-				totals[id] = t
-			}
-		}
-	})
 	return console.Reading{Totals: totals, Peers: e.consolePeers(r.Peers)}
 }
 
 // consolePeers describes the other enforcers.
 func (e *Reporter) consolePeers(peers []gossip.Peer) []console.Peer {
 	now := e.Now()
+	processes := e.processes()
 	out := []console.Peer{}
 	for _, p := range peers {
-		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: p.Heard && now.Sub(p.LastHeard) <= recentPeer})
+		isConnected := p.Heard && now.Sub(p.LastHeard) <= recentPeer
+		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: isConnected, Process: processes[p.Name]})
 	}
 	return out
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
 	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
@@ -38,7 +39,7 @@ func (e *Reporter) Shares() *inspect.Shares {
 	if e.Host == nil {
 		return shares
 	}
-	plain := plainLimits(e.document())
+	plain := console.PlainLimits(e.document())
 	for _, c := range e.Host.Clients() {
 		if !plain[c.Name] {
 			c.PlainKey = nil // the guest had older policies

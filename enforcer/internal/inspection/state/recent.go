@@ -9,12 +9,12 @@ import (
 
 // Recent returns the clients that this enforcer and its guests have lately denied or shown, or nil without policies.
 func (e *Reporter) Recent() *inspect.Recent {
-	own := e.ownRecent(denials.RosterSize)
+	own := e.withBans(&inspect.Recent{Clients: e.Observer.Roster.Clients(denials.RosterSize)})
 	if own == nil || e.Host == nil {
 		return own
 	}
 	all := inspect.JoinRecent(own, e.Host.Recent())
-	plain := plainLimits(e.document())
+	plain := console.PlainLimits(e.document())
 	for i := range all.Clients {
 		if c := &all.Clients[i]; !plain[c.Name] {
 			c.PlainKey = nil // the guest had older policies
@@ -23,16 +23,15 @@ func (e *Reporter) Recent() *inspect.Recent {
 	return all
 }
 
-// ownRecent is Recent without the guests, and with at most n clients.
-func (e *Reporter) ownRecent(n int) *inspect.Recent {
+// withBans adds the numbers of running bans to this enforcer's clients. It returns nil without policies.
+func (e *Reporter) withBans(r *inspect.Recent) *inspect.Recent {
 	d := e.document()
 	if d == nil {
 		return nil
 	}
-	r := &inspect.Recent{Clients: e.Observer.Roster.Clients(n)}
 	bans := e.Engine.CountBans(e.Now())
 	console.EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
-		if l.Ban == "" || l.Mode == policy.Shadow {
+		if l.Ban == "" || d.ModeOf(l) == policy.Shadow {
 			return
 		}
 		if count := bans[policy.LimitID(p, l)]; count > 0 {

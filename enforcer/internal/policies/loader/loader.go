@@ -42,6 +42,9 @@ type Loader struct {
 	// LacksStorage means that the enforcer has neither a folder nor a database. Files with credits are then invalid.
 	LacksStorage bool
 
+	// Changed is called as soon as other policies are in force. It may be nil.
+	Changed func()
+
 	// Tables may be nil if no policy has a table.
 	Tables TableSource
 
@@ -239,6 +242,9 @@ func (l *Loader) applyLocked(d *policy.Document) error {
 		l.Tables.Want(wanted)
 	}
 	l.Engine.SetPolicy(l.Now(), snapshot)
+	if l.Changed != nil {
+		l.Changed()
+	}
 	select {
 	case l.applied <- struct{}{}:
 	default:
