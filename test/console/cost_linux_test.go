@@ -53,6 +53,7 @@ func get(ctx context.Context, url, header, value string) ([]byte, error) {
 // startPools starts two pools of three enforcers. A third of their policies have a trial, and a third a ban.
 func startPools(t *testing.T) (pools []program.Pool) {
 	t.Helper()
+	others := []string{"rate: {requests: 200, per: 1s}", "rate: {requests: 2, per: 1m}, mode: Shadow", "rate: {requests: 6, per: 1m}, ban: 1h"}
 	var policies strings.Builder
 	for i := range manyPolicies {
 		fmt.Fprintf(&policies, `---
@@ -62,8 +63,8 @@ metadata: {name: api-%d, namespace: shop}
 spec:
   limits:
   - {name: monthly, key: ["request.headers['x-customer']"], keyVisibility: Plain, algorithm: FixedWindow, rate: {requests: 8, per: Month}}
-  - {name: rate, key: ["request.headers['x-customer']"], rate: {requests: 200, per: 1s}%s}
-`, i, []string{"", ", mode: Shadow", ", ban: 1h"}[i%3])
+  - {name: rate, key: ["request.headers['x-customer']"], %s}
+`, i, others[i%len(others)])
 	}
 	dir := t.TempDir()
 	file := filepath.Join(dir, "policies.yaml")

@@ -134,7 +134,7 @@ func merge(d *policy.Document, shares []Share, words []string) *Figures {
 	plain := map[inspect.Name]bool{}
 	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
 		shadow[name] = d.ModeOf(l) == policy.Shadow
-		f.Limits = append(f.Limits, limitOf(name, p, l, shadow[name], cmp.Or(usage[name], &Usage{Name: name, Trial: trialOf(name)})))
+		f.Limits = append(f.Limits, limitOf(p, l, shadow[name], cmp.Or(usage[name], &Usage{Name: name, Trial: trialOf(name)})))
 		plain[name] = l.KeyVisibility == policy.KeyPlain
 	})
 	f.Limits, f.MoreLimits = busiest(f.Limits, words)
@@ -179,7 +179,7 @@ func unitOf(l *policy.Limit, usage *Usage) string {
 }
 
 // limitOf describes a limit.
-func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, shadow bool, usage *Usage) Limit {
+func limitOf(p *policy.Policy, l *policy.Limit, shadow bool, usage *Usage) Limit {
 	out := Limit{
 		Usage: *usage, Unit: unitOf(l, usage), Domain: p.Domain, Shadow: shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
 		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(), id: policy.LimitID(p, l),

@@ -26,8 +26,6 @@ type message struct {
 }
 
 // compressors keeps gzip.Writers, because a new one takes longer than most messages.
-//
-//nolint:gochecknoglobals // it has no state that matters
 var compressors = sync.Pool{New: func() any {
 	zip, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 	return zip

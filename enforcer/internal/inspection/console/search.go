@@ -147,6 +147,6 @@ func byRelevance(a, b inspect.RecentClient) int {
 
 // matches reports whether a limit has all words of a search. The page has the same rule.
 func (l *Limit) matches(words []string) bool {
-	text := strings.ToLower(fmt.Sprint(l.Name.String(), " ", l.Domain, " ", strings.Join(l.Targets, " ")))
+	text := strings.ToLower(fmt.Sprintf("%s %s %s", l.Name, l.Domain, strings.Join(l.Targets, " ")))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 }

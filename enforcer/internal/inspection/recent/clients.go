@@ -2,7 +2,6 @@ package recent
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -36,7 +35,7 @@ const (
 	maxKeyPart = 100
 
 	// maxKey is the number of bytes of the longest key that a visit keeps whole. It fits a usual token, and bounds
-	// the keys of all visits to 8 MiB.
+	// the keys and IDs of all visits to 16 MiB.
 	maxKey = 2 << 10
 )
 
@@ -59,6 +58,7 @@ type Clients struct {
 type visit struct {
 	at     limit.Instant
 	client inspect.Client
+	id     string // of the client
 	weight int64
 	denied bool
 	plain  bool     // the limit had keyVisibility: Plain
@@ -138,6 +138,7 @@ func (v *visit) setKey(key []string) {
 		key[i] = keep(part)
 	}
 	v.client.Key = key
+	v.id = v.client.ID()
 }
 
 // take returns the number of requests that a sampled request at this time counts for. It returns
@@ -192,32 +193,36 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 		from = max(from, c.visits[c.next].at)
 	}
 	seconds := max(now.Sub(from), limit.Second).Duration().Seconds()
-	sums := map[string]*Busy{}
+	type sum struct {
+		Busy
+		id string
+	}
+	byID := make(map[string]*sum, len(c.visits))
+	var sums []*sum
 	for i := range c.visits {
 		v := &c.visits[(c.next+i)%len(c.visits)] // oldest first
 		if v.at < from {
 			continue
 		}
-		id := v.client.ID()
-		if sums[id] == nil {
-			sums[id] = &Busy{Client: v.client, shown: v.shown}
+		s := byID[v.id]
+		if s == nil {
+			s = &sum{Busy{Client: v.client, shown: v.shown}, v.id}
+			byID[v.id] = s
+			sums = append(sums, s)
 		}
-		sums[id].PerSecond += float64(v.weight)
-		sums[id].Latest = v.chosen
-		sums[id].plain = sums[id].plain || v.plain
+		s.PerSecond += float64(v.weight)
+		s.Latest = v.chosen
+		s.plain = s.plain || v.plain
 		if v.denied {
-			sums[id].Denied += float64(v.weight)
+			s.Denied += float64(v.weight)
 		}
 	}
-	ids := slices.SortedFunc(maps.Keys(sums), func(a, b string) int {
-		return cmp.Or(cmp.Compare(sums[b].PerSecond, sums[a].PerSecond), cmp.Compare(a, b))
-	})
-	out := make([]Busy, 0, min(most, len(ids)))
-	for _, id := range ids[:cap(out)] {
-		b := *sums[id]
-		b.PerSecond = b.PerSecond / seconds
-		b.Denied = b.Denied / seconds
-		out = append(out, b)
+	slices.SortFunc(sums, func(a, b *sum) int { return cmp.Or(cmp.Compare(b.PerSecond, a.PerSecond), strings.Compare(a.id, b.id)) })
+	out := make([]Busy, 0, min(most, len(sums)))
+	for _, s := range sums[:cap(out)] {
+		s.PerSecond /= seconds
+		s.Denied /= seconds
+		out = append(out, s.Busy)
 	}
 	return out
 }

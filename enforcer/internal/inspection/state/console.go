@@ -35,7 +35,7 @@ func (e *Reporter) NewConsole() *console.Console {
 			}
 			return out
 		},
-		Recent:  func() *inspect.Recent { return e.withBans(e.Observer.Roster.Denied(sharedDenied)) },
+		Recent:  e.consoleRecent(),
 		Planned: e.planned,
 		Find:    e.Observer.Roster.Find,
 		Check:   e.checkClients,
