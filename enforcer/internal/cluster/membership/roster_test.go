@@ -276,3 +276,18 @@ func TestOnlyASlowViewOfALargePoolDelaysTheNext(t *testing.T) {
 		}
 	}
 }
+
+func TestPlannedCountsWhatDiscoveryLists(t *testing.T) {
+	start := time.Unix(1_000_000, 0)
+	notReady := seedAt(at(3))
+	deleted := seedAt(at(4))
+	deleted.terminating = true
+	r := roster{self: node{name: "a", address: at(1)}, seeds: []seed{seedAt(at(1)), seedAt(at(2)), notReady, notReady, deleted}}
+	r.update("b", at(2), true, meta{}, start)
+	running := r.planned()
+	r.update("b", at(2), false, meta{leaving: true}, start)
+	r.view(start)
+	if left := r.planned(); running != 3 || left != 3 {
+		t.Errorf("%d enforcers are planned, and %d after one has left; want 3 both times", running, left)
+	}
+}
