@@ -95,6 +95,10 @@ func (e *Int) EvalEmptyAsZero(in *Input) (int64, error) {
 	if err == nil {
 		return n, nil
 	}
+	return e.evalWithZeros(in)
+}
+
+func (e *Int) evalWithZeros(in *Input) (int64, error) {
 	in.zeros = e.Columns().Numbers
 	defer func() { in.zeros = nil }()
 	return e.Eval(in)
