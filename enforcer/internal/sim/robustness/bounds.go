@@ -203,8 +203,8 @@ func (a *account) rareRateExcess(e *Event) float64 {
 		return a.tolerates(guestCrashed, a.lastMoment(e))
 	case e.Kind == KillGuests:
 		return a.tolerates(guestCrashed, size/10*float64(len(e.Nodes)))
-	case e.Kind == Overrides && a.Kind == Rate && a.isExact():
-		return a.tolerates(recordsChanged, a.clients[0].highestCost())
+	case e.Kind == Overrides && a.Kind == Rate && a.isExact(): // each node but the owner may have an unreported request
+		return a.tolerates(recordsChanged, max(1, a.nodesIn(e.effect())-1)*a.clients[0].highestCost())
 	case a.isExact():
 		return 0
 	case e.Kind == Overrides && a.Kind == Rate:
