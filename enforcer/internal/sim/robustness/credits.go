@@ -94,6 +94,7 @@ func (a *account) splitByPayer() []*account {
 	if !a.Credits {
 		return a.splitByPeriod()
 	}
+	a.markRacingCosts()
 	credits := a.paidBy(itsCredits)
 	credits.quotas = a.paidBy(itsQuota).splitByPeriod()
 	all := append(slices.Clone(credits.quotas), credits)
@@ -101,6 +102,17 @@ func (a *account) splitByPayer() []*account {
 		part.noteUnknownPayers()
 	}
 	return all
+}
+
+// markRacingCosts sets HidesPayer for the denied costs that count always, if a parallel cost may have taken the last token of the
+// quota. The quota may then have paid, although the answer says that nothing is left of either.
+func (a *account) markRacingCosts() {
+	for _, c := range a.calls {
+		races := func(other *Call) bool { return other != c && other.Cost > 0 && other.overlaps(c.Interval) }
+		if a.Kind == Always && c.Outcome == Denied && c.Cost > 0 && slices.ContainsFunc(a.calls, races) {
+			c.HidesPayer = true
+		}
+	}
 }
 
 // noteUnknownPayers makes the costs optional that count although they were denied, if the answer does not say who has paid them.
