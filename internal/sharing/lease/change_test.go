@@ -209,3 +209,19 @@ func TestANodeThatLearnsLateOfALowerBurstDeniesNothing(t *testing.T) {
 	p.expectOutcome(p.third, 1, lease.Admitted)
 	p.expectOutcome(p.third, 900, lease.Denied)
 }
+
+func TestAnOwnerThatLearnsLateOfAHigherQuotaDeniesOnlyBriefly(t *testing.T) {
+	p := newTrio(t, quota(10))
+	p.expectOutcome(p.third, 10, lease.Admitted)
+	higher := quota(20)
+	take := func() lease.Outcome {
+		c := lease.Charge{ID: id(p.key), Params: &higher, Cost: 1}
+		p.third.node.Take(p.third.sim.Now(), &c, &request{member: p.third})
+		return c.Outcome
+	}
+	take()
+	p.world.Run(2 * lease.Patience)
+	if got := take(); got != lease.Pending {
+		t.Errorf("the outcome is %v, but the node should ask again", got)
+	}
+}

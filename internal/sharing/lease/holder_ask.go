@@ -46,9 +46,19 @@ type answer struct {
 	roundTrip uint32
 
 	deferrals uint8 // answers in a row that have deferred the decision, see recall.go; a Recall counts as one
+	doubts    uint8 // so many further denials last only Patience, see doubtsAfterRaise
 
 	ownerFull bool // the owner had no space for the counter, so denyUntil is set
 	limitGone bool // the owner has a newer policy without the limit, or lacks the record
+}
+
+// shorten returns how long a denial lasts, and counts it against the doubts.
+func (a *answer) shorten(denial limit.Span) limit.Span {
+	if a.doubts == 0 {
+		return denial
+	}
+	a.doubts--
+	return min(denial, Patience)
 }
 
 // shouldAsk reports whether it is time to send the owner an Ask: to get tokens, to report usage, or to repeat an unanswered
@@ -167,6 +177,7 @@ func (h *holder) followBurst() {
 		h.answer.left = max(0, h.answer.left-above)
 		if above < 0 && !h.answer.ownerFull {
 			h.answer.denyUntil = 0
+			h.answer.doubts = doubtsAfterRaise
 		}
 	}
 	h.lastAsk.burst = h.params.Burst()
@@ -263,7 +274,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 		h.answer.deferrals = 0
 	default:
 		h.answer.deferrals = 0
-		h.answer.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
+		h.answer.denyUntil = max(askedAt.Add(h.answer.shorten(g.Deny)), now.Add(minDenial))
 		h.answer.deniedCost = h.lastAsk.leastCost
 	}
 	h.answer.retryAt = now.Add(g.Retry)

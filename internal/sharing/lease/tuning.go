@@ -47,6 +47,10 @@ const (
 	// counters.
 	maxDenial = limit.Second
 
+	// doubtsAfterRaise is how many denials are short after a client's burst has grown, because the owner may get the new policy
+	// some seconds later. Larger: more Asks for counters that are used up anyway. Smaller: a denial outlasts the old policy.
+	doubtsAfterRaise = 100
+
 	// scarceDenial is how long a busy node denies without waiting for the owner, while the
 	// total demand exceeds the refill. Each grant starts this time again. Larger: nodes deny
 	// for longer after the demand fell, if grants are lost. Smaller than maxAskInterval:
