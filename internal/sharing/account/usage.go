@@ -33,6 +33,7 @@ func addTokens(a, b int64) int64 { return int64(min(uint64(a)+uint64(b), math.Ma
 
 // count adds the tokens of a request, and the request itself if call is true. An admitted request
 // without tokens does not count as a call: the caller only looks, and sends the real cost later.
+// A denied one counts as one token, or a limit whose costs are known only afterwards would seem to deny nothing.
 func (u *Usage) count(admitted bool, cost limit.Amount, call bool) {
 	n := int64(max(0, cost))
 	if admitted {
@@ -42,10 +43,11 @@ func (u *Usage) count(admitted bool, cost limit.Amount, call bool) {
 		}
 		return
 	}
-	u.Limited = addTokens(u.Limited, n)
 	if call {
 		u.LimitedCalls++
+		n = max(1, n)
 	}
+	u.Limited = addTokens(u.Limited, n)
 }
 
 // SetPrice makes the counter take a price instead of Cost. The usage still counts the former Cost.
