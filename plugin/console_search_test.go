@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -156,5 +157,67 @@ func TestTopMarksATrial(t *testing.T) {
 			visitor{name: "alice"}.admitted(t, e, "web")
 		}
 		mustPrint(t, asking(e), plugin.Top{Interval: plugin.MinInterval, Once: true}, "idle (Shadow)", "1           would be denied (Shadow)")
+	})
+}
+
+func TestWhatATypedValueFinds(t *testing.T) {
+	const policy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  table: {name: customers, key: "jwt['sub']"}
+  limits:
+  - {name: monthly, key: ["row['org']"], keyVisibility: Plain, algorithm: FixedWindow, rate: {requests: 9, per: Month, from: {requests: "int(row['quota'])"}}}
+  - {name: closed, when: ["request.path == '/old'"], key: [request.host], rate: {requests: 1, per: 1s}, overrides: [{key: ["*"], deny: true}]}
+  - {name: token, key: ["'Bearer ' + jwt['sub'] + ('authorization' in request.headers ? '!' : '')"], algorithm: FixedWindow, rate: {requests: 5, per: Day}}
+`
+	table := filepath.Join(t.TempDir(), "customers.csv")
+	if err := os.WriteFile(table, []byte("key,org,quota\nalice,Acme Corp,2\nfrank,suspended,0\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := enforcertest.Start(t, enforcer.Options{Policies: enforcertest.PolicyFile(t, policy), Tables: []string{"customers=" + table}, Storage: t.TempDir()})
+		visitor{name: "alice"}.admitted(t, e, "web")
+		for text, want := range map[string]string{
+			"alice":             "monthly[Acme Corp] token[]",
+			"Acme Corp monthly": "monthly[Acme Corp]",
+			"suspended":         "monthly[suspended] is shut out",
+			"frank":             "monthly[suspended] is shut out",
+			"nobody":            "",
+		} {
+			var got []string
+			for _, c := range searchConsole(t, e, text) {
+				got = append(got, fmt.Sprint(c.Limit, c.PlainKey))
+				if c.IsShutOut() {
+					got = append(got, "is shut out")
+				}
+			}
+			if !slices.Equal(slices.Sorted(strings.FieldsSeq(strings.Join(got, " "))), slices.Sorted(strings.FieldsSeq(want))) {
+				t.Errorf("%q finds %q, want %q", text, got, want)
+			}
+		}
+	})
+}
+
+func TestTheConsoleCountsTheClientsThatItsListLacks(t *testing.T) {
+	r := &inspect.Recent{Bans: []inspect.BanCount{{Count: 5}}}
+	for range 3 {
+		r.Clients = append(r.Clients, inspect.RecentClient{BannedUntil: time.Unix(1, 0)}, inspect.RecentClient{Standing: inspect.Standing{UsedUp: true}})
+	}
+	if l := r.List(2); len(l.Clients) != 4 || l.MoreBans != 2 || l.ShutOut != 8 {
+		t.Errorf("%d are listed, %d bans have no name, and %d are shut out; want 4, 2 and 8", len(l.Clients), l.MoreBans, l.ShutOut)
+	}
+}
+
+func TestTopShowsTheBanOfATrial(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := enforcertest.Start(t, enforcer.Options{Policies: enforcertest.PolicyFile(t, monthly("web", "mode: Shadow, ban: 1h"))})
+		for range 3 {
+			visitor{name: "alice"}.admitted(t, e, "web")
+		}
+		mustPrint(t, asking(e), plugin.Top{Interval: plugin.MinInterval, Once: true}, "would be banned until")
+		keys := resetOf("alice")
+		keys.Reset = false
+		mustPrint(t, asking(e), keys, "The limit is in mode Shadow")
 	})
 }

@@ -100,6 +100,9 @@ func (o *Options) writeCounters(counters []*inspect.Counter, complete bool, outc
 	if until := standingOf(counters).bannedUntil; !until.IsZero() {
 		fmt.Fprintf(&out, "The client is banned until %s.\n", utcText(until))
 	}
+	if first.Shadow {
+		fmt.Fprintln(&out, "The limit is in mode Shadow, so it denies nothing.")
+	}
 	if first.KeptBy != "" && (slices.ContainsFunc(counters, ownsCount) || slices.ContainsFunc(counters, approximate)) {
 		var text string
 		text, counters = ownerOf(counters, len(o.Enforcers) > 0 && complete)

@@ -84,6 +84,8 @@ func deniedTable(recent *inspect.Recent) string {
 
 func stateOfClient(c *inspect.RecentClient) string {
 	switch {
+	case !c.WouldBanUntil.IsZero():
+		return "would be banned until " + utcText(c.WouldBanUntil) + " (Shadow)"
 	case c.Shadow:
 		return "would be denied (Shadow)"
 	case c.Blocked:
@@ -91,7 +93,7 @@ func stateOfClient(c *inspect.RecentClient) string {
 	case !c.BannedUntil.IsZero():
 		return "banned until " + utcText(c.BannedUntil)
 	case c.UsedUp && c.UsedUpUntil.IsZero():
-		return "credits used up"
+		return "no quota and no credits left"
 	case c.UsedUp:
 		return "quota used up until " + utcText(c.UsedUpUntil)
 	}

@@ -30,7 +30,7 @@ func TestTheSearchFindsACustomerWhoIsShutOut(t *testing.T) {
 	o.matches("#found", `Müller GmbH(?s:.*)monthly\s+shop/api(?s:.*)`+until)
 	o.looksEverywhere("search")
 	o.search("secret-key")
-	o.matches("#found", `has the value that you typed\s+monthly\s+shop/keys(?s:.*)`+until)
+	o.matches("#found", `found by the value that you typed\s+monthly\s+shop/keys(?s:.*)`+until)
 	o.matches("#found", `attempts\s+shop/login(?s:.*)banned until .*`+zone)
 	o.lacks("#figures", "secret-key", "Müller")
 	o.search("secret")

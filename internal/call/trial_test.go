@@ -168,3 +168,50 @@ func TestATrialUsesNoTokensOfARequestThatIsDenied(t *testing.T) {
 		}
 	}
 }
+
+func TestABanOutlastsAChangeUnlessItIsATrials(t *testing.T) {
+	version := func(mode string, requests int64) policy.Limit {
+		l := perHour(requests)
+		l.Key = []string{"request.method + 'k'"}
+		l.Ban = "24h"
+		l.Mode = mode
+		return l
+	}
+	for name, c := range map[string]struct {
+		before, after policy.Limit
+		isBanned      bool
+	}{
+		"the same trial":        {version(policy.Shadow, 2), version(policy.Shadow, 2), true},
+		"another trial":         {version(policy.Shadow, 2), version(policy.Shadow, 1000), false},
+		"the trial, enforced":   {version(policy.Shadow, 2), version("", 1000), false},
+		"an enforced limit":     {version("", 2), version("", 1000), true},
+		"the trial of that one": {version("", 2), version(policy.Shadow, 1000), true},
+	} {
+		f, req := alone(t, c.before)
+		req.HTTP.Method = "GET"
+		var ans request.Answer
+		for range 3 {
+			f.Decide(req, &ans)
+		}
+		f.Engine.Driver().SetPolicy(f.Runner.now(), compile(t, c.after))
+		f.Decide(req, &ans)
+		if v := ans.Applied[0]; v.RetryAfter > limit.Hour != c.isBanned {
+			t.Errorf("%s: the client has to wait for %v", name, v.RetryAfter)
+		}
+	}
+}
+
+func TestADenialWithoutACostShowsInTheUsage(t *testing.T) {
+	f, req := alone(t, perHour(1))
+	var ans request.Answer
+	f.Decide(req, &ans)
+	req.Cost = 0
+	f.Decide(req, &ans)
+	var limited int64
+	for _, u := range f.Engine.Inspector().Report().Usage {
+		limited += u.Limited
+	}
+	if limited != 1 {
+		t.Errorf("%d tokens are limited, want 1", limited)
+	}
+}

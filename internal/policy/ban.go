@@ -2,10 +2,12 @@ package policy
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/limit/decide"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // minBan is the shortest ban.
@@ -21,6 +23,25 @@ func banOf(l *Limit) limit.Span {
 		return 0
 	}
 	return length
+}
+
+// banTrialOf returns Meter.banTrial. Only the meter of the limit's own rate needs it.
+func banTrialOf(p *Policy, l *Limit, variant uint16) uint8 {
+	if l.Mode != Shadow || l.Ban == "" || variant != 0 {
+		return 0
+	}
+	return uint8(1 + p.VersionOf(Shadow)%math.MaxUint8)
+}
+
+// BanRule returns the rule under which the bans of the meter's limit are recorded, or nil if it has none. The meter must be
+// that of the limit's own rate.
+func (m *Meter) BanRule() *record.Rule {
+	if m.Ban == 0 {
+		return nil
+	}
+	rule := record.NewBan(m.Limit, m.Ban, m.banTrial)
+	rule.HasCost = m.OwnCost
+	return rule
 }
 
 // checkBan reports errors in the ban of a limit.

@@ -285,7 +285,8 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Limit: LimitID(p, l), Variant: variant, Params: params,
 		Sharing: sharing, sharingUnset: l.Sharing == "", OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
-		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
+		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), banTrial: banTrialOf(p, l, variant),
+		Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
 		Waits: l.waits(), Shadow: shadow, ForAll: l.isForAll(),
 	})
 	if l.Wait != nil {

@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"maps"
 	"slices"
 
@@ -125,6 +123,8 @@ type Meter struct {
 
 	// Ban is how long a client is denied after it has used up its quota, or 0.
 	Ban limit.Span
+
+	banTrial uint8 // see record.NewBan
 
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
@@ -349,15 +349,6 @@ func quota(p *Policy, l *Limit, params *decide.Params) *request.Quota {
 		Requests: params.Requests(), Burst: params.Burst(), Per: params.Per(), Calendar: params.Calendar().String(),
 		Shadow: l.onlyCounts(), Trial: trialOf(p, l), InFlight: l.InFlight != nil, KeepAbandoned: keepAbandonedOf(l),
 	}
-}
-
-// trialOf returns request.Quota.Trial. It depends only on the name of the policy, because a request can outlast a snapshot.
-func trialOf(p *Policy, l *Limit) uint64 {
-	if l.Mode != Shadow {
-		return 0
-	}
-	sum := sha256.Sum256([]byte(p.String()))
-	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
 // exceptionQuota describes an override without a rate.

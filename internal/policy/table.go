@@ -143,6 +143,21 @@ func (l *CompiledLimit) ClientOfRow(rowKey string, in *expression.Input) (parts 
 	return parts, true
 }
 
+// ClientOfRowKey is ClientOfRow for the row with a key. It also returns false if there is no such row.
+func (l *CompiledLimit) ClientOfRowKey(rowKey string) (parts []string, ok bool) {
+	rows := l.Table.Rows.Load()
+	if rows == nil {
+		return nil, false
+	}
+	row, ok := rows.Find(rowKey)
+	if !ok {
+		return nil, false
+	}
+	var in expression.Input
+	in.SetRow(l.Table.Table, row)
+	return l.ClientOfRow(rowKey, &in)
+}
+
 // DaysFromRow returns the rates whose start day depends only on the row, by their Meter.Variant.
 func (l *CompiledLimit) DaysFromRow() map[uint16]*From {
 	all := map[uint16]*From{}

@@ -77,13 +77,19 @@ func (w wanted) matchesExactly(hash string) bool {
 // schemes are the usual words before a token in the header Authorization.
 var schemes = []string{"Bearer", "bearer", "Basic", "Token", "token", "ApiKey", "Api-Key", "Key"}
 
+// WithSchemes returns a token, and then the usual values of the header Authorization that have it.
+func WithSchemes(token string) []string {
+	forms := []string{token}
+	for _, scheme := range schemes {
+		forms = append(forms, scheme+" "+token)
+	}
+	return forms
+}
+
 // formsOf returns the keys that a limit may make of a value. A token has a scheme in its header, an enforcer decodes the parts
 // of a URL and drops a port, and an address is in networks.
 func formsOf(part string) []string {
-	forms := []string{part}
-	for _, scheme := range schemes {
-		forms = append(forms, scheme+" "+part)
-	}
+	forms := WithSchemes(part)
 	for _, unescape := range []func(string) (string, error){url.PathUnescape, url.QueryUnescape} {
 		if decoded, err := unescape(part); err == nil {
 			forms = append(forms, decoded)

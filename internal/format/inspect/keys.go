@@ -38,6 +38,9 @@ type Counter struct {
 	// BannedUntil is the end of the client's ban, if it has one.
 	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 
+	// Shadow means that the limit is in that mode, so neither a ban nor a used-up quota denies anything.
+	Shadow bool `json:"shadow,omitempty"`
+
 	// Rate is the client's quota. Remaining is how many tokens are left. ResetAfter is the time
 	// until the client's quota resets.
 	Rate       *Rate  `json:"rate,omitempty"`

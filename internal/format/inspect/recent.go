@@ -36,10 +36,11 @@ type RecentClient struct {
 	BannedUntil time.Time `json:"bannedUntil,omitzero"`
 	Blocked     bool      `json:"blocked,omitempty"` // by an override
 
-	// Shadow means that the limit denies nothing. WouldDeny then counts instead of Denied, and the other fields say what the
-	// limit would do.
-	Shadow    bool  `json:"shadow,omitempty"`
-	WouldDeny int64 `json:"wouldDeny,omitempty"`
+	// Shadow means that the limit denies nothing. WouldDeny and WouldBanUntil then replace Denied and BannedUntil, and the
+	// other fields say what the limit would do.
+	Shadow        bool      `json:"shadow,omitempty"`
+	WouldDeny     int64     `json:"wouldDeny,omitempty"`
+	WouldBanUntil time.Time `json:"wouldBanUntil,omitzero"`
 
 	Standing
 
@@ -124,6 +125,9 @@ func (c *RecentClient) add(other *RecentClient) {
 	if other.BannedUntil.After(c.BannedUntil) {
 		c.BannedUntil = other.BannedUntil
 	}
+	if other.WouldBanUntil.After(c.WouldBanUntil) {
+		c.WouldBanUntil = other.WouldBanUntil
+	}
 }
 
 // Of returns the part of r that is about some limits.
@@ -145,6 +149,9 @@ type Listing struct {
 
 	// MoreBans is the number of running bans whose clients are not in the Recent.
 	MoreBans int `json:"moreBans,omitempty"`
+
+	// ShutOut counts those bans, and all clients of the Recent that are shut out, listed or not.
+	ShutOut int `json:"shutOut,omitempty"`
 }
 
 // reason says why a client is listed.
@@ -181,6 +188,9 @@ func (r *Recent) List(n int) Listing {
 	for _, c := range r.Clients {
 		why := c.reason()
 		found[why]++
+		if c.IsShutOut() {
+			out.ShutOut++
+		}
 		switch {
 		case why == notListed:
 		case found[why] > n:
@@ -194,6 +204,7 @@ func (r *Recent) List(n int) Listing {
 		out.MoreBans += b.Count
 	}
 	out.MoreBans = max(0, out.MoreBans-found[isBanned])
+	out.ShutOut += out.MoreBans
 	return out
 }
 

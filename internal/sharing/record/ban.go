@@ -22,9 +22,10 @@ type Bans map[uint64]*Rule
 func BanID(id uint64) uint64 { return id ^ 0x62616e5f62616e5f }
 
 // NewBan returns the rule under which a limit's bans are recorded. It clamps a ban's length to [decide.MinPer, decide.MaxPer].
-func NewBan(id uint64, length limit.Span) *Rule {
+// trial is 0 for an enforced limit, and otherwise stands for the version of its trial. A trial's bans end with that version.
+func NewBan(id uint64, length limit.Span, trial uint8) *Rule {
 	p, _ := decide.TokenBucket(1, min(max(length, decide.MinPer), decide.MaxPer), 1)
-	return NewRule(BanID(id), 0, p, false)
+	return NewRule(BanID(id), uint16(trial), p, false)
 }
 
 // BansAtLastToken reports whether a ban begins when a client takes the last token of a rate. At a limit of one request, that
@@ -119,6 +120,9 @@ func (n *Node) banLeft(now limit.Instant, r *record, ban *Rule) limit.Span {
 
 // leftOfBan returns how much longer a ban lasts that began under one rule, now that its limit has another.
 func leftOfBan(now limit.Instant, state decide.State, began, ban *Rule) limit.Span {
+	if began.Variant != 0 && began.Variant != ban.Variant { // see NewBan
+		return 0
+	}
 	shortened := max(0, began.Params.Per()-ban.Params.Per())
 	return max(0, began.Params.IdleAt(state).Sub(now)-shortened)
 }

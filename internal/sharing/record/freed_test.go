@@ -14,7 +14,7 @@ type bannedTrio struct {
 
 func newBannedTrio(t *testing.T) bannedTrio {
 	c := bannedTrio{trio: newTrio(t, monthly(100))}
-	c.ban = NewBan(c.rule.Limit, 6*limit.Hour)
+	c.ban = NewBan(c.rule.Limit, 6*limit.Hour, 0)
 	for _, m := range c.members {
 		m.SetBans(Bans{c.rule.Limit: c.ban})
 	}
@@ -75,7 +75,7 @@ func TestABanOfANodeThatIsCutOffCountsUnlessTheClientWasFreed(t *testing.T) {
 	for name, freed := range map[string]bool{"freed": true, "not freed": false} {
 		t.Run(name, func(t *testing.T) {
 			c := newBannedTrio(t)
-			c.ban = NewBan(c.rule.Limit, 10*sec)
+			c.ban = NewBan(c.rule.Limit, 10*sec, 0)
 			for _, m := range c.members {
 				m.SetBans(nil)
 			}

@@ -34,7 +34,7 @@ func TestAHandOverSendsBansFirstAndAFloodedLimitLast(t *testing.T) {
 	c, old, added := newFloodedPair(t)
 	flooded := monthly(1000)
 	paid := NewRule(2, 0, flooded.Params, true)
-	ban := NewBan(3, hour)
+	ban := NewBan(3, hour, 0)
 	old.SetBans(Bans{3: ban})
 	old.fill(paid, 0, customers)
 	for i := range bans {

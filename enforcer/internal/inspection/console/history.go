@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 const (
@@ -33,6 +35,8 @@ type Reading struct {
 type Totals struct {
 	Admitted, Limited int64
 	WouldDeny         int64 // the part of Limited from mode Shadow; the Console sets it
+
+	Calls report.Calls
 }
 
 // recorder keeps the recent usage of one enforcer. It reads the counters that the metrics also use,

@@ -128,7 +128,7 @@ func visible(clients []inspect.RecentClient, d *policy.Document) []inspect.Recen
 
 // isUnknown reports whether nothing suggests that a typed value is a client of the limit.
 func isUnknown(c inspect.RecentClient) bool {
-	hasUsage := c.Used > 0 || c.Credits > 0 || !c.LastDenied.IsZero()
+	hasUsage := c.Used > 0 || c.Credits > 0 || !c.LastDenied.IsZero() || !c.WouldBanUntil.IsZero()
 	return c.IsTyped && !hasUsage && !c.IsShutOut() && !c.Unchecked
 }
 

@@ -73,6 +73,9 @@ type Usage struct {
 	// Trial is nil unless the limit is in mode Shadow.
 	Trial *Trial `json:"trial,omitempty"`
 
+	// Calls are those since Trial.Since. Add them up over the limits of the trial.
+	Calls report.Calls `json:"calls,omitzero"`
+
 	// HasCosts means that the limit has counted more tokens than its policy has had requests.
 	HasCosts bool `json:"hasCosts,omitempty"`
 
@@ -196,14 +199,15 @@ func (m *meter) measure(now *report.State, phases map[inspect.Name]phase) (usage
 		if u.Admitted == 0 && u.Limited == 0 && !u.HasTraffic && u.Shares == nil { // the owner of a capacity may get no requests itself
 			return
 		}
-		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited, NeverMatched: u.HasTraffic && !u.HasMatched()}
-		out.HasCosts = u.Admitted > calls[policyOf(name)] || u.Limited > calls[policyOf(name)]
 		p := phases[name]
-		inPhase := u.Since(report.Usage{Admitted: p.base.Admitted, Limited: p.base.Limited})
+		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: max(0, u.Limited-p.base.WouldDeny), NeverMatched: u.HasTraffic && !u.HasMatched()}
+		out.HasCosts = u.Admitted > calls[policyOf(name)] || u.Limited > calls[policyOf(name)]
+		inPhase := u.Since(report.Usage{Admitted: p.base.Admitted, Limited: p.base.Limited, Calls: &p.base.Calls})
 		if p.Version != "" {
 			out.Trial = &p.Trial
 			out.AdmittedTotal = inPhase.Admitted
 			out.LimitedTotal = inPhase.Limited
+			out.Calls = *cmp.Or(inPhase.Calls, &report.Calls{})
 		}
 		if elapsed > 0 {
 			went := u.Since(counted[name])

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
@@ -16,7 +14,7 @@ import (
 
 // Trial describes the totals of a limit in mode Shadow.
 type Trial struct {
-	Version string    `json:"version"` // differs for other numbers
+	Version string    `json:"version"` // differs if any limit of the trial has other numbers
 	Since   time.Time `json:"since"`
 
 	// Partial means that the totals lack the part of an enforcer. Only Figures have it.
@@ -36,27 +34,23 @@ type phase struct {
 	base  Totals // at its beginning
 }
 
-// versionOf returns Trial.Version. It ignores the fields that change no decision.
-func versionOf(p *policy.Policy, l policy.Limit) string {
-	l.KeyVisibility = ""
-	l.OnDeny = nil
-	l.NotifyAt = nil
-	l.Formerly = nil
-	decisive := []any{l}
-	if l.Cost != "" {
-		decisive = append(decisive, p.Prices)
-	}
-	text, _ := json.Marshal(decisive) // it is a part of a document
-	return fmt.Sprintf("%.8x", sha256.Sum256(text))
-}
-
 // follow begins and ends the trials for a new document, and returns their names. It calls read only if there are any.
 func (t *trials) follow(d *policy.Document, read func() Reading) (changed map[inspect.Name]bool) {
+	type trial struct {
+		policy *policy.Policy
+		mode   string // paused limits keep theirs
+	}
+	versions := map[trial]string{}
 	next := map[uint64]*phase{}
 	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
-		if d.ModeOf(l) == policy.Shadow {
-			next[policy.LimitID(p, l)] = &phase{Trial: Trial{Version: versionOf(p, *l), Since: time.Now().UTC()}, name: name}
+		if d.ModeOf(l) != policy.Shadow {
+			return
 		}
+		its := trial{p, l.Mode}
+		if versions[its] == "" {
+			versions[its] = fmt.Sprintf("%016x", p.VersionOf(l.Mode))
+		}
+		next[policy.LimitID(p, l)] = &phase{Trial: Trial{Version: versions[its], Since: time.Now().UTC()}, name: name}
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -130,6 +124,8 @@ func (u *Usage) addTrial(o *Usage) {
 		return
 	}
 	u.addTotals(o)
+	u.Calls.Admitted += o.Calls.Admitted
+	u.Calls.Limited += o.Calls.Limited
 	if o.Trial.Since.Before(u.Trial.Since) {
 		u.Trial.Since = o.Trial.Since
 	}

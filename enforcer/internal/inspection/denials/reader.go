@@ -157,9 +157,7 @@ func (r *reader) limitOf(name denial.Name) *known {
 	m := &r.snapshot.Meters[l.Meter]
 	k := &known{CompiledLimit: l, waits: m.Waits}
 	k.computed = slices.ContainsFunc(l.Key, func(key *expression.String) bool { return denial.IsComputed(key.Source()) })
-	if m.Ban > 0 {
-		k.ban = record.NewBan(l.ID, m.Ban)
-	}
+	k.ban = m.BanRule()
 	r.limits[name] = k
 	return k
 }

@@ -79,7 +79,10 @@ func (ro *Roster) describe(now limit.Instant, m *member) (c inspect.RecentClient
 	if account, ok := ro.engine.AccountOf(name, m.key); ok {
 		c.Handle = account.Handle(m.key)
 		c.Blocked = account.Blocked()
-		if left := ro.engine.BanLeft(now, &account); left > 0 && !l.OnlyCounts() {
+		switch left := ro.engine.BanLeft(now, &account); {
+		case left > 0 && l.Shadow():
+			c.WouldBanUntil = now.Add(left).Time().UTC()
+		case left > 0 && !l.OnlyCounts():
 			c.BannedUntil = now.Add(left).Time().UTC()
 		}
 	}

@@ -6,14 +6,11 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/limit"
-	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
-	"github.com/sluice-dev/sluice/internal/policy/match"
-	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // This file finds the clients that an operator searches for. A part of a name or a hash finds only members of the Roster. The
-// client's own value also finds its records, which outlast restarts and floods.
+// client's own value also finds its records, which outlast restarts and floods; see roster_typed.go.
 
 // query is the text of a search.
 type query struct {
@@ -60,23 +57,6 @@ func (q *query) finds(m *member, isPlain bool) bool {
 	return !slices.ContainsFunc(q.words, func(w word) bool { return !w.finds(m, isPlain) })
 }
 
-// keysFor returns the keys of a limit that the query may have: its whole text, its words, or those that do not name the limit.
-func (q *query) keysFor(name inspect.Name, parts int) (keys [][]string) {
-	var all, others []string
-	for _, w := range q.words {
-		all = append(all, w.typed)
-		if !w.isIn(name.String()) {
-			others = append(others, w.typed)
-		}
-	}
-	for _, key := range [][]string{{q.text}, all, others} {
-		if len(key) == parts && !slices.ContainsFunc(keys, func(known []string) bool { return slices.Equal(known, key) }) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
-}
-
 // Find returns at most n clients for the text of a search. Check their Standing before you show them: a client that IsTyped may
 // have no usage at all.
 func (ro *Roster) Find(text string, n int) *inspect.Recent {
@@ -89,16 +69,15 @@ func (ro *Roster) Find(text string, n int) *inspect.Recent {
 	}
 	isPlain := map[inspect.Name]bool{}
 	isTyped := map[memberID]bool{}
-	seed := ro.engine.Seed().Value
 	for l := range s.Limits {
 		name := inspect.Name(nameOf(l.Quota))
 		isPlain[name] = l.PlainKey
-		for _, typed := range q.keysFor(name, len(l.Key)) {
-			key := l.Spell(typed)
+		for _, typed := range q.clientsOf(l) {
+			key := typed.key
 			id := memberID{name, hashKey(ro.seed, key)}
 			m, isMember := ro.memberOf(id)
 			switch {
-			case isTyped[id], !isMember && !ro.mayHaveUsage(now, s, l, key, seed):
+			case isTyped[id], !isMember && !ro.mayHaveUsage(now, s, l, typed):
 				continue
 			case len(found.Clients) == n:
 				found.IsCut = true
@@ -130,14 +109,4 @@ func (ro *Roster) memberOf(id memberID) (_ member, ok bool) {
 		return *m, true
 	}
 	return member{}, false
-}
-
-// mayHaveUsage reports whether this enforcer has a record, a ban or a block of a client. A client with credits needs none of them.
-func (ro *Roster) mayHaveUsage(now limit.Instant, s *policy.Snapshot, l *policy.CompiledLimit, key []string, seed match.Seed) bool {
-	counter := match.Hash(seed, l.ID, key)
-	exception, _ := l.Override(key)
-	if ban := s.Meters[l.Meter].Ban; ban > 0 && ro.engine.Records().Banned(now, counter, record.NewBan(l.ID, ban)) > 0 {
-		return true
-	}
-	return exception.Deny || l.Credits != nil || ro.engine.Records().HasEntries(counter)
 }

@@ -86,7 +86,7 @@ func (e *Reporter) reading() console.Reading {
 	r := e.report()
 	totals := make(map[uint64]console.Totals, len(r.Usage))
 	for id, u := range r.Usage {
-		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited}
+		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited, Calls: report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls}}
 	}
 	return console.Reading{Totals: totals, Peers: e.consolePeers(r.Peers)}
 }

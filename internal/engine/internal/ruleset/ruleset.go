@@ -102,8 +102,7 @@ func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
 			if rules.Bans == nil {
 				rules.Bans = record.Bans{}
 			}
-			rules.Bans[m.Limit] = record.NewBan(m.Limit, m.Ban)
-			rules.Bans[m.Limit].HasCost = m.OwnCost
+			rules.Bans[m.Limit] = m.BanRule()
 		}
 	}
 	slices.SortFunc(rules.byID, func(a, b int32) int { return rules.compare(a, meterID{s.Meters[b].Limit, s.Meters[b].Variant}) })

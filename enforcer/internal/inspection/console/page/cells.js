@@ -16,6 +16,8 @@ const count = (n, one) => `${n.toLocaleString("en")} ${one}${n === 1 ? "" : "s"}
 const limitName = (l) => `${l.namespace}/${l.policy}`;
 const limitID = (l) => `${limitName(l)}/${l.limit}`;
 
+const answering = (f) => f.enforcers.filter((e) => e.answers).length;
+
 const clock = (time) => new Date(time).toLocaleTimeString("en-GB", { timeStyle: "long" });
 const dateAndClock = (time) => `${new Date(time).toLocaleDateString("en-GB", { dateStyle: "medium" })}, ${clock(time)}`;
 

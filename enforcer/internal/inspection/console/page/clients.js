@@ -14,7 +14,7 @@ function keyCell(c) {
 // clientCells returns the cells with the key and the limit of a client.
 function clientCells(c) {
   const key = c.key?.length ? keyCell(c) : text(c.key ? "all clients" : "not in the sample", "quiet");
-  if (c.typed && !c.plainKey) key.parts.push({ text: "has the value that you typed", kind: "sub" });
+  if (c.typed && !c.plainKey) key.parts.push({ text: "found by the value that you typed", kind: "sub" });
   return [key, { parts: [{ text: c.limit }, ...shadowTag(c.shadow), { text: limitName(c), kind: "sub" }] }];
 }
 
@@ -28,10 +28,11 @@ function unitOfClient(c) {
 
 // stateOfClient returns the cell that says until when a client is shut out, or else when it was last denied.
 function stateOfClient(c) {
-  const usedUp = c.usedUpUntil ? `quota used up until ${dateAndClock(c.usedUpUntil)}` : "credits used up";
+  const usedUp = c.usedUpUntil ? `quota used up until ${dateAndClock(c.usedUpUntil)}` : "no quota and no credits left";
   const reasons = [
     c.blocked && "blocked by an override",
     c.bannedUntil && `banned until ${dateAndClock(c.bannedUntil)}`,
+    c.wouldBanUntil && `if enforced: banned until ${dateAndClock(c.wouldBanUntil)}`,
     c.usedUp && (c.shadow ? `if enforced: ${usedUp}` : usedUp),
   ].filter(Boolean);
   const last = c.lastDenied ? `${c.shadow ? "would have been denied" : "last denied"} at ${clock(c.lastDenied)}` : "not denied lately";
@@ -46,22 +47,24 @@ function stateOfClient(c) {
   ] };
 }
 
-function denialsOfClient(c) {
+function denialsOfClient(c, isPartial) {
   const denials = c.shadow ? c.wouldDeny ?? 0 : c.denied;
   return { kind: "number", parts: [
-    { text: `${latest.denialsPartial ? "at least " : ""}${plain(denials)}` },
-    { text: c.shadow ? "requests, if enforced" : "requests", kind: "sub" },
+    { text: `${isPartial ? "at least " : ""}${plain(denials)}` },
+    { text: `${denials === 1 ? "request" : "requests"}${c.shadow ? ", if enforced" : ""}`, kind: "sub" },
   ] };
 }
 
-const fillDenials = (id, clients) => fill(id, clients, clientID, (c) => [...clientCells(c), denialsOfClient(c), stateOfClient(c)]);
+function fillDenials(id, clients, lacksEnforcer) {
+  fill(id, clients, clientID, (c) => [...clientCells(c), denialsOfClient(c, latest.denialsPartial || lacksEnforcer), stateOfClient(c)]);
+}
 
 // gapsOfDenials says what the counts and the names of denied clients lack.
 function gapsOfDenials(f) {
   const isYoung = Date.parse(f.history.end) - Date.parse(f.started) < 5 * 60_000;
   return [
     isYoung && `The enforcers have counted only since ${clock(f.started)}.`,
-    f.denialsPartial && (f.enforcers.filter((e) => e.answers).length < f.planned
+    f.denialsPartial && (answering(f) < f.planned
       ? "The counts lack the part of an enforcer that does not answer."
       : `The counts lack the part of ${f.lost.node}, which stopped or restarted by ${clock(f.lost.at)}.`),
   ];
@@ -71,19 +74,19 @@ const sentences = (all) => all.filter(Boolean).join(" ");
 const cutList = "This list is cut. The search finds the others, and kubectl sluice top -A -o json lists all that the enforcers remember.";
 
 function showDenied(f) {
-  const { clients = [], cut, moreBans } = f.denied ?? {};
+  const { clients = [], cut, shutOut = 0 } = f.denied ?? {};
   const denied = clients.filter((c) => !c.shadow);
+  const unlisted = shutOut - denied.filter(isShutOut).length;
   fillDenials("denied", denied);
   say("denied-more", sentences([
     cut && cutList,
-    moreBans && `${count(moreBans, "more ban")} not shown.`,
+    unlisted > 0 && `The list lacks at least ${count(unlisted, "client")} that ${unlisted === 1 ? "is" : "are"} shut out.`,
     ...gapsOfDenials(f),
     "An enforcer forgets names when it restarts, or in a flood. To find any client that is shut out, search for its own value.",
   ]));
   $("denied-note").hidden = denied.length === 0;
   $("denied-section").hidden = !f.denied || isSearching();
 
-  const shutOut = denied.filter(isShutOut).length + (moreBans ?? 0);
   say("shut-out", shutOut ? `At least ${count(shutOut, "client")} ${shutOut === 1 ? "is" : "are"} banned, blocked or out of quota.` : "");
 
   const tried = isSearching() ? [] : clients.filter((c) => c.shadow);
@@ -95,7 +98,7 @@ function showDenied(f) {
 function showFound(f) {
   const found = f.searched === $("filter").value ? f.found : undefined;
   const clients = found?.clients ?? [];
-  fillDenials("found", clients);
+  fillDenials("found", clients, found?.lacks);
   const hasLimit = f.limits.some(limitMatches);
   $("found-none").textContent = !found ? "Searching…" : hasLimit ? "No client was found." : "No limit and no client was found.";
   say("found-more", sentences([

@@ -52,9 +52,8 @@ function showProblems(f) {
 }
 
 function showSummary(f) {
-  const answering = f.enforcers.filter((e) => e.answers).length;
   say("summary", [
-    f.planned === 1 ? `Figures of one enforcer, ${f.node}` : `Figures of ${answering === f.planned ? "all " : `${answering} of `}${f.planned} enforcers`,
+    f.planned === 1 ? `Figures of one enforcer, ${f.node}` : `Figures of ${answering(f) === f.planned ? "all " : `${answering(f)} of `}${f.planned} enforcers`,
     f.policies === 0 ? "no policy" : f.policies === 1 ? "1 policy" : `${f.policies.toLocaleString("en")} policies`,
   ].join(" · "));
 }
@@ -84,6 +83,7 @@ async function ask(signal) {
   const response = await fetch("v1/figures", { signal: AbortSignal.any([signal, AbortSignal.timeout(timeout)]), cache: "no-store", headers });
   if (response.status === 401) return { problem: "This pool is protected. To open its console, run: kubectl sluice console", isFinal: true };
   const answer = await response.json();
+  if (response.ok && !answer.planned) return { problem: "An enforcer of an older release answers now. Reload the page." };
   return response.ok ? { figures: { ...answer, searched } } : { problem: `No figures: ${answer.detail ?? answer.message}.` };
 }
 

@@ -117,6 +117,14 @@ function denyingLimits(f) {
   return denying.sort((a, b) => lastSteps(b) - lastSteps(a) || limitID(a).localeCompare(limitID(b)));
 }
 
+// gapOfLastMinute says which denials of the last minute the page cannot know, or returns "".
+function gapOfLastMinute(f) {
+  const isRecent = (time) => Date.parse(f.history.end) - Date.parse(time) < 60_000;
+  if (answering(f) < f.planned) return "This lacks the denials of an enforcer that does not answer.";
+  if (f.lost && isRecent(f.lost.at)) return `This lacks earlier denials of ${f.lost.node}, which has stopped or restarted.`;
+  return isRecent(f.started) ? `The enforcers have counted only since ${clock(f.started)}.` : "";
+}
+
 // showDenying names the limits that deny. Each name is a link that searches for it.
 function showDenying(f) {
   const most = 4;
@@ -128,6 +136,7 @@ function showDenying(f) {
     ...denying.slice(0, most).flatMap((id, i) => i ? [", ", link(id)] : [link(id)]),
     denying.length > most ? ` and ${count(denying.length - most, "more limit")}` : "",
   ]);
+  say("denying-gap", gapOfLastMinute(f));
 }
 
 function showLimits(f) {
@@ -143,12 +152,23 @@ function showLimits(f) {
   $("limits-section").hidden = isSearching() && shown.length === 0;
 }
 
+// requestsOfTrial returns the requests of a limit in mode Shadow. Tokens would mislead, because the cost of a denied request may be
+// unknown. So a limit that counts tokens has the requests of its whole trial.
+function requestsOfTrial(l) {
+  if (l.unit === "requests") return l;
+  const trial = latest.limits.filter((other) => other.trial?.version === l.trial?.version && limitName(other) === limitName(l));
+  const sum = (outcome) => trial.reduce((n, other) => n + (other.calls?.[outcome] ?? 0), 0);
+  return { admitted: sum("admitted"), limited: sum("limited"), isOfSeveral: trial.length > 1 };
+}
+
 // totalOfTrial returns the cell with what a trial would have denied.
 function totalOfTrial(l) {
-  const total = l.admitted + l.limited;
-  const share = (100 * l.limited / total).toLocaleString("en", { maximumFractionDigits: 1 });
+  const { admitted, limited, isOfSeveral } = requestsOfTrial(l);
+  const total = admitted + limited;
+  const share = (100 * limited / total).toLocaleString("en", { maximumFractionDigits: 1 });
+  const figure = `${plain(limited)} of ${count(total, "request")} (${share} %)${isOfSeveral ? ", by all limits of its trial" : ""}`;
   const parts = total
-    ? [{ part: l.limited / total, full: true }, { text: `${plain(l.limited)} of ${plain(total)} ${l.unit} (${share} %)`, kind: "sub" }]
+    ? [{ part: limited / total, full: true }, { text: figure, kind: "sub" }]
     : [{ text: l.neverMatched ? "never matched" : "no requests yet", kind: "quiet" }];
   if (l.trial) parts.push({ text: `since ${dateAndClock(l.trial.since)}`, kind: "sub" });
   if (l.trial?.partial) parts.push({ text: "without the part of an enforcer", kind: "sub hot" });
