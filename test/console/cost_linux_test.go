@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -110,7 +111,7 @@ func cpuOf(t *testing.T, pool program.Pool) float64 {
 // cpuOfLoad gives both pools 1,000 calls a second, and returns the CPU time of each. A page may show the first one meanwhile.
 func cpuOfLoad(t *testing.T, watched, other program.Pool, hasPage bool) (ofWatched, ofOther float64) {
 	t.Helper()
-	const callers, pause, length = 10, 10 * time.Millisecond, 20 * time.Second
+	const callers, pause, length = 10, 10 * time.Millisecond, 32 * time.Second
 	ofWatched = -cpuOf(t, watched)
 	ofOther = -cpuOf(t, other)
 	end := time.Now().Add(length)
@@ -156,11 +157,12 @@ func TestWhatAnOpenConsoleCosts(t *testing.T) {
 	}
 	filling.Wait()
 
-	// The two pools differ a little, so one run has no page. That is the first, because enforcers go on sampling after a page has closed.
-	idleA, idleB := cpuOfLoad(t, pools[0], pools[1], false)
-	watched, other := cpuOfLoad(t, pools[0], pools[1], true)
-	ratio := watched / other / (idleA / idleB)
-	t.Logf("CPU without a page: %.2f and %.2f s; with a page for the first pool: %.2f and %.2f s; ratio %.3f", idleA, idleB, watched, other, ratio)
+	// The two pools differ a little, so each has the page once. Between these runs, the first one has time to stop sampling.
+	watchedA, otherB := cpuOfLoad(t, pools[0], pools[1], true)
+	cpuOfLoad(t, pools[0], pools[1], false)
+	watchedB, otherA := cpuOfLoad(t, pools[1], pools[0], true)
+	ratio := math.Sqrt(watchedA / otherB * watchedB / otherA)
+	t.Logf("CPU with and without a page: %.2f and %.2f s, then %.2f and %.2f s; ratio %.3f", watchedA, otherB, watchedB, otherA, ratio)
 	if ratio > 1.05 {
 		t.Errorf("an open console takes %.1f %% more CPU, want at most 5 %%", 100*(ratio-1))
 	}
