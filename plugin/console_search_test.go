@@ -168,6 +168,7 @@ spec:
   table: {name: customers, key: "jwt['sub']"}
   limits:
   - {name: monthly, key: ["row['org']"], keyVisibility: Plain, algorithm: FixedWindow, rate: {requests: 9, per: Month, from: {requests: "int(row['quota'])"}}}
+  - {name: pair, key: ["row['org']", "'x' + string(size(request.path) * 0)"], algorithm: FixedWindow, rate: {requests: 5, per: Day}}
   - {name: closed, when: ["request.path == '/old'"], key: [request.host], rate: {requests: 1, per: 1s}, overrides: [{key: ["*"], deny: true}]}
   - {name: token, key: ["'Bearer ' + jwt['sub'] + ('authorization' in request.headers ? '!' : '')"], algorithm: FixedWindow, rate: {requests: 5, per: Day}}
 `
@@ -181,6 +182,7 @@ spec:
 		for text, want := range map[string]string{
 			"alice":             "monthly[Acme Corp] token[]",
 			"Acme Corp monthly": "monthly[Acme Corp]",
+			"alice x0":          "pair[]",
 			"suspended":         "monthly[suspended] is shut out",
 			"frank":             "monthly[suspended] is shut out",
 			"nobody":            "",

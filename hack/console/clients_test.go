@@ -53,6 +53,7 @@ func TestThePageHidesNoGap(t *testing.T) {
 	o.sees("#figures", "No enforcer remembers") // so these are the figures of the new process
 	o.sees("#summary", "Figures of 2 of 3 enforcers")
 	o.sees("#problems", "The figures lack")
+	o.sees("#overview", "This lacks the denials of an enforcer that does not answer.")
 }
 
 func TestEachRateNamesItsUnit(t *testing.T) {

@@ -66,3 +66,12 @@ func TestATrialIsFoundAndMarked(t *testing.T) {
 	o.lacks("#figures", "generous", "second-trial", "No limit")
 	o.isClean()
 }
+
+func TestATrialOfABudgetCountsRequestsAndShowsItsBans(t *testing.T) {
+	suite.Only(t, suite.Console)
+	o := newOperator(t, 1, hourly("80", "mode: Shadow, cost: '40', ban: 1h"))
+	o.send("api", "acme", 5)
+	o.sees("#trials", "3 of 5 requests (60 %)")
+	o.matches("#would-deny", `acme(?s:.*)if enforced: banned until .*`+zone)
+	o.lacks("#overview", "banned")
+}

@@ -129,22 +129,32 @@ func (s *Snapshot) TableReads() map[table.Name]table.Reads {
 // ClientOfRow returns the values of the limit's key for the requests that have a row, which must be set in the input. It returns
 // false if the row does not tell them.
 func (l *CompiledLimit) ClientOfRow(rowKey string, in *expression.Input) (parts []string, ok bool) {
-	for _, key := range l.Key {
-		if key.Source() == l.Table.Key.Source() {
-			parts = append(parts, rowKey)
-			continue
-		}
-		if key.ReadsRequest() {
-			return nil, false
-		}
-		part, _ := key.Eval(in) // a request would get "" too
-		parts = append(parts, part)
-	}
-	return parts, true
+	return l.clientOfRow(rowKey, in, nil)
 }
 
-// ClientOfRowKey is ClientOfRow for the row with a key. It also returns false if there is no such row.
-func (l *CompiledLimit) ClientOfRowKey(rowKey string) (parts []string, ok bool) {
+// clientOfRow also takes a typed value for each part that the row does not tell.
+func (l *CompiledLimit) clientOfRow(rowKey string, in *expression.Input, typed []string) (parts []string, ok bool) {
+	for _, key := range l.Key {
+		var part string
+		switch {
+		case key.Source() == l.Table.Key.Source():
+			part = rowKey
+		case !key.ReadsRequest():
+			part, _ = key.Eval(in) // a request would get "" too
+		case len(typed) == 0:
+			return nil, false
+		default:
+			part, _ = key.Spell(typed[0])
+			typed = typed[1:]
+		}
+		parts = append(parts, part)
+	}
+	return parts, len(typed) == 0
+}
+
+// ClientOfRowKey is ClientOfRow for the row with a key. typed has a value for each part that the row does not tell. It returns
+// false if their number is wrong, or if there is no such row.
+func (l *CompiledLimit) ClientOfRowKey(rowKey string, typed []string) (parts []string, ok bool) {
 	rows := l.Table.Rows.Load()
 	if rows == nil {
 		return nil, false
@@ -155,7 +165,7 @@ func (l *CompiledLimit) ClientOfRowKey(rowKey string) (parts []string, ok bool) 
 	}
 	var in expression.Input
 	in.SetRow(l.Table.Table, row)
-	return l.ClientOfRow(rowKey, &in)
+	return l.clientOfRow(rowKey, &in, typed)
 }
 
 // DaysFromRow returns the rates whose start day depends only on the row, by their Meter.Variant.

@@ -60,13 +60,15 @@ func (q *query) clientsOf(l *policy.CompiledLimit) (all []typedClient) {
 			all = append(all, typedClient{key, i > 0})
 		}
 	}
-	if l.Table == nil || len(l.Key) == 0 {
+	if l.Table == nil {
 		return all
 	}
-	for _, values := range q.valuesFor(l, 1) {
-		for _, rowKey := range formsOf(l.Table.Key, values[0]) {
-			if key, ok := l.ClientOfRowKey(rowKey); ok {
-				all = append(all, typedClient{key: key})
+	for others := range len(l.Key) { // the parts that the row does not tell
+		for _, values := range q.valuesFor(l, 1+others) {
+			for _, rowKey := range formsOf(l.Table.Key, values[0]) {
+				if key, ok := l.ClientOfRowKey(rowKey, values[1:]); ok {
+					all = append(all, typedClient{key: key})
+				}
 			}
 		}
 	}

@@ -123,7 +123,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
 	if l := i.Engine.Snapshot().Limit(client.Name); l != nil {
 		out.ByRequest = l.DependsOnRequest()
-		out.Shadow = l.Shadow()
+		out.Shadow = l.Quota.Trial != 0
 		for _, part := range l.Key {
 			out.KeyFrom = append(out.KeyFrom, part.Source())
 		}
