@@ -20,7 +20,8 @@ def policies(header: str, *names: str) -> str:
 
 class Cookbook(Case):
     def test_each_model_has_its_price(self) -> None:
-        for model, price in ("gpt-5-mini-2025-08-07", 125), ("claude-sonnet-4-5", 1050), ("gpt-5-mini-pro", 45_000):
+        prices = {"gpt-5-mini-2025-08-07": 125, "claude-sonnet-4-5": 1050, "gpt-5-mini-pro": 45_000}
+        for model, price in prices.items():
             with self.subTest(model):
                 c = self.client()
                 c.chat(100, model)
