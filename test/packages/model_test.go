@@ -67,7 +67,7 @@ import("./model.js").then(({ ask }) => Array.from({ length: 8 }, async () => { f
 func shareModel(t *testing.T, p project) {
 	p.run(t, pip, "install", "--no-compile", "openai==3.76.1")
 	p.run(t, "npm", "install", "--no-audit", "--ignore-scripts", "openai@6.49.0")
-	p.compile(t, "model.ts")
+	p.compile(t, "--types node model.ts") // for its console
 	t.Run("a prompt above the burst", func(t *testing.T) {
 		env := []string{"SLUICE_URL=" + startPoolWith(t, p.tokenPolicy(t)).url, "OPENAI_BASE_URL=" + serve(t, model(func() {})), "OPENAI_API_KEY=test", "NO_PROXY=127.0.0.1"}
 		p.start(t, env, python, "-c", `import model; print(model.ask("word " * 30000))`).prints("hello", "hello")
