@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/report"
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/pool"
 )
 
 // This file has the hand-over of the counts when an enforcer stops. Package lifecycle has its rules.
@@ -102,6 +104,8 @@ func (h *handOver) finish(ctx context.Context) {
 	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
 	var reason string
 	switch {
+	case !state.OthersServe && h.e.missesEnforcer(): // with nobody to send to, the protocols report that they are done
+		reason = "no other enforcer can be reached: check their CPU, and the network"
 	case state.Done:
 		return
 	case ctx.Err() != nil:
@@ -114,6 +118,11 @@ func (h *handOver) finish(ctx context.Context) {
 		reason = "another enforcer has stopped taking them: check its CPU, and the network"
 	}
 	h.e.opts.Log.Warn("the hand-over is cut off, so the other enforcers may lack some counts", "reason", reason)
+}
+
+// missesEnforcer reports whether a member of the pool that is not a guest is unreachable.
+func (e *Enforcer) missesEnforcer() bool {
+	return slices.ContainsFunc(e.engine.Driver().Members().Peers, func(m pool.Member) bool { return !m.Guest && !m.Reachable })
 }
 
 // watchCutOffs logs each stopping peer that has vanished in the middle of its hand-over, until ctx ends. A peer that is killed
