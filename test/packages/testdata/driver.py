@@ -96,8 +96,12 @@ if sys.argv[1] == "asyncio":
     asyncio.run(run_async())
 else:
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell may have disabled it
+    # If a signal arrives just before a blocking read, Python handles it only when that read is interrupted.
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
     try:
         run_blocking()
     except KeyboardInterrupt:
         print("cancelled")
-        signal.pause()
+        while True:  # an exit would close the connection too
+            signal.pause()
