@@ -86,14 +86,16 @@ func (w *Writer) AddRecords(records [][]byte) error {
 
 // writeBlocks writes pieces of rows, and ends a block only between two of them.
 func (w *Writer) writeBlocks(pieces [][]byte) error {
-	var block []byte
-	for i, piece := range pieces {
-		block = append(block, piece...)
-		if len(block) >= blockSize || i == len(pieces)-1 {
-			_ = w.write(binary.BigEndian.AppendUint32(nil, uint32(len(block))))
-			_ = w.write(block)
-			block = block[:0]
+	for len(pieces) > 0 {
+		count, size := 0, 0
+		for ; count < len(pieces) && size < blockSize; count++ {
+			size += len(pieces[count])
 		}
+		_ = w.write(binary.BigEndian.AppendUint32(nil, uint32(size)))
+		for _, piece := range pieces[:count] {
+			_ = w.write(piece)
+		}
+		pieces = pieces[count:]
 	}
 	return w.write(nil)
 }

@@ -10,6 +10,14 @@ import (
 
 // This file merges the records of a node into a copy that has little room, and that several nodes write.
 
+// Lists that grow step by step leave several times their size as garbage, whose collection costs as much as a fold. These sizes
+// avoid that. They are in bytes.
+const (
+	smallRecord = 64 // encoded; few records are smaller
+	rowsChunk   = 64 << 10
+	largeRecord = 1 << 10 // encoded; few records are larger
+)
+
 // Folded is one record of such a copy.
 type Folded struct {
 	Key   limit.Key
@@ -22,7 +30,7 @@ type Folded struct {
 func (n *Node) Fold(now limit.Instant, stored []byte, first, end int) ([]Folded, error) {
 	own := n.encodeShards(first, end)
 	rules := n.own.Load()
-	all := make([]Folded, 0, len(own))
+	all := make([]Folded, 0, max(len(own), len(stored)/smallRecord))
 	var d decoder
 	var malformed error
 	add := func(r Folded, rs entries, ownRows []byte) {
@@ -66,7 +74,11 @@ func (n *Node) encodeShards(first, end int) (all []Folded) {
 	for part := first; part < end; part++ {
 		sh := &n.shards[part]
 		sh.mu.Lock()
+		all = slices.Grow(all, len(sh.slots)*(end-part)) // shards have about the same size
 		for i := range sh.slots {
+			if cap(b)-len(b) < largeRecord {
+				b = make([]byte, 0, rowsChunk)
+			}
 			r := sh.peek(i)
 			start := len(b)
 			b = appendGroups(b, r.key, r.entries, nil)
