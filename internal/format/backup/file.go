@@ -87,7 +87,7 @@ func (w *Writer) AddRecords(records [][]byte) error {
 // writeBlocks writes pieces of rows, and ends a block only between two of them.
 func (w *Writer) writeBlocks(pieces [][]byte) error {
 	for len(pieces) > 0 {
-		count, size := 0, 0
+		var count, size int
 		for ; count < len(pieces) && size < blockSize; count++ {
 			size += len(pieces[count])
 		}
