@@ -105,3 +105,5 @@ else:
         print("cancelled")
         while True:  # an exit would close the connection too
             signal.pause()
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)  # an exiting Python has no handler for it
