@@ -193,38 +193,66 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 		from = max(from, c.visits[c.next].at)
 	}
 	seconds := max(now.Sub(from), limit.Second).Duration().Seconds()
-	type sum struct {
-		Busy
-		id string
+	sums := highest(c.sumsSince(from), most)
+	out := make([]Busy, len(sums))
+	for i, s := range sums {
+		out[i] = Busy{
+			Client: s.latest.client, PerSecond: float64(s.requests) / seconds, Denied: float64(s.denied) / seconds,
+			Latest: s.latest.chosen, plain: s.plain, shown: s.latest.shown,
+		}
 	}
-	byID := make(map[string]*sum, len(c.visits))
-	var sums []*sum
+	return out
+}
+
+// sum adds up the visits of one client. It is small, because most clients of a large pool have a single visit.
+type sum struct {
+	latest           *visit
+	requests, denied int64
+	plain            bool
+}
+
+// sumsSince returns a sum for each client. The caller holds the lock.
+func (c *Clients) sumsSince(from limit.Instant) []sum {
+	sums := make([]sum, 0, len(c.visits))
+	places := make(map[string]int, len(c.visits))
 	for i := range c.visits {
 		v := &c.visits[(c.next+i)%len(c.visits)] // oldest first
 		if v.at < from {
 			continue
 		}
-		s := byID[v.id]
-		if s == nil {
-			s = &sum{Busy{Client: v.client, shown: v.shown}, v.id}
-			byID[v.id] = s
-			sums = append(sums, s)
+		place, isKnown := places[v.id]
+		if !isKnown {
+			place = len(sums)
+			places[v.id] = place
+			sums = append(sums, sum{})
 		}
-		s.PerSecond += float64(v.weight)
-		s.Latest = v.chosen
+		s := &sums[place]
+		s.latest = v
+		s.requests += v.weight
 		s.plain = s.plain || v.plain
 		if v.denied {
-			s.Denied += float64(v.weight)
+			s.denied += v.weight
 		}
 	}
-	slices.SortFunc(sums, func(a, b *sum) int { return cmp.Or(cmp.Compare(b.PerSecond, a.PerSecond), strings.Compare(a.id, b.id)) })
-	out := make([]Busy, 0, min(most, len(sums)))
-	for _, s := range sums[:cap(out)] {
-		s.PerSecond /= seconds
-		s.Denied /= seconds
-		out = append(out, s.Busy)
+	return sums
+}
+
+// highest returns the n sums with the most requests, in that order. It does not sort the others.
+func highest(sums []sum, n int) (best []sum) {
+	order := func(a, b sum) int {
+		if a.requests != b.requests {
+			return cmp.Compare(b.requests, a.requests)
+		}
+		return strings.Compare(a.latest.id, b.latest.id)
 	}
-	return out
+	for _, s := range sums {
+		if len(best) == n && (n == 0 || order(s, best[n-1]) > 0) {
+			continue
+		}
+		place, _ := slices.BinarySearchFunc(best, s, order)
+		best = slices.Insert(best[:min(len(best), n-1)], place, s)
+	}
+	return best
 }
 
 // PlainKey returns the key as text, or nil if it may be a secret. The limit must have keyVisibility:
