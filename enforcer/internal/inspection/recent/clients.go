@@ -25,17 +25,17 @@ const (
 	// sampleEvery is the average time between two sampled requests, and sampleBurst how many may
 	// follow each other at once. Fewer requests than that are all counted. A sampled request
 	// takes a few microseconds for each limit that applies to it.
-	sampleEvery = 10 * limit.Millisecond
+	sampleEvery = 20 * limit.Millisecond
 	sampleBurst = 100
 
 	// maxVisits is the number of visits in memory. A request has one for each limit.
-	maxVisits = 4096
+	maxVisits = 2048
 
 	// maxKeyPart is the number of bytes that operators see of each part of a key that is not secret.
 	maxKeyPart = 100
 
 	// maxKey is the number of bytes of the longest key that a visit keeps whole. It fits a usual token, and bounds
-	// the keys and IDs of all visits to 16 MiB.
+	// the keys and IDs of all visits to 8 MiB.
 	maxKey = 2 << 10
 )
 
