@@ -99,6 +99,19 @@ func figuresOf(t *testing.T, e *program.Enforcer, search string) []inspect.Recen
 	return figures.Found.Clients
 }
 
+// intervalOfPage returns the time between two updates of the page.
+func intervalOfPage(t *testing.T, e *program.Enforcer) time.Duration {
+	t.Helper()
+	script, err := get(t.Context(), "http://"+e.Admin+"/console/console.js", "Accept", "*/*")
+	_, value, _ := strings.Cut(string(script), "const interval = ")
+	var milliseconds int
+	_, missing := fmt.Sscanf(value, "%d;", &milliseconds)
+	if err = errors.Join(err, missing); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(milliseconds) * time.Millisecond
+}
+
 func cpuOf(t *testing.T, pool program.Pool) float64 {
 	t.Helper()
 	metrics, err := pool.Metrics()
@@ -112,6 +125,7 @@ func cpuOf(t *testing.T, pool program.Pool) float64 {
 func cpuOfLoad(t *testing.T, watched, other program.Pool, hasPage bool) (ofWatched, ofOther float64) {
 	t.Helper()
 	const callers, pause, length = 10, 10 * time.Millisecond, 32 * time.Second
+	interval := intervalOfPage(t, watched[0])
 	ofWatched = -cpuOf(t, watched)
 	ofOther = -cpuOf(t, other)
 	end := time.Now().Add(length)
@@ -131,7 +145,7 @@ func cpuOfLoad(t *testing.T, watched, other program.Pool, hasPage bool) (ofWatch
 			}
 		})
 	}
-	for page := time.Tick(2 * time.Second); hasPage && time.Now().Before(end); <-page {
+	for page := time.Tick(interval); hasPage && time.Now().Before(end); <-page {
 		figuresOf(t, watched[0], "")
 	}
 	running.Wait()

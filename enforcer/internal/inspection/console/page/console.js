@@ -2,8 +2,10 @@
 
 // This file asks for the figures, and shows the header and the enforcers.
 
-// These are milliseconds: between two updates, at most between two slow ones, for an answer, and after a key until a search begins.
-const interval = 2000;
+// These are milliseconds: between two updates, after the first one, at most between two slow ones, for an answer, and after a key
+// until a search begins. Nearly all that an open console costs its pool is for the updates.
+const interval = 4000;
+const firstPause = 1000;
 const longestPause = 10_000;
 const timeout = 5000;
 const typingPause = 200;
@@ -97,7 +99,7 @@ async function update() {
   if (signal.aborted) return;
 
   // A large pool is asked less often. The second answer, which has the first rates, comes soon.
-  const pause = !figures ? interval : Math.max(figures.measured ? interval : interval / 2, 5 * (Date.now() - began));
+  const pause = !figures ? interval : Math.max(figures.measured ? interval : firstPause, 5 * (Date.now() - began));
   if (!paused && !document.hidden && !isFinal) timer = setTimeout(update, Math.min(pause, longestPause));
   if (figures) {
     latest = figures;
