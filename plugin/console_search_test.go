@@ -223,3 +223,51 @@ func TestTopShowsTheBanOfATrial(t *testing.T) {
 		mustPrint(t, asking(e), keys, "The limit is in mode Shadow")
 	})
 }
+
+func TestASearchFindsKeysWithSeveralParts(t *testing.T) {
+	const policy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  table: {name: customers, key: "jwt['sub']"}
+  limits:
+  - name: l
+    key: ["{'alice': 'Big Model', 'bob': '', 'carol': 'opus'}[jwt['sub']]", "row['org']"]
+    keyVisibility: Plain
+    algorithm: FixedWindow
+    rate: {requests: 9, per: Month, from: {requests: "int(row['quota'])"}}
+`
+	table := filepath.Join(t.TempDir(), "customers.csv")
+	if err := os.WriteFile(table, []byte("key,org,quota\nalice,Acme Corp,1\nbob,globex,1\ncarol,initech,1\ndave,idle,1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := enforcertest.StartPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, policy), Tables: []string{"customers=" + table}})
+		for _, name := range []string{"alice", "alice", "bob", "bob", "carol", "carol"} {
+			visitor{name: name}.admitted(t, pool[1], "web")
+		}
+		finds := func(searches map[string]string) {
+			t.Helper()
+			for text, want := range searches {
+				var got []string
+				for _, c := range searchConsole(t, pool[0], text) {
+					if c.UsedUp {
+						got = append(got, strings.Join(c.PlainKey, "/"))
+					}
+				}
+				if strings.Join(got, ", ") != want {
+					t.Errorf("%q finds %q, want %q", text, got, want)
+				}
+			}
+		}
+		finds(map[string]string{"alice": "Big Model/Acme Corp", "carol": "opus/initech", "dave": "", "alice opus": ""})
+
+		pool[1].Stop() // the only one that has seen the clients
+		time.Sleep(10 * time.Second)
+		finds(map[string]string{
+			"alice Big Model": "Big Model/Acme Corp", `"Big Model" alice`: "Big Model/Acme Corp", "Big Model Acme Corp": "Big Model/Acme Corp",
+			"bob": "/globex", "globex": "/globex", "opus carol": "opus/initech", "carol opus web": "opus/initech",
+			"alice Big": "", "alice opus": "", "dave": "",
+		})
+	})
+}

@@ -139,7 +139,7 @@ func (l *CompiledLimit) clientOfRow(rowKey string, in *expression.Input, typed [
 		switch {
 		case key.Source() == l.Table.Key.Source():
 			part = rowKey
-		case !key.ReadsRequest():
+		case l.RowTells(key):
 			part, _ = key.Eval(in) // a request would get "" too
 		case len(typed) == 0:
 			return nil, false
@@ -150,6 +150,11 @@ func (l *CompiledLimit) clientOfRow(rowKey string, in *expression.Input, typed [
 		parts = append(parts, part)
 	}
 	return parts, len(typed) == 0
+}
+
+// RowTells reports whether a part of the key is the same for all requests that have one row. The limit must have a table.
+func (l *CompiledLimit) RowTells(part *expression.String) bool {
+	return part.Source() == l.Table.Key.Source() || !part.ReadsRequest()
 }
 
 // ClientOfRowKey is ClientOfRow for the row with a key. typed has a value for each part that the row does not tell. It returns

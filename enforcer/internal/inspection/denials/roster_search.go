@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/clientname"
 )
 
@@ -16,12 +17,16 @@ import (
 type query struct {
 	text  string
 	words []word
+
+	isPlain bool // operators see the names of clients; see forLimit
 }
 
 // word is a part of a query, in each form in which it is compared.
 type word struct {
 	typed, lower, hash string
 	isHash             bool // it may be the beginning of a hash
+
+	rows [][]string // from hashesOfRows; see forLimit
 }
 
 func parseQuery(text string) query {
@@ -35,16 +40,30 @@ func parseQuery(text string) query {
 	return q
 }
 
+// forLimit returns the query for the members of one limit.
+func (q *query) forLimit(l *policy.CompiledLimit) *query {
+	words := slices.Clone(q.words)
+	for i := range words {
+		words[i].rows = hashesOfRows(l, words[i].typed)
+	}
+	return &query{text: q.text, words: words, isPlain: l.PlainKey}
+}
+
 func (w *word) isIn(text string) bool { return strings.Contains(strings.ToLower(text), w.lower) }
 
-// finds reports whether a word is in what operators see of a member, or is a whole part of its key. isPlain says whether they
-// see its name.
+// finds reports whether a word is in what operators see of a member, is a whole part of its key, or names its row. isPlain
+// says whether they see its name.
 func (w *word) finds(m *member, isPlain bool) bool {
 	isInNetwork := func(shown string) bool {
 		network, _, _ := strings.Cut(shown, "#")
 		return w.isIn(network)
 	}
+	hasRow := func(row []string) bool {
+		return slices.EqualFunc(row, m.hashes, func(told, own string) bool { return told == "" || told == own })
+	}
 	switch {
+	case slices.ContainsFunc(w.rows, hasRow):
+		return true
 	case w.isIn(m.id.limit.String()), slices.Contains(m.hashes, w.hash), slices.ContainsFunc(m.shown, isInNetwork):
 		return true
 	case w.isHash && (slices.ContainsFunc(m.hashes, w.isIn) || slices.ContainsFunc(m.shown, w.isIn)):
@@ -53,8 +72,8 @@ func (w *word) finds(m *member, isPlain bool) bool {
 	return isPlain && slices.ContainsFunc(m.plain, w.isIn)
 }
 
-func (q *query) finds(m *member, isPlain bool) bool {
-	return !slices.ContainsFunc(q.words, func(w word) bool { return !w.finds(m, isPlain) })
+func (q *query) finds(m *member) bool {
+	return !slices.ContainsFunc(q.words, func(w word) bool { return !w.finds(m, q.isPlain) })
 }
 
 // Find returns at most n clients for the text of a search. Check their Standing before you show them: a client that IsTyped may
@@ -67,11 +86,11 @@ func (ro *Roster) Find(text string, n int) *inspect.Recent {
 	if s == nil || len(q.words) == 0 {
 		return found
 	}
-	isPlain := map[inspect.Name]bool{}
+	byLimit := map[inspect.Name]*query{}
 	isTyped := map[memberID]bool{}
 	for l := range s.Limits {
 		name := inspect.Name(nameOf(l.Quota))
-		isPlain[name] = l.PlainKey
+		byLimit[name] = q.forLimit(l)
 		for _, typed := range q.clientsOf(l) {
 			key := typed.key
 			id := memberID{name, hashKey(ro.seed, key)}
@@ -94,7 +113,8 @@ func (ro *Roster) Find(text string, n int) *inspect.Recent {
 		}
 	}
 	members, isCut := ro.first(now, n-len(found.Clients), func(_ limit.Instant, m *member) bool {
-		return !isTyped[m.id] && q.finds(m, isPlain[m.id.limit])
+		its := byLimit[m.id.limit]
+		return its != nil && !isTyped[m.id] && its.finds(m)
 	})
 	found.Clients = append(found.Clients, ro.describeAll(now, ro.copies(members))...)
 	found.IsCut = isCut
