@@ -236,6 +236,7 @@ spec:
     keyVisibility: Plain
     algorithm: FixedWindow
     rate: {requests: 9, per: Month, from: {requests: "int(row['quota'])"}}
+  - {name: hidden, key: ["row['org']", "jwt['sub'] == 'alice' ? 'Big Model' : 'small'"], algorithm: FixedWindow, rate: {requests: 1, per: Month}}
 `
 	table := filepath.Join(t.TempDir(), "customers.csv")
 	if err := os.WriteFile(table, []byte("key,org,quota\nalice,Acme Corp,1\nbob,globex,1\ncarol,initech,1\ndave,idle,1\n"), 0o600); err != nil {
@@ -251,7 +252,7 @@ spec:
 			for text, want := range searches {
 				var got []string
 				for _, c := range searchConsole(t, pool[0], text) {
-					if c.UsedUp {
+					if c.UsedUp && c.Limit == "l" {
 						got = append(got, strings.Join(c.PlainKey, "/"))
 					}
 				}
@@ -261,6 +262,12 @@ spec:
 			}
 		}
 		finds(map[string]string{"alice": "Big Model/Acme Corp", "carol": "opus/initech", "dave": "", "alice opus": ""})
+
+		for text, want := range map[string]int{"Acme Corp hidden": 1, "hidden Big Model": 1, "Corp Acme hidden": 0, "Acme hidden": 0} {
+			if got := searchConsole(t, pool[0], text); len(got) != want {
+				t.Errorf("%q finds %v, want %d clients", text, got, want)
+			}
+		}
 
 		pool[1].Stop() // the only one that has seen the clients
 		time.Sleep(10 * time.Second)

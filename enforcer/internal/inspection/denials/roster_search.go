@@ -23,19 +23,29 @@ type query struct {
 
 // word is a part of a query, in each form in which it is compared.
 type word struct {
-	typed, lower, hash string
-	isHash             bool // it may be the beginning of a hash
+	typed, lower string
+	isHash       bool // it may be the beginning of a hash
 
-	rows [][]string // from hashesOfRows; see forLimit
+	phrases []string   // the hashes of the word, alone and with the words around it
+	rows    [][]string // from hashesOfRows; see forLimit
 }
 
 func parseQuery(text string) query {
 	const shortestHash = 8
 	q := query{text: strings.TrimSpace(text)}
-	for _, typed := range inspect.SearchWords(text) {
-		w := word{typed: typed, lower: strings.ToLower(typed), hash: clientname.Of(typed).String()}
+	words := inspect.SearchWords(text)
+	for _, typed := range words {
+		w := word{typed: typed, lower: strings.ToLower(typed)}
 		w.isHash = strings.Contains(typed, "#") || len(typed) >= shortestHash && strings.Trim(w.lower, "0123456789abcdef") == ""
 		q.words = append(q.words, w)
+	}
+	for first := range words {
+		for end := first + 1; end <= min(len(words), first+maxCutWords); end++ {
+			hash := clientname.Of(strings.Join(words[first:end], " ")).String()
+			for i := first; i < end; i++ {
+				q.words[i].phrases = append(q.words[i].phrases, hash)
+			}
+		}
 	}
 	return q
 }
@@ -51,8 +61,8 @@ func (q *query) forLimit(l *policy.CompiledLimit) *query {
 
 func (w *word) isIn(text string) bool { return strings.Contains(strings.ToLower(text), w.lower) }
 
-// finds reports whether a word is in what operators see of a member, is a whole part of its key, or names its row. isPlain
-// says whether they see its name.
+// finds reports whether a word is in what operators see of a member, belongs to a phrase that is a whole part of its key, or
+// names its row. isPlain says whether they see its name.
 func (w *word) finds(m *member, isPlain bool) bool {
 	isInNetwork := func(shown string) bool {
 		network, _, _ := strings.Cut(shown, "#")
@@ -61,10 +71,11 @@ func (w *word) finds(m *member, isPlain bool) bool {
 	hasRow := func(row []string) bool {
 		return slices.EqualFunc(row, m.hashes, func(told, own string) bool { return told == "" || told == own })
 	}
+	isPart := func(phrase string) bool { return slices.Contains(m.hashes, phrase) }
 	switch {
-	case slices.ContainsFunc(w.rows, hasRow):
+	case slices.ContainsFunc(w.phrases, isPart), slices.ContainsFunc(w.rows, hasRow):
 		return true
-	case w.isIn(m.id.limit.String()), slices.Contains(m.hashes, w.hash), slices.ContainsFunc(m.shown, isInNetwork):
+	case w.isIn(m.id.limit.String()), slices.ContainsFunc(m.shown, isInNetwork):
 		return true
 	case w.isHash && (slices.ContainsFunc(m.hashes, w.isIn) || slices.ContainsFunc(m.shown, w.isIn)):
 		return true

@@ -15,7 +15,7 @@ import (
 
 // This file turns the text of a search into the keys of the clients that it may name.
 
-// maxCutWords is the most words that are tried as several values. Four values then have 84 readings.
+// maxCutWords is the most words that are tried as several values, or as a phrase. Four values then have 84 readings.
 const maxCutWords = 6
 
 // typedClient is a client that a query may name.
