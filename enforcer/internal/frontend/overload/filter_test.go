@@ -86,3 +86,22 @@ func TestALateGRPCCallIsDecidedIfItsCallerWouldFailOpen(t *testing.T) {
 		}
 	})
 }
+
+// net/http may notice the closed connection before the decision.
+func TestALastAttemptOutlastsItsCaller(t *testing.T) {
+	for lastAttempt, want := range map[string]time.Duration{"1": lastAttemptGrace, "": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			f, _ := overloaded()
+			f.opened.Store(true)
+			ctx, hangUp := context.WithCancel(t.Context())
+			hangUp()
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/auth/shop", http.NoBody)
+			r.Header.Set("Sluice-Last-Attempt", lastAttempt)
+			began := time.Now()
+			f.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })).ServeHTTP(httptest.NewRecorder(), r)
+			if lasted := time.Since(began); lasted != want {
+				t.Errorf("with the header %q, the call ends %v after its caller has left, want %v", lastAttempt, lasted, want)
+			}
+		})
+	}
+}
