@@ -19,6 +19,9 @@ func (n *Node) PoolView() *pool.View {
 		},
 		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority || n.cutOff || n.volumes.missing,
 	}
+	if n.volumes.missing {
+		v.Awaited = max(0, n.volumes.enforcers-n.voters.expected)
+	}
 	for _, p := range n.peers {
 		if p != nil {
 			v.Peers = append(v.Peers, pool.Member{

@@ -202,7 +202,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.owners = pool.Alone().Table()
 	n.digest = v.Digest()
 	n.minority = v.Minority
-	n.poolSize = limit.Amount(max(1, v.Expected))
+	n.poolSize = v.Sharers()
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
 	}

@@ -161,7 +161,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if withoutOwner {
 		sh.decided.Alone++
 		n.anyStandalone.Store(true)
-		n.takeStandalone(now, sh, h, c, v.poolSize)
+		n.takeStandalone(now, sh, h, c, v.sharers)
 		sh.trackActive(h)
 	}
 	// A refund at another node must not overtake the charge that it is for, nor the client's next request a refund.

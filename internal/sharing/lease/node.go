@@ -174,7 +174,7 @@ func New(o Options) (*Node, error) {
 		n.shards[i].ledgers.total = &n.ledgerCount
 		n.shards[i].holders.total = &n.holderCount
 	}
-	n.view.Store(&view{table: &ring.Table{}, owned: new(pool.Partitions), poolSize: 1})
+	n.view.Store(&view{table: &ring.Table{}, owned: new(pool.Partitions), poolSize: 1, sharers: 1})
 	return n, nil
 }
 

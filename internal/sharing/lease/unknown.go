@@ -77,7 +77,7 @@ func (n *Node) shareLocked(now limit.Instant, c *Charge) *share {
 	s := n.shares.byLimit[c.ID.Limit]
 	if s == nil || now >= s.endsAt || *s.limit != *c.Params {
 		maps.DeleteFunc(n.shares.byLimit, func(_ uint64, old *share) bool { return now >= old.endsAt })
-		poolSize := n.view.Load().poolSize
+		poolSize := n.view.Load().sharers
 		s = &share{standalone: newStandalone(now, c.Params, poolSize, blindShare(c.Params, poolSize))}
 		if n.shares.byLimit == nil {
 			n.shares.byLimit = map[uint64]*share{}

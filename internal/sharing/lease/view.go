@@ -32,6 +32,7 @@ type view struct {
 	sorted   []*peer      // by number, so that simulations are repeatable
 	minority bool         // this node may be in a minority partition
 	poolSize limit.Amount // expected number of nodes, at least 1
+	sharers  limit.Amount // see pool.View.Sharers
 }
 
 // ownership returns this node's role for a partition of the keys. The node owns it, is waiting to take it over (awaited), is
@@ -103,7 +104,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	old := n.view.Load()
 	next := &view{
 		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
-		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
+		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)), sharers: v.Sharers(),
 	}
 	for _, p := range old.sorted {
 		if v.Peer(p.Number) == nil {

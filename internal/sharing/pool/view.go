@@ -38,10 +38,16 @@ type View struct {
 	// It is also set while the pool waits for volumes.
 	Minority bool
 
+	// Awaited is the number of enforcers whose volumes this node waits for, and that Expected lacks.
+	Awaited int
+
 	table     *ring.Table
 	ring      *ring.Ring
 	byAddress map[string]*Member
 }
+
+// Sharers returns among how many nodes a limit is divided while they decide without its owner. An awaited enforcer may already do so.
+func (v *View) Sharers() limit.Amount { return limit.Amount(max(1, v.Expected+v.Awaited)) }
 
 // Table returns the owners and backups of counters and holds that need exactly one owner. An unreachable
 // node keeps its place, and the backups own its keys until it is back. The first call takes milliseconds.
