@@ -46,7 +46,8 @@ type View struct {
 	byAddress map[string]*Member
 }
 
-// Sharers returns among how many nodes a limit is divided while they decide without its owner. An awaited enforcer may already do so.
+// Sharers returns the number of nodes that divide a limit while they lack its owner. It includes the awaited enforcers, because
+// they may be running before discovery lists them.
 func (v *View) Sharers() limit.Amount { return limit.Amount(max(1, v.Expected+v.Awaited)) }
 
 // Table returns the owners and backups of counters and holds that need exactly one owner. An unreachable
