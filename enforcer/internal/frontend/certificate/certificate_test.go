@@ -155,6 +155,7 @@ func TestNewFilesAreUsed(t *testing.T) {
 		<-time.After(10 * time.Second)
 		shows(first, false)
 
+		synctest.Wait() // for the last write to the log
 		for text, want := range map[string]int{"TLS files changed": 2, "private key does not match": 1, "no such file": 1, "the last valid ones stay in force": 2} {
 			if got := strings.Count(log.String(), text); got != want {
 				t.Errorf("%q is logged %d times, want %d:\n%s", text, got, want, log.String())
