@@ -32,9 +32,10 @@ const (
 	// settleTime is how long the pool must be unchanged before all its enforcers have added their unshared tokens.
 	settleTime = 3 * limit.Second
 
-	// shrinkTime is how long the pool must have been smaller before the file records its new size. Larger: a restart just after a
-	// scale-down waits for volumes that will not return. Smaller: enforcers that stop one by one do not wait for each other.
-	shrinkTime = 3 * limit.Second
+	// shrinkTime is how long the pool must have been smaller before the file records its new size. Larger: more restarts after a
+	// scale-down wait for volumes that will not return. Smaller: enforcers that were stopped one by one, which can take minutes
+	// each, do not wait for the last one. Only that one has the newest counts.
+	shrinkTime = 15 * limit.Minute
 )
 
 // progress is what the engine has of the stored rows.

@@ -147,6 +147,27 @@ func TestEnforcersThatReturnOneByOneWaitForEachOther(t *testing.T) {
 	}
 }
 
+// Only the last one to stop has the newest counts.
+func TestEnforcersThatStoppedOneByOneWaitForTheLast(t *testing.T) {
+	p := newPool(t, minutely)
+	p.limit.Sharing = "Exact"
+	disks := p.poolDisks(3)
+	p.bootAll(disks)
+	for len(p.nodes) > 0 {
+		p.run(20 * limit.Second)
+		if len(p.nodes) == 1 {
+			p.nodes[0].spend(100)
+		}
+		p.crash(p.nodes[0])
+	}
+	for i, d := range disks {
+		if waits := p.boot(fmt.Sprint(i), d).Engine.Minority(); waits != (i < 2) {
+			t.Errorf("with %d of 3 enforcers, the pool waits: %t", i+1, waits)
+		}
+	}
+	p.nodes[0].wantUsed("when all are back", 100)
+}
+
 func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
 	p := newPool(t, minutely)
 	disks := p.crashedPool(100)
@@ -159,7 +180,9 @@ func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
 			t.Errorf("the enforcers wait: %t and %t, want %t", a, b, want)
 		}
 	}
+	p.step = 250 * limit.Millisecond // only to save time
 	p.run(shrinkTime)
+	p.step = 10 * limit.Millisecond
 	p.crash(p.nodes[0], p.nodes[1])
 	if p.bootAll(disks[:2]).Engine.Minority() {
 		t.Error("the smaller pool waits again")
