@@ -40,3 +40,19 @@ func TestRequestsWaitLongerWhileOwnersAreBusy(t *testing.T) {
 		t.Error("a minute after the last slow answer, requests still wait longer")
 	}
 }
+
+// A paused owner may resume a moment after the enforcer that has the call.
+func TestARequestThatNobodyAwaitsWaitsLongerForItsOwner(t *testing.T) {
+	for _, unawaited := range []bool{false, true} {
+		p := newSimulatedPool(t, 3, teams(t, "shop"))
+		p.Run(limit.Minute)
+		r := p.reservation(0, "shop.exact", "alice", 1)
+		r.Request.Unawaited = unawaited
+		r.start(p.Now())
+		for after, want := range map[limit.Span]bool{handOverTimeout / 2: unawaited, handOverTimeout: false} {
+			if waits := r.Timeout(p.Now().Add(after)) > 0; waits != want {
+				t.Errorf("with Unawaited %t, the request waits after %v: %t", unawaited, after.Duration(), waits)
+			}
+		}
+	}
+}

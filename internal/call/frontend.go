@@ -140,6 +140,15 @@ func (f *Frontend) ReturnSlots(handle string) {
 	}
 }
 
+// Abandon frees the slots of a handle that nobody will settle, and leaves its tokens to expire. It does not wait for other
+// enforcers.
+func (f *Frontend) Abandon(handle string) {
+	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {
+		slots, _ := holds.split()
+		NewSettle(f.Engine, slots, 0, random()).Send(f.Runner.now())
+	}
+}
+
 // decideDirectly is the fast path for policies that never make a request wait: it calls the engine, and records the decision.
 // It returns false, and decides nothing, if any limit may need to wait, if this request needs approval, or if the caller has left.
 func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (decided bool) {

@@ -38,6 +38,7 @@ spec:
   domain: web
   limits:
   - {name: all, rate: {requests: 1000, per: 720h}}
+  - {name: parallel, when: ["request.path == '/export'"], inFlight: {requests: 1, timeout: 1h}}
 `
 
 const (
@@ -91,6 +92,21 @@ func TestSomeAbandonedCallsStillCount(t *testing.T) {
 	wait.Until(t, "the settlement", func() bool { return e.used() == 7 })
 	e.abandon(1, overHTTP("/v1/auth/web/orders", "", "Sluice-Last-Attempt"))
 	wait.Until(t, "the last attempt", func() bool { return e.used() == 8 })
+}
+
+func TestAnAbandonedLastAttemptKeepsItsTokensButNoSlot(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	const export = `{"path": "/export", "cost": 1, "timeout": "1h"}`
+	e := start(t)
+	e.abandon(1, overHTTP("/v1/reserve/web", export, "Sluice-Last-Attempt"))
+	wait.Until(t, "the last attempt", func() bool { return e.used() == 1 })
+	wait.Until(t, "its slot", func() bool { return e.post(t.Context(), "/v1/reserve/web", export, nil, "Sluice-Last-Attempt") == nil })
+	if e.post(t.Context(), "/v1/reserve/web", export, nil) == nil {
+		t.Error("a last attempt that was answered has lost its slot")
+	}
+	if used := e.used(); used != 2 {
+		t.Errorf("two reservations have used %d tokens", used)
+	}
 }
 
 func start(t *testing.T) *frozen {

@@ -3,12 +3,15 @@
 package httpcheck
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
 	"github.com/sluice-dev/sluice/internal/format/quotafields"
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -238,9 +241,13 @@ func (h *handler) serve(
 		h.observe("invalid", began)
 		return
 	}
+	if overload.OutlastsCaller(r.Context()) {
+		s.req.Unawaited = true
+		s.req.Patience = 0
+	}
 	if s.timeout == 0 {
 		h.options.Decider.Decide(&s.req, &s.ans)
-	} else if err := h.reserve(s, namespace); err != nil {
+	} else if err := h.reserve(r.Context(), s, namespace); err != nil {
 		jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
 		h.observe("invalid", began)
 		return
@@ -278,17 +285,24 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, s *scratch, wri
 // writeAbandoned answers a request that was not decided.
 func writeAbandoned(w http.ResponseWriter, r *http.Request) {
 	if r.Context().Err() != nil {
-		// A caller that closed only its sending side still reads this answer, and must try again.
-		jsonhttp.Problem(w, http.StatusServiceUnavailable, "the caller closed the connection before the decision: keep it open until the answer")
+		jsonhttp.Problem(w, http.StatusServiceUnavailable, errCallerLeft.Error())
 		return
 	}
 	w.Header().Set("Retry-After", "1")
 	jsonhttp.Problem(w, http.StatusServiceUnavailable, maxwait.StoppingMessage)
 }
 
-// reserve decides the request in the scratch, and keeps its charges.
-func (h *handler) reserve(s *scratch, namespace string) error {
+// errCallerLeft is for a caller that closed only its sending side. It still reads the answer, and must try again.
+var errCallerLeft = errors.New("the caller closed the connection before the decision: keep it open until the answer")
+
+// reserve decides the request in the scratch, and keeps its charges. If nobody can get the hold, its slots return at once.
+// They would be missing for minutes otherwise.
+func (h *handler) reserve(ctx context.Context, s *scratch, namespace string) error {
 	hold, err := h.options.Holder.Reserve(&s.req, &s.ans, s.timeout)
+	if hold != "" && overload.OutlastsCaller(ctx) {
+		h.options.Holder.Abandon(hold)
+		return errCallerLeft
+	}
 	s.hold = h.options.Authorizer.Bind(hold, namespace)
 	return err
 }

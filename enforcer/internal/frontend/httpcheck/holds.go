@@ -31,6 +31,9 @@ type Holder interface {
 
 	// Renew lets a hold end after a timeout from now.
 	Renew(ctx context.Context, hold string, timeout time.Duration) error
+
+	// Abandon returns the slots of a hold that nobody will settle, and leaves its tokens to expire.
+	Abandon(hold string)
 }
 
 // HoldError is the error of a Holder, or of Options.Balances. Code is the HTTP status for the caller.

@@ -98,7 +98,12 @@ func TestALastAttemptOutlastsItsCaller(t *testing.T) {
 			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/auth/shop", http.NoBody)
 			r.Header.Set("Sluice-Last-Attempt", lastAttempt)
 			began := time.Now()
-			f.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })).ServeHTTP(httptest.NewRecorder(), r)
+			f.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				if got := OutlastsCaller(r.Context()); got != (want > 0) {
+					t.Errorf("with the header %q, OutlastsCaller is %t", lastAttempt, got)
+				}
+				<-r.Context().Done()
+			})).ServeHTTP(httptest.NewRecorder(), r)
 			if lasted := time.Since(began); lasted != want {
 				t.Errorf("with the header %q, the call ends %v after its caller has left, want %v", lastAttempt, lasted, want)
 			}
