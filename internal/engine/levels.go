@@ -170,11 +170,11 @@ func (e Inspector) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 }
 
 // AwaitVolumes tells a restarting node how many enforcers with volumes its pool had, so that it waits for their stored
-// counts. Call it before the first SetView, and VolumeLoaded afterwards.
-func (e Storage) AwaitVolumes(enforcers int) {
+// counts. Outlived means that the pool went on without this node. Call it before the first SetView, and VolumeLoaded afterwards.
+func (e Storage) AwaitVolumes(enforcers int, outlived bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.gossip.AwaitVolumes(enforcers)
+	e.gossip.AwaitVolumes(enforcers, outlived)
 }
 
 // AwaitCheckpoint tells a starting node that its pool may have usage in a checkpoint. Call it before the first SetView, and

@@ -14,7 +14,7 @@ func TestASingleEnforcerOwnsNothingUntilItHasReadItsVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.Storage().AwaitVolumes(1)
+	e.Storage().AwaitVolumes(1, false)
 	e.Driver().SetView(start, gossip.View{Expected: 1})
 	if !e.Minority() {
 		t.Error("it decides without its volume")
@@ -33,7 +33,7 @@ func TestMissingVolumesCountForALocalShare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.Storage().AwaitVolumes(4)
+	e.Storage().AwaitVolumes(4, false)
 	e.Driver().SetPolicy(start, compile(t, quota))
 	e.Driver().SetView(start, gossip.View{Expected: 1})
 	e.Storage().VolumeLoaded(start)

@@ -18,7 +18,7 @@ func TestARunningPoolNeedsNoVolumeIfAGuestAnswersFirst(t *testing.T) {
 		return lan(from, to)
 	}
 	p.boot(returning, p.Now())
-	p.nodes[returning].AwaitVolumes(3)
+	p.nodes[returning].AwaitVolumes(3, false)
 	p.Run(limit.Second)
 	p.nodes[returning].VolumeLoaded(p.Now())
 	p.Run(limit.Second)

@@ -18,6 +18,9 @@ const (
 	seedKey, originKey, enforcersKey = "seed", "origin", "enforcers"
 )
 
+// outlivedMark follows the number under enforcersKey. So a release that does not know the mark removes it with its next write.
+const outlivedMark = 1
+
 // logBuckets are the two buckets for one kind of rows.
 type logBuckets struct{ log, parts string }
 
@@ -31,7 +34,8 @@ var (
 type meta struct {
 	seed      gossip.Seed
 	origin    []byte
-	enforcers int // in the pool; 0: unknown
+	enforcers int  // in the pool; 0: unknown
+	outlived  bool // the enforcer has left, and the pool went on
 
 	// These describe another enforcer's volume.
 	superseded bool          // later levels contain its unshared tokens, and the pool has had its holds
@@ -128,7 +132,11 @@ func (b *batch) each(put func(bucket string, key, value []byte) error) (err erro
 		try(metaBucket, []byte(originKey), b.origin)
 	}
 	if b.enforcers > 0 {
-		try(metaBucket, []byte(enforcersKey), binary.AppendUvarint(nil, uint64(b.enforcers)))
+		value := binary.AppendUvarint(nil, uint64(b.enforcers))
+		if b.outlived {
+			value = append(value, outlivedMark)
+		}
+		try(metaBucket, []byte(enforcersKey), value)
 	}
 	if b.log != nil {
 		try(b.in.log, logKey(b.number), b.log)

@@ -20,7 +20,7 @@
 //
 //	meta          seed                  the pool's hash seed
 //	              origin                the time of the last write, and what was imported
-//	              enforcers             the size of the pool, see gossip.Node.AwaitVolumes
+//	              enforcers             the size of the pool, and whether it went on without this enforcer, see gossip.Node.AwaitVolumes
 //	log           number of the write   the records that have changed since the write before
 //	parts         number of the part    all records of this part, and the number of the last write in it
 //	level-log     the same              for levels; in counts-1.db, log and parts have the counts of earlier releases

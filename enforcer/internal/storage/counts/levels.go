@@ -89,6 +89,7 @@ func (s levelContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	s.table.removeEnded(s.table.swept, now)
 	b.seed = s.seed
 	b.enforcers = s.enforcers
+	b.outlived = s.outlived
 	b.log = s.table.takeChanged(b.number)
 	if b.number > 0 {
 		b.holds = s.holds.pending(now, b.all)

@@ -158,7 +158,7 @@ func (f *logFile) writeBatch(now limit.Instant) error {
 		f.untidy = partCount
 	}
 	tidies := f.untidy > 0 && now >= f.tidyAt
-	if !changed && !tidies && f.missing == 0 && b.seed == f.seed && b.enforcers == f.enforcers {
+	if !changed && !tidies && f.missing == 0 && b.seed == f.seed && b.enforcers == f.enforcers && b.outlived == f.outlived {
 		return nil
 	}
 	writes := f.addParts(now, b, tidies)
@@ -172,6 +172,7 @@ func (f *logFile) writeBatch(now limit.Instant) error {
 	f.content.stored(b)
 	f.seed = b.seed
 	f.enforcers = b.enforcers
+	f.outlived = b.outlived
 	f.counters = counters
 	f.last = b.number
 	f.parts = writes

@@ -32,10 +32,9 @@ const (
 	// settleTime is how long the pool must be unchanged before all its enforcers have added their unshared tokens.
 	settleTime = 3 * limit.Second
 
-	// shrinkTime is how long the pool must have been smaller before the file records its new size. Larger: more restarts after a
-	// scale-down wait for volumes that will not return. Smaller: enforcers that were stopped one by one, which can take minutes
-	// each, do not wait for the last one. Only that one has the newest counts.
-	shrinkTime = 15 * limit.Minute
+	// shrinkTime is how long the pool must have been smaller before the file records its new size. Larger: a restart just after a
+	// scale-down waits for volumes that will not return. Smaller: enforcers that crash one by one do not wait for each other.
+	shrinkTime = 3 * limit.Second
 )
 
 // progress is what the engine has of the stored rows.
@@ -278,7 +277,8 @@ func (s *Store) apply(now limit.Instant, changes []record.LevelChange, dropsOwn 
 	}
 }
 
-// countEnforcers notes how many enforcers the pool has, so that they wait for each other after a restart.
+// countEnforcers notes how many enforcers the pool has, and whether they take over from this one. So they wait for each other
+// after a restart.
 func (s *Store) countEnforcers(now limit.Instant) {
 	if s.database != nil { // each enforcer reads all volumes
 		return
@@ -288,6 +288,9 @@ func (s *Store) countEnforcers(now limit.Instant) {
 	n := 1 + len(slices.DeleteFunc(slices.Clone(members.Peers), lacks))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !members.Minority {
+		s.outlived = !members.Self.Owns
+	}
 	if p := &s.progress; n >= s.enforcers || members.Minority || p.fullAt == 0 {
 		p.fullAt = now
 		s.enforcers = max(n, s.enforcers)

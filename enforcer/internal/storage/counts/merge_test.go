@@ -2,6 +2,7 @@ package counts
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -149,23 +150,41 @@ func TestEnforcersThatReturnOneByOneWaitForEachOther(t *testing.T) {
 
 // Only the last one to stop has the newest counts.
 func TestEnforcersThatStoppedOneByOneWaitForTheLast(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {1, 0, 2}, {1, 2, 0}, {2, 1, 0}} {
+		p := newPool(t, minutely)
+		p.limit.Sharing = "Exact"
+		disks := p.poolDisks(3)
+		for i, d := range disks {
+			p.boot(fmt.Sprint(i), d)
+		}
+		for range 2 {
+			p.stop(p.nodes[0])
+			p.run(2 * shrinkTime)
+		}
+		p.nodes[0].spend(100)
+		p.stop(p.nodes[0])
+		for returned, i := range order {
+			lacksLast := returned < slices.Index(order, 2)
+			if waits := p.boot(fmt.Sprint(i), disks[i]).Engine.Minority(); waits != lacksLast {
+				t.Errorf("with the enforcers %v, the pool waits: %t", order[:returned+1], waits)
+			}
+		}
+		p.nodes[0].wantUsed(fmt.Sprint("after the order ", order), 100)
+	}
+}
+
+func TestAPoolThatStoppedTogetherDoesNotWaitForAnEnforcerThatLeftBefore(t *testing.T) {
 	p := newPool(t, minutely)
-	p.limit.Sharing = "Exact"
 	disks := p.poolDisks(3)
-	p.bootAll(disks)
-	for len(p.nodes) > 0 {
-		p.run(20 * limit.Second)
-		if len(p.nodes) == 1 {
-			p.nodes[0].spend(100)
-		}
-		p.crash(p.nodes[0])
-	}
 	for i, d := range disks {
-		if waits := p.boot(fmt.Sprint(i), d).Engine.Minority(); waits != (i < 2) {
-			t.Errorf("with %d of 3 enforcers, the pool waits: %t", i+1, waits)
-		}
+		p.boot(fmt.Sprint(i), d)
 	}
-	p.nodes[0].wantUsed("when all are back", 100)
+	p.stop(p.nodes[2])
+	p.run(2 * shrinkTime)
+	p.stop(p.nodes[0], p.nodes[1])
+	if p.bootAll(disks[:2]).Engine.Minority() {
+		t.Error("the smaller pool waits")
+	}
 }
 
 func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
@@ -180,9 +199,7 @@ func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
 			t.Errorf("the enforcers wait: %t and %t, want %t", a, b, want)
 		}
 	}
-	p.step = 250 * limit.Millisecond // only to save time
 	p.run(shrinkTime)
-	p.step = 10 * limit.Millisecond
 	p.crash(p.nodes[0], p.nodes[1])
 	if p.bootAll(disks[:2]).Engine.Minority() {
 		t.Error("the smaller pool waits again")

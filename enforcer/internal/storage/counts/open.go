@@ -69,8 +69,9 @@ func (f *logFile) openOnce() error {
 		case originKey:
 			f.origin = slices.Clone(value)
 		case enforcersKey:
-			n, _ := binary.Uvarint(value)
+			n, size := binary.Uvarint(value)
 			f.enforcers = int(min(n, math.MaxInt32))
+			f.outlived = size > 0 && size < len(value) && value[size] == outlivedMark
 		}
 	})
 }

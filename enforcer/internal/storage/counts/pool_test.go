@@ -46,6 +46,7 @@ type testNode struct {
 	name   string
 	side   int           // nodes reach only those of the same side
 	stepAt limit.Instant // see NextStep
+	leaves bool
 }
 
 func newPool(t *testing.T, l policy.Limit) *testPool {
@@ -113,12 +114,26 @@ func (p *testPool) crash(some ...*testNode) {
 	p.updateViews()
 }
 
+// stop ends enforcers together, as SIGTERM does.
+func (p *testPool) stop(some ...*testNode) {
+	for _, n := range some {
+		n.leaves = true
+	}
+	p.updateViews()
+	p.run(2 * limit.Second)
+	p.crash(some...)
+}
+
 func (p *testPool) updateViews() {
 	for _, n := range p.nodes {
-		var v gossip.View
+		v := gossip.View{Leaving: n.leaves}
 		for _, o := range p.nodes {
 			if o != n && o.side == n.side {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive})
+				state := gossip.Alive
+				if o.leaves {
+					state = gossip.Leaving
+				}
+				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: state})
 			}
 		}
 		n.Engine.Driver().SetView(p.now, v)

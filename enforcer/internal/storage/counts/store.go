@@ -52,6 +52,7 @@ type Store struct {
 	old           []oldCounts
 	seed          gossip.Seed // of the pool that has the levels and holds; zero before the first time
 	enforcers     int         // in that pool, see countEnforcers
+	outlived      bool        // that pool goes on without this enforcer
 	charged       gossip.Seed // of the last pool that had lost its counts, and got them from this Store
 	loads, merged uint64      // files that were read, and those of them that the engine has
 	proposal      gossip.Seed // see ProposeSeed
@@ -100,6 +101,7 @@ func (s *Store) load() {
 	s.keys = s.seed.Value
 	s.origin = decodeOrigin(s.records.origin)
 	s.enforcers = s.counts.enforcers
+	s.outlived = s.counts.outlived
 	if s.counts.problem != "" {
 		_ = s.counts.close() // it is tried again
 	}
@@ -170,7 +172,7 @@ func (s *Store) Attach(now limit.Instant, e engine.Storage) {
 // ExpectPeers says that the enforcer is not the whole pool. Call it after Attach, and before the engine has a view.
 func (s *Store) ExpectPeers() {
 	s.hasPeers = true
-	s.engine.AwaitVolumes(s.enforcers)
+	s.engine.AwaitVolumes(s.enforcers, s.outlived)
 }
 
 // attachRecords loads the file of the records, and takes over which counts it has imported.
