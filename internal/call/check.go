@@ -147,7 +147,7 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 	longest := limit.Span(0)
 	switch {
 	case c.watch.remaining(now, c.callerTimeout()) == 0:
-	case c.Engine.HandingOver(now), c.Request.Unawaited:
+	case c.Engine.HandingOver(now):
 		longest = handOverTimeout
 	case c.Engine.OwnersAreBusy(now), c.missesEnforcer():
 		longest = busyTimeout

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/testkit/sim"
 )
 
@@ -41,17 +42,36 @@ func TestRequestsWaitLongerWhileOwnersAreBusy(t *testing.T) {
 	}
 }
 
-// A paused owner may resume a moment after the enforcer that has the call.
-func TestARequestThatNobodyAwaitsWaitsLongerForItsOwner(t *testing.T) {
-	for _, unawaited := range []bool{false, true} {
+func TestARequestThatNobodyAwaitsCountsWithoutItsOwner(t *testing.T) {
+	const clients = 12
+	for _, domain := range []string{"shop.exact", "shop.exact-record"} {
 		p := newSimulatedPool(t, 3, teams(t, "shop"))
-		p.Run(limit.Minute)
-		r := p.reservation(0, "shop.exact", "alice", 1)
-		r.Request.Unawaited = unawaited
-		r.start(p.Now())
-		for after, want := range map[limit.Span]bool{handOverTimeout / 2: unawaited, handOverTimeout: false} {
-			if waits := r.Timeout(p.Now().Add(after)) > 0; waits != want {
-				t.Errorf("with Unawaited %t, the request waits after %v: %t", unawaited, after.Duration(), waits)
+		// hurried admits a request for all 10 tokens of a client, or denies it, without waiting for its owner.
+		hurried := func(client string, unawaited bool) bool {
+			c := &p.reservation(0, domain, client, 10).Check
+			c.Request.Unawaited = unawaited
+			if pending, _ := c.Step(p.Now(), polling{}); pending {
+				_ = c.Expire(p.Now())
+			}
+			return c.Answer.Outcome == request.Admitted
+		}
+		awaited := 0
+		for i := range clients {
+			if hurried(fmt.Sprint("awaited", i), false) {
+				awaited++
+			}
+			if !hurried(fmt.Sprint("left", i), true) {
+				t.Errorf("%s: the request of client %d is denied", domain, i)
+			}
+		}
+		if awaited == clients {
+			t.Errorf("%s: ordinary requests pass without their owners too", domain)
+		}
+		p.Run(2 * limit.Second)
+		for i := range clients {
+			c := &p.reservation(1, domain, fmt.Sprint("left", i), 1).Check
+			if err := p.run(c); err != nil || c.Answer.Outcome != request.Denied {
+				t.Errorf("%s: client %d still has tokens: %v, %v", domain, i, c.Answer.Outcome, err)
 			}
 		}
 	}

@@ -100,6 +100,7 @@ func (e *core) match(now limit.Instant, req *request.Request, ans *request.Answe
 		return false
 	}
 	s.callerTimeout = req.Patience
+	s.unawaited = req.Unawaited
 	s.names.Table = e.Names()
 	s.matcher.Now = now
 	s.matched, s.failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])

@@ -30,6 +30,7 @@ type decision struct {
 	work account.Work
 
 	callerTimeout limit.Span // see request.Request.Patience
+	unawaited     bool       // see request.Request.Unawaited
 
 	firsts firsts
 	groups []int32 // those that the request matched, see numberOf

@@ -35,8 +35,9 @@ func (s *scratch) pauseMatches() {
 	}
 }
 
-// countWithoutOwner makes the charge of a paused quota count even if its owner does not answer, because the request passes in
-// any case. The last known level then says whether the client is within its limit. It returns the Waiter for the charge.
+// countWithoutOwner makes a charge count even if its owner does not answer. It is for a request that passes in any case, because its
+// quota is paused or its caller has admitted it. The last known level then says whether the client is within its limit.
+// It returns the Waiter for the charge.
 func (b exactBackend) countWithoutOwner(now limit.Instant, x *exactCharge, w lease.Waiter) lease.Waiter {
 	look := x.Charge
 	if x.exempt {

@@ -49,8 +49,8 @@ type Request struct {
 	// ask another enforcer, it stops waiting before that time.
 	Patience limit.Span
 
-	// Unawaited means that the caller has left, and has probably admitted the request. So the request waits longer for other
-	// enforcers: a denial for lack of their answer would only lose its charge.
+	// Unawaited means that the caller has left, and has probably admitted the request. If the owner of an Exact limit does not
+	// answer, the request counts by the last known level: a denial would only lose its charge.
 	Unawaited bool
 
 	// MaxWait is how long the caller has declared that the request may wait its turn at a limit with the field wait. With 0

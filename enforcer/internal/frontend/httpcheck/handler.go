@@ -243,7 +243,7 @@ func (h *handler) serve(
 	}
 	if overload.OutlastsCaller(r.Context()) {
 		s.req.Unawaited = true
-		s.req.Patience = 0
+		s.req.Patience = limit.Span(overload.LastAttemptGrace / 2) // so it is decided before its context ends
 	}
 	if s.timeout == 0 {
 		h.options.Decider.Decide(&s.req, &s.ans)
