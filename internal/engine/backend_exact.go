@@ -86,7 +86,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 		if x.exempt {
 			waiter = nil
 		}
-		if m.Quota.Paused && x.Rule != nil && x.Rule.IsLong() || s.unawaited && !x.exempt {
+		if m.Quota.Paused && x.Rule != nil && x.Rule.IsLong() || s.unawaited && x.Cost > 0 && !x.exempt {
 			waiter = b.countWithoutOwner(now, x, waiter)
 		}
 		b.takeUnlessExempt(now, s, x, waiter)
