@@ -187,6 +187,25 @@ func TestAPoolThatStoppedTogetherDoesNotWaitForAnEnforcerThatLeftBefore(t *testi
 	}
 }
 
+func TestAnEnforcerThatFindsItsRunningPoolLateStopsWaiting(t *testing.T) {
+	p := newPool(t, minutely)
+	disks := p.poolDisks(3)
+	for i, d := range disks {
+		p.boot(fmt.Sprint(i), d)
+	}
+	p.stop(p.nodes[2])
+	late := p.launch("2", disks[2], 1)
+	p.run(5 * limit.Second)
+	late.side = 0
+	p.updateViews()
+	p.run(5 * limit.Second)
+	for _, n := range p.nodes {
+		if n.Engine.Minority() {
+			t.Errorf("%s waits", n.name)
+		}
+	}
+}
+
 func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
 	p := newPool(t, minutely)
 	disks := p.crashedPool(100)
