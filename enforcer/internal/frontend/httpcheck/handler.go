@@ -262,6 +262,10 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, s *scratch, wri
 		writeAbandoned(w, r)
 		return
 	}
+	if s.req.Unawaited && s.ans.Outcome == request.Admitted { // it may have passed without its owner, whatever onUnreachable says
+		jsonhttp.Problem(w, http.StatusServiceUnavailable, errCallerLeft.Error())
+		return
+	}
 	s.fields = s.fields[:0]
 	if !s.ans.RefundRefused { // the fields would claim that the quota is used up
 		s.fields = append(s.fields, s.quota.Of(&s.ans)...)

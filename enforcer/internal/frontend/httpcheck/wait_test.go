@@ -1,10 +1,15 @@
 package httpcheck_test
 
 import (
+	"context"
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 )
@@ -58,6 +63,35 @@ func TestAStoppingEnforcerSendsTheCallerToAnother(t *testing.T) {
 	for _, target := range []string{"/v1/check/web", "/v1/auth/web?deny=403"} {
 		if w := call(d, http.MethodPost, target, proxy, "{}", nil); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "ask another one") {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)
+		}
+	}
+}
+
+// A caller that closes only its sending side seems to have left, but reads the answer.
+func TestALastAttemptThatSeemsUnawaitedIsNeverToldToPass(t *testing.T) {
+	for _, c := range []struct {
+		hasLeft bool
+		outcome request.Outcome
+		want    int
+	}{
+		{true, request.Admitted, http.StatusServiceUnavailable},
+		{true, request.Denied, http.StatusTooManyRequests},
+		{false, request.Admitted, http.StatusOK},
+	} {
+		var opened atomic.Bool
+		opened.Store(true)
+		d := &decider{answer: request.Answer{Outcome: c.outcome, KnownDomain: true}}
+		ctx, leave := context.WithCancel(t.Context())
+		if c.hasLeft {
+			leave()
+		}
+		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/check/web", strings.NewReader("{}"))
+		r.Header.Set("Sluice-Last-Attempt", "1")
+		w := httptest.NewRecorder()
+		overload.NewFilter(&opened, nil, nil).Handler(httpcheck.New(httpcheck.Options{Decider: d})).ServeHTTP(w, r)
+		leave()
+		if w.Code != c.want {
+			t.Errorf("%+v: status %d", c, w.Code)
 		}
 	}
 }
