@@ -187,3 +187,23 @@ func TestAFullTableKeepsTheCountersThatMatter(t *testing.T) {
 	}
 	c.expectIdle()
 }
+
+// A restart of the pool's other nodes changes the tag of the seed, and keeps the keys.
+func TestARecordComesToRestIfTheSeedChangesWhileItIsSent(t *testing.T) {
+	c := newCluster(t, 1, 3, goodLink)
+	k, rule := keyOf(1), monthly(1000)
+	sender := c.roles(k)[2]
+	c.link.Loss = 1
+	sender.Add(sender.now(), k, rule, 5)
+	c.Run(sec)
+	c.seedTag++
+	c.link = goodLink
+	c.sendViews()
+	c.Run(10 * sec)
+	c.expectKept(k, rule, 5, 5)
+	sender.with(k, func(_ *shard, r *record) {
+		if !r.quiet() {
+			t.Errorf("%d updates of the record are still in flight", r.inFlight)
+		}
+	})
+}

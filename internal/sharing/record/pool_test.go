@@ -28,6 +28,7 @@ type cluster struct {
 	link       sim.Link
 	members    []*member // the running ones, and those that have crashed
 	starts     int32
+	seedTag    uint32
 	maxRecords int
 	lag        limit.Span // longest delay of a new view
 }
@@ -47,7 +48,7 @@ type member struct {
 
 // newCluster returns a pool whose nodes have known each other for a second. A day ends half a minute later.
 func newCluster(t *testing.T, seed uint64, nodes int, link sim.Link) *cluster {
-	c := &cluster{World: sim.New(seed, start.Add(day-30*sec)), t: t, link: link, maxRecords: 1 << 20}
+	c := &cluster{World: sim.New(seed, start.Add(day-30*sec)), t: t, link: link, seedTag: 7, maxRecords: 1 << 20}
 	c.Link = func(string, string) sim.Link { return c.link }
 	for range nodes {
 		c.boot("", nil)
@@ -109,7 +110,7 @@ func (c *cluster) sendViews() {
 }
 
 func (m *member) updateView() {
-	v := &pool.View{SeedTag: 7}
+	v := &pool.View{SeedTag: m.cluster.seedTag}
 	reached := 0
 	for _, o := range m.cluster.members {
 		e := pool.Member{

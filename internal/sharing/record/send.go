@@ -129,8 +129,8 @@ func (n *Node) releaseAll(now limit.Instant, deliveries []delivery, acknowledged
 	}
 }
 
-// abandon gives up the queued and unacknowledged record updates for those peers in old that are no longer in the view. If such
-// a peer returns, a hand-over sends it the records that it needs.
+// abandon gives up the queued and unacknowledged record updates for those peers in old that are no longer in the view, or are
+// there with another seed. A hand-over later sends such a peer the records that it needs.
 func (n *Node) abandon(now limit.Instant, old []*peer) {
 	for _, p := range old {
 		if n.peer(p.Number) == p {

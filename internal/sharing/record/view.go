@@ -54,7 +54,8 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if n.isSettled(now) {
 		n.settled = old.table
 	}
-	oldPeers := n.peers
+	formerPeers := n.peers
+	oldPeers := formerPeers // those that may keep their state
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
 	}
@@ -98,7 +99,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.greetFreshPeers()
 	n.view.Store(next)
 	n.noteCutOffs(now, oldPeers)
-	n.abandon(now, oldPeers)
+	n.abandon(now, formerPeers)
 	n.resendActive(now, old, next)
 	n.startSync(now)
 }
