@@ -92,6 +92,10 @@ func (l *Ledger) predictUnregistered(poolRate, poolDemand float64) {
 			rate = demand
 		}
 	}
+	// A low rate is an average over a long time, and may still include a burst. But the nodes cannot admit more than the bucket has.
+	if l.rule.lowRate && l.rule.refill {
+		rate = min(rate, l.rule.rate+max(0, l.level())/Hold.Duration().Seconds())
+	}
 	probability := l.rule.commonProbability(l.level()+l.rule.slack, poolDemand)
 	u.reason = unregistered
 	l.setUnreported(rate*probability, demand, l.now)

@@ -1,6 +1,7 @@
 package estimate_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -104,6 +105,16 @@ func TestARoundingErrorIsNotMistakenForAnUnregisteredNode(t *testing.T) {
 	o.check(start.Add(1), -1, -1)
 	if got := o.Sums().UnthrottledRate(); got != 99 {
 		t.Errorf("the usage is %v, want the 99 of node 1: 1 %% is the rounding of rates", got)
+	}
+}
+
+// The nodes knew a rate of 4 tokens a second, from a burst. The bucket refills one.
+func TestAPredictionStaysWithinWhatABucketHas(t *testing.T) {
+	for level, want := range map[float64]float64{0: 1, 20: 3, 50: 4} {
+		o := newOwner(must(decide.TokenBucket(60, limit.Minute, 60)), 3, start.Add(1))
+		o.apply(start, 1, 1, estimate.Report{Level: level, Generation: 1, Register: true, OthersRate: 4, OthersDemand: 50})
+		o.check(start.Add(1), -1, -1)
+		near(t, fmt.Sprint("the usage at a level of ", level), o.Sums().UnthrottledRate(), want, 1e-3)
 	}
 }
 
