@@ -153,6 +153,16 @@ func (a *account) findTimeouts() {
 	}
 }
 
+// mayMissSecondOwner reports whether one lost frame explains a timeout, because the call waits for two owners in turn: for that of
+// its quota and then that of its credits, or for the return of a slot and then for the owner of an Exact limit.
+func (h *History) mayMissSecondOwner(c *Call) bool {
+	has := func(is func(Limit) bool) bool {
+		return slices.ContainsFunc(c.Limits, func(i int) bool { return is(h.Script.Limits[i]) })
+	}
+	waitsTwice := has(func(l Limit) bool { return l.Credits }) || c.Op == Reserve && has(Limit.hasSlots) && has(Limit.isExact)
+	return waitsTwice && c.LostFrames > 0 && slices.Contains(c.timeouts, c)
+}
+
 // followsLostFrames reports whether the network may have lost both a question to the owner and its repetition.
 func (c *Call) followsLostFrames() bool {
 	return slices.ContainsFunc(c.timeouts, func(timeout *Call) bool { return timeout.LostFrames >= 2 })

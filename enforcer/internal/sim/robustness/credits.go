@@ -202,10 +202,3 @@ func (a *account) isKnownAsSettled(reserve, c *Call) bool {
 		return settle.releases == reserve && settle.Outcome == Admitted && isKnown
 	})
 }
-
-// mayMissSecondOwner reports whether one lost frame explains a timeout, because the call asks the owner of its quota first, and then
-// that of its credits.
-func (h *History) mayMissSecondOwner(c *Call) bool {
-	hasCredits := slices.ContainsFunc(c.Limits, func(i int) bool { return h.Script.Limits[i].Credits })
-	return hasCredits && c.LostFrames > 0 && slices.Contains(c.timeouts, c)
-}

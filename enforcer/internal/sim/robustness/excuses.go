@@ -70,7 +70,7 @@ var (
 	nodeInMinority  = newExcuse("answered: the call's node was in a minority")
 	handOverLasted  = newExcuse("answered: a hand-over outlasted a short deadline, or overloaded a slowed pool")
 	framesLost      = newExcuse("answered: two frames were lost within a short deadline")
-	secondOwnerLate = newExcuse("answered: a frame was lost, and a short deadline left no time for the owner of the credits")
+	secondOwnerLate = newExcuse("answered: a frame was lost, and a short deadline left no time for a second owner")
 	holdMoved       = newExcuse("answered: a settlement came while its limit gained or lost records")
 	lostHoldSought  = newExcuse("answered: the pool was changing, and could not tell yet that a hold was lost")
 	holdOutOfReach  = newExcuse("answered: a hold that was granted without the owner was out of reach")
