@@ -55,7 +55,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		n.settled = old.table
 	}
 	formerPeers := n.peers
-	oldPeers := formerPeers // those that may keep their state
+	oldPeers := formerPeers
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
 	}
