@@ -191,7 +191,8 @@ func TestAFullTableKeepsTheCountersThatMatter(t *testing.T) {
 // A restart of the pool's other nodes changes the tag of the seed, and keeps the keys.
 func TestARecordComesToRestIfTheSeedChangesWhileItIsSent(t *testing.T) {
 	c := newCluster(t, 1, 3, goodLink)
-	k, rule := keyOf(1), monthly(1000)
+	k := keyOf(1)
+	rule := monthly(1000)
 	sender := c.roles(k)[2]
 	c.link.Loss = 1
 	sender.Add(sender.now(), k, rule, 5)
