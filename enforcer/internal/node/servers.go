@@ -168,6 +168,7 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 	checks := httpcheck.New(httpcheck.Options{
 		Decider: front, Holder: httpHolder{front}, Balances: httpHolder{front}.Balances, Node: e.opts.Node,
 		Authorizer:     e.callers.Frontend("http"),
+		OutlastsCaller: overload.OutlastsCaller,
 		TrustedProxies: e.opts.TrustedProxies, TrustedHops: e.opts.TrustedHops, Headers: httpcheck.Headers(e.opts.AuthHeaders),
 		Report: e.observer.Problem, Observe: e.observer.Latency.Observer("http"), Status: e.statusOf,
 	})

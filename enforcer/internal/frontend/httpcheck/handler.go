@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
 	"github.com/sluice-dev/sluice/internal/format/quotafields"
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -42,6 +41,9 @@ type Options struct {
 
 	// Status returns the HTTP status of a denied check or reservation. The default is quotafields.Status.
 	Status func(*request.Answer) int
+
+	// OutlastsCaller reports whether the call with this context goes on although its caller has left. By default none does.
+	OutlastsCaller func(context.Context) bool
 
 	// Node is the name of this enforcer, which answers have in X-Sluice-Node.
 	Node string
@@ -146,6 +148,9 @@ func New(o Options) http.Handler {
 	if o.Status == nil {
 		o.Status = quotafields.Status
 	}
+	if o.OutlastsCaller == nil {
+		o.OutlastsCaller = func(context.Context) bool { return false }
+	}
 	if o.Authorizer == nil {
 		o.Authorizer = trustAll{}
 	}
@@ -216,6 +221,10 @@ func ignoreBody(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// unawaitedPatience is the longest wait of a call that outlasts its caller. It must be decided before its context ends, which is a
+// second after the caller has left.
+const unawaitedPatience = 500 * limit.Millisecond
+
 // serve reads a call, decides it and writes the answer.
 func (h *handler) serve(
 	w http.ResponseWriter, r *http.Request, began time.Time, domain, path string,
@@ -241,9 +250,9 @@ func (h *handler) serve(
 		h.observe("invalid", began)
 		return
 	}
-	if overload.OutlastsCaller(r.Context()) {
+	if h.options.OutlastsCaller(r.Context()) {
 		s.req.Unawaited = true
-		s.req.Patience = limit.Span(overload.LastAttemptGrace / 2) // so it is decided before its context ends
+		s.req.Patience = unawaitedPatience
 	}
 	if s.timeout == 0 {
 		h.options.Decider.Decide(&s.req, &s.ans)
@@ -303,7 +312,7 @@ var errCallerLeft = errors.New("the caller closed the connection before the deci
 // They would be missing for minutes otherwise.
 func (h *handler) reserve(ctx context.Context, s *scratch, namespace string) error {
 	hold, err := h.options.Holder.Reserve(&s.req, &s.ans, s.timeout)
-	if hold != "" && overload.OutlastsCaller(ctx) {
+	if hold != "" && h.options.OutlastsCaller(ctx) {
 		h.options.Holder.Abandon(hold)
 		return errCallerLeft
 	}

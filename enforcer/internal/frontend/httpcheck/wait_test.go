@@ -5,11 +5,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
 )
@@ -78,18 +76,10 @@ func TestALastAttemptThatSeemsUnawaitedIsNeverToldToPass(t *testing.T) {
 		{true, request.Denied, http.StatusTooManyRequests},
 		{false, request.Admitted, http.StatusOK},
 	} {
-		var opened atomic.Bool
-		opened.Store(true)
 		d := &decider{answer: request.Answer{Outcome: c.outcome, KnownDomain: true}}
-		ctx, leave := context.WithCancel(t.Context())
-		if c.hasLeft {
-			leave()
-		}
-		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/check/web", strings.NewReader("{}"))
-		r.Header.Set("Sluice-Last-Attempt", "1")
+		h := httpcheck.New(httpcheck.Options{Decider: d, OutlastsCaller: func(context.Context) bool { return c.hasLeft }})
 		w := httptest.NewRecorder()
-		overload.NewFilter(&opened, nil, nil).Handler(httpcheck.New(httpcheck.Options{Decider: d})).ServeHTTP(w, r)
-		leave()
+		h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/check/web", strings.NewReader("{}")))
 		if w.Code != c.want {
 			t.Errorf("%+v: status %d", c, w.Code)
 		}

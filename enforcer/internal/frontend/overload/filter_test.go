@@ -89,7 +89,7 @@ func TestALateGRPCCallIsDecidedIfItsCallerWouldFailOpen(t *testing.T) {
 
 // net/http may notice the closed connection before the decision.
 func TestALastAttemptOutlastsItsCaller(t *testing.T) {
-	for lastAttempt, want := range map[string]time.Duration{"1": LastAttemptGrace, "": 0} {
+	for lastAttempt, want := range map[string]time.Duration{"1": lastAttemptGrace, "": 0} {
 		synctest.Test(t, func(t *testing.T) {
 			f, _ := overloaded()
 			f.opened.Store(true)
