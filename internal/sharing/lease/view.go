@@ -27,7 +27,10 @@ type view struct {
 	table *ring.Table
 	owned *pool.Partitions
 
-	names    map[int32]limit.NodeID // not in peers, because the driver changes those
+	// These two are not in peers, because the driver changes those.
+	names     map[int32]limit.NodeID
+	reachable map[int32]bool
+
 	peers    map[int32]*peer
 	sorted   []*peer      // by number, so that simulations are repeatable
 	minority bool         // this node may be in a minority partition
@@ -60,13 +63,7 @@ func (v *view) owner(partition uint16) (owner int32, unreachable bool) {
 	return owner, v.minority || p == nil || p.silent.Load()
 }
 
-func (v *view) reaches(node int32) bool {
-	if node == self {
-		return true
-	}
-	p := v.peers[node]
-	return p != nil && p.Reachable
-}
+func (v *view) reaches(node int32) bool { return node == self || v.reachable[node] }
 
 // peer is the state of the protocol with one other node.
 type peer struct {
@@ -103,7 +100,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchFreezes(now)
 	old := n.view.Load()
 	next := &view{
-		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
+		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, reachable: map[int32]bool{}, peers: map[int32]*peer{},
 		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)), sharers: v.Sharers(),
 	}
 	for _, p := range old.sorted {
@@ -123,6 +120,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		}
 		known.Member = p
 		next.names[p.Number] = p.Name
+		next.reachable[p.Number] = p.Reachable
 		next.peers[p.Number] = known
 		next.sorted = append(next.sorted, known)
 		n.byAddr[p.Address] = known
