@@ -21,6 +21,15 @@ func (p *testPool) bootAll(disks []disk) *testNode {
 	return p.boot("0", disks[0])
 }
 
+// bootInOrder starts enforcers one after the other, and returns their disks in the order of p.nodes.
+func (p *testPool) bootInOrder(enforcers int) []disk {
+	disks := p.poolDisks(enforcers)
+	for i, d := range disks {
+		p.boot(fmt.Sprint(i), d)
+	}
+	return disks
+}
+
 // crashedPool returns the disks of three crashed enforcers, at which a client has used one, two and four times a cost.
 func (p *testPool) crashedPool(cost limit.Amount) []disk {
 	disks := p.poolDisks(3)
@@ -153,10 +162,7 @@ func TestEnforcersThatStoppedOneByOneWaitForTheLast(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {1, 0, 2}, {1, 2, 0}, {2, 1, 0}} {
 		p := newPool(t, minutely)
 		p.limit.Sharing = "Exact"
-		disks := p.poolDisks(3)
-		for i, d := range disks {
-			p.boot(fmt.Sprint(i), d)
-		}
+		disks := p.bootInOrder(3)
 		for range 2 {
 			p.stop(p.nodes[0])
 			p.run(2 * shrinkTime)
@@ -175,10 +181,7 @@ func TestEnforcersThatStoppedOneByOneWaitForTheLast(t *testing.T) {
 
 func TestAPoolThatStoppedTogetherDoesNotWaitForAnEnforcerThatLeftBefore(t *testing.T) {
 	p := newPool(t, minutely)
-	disks := p.poolDisks(3)
-	for i, d := range disks {
-		p.boot(fmt.Sprint(i), d)
-	}
+	disks := p.bootInOrder(3)
 	p.stop(p.nodes[2])
 	p.run(2 * shrinkTime)
 	p.stop(p.nodes[0], p.nodes[1])
@@ -189,10 +192,7 @@ func TestAPoolThatStoppedTogetherDoesNotWaitForAnEnforcerThatLeftBefore(t *testi
 
 func TestAnEnforcerThatFindsItsRunningPoolLateStopsWaiting(t *testing.T) {
 	p := newPool(t, minutely)
-	disks := p.poolDisks(3)
-	for i, d := range disks {
-		p.boot(fmt.Sprint(i), d)
-	}
+	disks := p.bootInOrder(3)
 	p.stop(p.nodes[2])
 	late := p.launch("2", disks[2], 1)
 	p.run(5 * limit.Second)
