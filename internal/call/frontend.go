@@ -140,7 +140,7 @@ func (f *Frontend) ReturnSlots(handle string) {
 	}
 }
 
-// Abandon frees the slots of a handle that nobody will settle, and leaves its tokens to expire. It does not wait for other
+// Abandon frees the slots of a handle whose caller has left, and leaves its tokens to expire. It does not wait for other
 // enforcers.
 func (f *Frontend) Abandon(handle string) {
 	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {

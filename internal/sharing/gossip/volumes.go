@@ -19,7 +19,7 @@ const (
 type volumes struct {
 	until     limit.Instant // 0 before the wait begins
 	enforcers int           // that the pool had before its restart; 0: this node does not miss any
-	outlived  bool          // the pool went on without this node, so other nodes that wait do not suffice
+	outlived  bool          // the pool went on without this node, see AwaitVolumes
 	loading   bool          // the pool lacks this node's own volume
 	patient   bool          // that volume is a checkpoint, so the wait begins only when it is loaded
 	missing   bool          // it waits, by its own knowledge or by that of a peer
@@ -67,7 +67,7 @@ func (n *Node) awaitCheckpointAgain() {
 // AwaitVolumes tells a node without a view how many enforcers with volumes its pool had. Call VolumeLoaded afterwards.
 //
 // If the pool has outlived the node, the newest counts are on the volumes of enforcers that stopped later, and the node cannot
-// know which those are. So it also waits until it knows a node that does not wait.
+// know which those are. So it waits until a peer says that the pool is running.
 func (n *Node) AwaitVolumes(enforcers int, outlived bool) {
 	if enforcers > 0 { // even a single enforcer may be asked by guests before it has read its volume
 		n.volumes = volumes{enforcers: enforcers, outlived: outlived, loading: true, missing: true}

@@ -27,7 +27,7 @@ type view struct {
 	table *ring.Table
 	owned *pool.Partitions
 
-	// These two are not in peers, because the driver changes those.
+	// Requests read these copies, because the driver changes the fields of a peer.
 	names     map[int32]limit.NodeID
 	reachable map[int32]bool
 

@@ -308,8 +308,8 @@ func writeAbandoned(w http.ResponseWriter, r *http.Request) {
 // errCallerLeft is for a caller that closed only its sending side. It still reads the answer, and must try again.
 var errCallerLeft = errors.New("the caller closed the connection before the decision: keep it open until the answer")
 
-// reserve decides the request in the scratch, and keeps its charges. If nobody can get the hold, its slots return at once.
-// They would be missing for minutes otherwise.
+// reserve decides the request in the scratch, and keeps its charges. If the caller has left, it returns the slots at once.
+// Otherwise they would stay taken until their timeout.
 func (h *handler) reserve(ctx context.Context, s *scratch, namespace string) error {
 	hold, err := h.options.Holder.Reserve(&s.req, &s.ans, s.timeout)
 	if hold != "" && h.options.OutlastsCaller(ctx) {

@@ -32,7 +32,7 @@ type Holder interface {
 	// Renew lets a hold end after a timeout from now.
 	Renew(ctx context.Context, hold string, timeout time.Duration) error
 
-	// Abandon returns the slots of a hold that nobody will settle, and leaves its tokens to expire.
+	// Abandon returns the slots of a hold whose caller has left, and leaves its tokens to expire.
 	Abandon(hold string)
 }
 
