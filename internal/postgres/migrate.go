@@ -103,7 +103,8 @@ func remedy(err error) string {
 // makeUsable creates the schema, or applies the steps up to usableVersion. If the database lacks none of them, that takes one query.
 func makeUsable(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	found, err := readVersion(ctx, conn, "")
-	if code(err) == undefinedTable {
+	// Under a stricter isolation, the query can find a table that another enforcer has just created, but not yet its row.
+	if code(err) == undefinedTable || errors.Is(err, pgx.ErrNoRows) {
 		err = inTransaction(ctx, conn, func(tx pgx.Tx) error { return createVersionTable(ctx, tx) })
 		if slices.Contains([]string{uniqueViolation, duplicateSchema, duplicateTable, duplicateObject}, code(err)) { // another enforcer was first
 			err = nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // connectBare connects without a migration.
@@ -79,6 +80,28 @@ func TestManyEnforcersMigrateAtOnce(t *testing.T) {
 	if queries != 1 {
 		t.Errorf("a current schema takes %d queries, want 1", queries)
 	}
+}
+
+// A query takes its snapshot before it looks for its table. The lock on a dropped table holds it between the two.
+func TestTheSchemaIsCreatedAfterTheSnapshot(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	database := pgtest.Database(t)
+	first := mustConnect(t, database)
+	second := connectBare(t, database+"&default_transaction_isolation=serializable", nil)
+
+	done := make(chan error, 1)
+	wantProblem(t, inTransaction(t.Context(), first, func(tx pgx.Tx) error {
+		mustExec(t, first, "DROP SCHEMA sluice CASCADE")
+		go func() { done <- makeUsable(t.Context(), second, migrations()) }()
+		wait.Until(t, "the second enforcer waits for the table", func() (waits bool) {
+			const sql = "SELECT pg_backend_pid() = ANY (pg_blocking_pids($1))"
+			return tx.QueryRow(t.Context(), sql, second.PgConn().PID()).Scan(&waits) == nil && waits
+		})
+		return createVersionTable(t.Context(), tx)
+	}), "")
+
+	wantProblem(t, <-done, "")
+	wantValue(t, first, "SELECT version FROM sluice.schema_version", fmt.Sprint(len(migrations())))
 }
 
 // A dump or a restore that began between two transactions would meet half a schema.
