@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -48,7 +49,37 @@ func (s *stage) checkOutages(pool program.Pool, lanes []*lane, t *table) error {
 	}
 	s.Say("the enforcers are gone")
 	s.checkUnanswered(lanes, t, factGoneOpen, factGoneClosed)
+	for _, l := range lanes {
+		if l.name == "Traefik" {
+			return s.checkWitness(pool, l)
+		}
+	}
 	return s.Context.Err()
+}
+
+// checkWitness puts servers in place of the enforcers that pass health checks, but cut off all calls. That is how ready
+// enforcers look to a Traefik without file descriptors, so it must not fail open.
+func (s *stage) checkWitness(gone program.Pool, l *lane) error {
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/" {
+			panic(http.ErrAbortHandler)
+		}
+		http.NotFound(w, r)
+	})}
+	defer func() { _ = server.Close() }() // it has been used
+	for _, e := range gone {
+		listener, err := net.Listen("tcp", e.HTTP)
+		if err != nil {
+			return err
+		}
+		go func() { _ = server.Serve(listener) }() // the check notices a failure
+	}
+	return s.Eventually("Traefik to refuse the failed calls of ready enforcers", func() error {
+		if _, err := l.open.expect(s.Context, http.StatusOK, ask{target: "/"}); !errors.Is(err, errUnanswered) {
+			return fmt.Errorf("a request gets %w", orPasses(err))
+		}
+		return nil
+	})
 }
 
 // checkUnanswered checks what clients get without an enforcer.
