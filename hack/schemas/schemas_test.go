@@ -55,6 +55,7 @@ func decodes[T any](document []byte) error { return decode(document, new(T)) }
 func traefikDynamic(document []byte) error {
 	for _, newer := range []string{
 		`,"status":["502-504"],"timeout":"8s"`, `"errors":{"status":["500-599"]},`, `,"middlewares":["again"]`, `,"middlewares":["open"]`,
+		`,"status":["503"],"timeout":"2s"`, `,"disableRetryOnNetworkError":true`, `,"middlewares":["refuse"]`,
 	} {
 		document = bytes.Replace(document, []byte(newer), nil, 1)
 	}
