@@ -57,8 +57,8 @@ func (s *stage) checkOutages(pool program.Pool, lanes []*lane, t *table) error {
 	return s.Context.Err()
 }
 
-// checkWitness puts servers in place of the enforcers that pass health checks, but cut off all calls. That is how ready
-// enforcers look to a Traefik without file descriptors, so it must not fail open.
+// checkWitness replaces the enforcers with a server that passes health checks, but cuts off all calls. Ready enforcers look
+// like that when Traefik has no free file descriptors, so it must not fail open.
 func (s *stage) checkWitness(gone program.Pool, l *lane) error {
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/" {

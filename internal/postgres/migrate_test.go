@@ -82,7 +82,8 @@ func TestManyEnforcersMigrateAtOnce(t *testing.T) {
 	}
 }
 
-// A query takes its snapshot before it looks for its table. The lock on a dropped table holds it between the two.
+// A query takes its snapshot before it looks for its table. The test drops the table, so that the query waits for a lock
+// between these two steps.
 func TestTheSchemaIsCreatedAfterTheSnapshot(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
