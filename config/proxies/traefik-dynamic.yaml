@@ -38,7 +38,8 @@ http:
         - url: http://enforcer-2:8080
         - url: http://enforcer-3:8080
         # No passiveHealthCheck: a few failed calls would turn the limits off for all clients.
-        healthCheck: {path: /, status: 404, interval: 500ms, timeout: 5s}  # a ready enforcer answers / with 404
+        # A ready enforcer answers / with 404. After a GET, Traefik would close the connection, because it reads no body.
+        healthCheck: {method: HEAD, path: /, status: 404, interval: 500ms, timeout: 5s}
     enforcers-or-open:
       failover: {service: enforcers, fallback: open-in-an-outage, errors: {status: ["500-599"]}}
     open-in-an-outage:
@@ -50,7 +51,7 @@ http:
       loadBalancer:
         serversTransport: reserved
         servers: *enforcers
-        healthCheck: {path: /, status: 404, interval: 250ms, timeout: 2s}
+        healthCheck: {method: HEAD, path: /, status: 404, interval: 250ms, timeout: 2s}
     # Answers 200, but only while Traefik can connect to itself. Otherwise a flood that uses up its file descriptors or
     # its ports would look like an outage.
     open:

@@ -58,14 +58,23 @@ func (s *stage) checkOutages(pool program.Pool, lanes []*lane, t *table) error {
 }
 
 // checkWitness replaces the enforcers with a server that passes health checks, but cuts off all calls. Ready enforcers look
-// like that when Traefik has no free file descriptors, so it must not fail open.
+// like that when Traefik has no free file descriptors, so it must not fail open. Such a Traefik cannot connect again,
+// so a check passes only on a connection that it has kept.
 func (s *stage) checkWitness(gone program.Pool, l *lane) error {
+	type used struct{} // the key of a flag that each connection has
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/" {
+		switch {
+		case r.URL.Path != "/":
 			panic(http.ErrAbortHandler)
+		case r.Context().Value(used{}).(*atomic.Bool).Swap(true):
+			http.NotFound(w, r)
+		default:
+			http.Error(w, "this connection is new", http.StatusServiceUnavailable)
 		}
-		http.NotFound(w, r)
 	})}
+	server.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, used{}, new(atomic.Bool))
+	}
 	defer func() { _ = server.Close() }() // it has been used
 	for _, e := range gone {
 		listener, err := net.Listen("tcp", e.HTTP)
