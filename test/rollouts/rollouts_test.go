@@ -209,6 +209,8 @@ func (p *pool) expectNoCutOff() {
 	}
 }
 
+// A full table makes the hand-over outlast the drain time. Less CPU would too, but the enforcers then lose each other,
+// and the hand-over to one of them may never begin.
 func TestAHandOverThatIsCutOffIsReported(t *testing.T) {
 	suite.Only(t, suite.Rollouts)
 	binary, _, err := scenario{}.binaries(t.Context())
@@ -216,8 +218,8 @@ func TestAHandOverThatIsCutOffIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := newPool(t, binary, false, "--drain-time", "1s")
-	p.must((&clients{pool: p}).useOnce("site", "crawler", 800_000))
-	p.limitCPU(0.05)
+	p.must((&clients{pool: p}).useOnce("site", "crawler", 1_300_000))
+	p.limitCPU(*cores)
 	stopping := p.all[0]
 	p.must(p.beginDeletion(stopping)())
 	p.limitCPU(0)
