@@ -135,6 +135,21 @@ func TestSavedBackupsOpen(t *testing.T) {
 	})
 }
 
+func TestSavedCreditsStaySpent(t *testing.T) {
+	eachSaved(t, "0.[1-9][0-9].zip", func(s saved) { // credits exist since 0.10
+		pool := enforcertest.StartPool(s.t, 1, enforcer.Options{
+			Policies: "testdata/credits.yaml", Tables: []string{"shop/customers=testdata/credits.csv"}, Storage: filepath.Join(s.dir, "credits"), MaxKeys: 1000,
+		})
+		enforcertest.Soon(s.t, "the spent credits", func() error {
+			status, a := s.post(pool[0], "/v1/balance/web", `{"headers":{"x-api-key":"alice"}}`)
+			if len(a.Limits) != 2 || a.Limits[0].Used != 10 || a.Limits[1].Used != 33 {
+				return fmt.Errorf("status %d with %+v, want 10 tokens of the quota and 33 credits", status, a.Limits)
+			}
+			return nil
+		})
+	})
+}
+
 // The guest cannot reach its pool, so it has only the policies of its journal.
 func TestSavedJournalsOpen(t *testing.T) {
 	eachSaved(t, "*.zip", func(s saved) {

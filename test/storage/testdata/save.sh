@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Saves what the programs of a release store, as test data that all later releases must open.
 #
-#   test/storage/testdata/save.sh 0.9 ENFORCER PLUGIN [POSTGRES_URL]
+#   test/storage/testdata/save.sh 0.10 ENFORCER PLUGIN [POSTGRES_URL]
 #
-# It writes 0.9.zip into this folder, with three volumes, the journal of a guest, and a backup. With the URL of an empty
-# database, it also writes a dump for the tests of package dbsync. It needs curl, jq, zip and pg_dump, and the ports
-# 28401 to 28434. Never change the files afterwards.
+# It writes 0.10.zip into this folder, with three volumes, the journal of a guest, a backup, and a volume with credits.
+# With the URL of an empty database, it also writes a dump for the tests of package dbsync.
+# It needs curl, jq, zip and pg_dump, and the ports 28401 to 28434. Never change the files afterwards.
 set -euo pipefail
 release=$1 enforcer=$(realpath "$2") plugin=$(realpath "$3") database=${4-}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -31,6 +31,14 @@ post() { call -d "$3" "http://127.0.0.1:2840$1/v1/$2"; }
 # Enforcers write at least once a second, and copy their counts to each other sooner.
 await_writes() { sleep 3; }
 
+# Guests have no tables, so credits get an enforcer of their own.
+save_credits() {
+  start 1 --policies "$here/credits.yaml" --table "shop/customers=$here/credits.csv" --storage saved/credits/node-0
+  await_ready 1
+  for cost in 10 33; do post 1 check/web '{"headers": {"x-api-key": "alice"}, "cost": '$cost'}' >/dev/null; done
+  stop
+}
+
 save_files() {
   local peers=127.0.0.1:28431,127.0.0.1:28432,127.0.0.1:28433
   mkdir saved
@@ -51,6 +59,7 @@ save_files() {
   # shellcheck disable=SC2046 # a list of numbers
   kill -KILL $(jobs -p)
   wait
+  save_credits
   date -u +%FT%TZ | tr -d '\n' >saved/time
   (cd saved && zip -qrX - .) >"$here/$release.zip"
 }
