@@ -2,7 +2,7 @@
 # Builds the images, install.yaml, the chart and the samples of an earlier revision, with its own
 # sources and Makefile.
 #
-#   hack/previous.sh c2c3f4bc
+#   hack/previous.sh 95df8173
 #
 # Standard output has only the path of the folder.
 set -euo pipefail

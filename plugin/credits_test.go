@@ -54,24 +54,3 @@ func TestATestFileCountsCredits(t *testing.T) {
 		t.Error(out)
 	}
 }
-
-func TestSpentCreditsBlockARollback(t *testing.T) {
-	status := func(node, credits string) string { return `{"node": "` + node + `", "credits": ` + credits + `}` }
-	s := serve(t, map[string]string{
-		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies":                      `{"items": []}`,
-		"GET /apis/sluice.dev/v1alpha1/namespaces/sluice-system/enforcerpools": `{"items": [{"metadata": {"name": "default"}}]}`,
-		"GET " + poolPath: openPool, "GET " + podsPath: twoPods,
-		"GET " + proxies + "a:9090/proxy/v1/records": status("a", "0"),
-	})
-	var notes strings.Builder
-	o := plugin.Options{Kubeconfig: s.kubeconfig(t), Err: &notes}
-	blockers := plugin.Blockers{Release: "0.9"}
-	if _, err := run(t, o, blockers); err != nil || !strings.Contains(notes.String(), "could not be asked") {
-		t.Errorf("with a silent enforcer, the error is %v, and the notes are %q", err, &notes)
-	}
-	s.answers["GET "+proxies+"b:9090/proxy/v1/records"] = status("b", "3")
-	out, err := run(t, o, blockers)
-	if !strings.Contains(out, "EnforcerPool  sluice-system  default  records of spent credits") || err == nil || !strings.Contains(err.Error(), "cannot read the stored counts") {
-		t.Errorf("%v\n%s", err, out)
-	}
-}

@@ -123,7 +123,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 			explanation, err = inspect.Explain(snapshot, e.asSent(request))
 		}
 		if err == nil {
-			err = warnAboutFrontEnd(explanation, front)
+			warnAboutFrontEnd(explanation, front)
 		}
 		return explanation, warnings, err
 	}
@@ -138,9 +138,7 @@ func (e Explain) answer(ctx context.Context, o *Options, read *policyFiles, fron
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := warnAboutFrontEnd(explanation, front); err != nil {
-		return nil, nil, err
-	}
+	warnAboutFrontEnd(explanation, front)
 	for i := range explanation.Limits {
 		f := &explanation.Limits[i]
 		for _, w := range f.Warnings {

@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,19 +101,15 @@ func unsupportedIn(s *policy.Snapshot, front *capability.FrontEnd) (warnings []s
 }
 
 // warnAboutFrontEnd adds a warning to each limit of an explanation that a front end cannot enforce.
-func warnAboutFrontEnd(e *inspect.Explanation, front *capability.FrontEnd) error {
+func warnAboutFrontEnd(e *inspect.Explanation, front *capability.FrontEnd) {
 	for i := range e.Limits {
 		f := &e.Limits[i]
-		if front != nil && f.Needs == nil {
-			return errors.New("--front-end needs enforcers of this release: upgrade them, or explain the policy's file with -f")
-		}
 		for _, why := range []string{unreached(front, f.Targets), unsupported(front, f.Limit, capability.Named(f.Needs))} {
 			if why != "" && !slices.Contains(f.Warnings, why) {
 				f.Warnings = append(slices.Clip(f.Warnings), why)
 			}
 		}
 	}
-	return nil
 }
 
 // checkFrontEnd returns an error if a front end cannot send a request of a test, or cannot enforce one of its limits.

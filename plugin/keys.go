@@ -123,7 +123,7 @@ func hasNoRecordedUsage(counters []*inspect.Counter) bool {
 	return !slices.ContainsFunc(counters, mayHaveUsage) && standingOf(counters).isEmpty()
 }
 
-// noUsageText says that a client has no usage, and what its key should have been. Enforcers of release 0.9 do not send the key's expressions.
+// noUsageText says that a client has no usage, and what its key should have been.
 func noUsageText(c *inspect.Counter) string {
 	const text = "No record of current usage exists for this key."
 	if len(c.KeyFrom) == 0 {

@@ -137,7 +137,7 @@ ENFORCER   LEFT   FULL IN   USED   HELD   BALANCE
 a          100    -         0      0      recorded
 `)
 	for rest, want := range map[string]bool{
-		`"balance": {}`:                                        true, // as from release 0.9
+		`"balance": {}`:                                        true,
 		`"balance": {"used": 1}`:                               false,
 		`"balance": {"held": 1}`:                               false,
 		`"balance": {"approximate": true}`:                     false,

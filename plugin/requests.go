@@ -3,7 +3,6 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -42,9 +41,6 @@ func (r Requests) run(ctx context.Context, o *Options) error {
 		query.Set("domain", r.Domain)
 	}
 	answers, problem := askAll[inspect.Requests](ctx, enforcers, http.MethodGet, "/v1/requests?"+query.Encode(), nil)
-	if code, ok := rejected(problem); ok && code == http.StatusNotFound {
-		problem = errors.New("an enforcer has no GET /v1/requests: its release is too old, so upgrade it")
-	}
 	answers = slices.DeleteFunc(answers, func(a *inspect.Requests) bool { return a == nil })
 	switch {
 	case len(answers) == 0:

@@ -32,7 +32,5 @@ TIME       DOMAIN                 REQUEST                     CLIENT     OUTCOME
 	if out, err := run(t, o, plugin.Requests{Limit: 1}); err != nil || !strings.Contains(out, `"node": "b"`) {
 		t.Errorf("JSON: %v\n%s", err, out)
 	}
-	old := serve(t, nil)
-	fails(t, plugin.Options{Enforcers: []string{old.URL}}, plugin.Requests{Limit: 1}, "its release is too old, so upgrade it")
 	fails(t, o, plugin.Requests{}, "--limit 0: write a number above 0")
 }

@@ -4,24 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/format/backup"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/assemble"
 )
 
-// Blockers lists the policies and pools of a cluster that use something which an earlier release lacks. It returns an error
+// Blockers lists the policies of a cluster that use something which an earlier release lacks. It returns an error
 // if there are any.
 type Blockers struct {
-	Release string // such as 0.9
+	Release string // such as 0.10
 }
 
 // lastRelease is the release to which a cluster can go back. It reads the policy document up to policy.BaseVersion.
-const lastRelease = "0.9"
+const lastRelease = "0.10"
 
 // blocker is a part of an object that an earlier release lacks.
 type blocker struct {
@@ -42,30 +40,19 @@ func (c Blockers) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return err
 	}
-	policies, err := where.blockingPolicies(ctx, o.Namespace)
+	all, err := where.blockingPolicies(ctx, o.Namespace)
 	if err != nil {
 		return err
 	}
-	pools, unasked := where.blockingPools(ctx)
-	if unasked != nil {
-		o.note(fmt.Sprintf("Spent credits block a rollback too, and some pools could not be asked for them: %v", unasked))
-	}
-	all := append(policies, pools...)
 	if o.Output == outputJSON {
 		err = o.writeJSON(map[string]any{"blockers": all})
 	} else {
 		_, err = fmt.Fprint(o.Out, blockersText(all))
 	}
-	switch {
-	case err != nil:
+	if err != nil || len(all) == 0 {
 		return err
-	case len(pools) > 0:
-		return fmt.Errorf("release %s cannot read the stored counts of a pool with spent credits, even after you remove credits from its policies: "+
-			"keep this release, or give the pool new, empty storage, which resets all its quotas and credits", lastRelease)
-	case len(policies) > 0:
-		return fmt.Errorf("release %s would ignore or reject these: remove them, and run this command again, because a policy may use more", lastRelease)
 	}
-	return nil
+	return fmt.Errorf("release %s would ignore or reject these: remove them, and run this command again, because a policy may use more", lastRelease)
 }
 
 // blockingPolicies returns those of a namespace, or of all if that is "".
@@ -86,25 +73,6 @@ func (c *cluster) blockingPolicies(ctx context.Context, namespace string) ([]blo
 		}
 	}
 	return all, nil
-}
-
-// blockingPools returns the pools that have records of spent credits. The error is about those that did not say.
-func (c *cluster) blockingPools(ctx context.Context) (all []blocker, unasked error) {
-	var pools v1alpha1.EnforcerPoolList
-	if err := c.get(ctx, &pools, nil, apiPath, "namespaces", c.pools, "enforcerpools"); err != nil {
-		return nil, fmt.Errorf("list enforcerpools: %w", err)
-	}
-	for i := range pools.Items {
-		name := pools.Items[i].Name
-		enforcers, err := c.enforcers(ctx, name, false)
-		k := keepersOf(ctx, enforcers)
-		if slices.ContainsFunc(k.statuses, func(s *backup.Status) bool { return s.Credits > 0 }) {
-			all = append(all, blocker{"EnforcerPool", c.pools, name, "records of spent credits"})
-		} else {
-			unasked = errors.Join(unasked, err, k.problem)
-		}
-	}
-	return all, unasked
 }
 
 func blockersText(all []blocker) string {

@@ -16,21 +16,18 @@ the earlier release lacks. After a rollback, such a policy can stay Ready withou
 effect. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API
 server hides those fields.
 
-It also lists the pools in which a client has spent credits. Release 0.9 cannot read their
-stored counts, even after the credits are removed from the policies.
-
 Usage:
   kubectl sluice blockers RELEASE [flags]
 
 Examples:
-  kubectl sluice blockers 0.9
-  kubectl sluice blockers 0.9 -n shop
+  kubectl sluice blockers 0.10
+  kubectl sluice blockers 0.10 -n shop
 `,
 	namespace: "`namespace` of the policies (default: all)",
 	read: func(*pflag.FlagSet) func([]string) (plugin.Command, error) {
 		return func(args []string) (plugin.Command, error) {
 			if len(args) != 1 {
-				return nil, errors.New("write the release to go back to, such as 0.9")
+				return nil, errors.New("write the release to go back to, such as 0.10")
 			}
 			return plugin.Blockers{Release: args[0]}, nil
 		}

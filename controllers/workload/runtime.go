@@ -20,7 +20,7 @@ const (
 	variableDrain   = "SLUICE_DRAIN_TIME"
 	variableSidecar = "SLUICE_SIDECAR_ADMIN"
 
-	// variableCheckpoints stands for a flag, because an enforcer of release 0.9 refuses flags that it does not know.
+	// variableCheckpoints stands for a flag, because an older enforcer refuses flags that it does not know.
 	variableCheckpoints = "SLUICE_CHECKPOINTS"
 )
 

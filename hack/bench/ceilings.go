@@ -2,7 +2,7 @@ package main
 
 // This file has all ceilings of the command cost, with their goals.
 
-// Ratios to release 0.9 in the part together. Review them when the default of --release changes.
+// Ratios to release 0.10 in the part together. Review them when the default of --release changes.
 // Each ceiling is the last measured ratio plus about twice its error. For a new release, that ratio is 1.
 var (
 	readmeAt100Goal = goal{most: .86, ceiling: 1.11}

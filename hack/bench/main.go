@@ -141,7 +141,7 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
 	set.StringSliceVar(&opts.rows, "rows", namesOf(usualWorkloads), "cost, part together: `rows` to measure, or million; without --parts, this skips the other parts")
 	set.DurationVar(&opts.length, "length", 24*time.Second, "cost, part together: length of each measurement; the warm-up adds half of it")
-	set.StringVar(&opts.release, "release", "c2c3f4bc", "cost, parts together, small and reload: `commit` to compare with")
+	set.StringVar(&opts.release, "release", "95df8173", "cost, parts together, small and reload: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
 	set.StringSliceVar(&opts.crowds, "cases", crowdNames(), "clients: `cases` to measure")

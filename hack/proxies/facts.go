@@ -31,7 +31,7 @@ var facts = []fact{
 	{"limit by host", limited(func(id string) ask { return ask{target: "/", header: map[string]string{"Host": id + ".shop.example"}} })},
 	{"limit by address", byAddress},
 	{factIPv6, limited(func(id string) ask { return ask{target: "/address/" + id, v6: true} })},
-	{factNoEscape, noEscape},
+	{"no header of a client escapes", noEscape},
 	{factRepeated, repeatedHeader},
 	{"another spelling of a path counts too", spellings},
 	{"429 has Retry-After, RateLimit, -Policy", fieldsOfDenial},

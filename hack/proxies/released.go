@@ -11,10 +11,6 @@ import (
 // releasedName selects this check in --only.
 const releasedName = "released"
 
-// factNoEscape does not hold with the file of 0.9 for ingress-nginx. Its nginx believes a forged address before it asks Sluice,
-// so the changelog tells users to replace that file.
-const factNoEscape = "no header of a client escapes"
-
 // checkReleased checks the facts with the files of the last release, which users have copied.
 func (s *stage) checkReleased() error {
 	if !s.opts.selects(releasedName) {
@@ -52,7 +48,7 @@ func (s *stage) checkReleasedFile(p proxy, pool program.Pool) error {
 		return err
 	}
 	for _, f := range facts {
-		if p.lacks[f.name] != "" || p.name == "ingress-nginx" && f.name == factNoEscape {
+		if p.lacks[f.name] != "" {
 			continue
 		}
 		if err := f.check(s.Context, i); err != nil && !errors.Is(err, errSkipped) {

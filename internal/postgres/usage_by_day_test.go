@@ -76,5 +76,5 @@ func TestUsageByDayIsOnlyForBoundRoles(t *testing.T) {
 	wantProblem(t, migrate(t.Context(), db.conn, migrations()), "")
 	team.wantLines(query, "[10]")
 	wantProblem(t, unbound.try(query), "permission denied for function usage_by_day")
-	wantProblem(t, makeUsable(t.Context(), db.conn, migrations()[:7]), "") // as an enforcer of 0.9 does
+	wantProblem(t, makeUsable(t.Context(), db.conn, migrations()[:7]), "") // as an enforcer of an earlier release does
 }

@@ -87,7 +87,7 @@ func (c *comparison) commandLines() {
 	c.plugin("with an unknown flag", "2", "explain --nothing")
 	c.plugin("without a cluster", "1", "members")
 	c.plugin("lists blockers without a release", "2", "blockers")
-	c.plugin("lists blockers without a cluster", "1", "blockers 0.4")
+	c.plugin("lists blockers without a cluster", "1", "blockers 0.10")
 	c.plugin("version", "0", "version")
 }
 

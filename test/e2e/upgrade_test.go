@@ -71,10 +71,8 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 			customers.check(t, "the deletion of all pods")
 		}
 	}
-	// The old enforcers lose their counts. The Secrets are then stale, and must not replace the new ones.
 	customers.deletePods(t)
-	customers.used = 0
-	customers.spend(t)
+	customers.check(t, "the deletion of all old pods")
 	customers.spend(t)
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })

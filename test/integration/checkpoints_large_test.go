@@ -26,7 +26,7 @@ const (
 	probeGap = 100 * time.Millisecond
 )
 
-// TestWhatCheckpointsCost gives the same calls to a pool with checkpoints and to one of the last release.
+// TestWhatCheckpointsCost gives the same calls to a pool with checkpoints and to one of the last release without them.
 func TestWhatCheckpointsCost(t *testing.T) {
 	suite.Only(t, suite.Large)
 	const root, callsPerSecond, lasting = "../..", 700, 200 * time.Second

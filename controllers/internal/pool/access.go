@@ -114,7 +114,7 @@ func ownedByPodOf(pool *v1alpha1.EnforcerPool, o metav1.Object) bool {
 	return o.GetName() == v1alpha1.TeamRole(pool.Name) && slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.Kind == "Pod" })
 }
 
-// protectionArgs returns the arguments that protect the admin port of a pod. A pod that names no level may be open, as in release 0.9.
+// protectionArgs returns the arguments that protect the admin port of a pod. A pod that names no level may be open, because its image sets the default.
 func protectionArgs(p *corev1.Pod) (args []string) {
 	for i := range p.Spec.Containers {
 		for _, arg := range p.Spec.Containers[i].Args {

@@ -9,7 +9,7 @@ import (
 
 var errNoGossipKey = errors.New("--peers needs --gossip-key-file, or any host could join the pool and reset its quotas: " +
 	"create a file with `openssl rand -base64 32`, and give it to all enforcers. " +
-	`To join enforcers that run without a key, write "plain" as its first line, as CHANGELOG.md explains. ` +
+	`To join enforcers that run without a key, write "plain" as its first line, as docs/security.md#the-gossip-key explains. ` +
 	"Enforcers on one machine need no key if --gossip-listen is on loopback, such as 127.0.0.1:7946")
 
 // openKeyFile reads the gossip keys. It returns nil if the enforcer has none.

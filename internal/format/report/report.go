@@ -49,15 +49,12 @@ type State struct {
 	Minority bool `json:"minority,omitempty"`
 
 	// HandingOver means that records are still on their way to or from this enforcer, because the pool has changed. Some may
-	// have only one copy. Releases up to 0.9 do not report it.
+	// have only one copy.
 	HandingOver bool `json:"handingOver,omitempty"`
 
 	// WrongClocks has the enforcers whose clocks are far from the time of the pool, and by how many seconds each is ahead. They
-	// may include this one, and those that cannot join. Releases up to 0.9 do not report it.
+	// may include this one, and those that cannot join.
 	WrongClocks map[string]int64 `json:"wrongClocks,omitempty"`
-
-	// AsksOwners is always true. Without it, a manager of release 0.9 says that small limits do not ask their owner.
-	AsksOwners bool `json:"asksOwners,omitempty"`
 
 	// Warnings name proxies whose requests may not be limited as intended, and what to correct. They may include CutOffWarning.
 	Warnings []string `json:"warnings,omitempty"`

@@ -181,7 +181,7 @@ func TestEnforcersThatAreTooOld(t *testing.T) {
 		"a new policy waits": {
 			policy.BaseVersion - 1, nil,
 			resources{first},
-			wants{"a/x": {tooOld, "the policy needs enforcers that read version 16 of the policy document, but one is old: replace it", "", 0}},
+			wants{"a/x": {tooOld, "the policy needs enforcers that read version 17 of the policy document, but one is old: replace it", "", 0}},
 		},
 		"until the enforcers read it": {policy.BaseVersion, nil, resources{first}, wants{"a/x": {accepted, "", "", 1}}},
 		"a rollback ends no policy": {

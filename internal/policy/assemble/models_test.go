@@ -18,18 +18,15 @@ func TestTheDocumentHasOnDeny(t *testing.T) {
 	}
 }
 
-func TestPricesWaitForEnforcersThatReadThem(t *testing.T) {
+func TestTheDocumentHasPrices(t *testing.T) {
 	p := resource("shop/p", 1, 0, "", good)
 	p.Spec.Limits[0].Cost = new(v1alpha1.Expression("usage.price"))
 	p.Spec.Usage = &v1alpha1.UsageSource{
 		Format: v1alpha1.UsageFormatAuto, Prices: []v1alpha1.ModelPrice{{Model: "*", Input: "1", CachedInput: "2", CacheWrite: "3", Output: "4"}},
 	}
-	old := Input{Policies: resources{p}, Oldest: Reader{MaxVersion: policy.BaseVersion}}
-	wants{"shop/p": {v1alpha1.ReasonEnforcersTooOld, "spec.usage.prices needs enforcers that read version 17", "shop.p", 0}}.check(t, old)
-
-	d, _ := only(Input{Oldest: Reader{MaxVersion: 17}}, p)
+	d, _ := only(Input{}, p)
 	want := policy.Price{Model: "*", Input: "1", CachedInput: "2", CacheWrite: "3", Output: "4"}
-	if got := d.Policies[0].Prices; d.Version != 17 || len(got) != 1 || got[0] != want {
-		t.Errorf("the document has version %d and %+v", d.Version, got)
+	if got := d.Policies[0].Prices; len(got) != 1 || got[0] != want {
+		t.Errorf("the document has %+v", got)
 	}
 }

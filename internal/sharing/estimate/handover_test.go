@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 )
 
-// Nodes of release 0.9 expect a hand-over in exactly these fields.
+// Nodes of the last release expect a hand-over in exactly these fields.
 func TestAHandOverRoundTripsThroughAReport(t *testing.T) {
 	window := estimate.Window{At: start, State: [3]uint64{8, 9, 10}}
 	handOver := estimate.HandOver{Level: 1, Window: window, Past: 2, AsideCode: 3, Rate: 4, Demand: 5, Late: 6, LateAge: 7}

@@ -21,7 +21,7 @@ import (
 const stopTime = 15 * time.Second
 
 // NoDefaultStorage is the variable that makes an enforcer start fresh, unless it has --storage. All programs of this package
-// get it. The value off would name a folder in release 0.9.
+// get it.
 const NoDefaultStorage = "SLUICE_STORAGE="
 
 // ErrEnded means that a program has ended, so waiting for it is useless.

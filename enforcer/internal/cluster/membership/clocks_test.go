@@ -135,20 +135,3 @@ func TestMembersCompareTheirClocksAgainAfterASplit(t *testing.T) {
 		holdsWithin(t, 4*time.Second, "a warning", func() bool { return len(first.clocks.Wrong()) > 0 })
 	})
 }
-
-func TestAPeerOfAReleaseWithoutTimesIsMet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := memnet.New(t, 1)
-		list := &listed{}
-		list.set(addressA, addressB)
-		membership.StartPlainMemberlist(t, n.NewLink(addressA), optionsFor("a", addressA))
-		m := newMachine(0)
-		b := join(t, n, list, "b", addressB, m.runs)
-		awaitOthers(t, time.Second, map[*peer]string{b: "a of 2"})
-		m.offset.Store(int64(time.Hour))
-		<-time.After(10 * time.Second)
-		if !m.isAheadBy(0) {
-			t.Errorf("b has moved to %v, where a cannot follow", m.clock.Now().Time())
-		}
-	})
-}

@@ -3,7 +3,6 @@ package membership
 import (
 	"net"
 	"net/netip"
-	"testing"
 	"time"
 )
 
@@ -32,20 +31,4 @@ func (m *Membership) SetAddresses(local ...netip.Addr) {
 		local: func() []netip.Addr { return local },
 		route: func(netip.Addr) (netip.Addr, bool) { return netip.Addr{}, false },
 	}
-}
-
-// StartPlainMemberlist runs an enforcer that passes all its streams to memberlist, as release 0.9 does. It contacts no peer.
-func StartPlainMemberlist[P Packet](t *testing.T, link Link[P], o Options) {
-	t.Helper()
-	m, err := New(link, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.adapt = func(self netip.AddrPort) transport { return adapt(link, link.Streams(), self) }
-	m.setAddress(o.Listen)
-	list, err := m.start(o.Listen)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.shutdown(list) })
 }

@@ -14,7 +14,7 @@ const (
 	// needs a higher one, and may go only to the peers that announce it.
 	revision = 14
 
-	// oldestRevision is that of release 0.9. An enforcer with a lower one would drop or misread frames.
+	// oldestRevision is that of the last release. An enforcer with a lower one would drop or misread frames.
 	oldestRevision = 14
 
 	// refusalInterval is the least time between two reports about enforcers that are too old.
@@ -28,7 +28,7 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	if announced >= oldestRevision {
 		return nil
 	}
-	err := fmt.Errorf("enforcer %q at %s is refused, because it has revision %d of the protocols, and this one needs %d: upgrade it to release 0.9 or later",
+	err := fmt.Errorf("enforcer %q at %s is refused, because it has revision %d of the protocols, and this one needs %d: upgrade it to release 0.10 or later",
 		n.Name, addressOf(n), announced, oldestRevision)
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 
 // This file carries the messages of a clock.Agreement. They have their own streams, because memberlist would add an enforcer to
 // the pool before its clock could be compared. The asker sends the byte timeQuestion, and gets a clock.Reading in one record. It
-// may ask again on the same stream. Release 0.9 closes such a stream.
+// may ask again on the same stream.
 
 const (
 	// timeQuestion is not among memberlist's types of message, which begin its streams.

@@ -35,9 +35,6 @@ type Share struct {
 	Started time.Time `json:"started,omitzero"`
 	Lost    Loss      `json:"lost,omitzero"` // the latest among its peers
 
-	// HasPast reports that the enforcer keeps a history. Release 0.9 asks only for that of such enforcers.
-	HasPast bool `json:"hasPast,omitempty"`
-
 	// Measured reports whether the rates are known. It takes two questions.
 	Measured bool     `json:"measured"`
 	Limits   []Usage  `json:"limits"`
@@ -127,7 +124,7 @@ func (c *Console) share() Share {
 	clients := c.opts.Clients()
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
-		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(), HasPast: true,
+		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(),
 		Planned: c.opts.Planned(), Started: state.Started.UTC(), phases: c.trials.phases(),
 	}
 	s.Lost = c.losses.note(s.Peers)

@@ -176,7 +176,7 @@ func (a *account) billOfHold(reserve, settle *Call) span {
 		if a.mayBeUnbilled(reserve) {
 			return span{0, kept}
 		}
-		return span{min(a.leastEstimate(), kept), kept}
+		return span{min(estimated, kept), kept}
 	case a.mayBeUnbilled(settle) || settle.Outcome == Unknown && a.mayBeLost(reserve, settle.To):
 		return span{0, max(kept, settle.Cost)}
 	}

@@ -134,7 +134,7 @@ func (a *account) admittedTokens(c *Call) int {
 		return 0
 	case a.Kind == Priced && !c.audit && c.client.quits != stays:
 		if c.Op == Reserve {
-			return a.leastEstimate()
+			return estimated
 		}
 		return 0
 	case !c.audit && c.client != nil && c.client.estimate > 0:

@@ -93,12 +93,11 @@ func (c *client) dueInBursts(now time.Duration, v version) (calls int) {
 	return calls
 }
 
-// promisesBurst reports whether the promise for bursts covers a call. It does in a healthy pool of this release, if the client's
+// promisesBurst reports whether the promise for bursts covers a call. It does in a healthy pool, if the client's
 // earlier calls that still count also met a healthy pool.
 func (a *account) promisesBurst(c *Call) bool {
 	counted := Interval{max(c.client.calls[0].From, c.From-2*a.period()), c.To}
-	isHealthy := !a.anyEvent(counted, func(*Event) bool { return true }) && !a.followsStall(c)
-	return isHealthy && !a.Script.Previous
+	return !a.anyEvent(counted, func(*Event) bool { return true }) && !a.followsStall(c)
 }
 
 // isAmongLastRequests reports whether a call is one that the promise leaves out: the last 5 % of the limit, and one for each node.

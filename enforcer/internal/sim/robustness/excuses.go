@@ -51,7 +51,6 @@ var (
 var (
 	answerLost     = newExcuse("doubled: a call without an answer was charged")
 	receiptLost    = newExcuse("doubled: a settlement was lost with both keepers")
-	estimateStayed = newExcuse("doubled: a client that quit has paid its estimates")
 	faultInTypo    = newExcuse("doubled: a fault hit a quota while a short period left it without records")
 	slotLeaked     = newExcuse("doubled: a node crashed while it took a slot")
 	returnUnstored = newExcuse("doubled: the storage missed the return of a long request's slot")

@@ -41,14 +41,6 @@ func quitters() map[string]behaviour {
 	}
 }
 
-// leastEstimate returns the fewest tokens that a reservation of a Priced limit holds. Release 0.9 ignores the stated estimate.
-func (a *account) leastEstimate() int {
-	if a.Script.Previous {
-		return 1
-	}
-	return estimated
-}
-
 // underestimated returns how many tokens a client may use above its quota because its estimates were too low.
 func (a *account) underestimated() float64 {
 	if a.Kind != Priced {
@@ -56,12 +48,4 @@ func (a *account) underestimated() float64 {
 	}
 	requests := float64(a.clients[0].parallel) + a.total(always, a.unchecked)
 	return a.tolerates(estimateWasLow, (maxCost-1)*requests)
-}
-
-// unknownEstimates returns how many tokens the estimates of a client that quits may have cost beyond account.tokens.
-func (a *account) unknownEstimates() float64 {
-	if a.clients[0].quits == stays || !a.Script.Previous {
-		return 0
-	}
-	return a.tolerates(estimateStayed, (estimated-1)*(a.sum(always, isLoad)+a.optionalTokens()))
 }

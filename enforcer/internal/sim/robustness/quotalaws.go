@@ -95,7 +95,7 @@ func (a *account) uncertain() float64 {
 		}
 	}
 	ofMilestones := a.optionalTokens() + a.mostDebt() + a.movedInTypo() + a.total(always, a.overchargedInTypo)
-	return a.tolerates(answerLost, unanswered) + a.unknownEstimates() + a.total(always, a.unsettled) + ofMilestones
+	return a.tolerates(answerLost, unanswered) + a.total(always, a.unsettled) + ofMilestones
 }
 
 // checkDebt checks that a client of a bucket owes only tokens that were above its quota when it got them. So a lower quota

@@ -143,7 +143,7 @@ func (a *account) leaked(by time.Duration) float64 {
 // mayBeRestored reports whether the storage may have brought back the slot that a call has returned.
 func (a *account) mayBeRestored(settle *Call) bool {
 	held := Interval{settle.releases.From, settle.To}
-	wasStored := held.length() >= unstoredHold || a.Script.Previous // releases up to 0.5 store every slot
+	wasStored := held.length() >= unstoredHold
 	if !a.Script.stores() || !wasStored {
 		return false
 	}

@@ -72,7 +72,7 @@ func (a *account) checkVisits() string {
 				bound++
 			}
 		}
-		if a.Script.Previous || a.anyEvent(v.Interval, (*Event).movesOwners) {
+		if a.anyEvent(v.Interval, (*Event).movesOwners) {
 			bound = smallSize * int(a.nodesIn(v.Interval))
 		}
 		if v.outcomes[Admitted] > bound && !a.mayBeIn(PauseLimits, v.Interval) {

@@ -38,7 +38,7 @@ type testPool struct {
 }
 
 type testNode struct {
-	*Store // nil for an enforcer of release 0.9
+	*Store // nil for an enforcer without checkpoints
 	pool   *testPool
 	engine *engine.Engine
 	name   string
