@@ -84,6 +84,14 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 	c.stop("plans")
 	c.why()
 
+	c.start("--policies", "testdata/credits.yaml", "--table", "shop/customers=testdata/credits.csv", "--storage", "$DIR/credits")
+	c.credits()
+	c.prices()
+	c.refunds()
+	c.readings()
+	c.metrics("credits")
+	c.stop("credits")
+
 	c.start("--policies", "testdata/paused")
 	c.http("a paused limit admits too much", "200", "POST /v1/check/paused", client("a", `"cost": 5`))
 	c.http("a paused limit denies a blocked client", "429", "POST /v1/check/paused", client("mallory"))
