@@ -87,7 +87,7 @@ func isUpload(contentType string) bool {
 }
 
 // isSigned reports whether a request claims a signature: that of AWS, or one of the two standards for HTTP. The signature
-// may be fake, so it must not make a call cheaper, see hidesUsage.
+// may be fake, so a call that hides its usage with it still pays an estimate.
 func isSigned(headers request.Lookup) bool {
 	credentials := request.Find(headers, "authorization")
 	return strings.HasPrefix(credentials, "AWS4-") || strings.HasPrefix(credentials, "Signature ") || request.Find(headers, "signature-input") != ""

@@ -41,11 +41,11 @@ func (c *Call) Describe(r *request.Response) {
 		r.Usage = c.nativeUsage(b, r.Aborted)
 		r.RequestedModel = cmp.Or(c.pathModel, c.deployment) // the model in the body may be ignored
 		if c.failedAfterWork(b) {
-			r.Usage = c.atMost(b, r.Usage)
+			r.Usage = c.withMaxOutput(b, r.Usage)
 		}
-	case c.hidesUsage(b, u):
+	case c.hidesText(b):
 		c.estimate(r, b, u)
-		r.Usage = c.atMost(b, r.Usage)
+		r.Usage = c.withMaxOutput(b, r.Usage)
 	case !u.Seen && (!c.hasPrompt() || b.onlyLoads || b.isOnlyAnError() && !r.Aborted) && !b.generates():
 		r.Usage = noWork()
 	default:
@@ -54,9 +54,6 @@ func (c *Call) Describe(r *request.Response) {
 	if c.failedAfterWork(b) && b.model == "" { // llama.cpp can ignore the model of a request, so a client could name a cheaper one
 		r.Usage.Model = ""
 		r.RequestedModel = ""
-	}
-	if c.prompt.selectsFields && !u.Seen && r.Usage.Estimated && !b.answers.hasInput {
-		r.Usage = c.withRemovedInput(b, r.Usage)
 	}
 }
 
@@ -90,38 +87,18 @@ func (c *Call) hasPrompt() bool {
 	return (c.kind == Work || c.kind == Socket) && (c.prompt.size > 0 || c.announced) && !c.onlyStores()
 }
 
-// hidesUsage reports whether the usage is missing for a reason that a client can bring about: an error after the work, or a
-// signature that has kept the request from being changed.
-func (c *Call) hidesUsage(b *body, u request.Usage) bool {
-	wasNotAsked := c.asksForUsage && b.stream && !u.Seen && !b.isOnlyAnError()
-	return c.failedAfterWork(b) || c.signed && (wasNotAsked || b.isCompressed && b.isUnreadable())
+// hidesText reports whether the generated text cannot be read, for a reason that a client can bring about: an error after the
+// work, or a signature that has kept compression on.
+func (c *Call) hidesText(b *body) bool {
+	return c.failedAfterWork(b) || c.signed && b.isCompressed && b.isUnreadable()
 }
 
 func (c *Call) failedAfterWork(b *body) bool { return c.hasPrompt() && b.failure.followsWork() }
 
-// atMost raises an estimate to the most that the call can have used, as far as its bodies show. So a client gains nothing by
-// hiding the usage.
-func (c *Call) atMost(b *body, u request.Usage) request.Usage {
-	u = c.withMostInput(u)
-	u.Output = max(u.Output, b.textSize+b.failure.size, c.expectedOutput())
-	return u
-}
-
-// withMostInput raises the input of an estimate to its bound. A server that reports each choice counts the input for each.
-func (c *Call) withMostInput(u request.Usage) request.Usage {
-	most := product(c.prompt.mostInput(c.model()), max(1, c.prompt.stated.choices))
-	u.Input = max(u.Input, most-u.CachedInput-u.CacheWrite)
-	return u
-}
-
-// withRemovedInput raises an estimate if a client of llama.cpp has removed the count of its whole input. Editors do so in good
-// faith: they select nothing to fill the cache, and then only the count of the uncached part. So those two pay the bound only
-// for characters beyond ASCII.
-func (c *Call) withRemovedInput(b *body, u request.Usage) request.Usage {
-	if b.hasMembers && b.answers.sum.input == 0 {
-		return c.withMostInput(u)
-	}
-	u.Input = max(u.Input, c.prompt.input(c.model())+c.prompt.text.wide)
+// withMaxOutput raises an estimate to the maximum of the request. An error may quote more text than that, if the request
+// states no maximum.
+func (c *Call) withMaxOutput(b *body, u request.Usage) request.Usage {
+	u.Output = max(u.Output, roundUp(b.failure.text.units), c.expectedOutput())
 	return u
 }
 

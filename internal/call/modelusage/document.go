@@ -12,11 +12,10 @@ const maxDepth = 12
 
 // document reads the JSON of a response, or that of one event after another.
 type document struct {
-	stream     bool // the response has several events
-	framed     bool // the caller separates them, so an array is not a list of events
-	isList     bool // the response is an array
-	hasMembers bool
-	keepsText  bool // the caller decides which text a report covers
+	stream    bool // the response has several events
+	framed    bool // the caller separates them, so an array is not a list of events
+	isList    bool // the response is an array
+	keepsText bool // the caller decides which text a report covers
 
 	scanner jsonscan.Scanner
 	fields  [maxDepth]field // that the scanner has entered
@@ -30,9 +29,8 @@ type document struct {
 
 	ids, odds int64 // elements of tokenIDs and of tokenOdds
 
-	passed   int64 // units of all text in complete events, without sound
-	textSize int64 // bytes of the same text
-	foreign  bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
+	passed  int64 // units of all text in complete events, without sound
+	foreign bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
 
 	model, id  string
 	pending    bool // its status says that the work goes on
@@ -119,7 +117,6 @@ func (d *document) read(p []byte) {
 }
 
 func (d *document) endKey(key []byte) {
-	d.hasMembers = true
 	d.field = fieldOf(d.fields[d.scanner.Depth()-1], key, d.stream)
 	if d.field == tgiText {
 		d.answers.noteTGI()
@@ -359,7 +356,6 @@ func (d *document) endEvent() {
 	e := &d.event
 	if !e.isSound {
 		d.passed += d.text.units - e.start
-		d.textSize += e.textSize
 	}
 	d.text.units, d.deltas = d.uncovered()
 	e.open = false

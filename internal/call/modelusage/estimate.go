@@ -26,7 +26,6 @@ func roundUp(units int64) int64 { return (units + perToken - 1) / perToken }
 // of the two bytes before it. The costs keep the estimate between half and twice the count of common tokenizers.
 type estimator struct {
 	units int64
-	wide  int64 // bytes beyond ASCII
 
 	classes uint16 // of the last three bytes, 4 bits each
 	last    byte
@@ -175,7 +174,6 @@ func (e *estimator) plain(p []byte, quoted bool) (n int) {
 	classes := e.classes
 	last := e.last
 	units := e.units
-	wide := e.wide
 	for ; n < len(p); n++ {
 		c := p[n]
 		if (c == '"' || c == '\\') && quoted {
@@ -187,13 +185,11 @@ func (e *estimator) plain(p []byte, quoted bool) (n int) {
 		}
 		classes = classes<<4 | uint16(k)
 		last = c
-		wide += int64(c >> 7)
 		units += int64(byteCosts[classes&0xfff])
 	}
 	e.classes = classes
 	e.last = last
 	e.units = units
-	e.wide = wide
 	return n
 }
 
@@ -229,4 +225,4 @@ func (e *estimator) character(r rune) {
 }
 
 // endWord keeps the next string from continuing the last word.
-func (e *estimator) endWord() { *e = estimator{units: e.units, wide: e.wide} }
+func (e *estimator) endWord() { *e = estimator{units: e.units} }

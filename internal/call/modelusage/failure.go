@@ -15,15 +15,15 @@ const maxErrorStart = 128
 // failureText follows the member "error" of a response or an event.
 type failureText struct {
 	start []byte
-	size  int64 // bytes
+	text  estimator
 }
 
 func (f *failureText) write(p []byte) {
-	f.size += int64(len(p))
+	f.text.write(p)
 	f.start = append(f.start, p[:min(len(p), maxErrorStart-len(f.start))]...)
 }
 
 // followsWork reports whether the error is one of lateErrors.
 func (f *failureText) followsWork() bool {
-	return f.size > 0 && slices.ContainsFunc(lateErrors, func(message string) bool { return bytes.Contains(f.start, []byte(`"`+message)) })
+	return len(f.start) > 0 && slices.ContainsFunc(lateErrors, func(message string) bool { return bytes.Contains(f.start, []byte(`"`+message)) })
 }

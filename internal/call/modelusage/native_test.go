@@ -65,7 +65,7 @@ func TestWhatANativeCallPays(t *testing.T) {
 		// These servers ignore the model of a request, so a client could name the cheapest one.
 		{name: "a model that the request claims", body: plainBody, response: sglang(0, 3), want: final(10, 0, 0, 3, "")},
 		{name: "a list that is left", body: eightPrompts, response: "[" + sglang(0, 3) + `,{"text":"`, aborted: true, want: partial(10, 320)},
-		{name: "a list that is left at once", body: eightPrompts, response: `[{"text":"`, aborted: true, want: guessed(int64(len(eightPrompts)), 320)},
+		{name: "a list that is left at once", body: eightPrompts, response: `[{"text":"`, aborted: true, want: guessed(9, 320)},
 		{name: "a list that is left after its end", body: eightPrompts, response: array(sglang(0, 3), 8), aborted: true, want: final(80, 0, 0, 24, "")},
 		{name: "a long list", body: plainBody, response: array(sglang(0, 1), 3000), want: final(30_000, 0, 0, 3000, "")},
 		{
@@ -77,23 +77,23 @@ func TestWhatANativeCallPays(t *testing.T) {
 			response: events(sglang(0, 1), sglang(1025, 1), sglang(1025, 5), sglang(1024, 2)), want: partial(30, 11),
 		},
 
-		// A selection without a count of the input pays a token for each byte of the request.
+		// A selection without a count of the input pays the estimate for the input.
 		{name: "selected counts", body: eightPrompts, response: array(`{"tokens_predicted":3,"tokens_evaluated":2}`, 8), want: final(16, 0, 0, 24, "")},
-		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
-		{name: "selected text beyond the maximum", body: eightPrompts, response: array(`{"content":`+words(96)+`}`, 8), want: guessed(int64(len(eightPrompts)), 793)},
-		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(int64(len(eightPrompts)), 24)},
-		{name: "only the output count", body: eightPrompts, response: array(`{"tokens_predicted":3}`, 8), want: partial(int64(len(eightPrompts)), 24)},
-		{name: "only the stopping word", body: eightPrompts, response: array(`{"stopping_word":"no"}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
-		{name: "nothing, for another script", body: `{"prompt":"ሰላም","n_predict":0,"response_fields":[]}`, response: `{}`, want: guessed(2+9, 1)},
+		{name: "selected text", body: eightPrompts, response: array(`{"content":"a a a a"}`, 8), want: guessed(9, 320)},
+		{name: "selected text beyond the maximum", body: eightPrompts, response: array(`{"content":`+words(96)+`}`, 8), want: guessed(9, 793)},
+		{name: "selected text and its count", body: eightPrompts, response: array(`{"content":"a a","tokens_predicted":3}`, 8), want: partial(9, 24)},
+		{name: "only the output count", body: eightPrompts, response: array(`{"tokens_predicted":3}`, 8), want: partial(9, 24)},
+		{name: "only the stopping word", body: eightPrompts, response: array(`{"stopping_word":"no"}`, 8), want: guessed(9, 320)},
+		{name: "nothing, for another script", body: `{"prompt":"ሰላም","n_predict":0,"response_fields":[]}`, response: `{}`, want: guessed(2, 1)},
 		{
 			name: "the uncached part of that", body: `{"prompt":"ሰላም","response_fields":[]}`,
-			response: `{"timings/prompt_n":1,"timings/predicted_n":5}`, want: partial(2+9, 5),
+			response: `{"timings/prompt_n":1,"timings/predicted_n":5}`, want: partial(2, 5),
 		},
 		{name: "nothing", body: eightPrompts, response: array(`{}`, 8), want: guessed(9, 320)},
 		{name: "only the input count", body: eightPrompts, response: array(`{"tokens_evaluated":2}`, 8), want: partial(16, 320)},
 		{name: "the input count and text", body: eightPrompts, response: array(`{"tokens_evaluated":2,"content":"a a a a"}`, 8), want: partial(16, 320)},
-		{name: "only token IDs", body: eightPrompts, response: array(`{"tokens":`+array("7", 40)+`}`, 8), want: guessed(int64(len(eightPrompts)), 320)},
-		{name: "token IDs without a maximum", body: `{"response_fields":[]}`, response: `{"tokens":` + array("7", 5000) + `}`, want: guessed(22, 5000)},
+		{name: "only token IDs", body: eightPrompts, response: array(`{"tokens":`+array("7", 40)+`}`, 8), want: guessed(9, 320)},
+		{name: "token IDs without a maximum", body: `{"response_fields":[]}`, response: `{"tokens":` + array("7", 5000) + `}`, want: guessed(0, 5000)},
 		{
 			name: "probabilities beside little text", body: `{"response_fields":[]}`, want: partial(2, 5000),
 			response: `{"content":"a","tokens_evaluated":2,"tokens":` + array("7", 5000) + `,"completion_probabilities":` + array(`{"id":7}`, 5000) + `}`,

@@ -95,7 +95,6 @@ func TestASignedRequestStaysAsItIs(t *testing.T) {
 func TestWhatAHiddenUsageCosts(t *testing.T) {
 	signed := request.Values{"authorization": signature}
 	brotli := request.Values{"content-encoding": "br"}
-	size := func(body string) int64 { return int64(len(body)) }
 	bytes := strings.Repeat("x", 30_000)
 	for _, tc := range []struct {
 		name, path, body, response string
@@ -105,11 +104,11 @@ func TestWhatAHiddenUsageCosts(t *testing.T) {
 		{"a signed call with usage", chatPath, plainBody, object(report(10, 3)), signed, nil, final(10, 0, 0, 3, "m")},
 		{"a signed stream with usage", chatPath, streamBody, events(object(report(10, 3))), signed, nil, final(10, 0, 0, 3, "m")},
 		{"a signed stream that is refused", chatPath, streamBody, events(`{"error":{}}`), signed, nil, free},
-		{"a signed stream without usage", chatPath, streamBody, events(`{"delta":"a"}`), signed, nil, estimated(size(streamBody), 500)},
-		{"one beyond its maximum", chatPath, streamBody, strings.Repeat(events(`{"delta":"a"}`), 600), signed, nil, estimated(size(streamBody), 1800)},
-		{"a short signed answer in Brotli", chatPath, plainBody, "x", signed, brotli, estimated(size(plainBody), 500)},
-		{"a long one", chatPath, plainBody, bytes, signed, brotli, estimated(size(plainBody), 30_000)},
-		{"signed embeddings in Brotli", "/v1/embeddings", plainBody, bytes, signed, brotli, estimated(size(plainBody), 0)},
+		{"a signed stream without usage", chatPath, streamBody, events(`{"delta":"a"}`), signed, nil, estimated(10, 1)},
+		{"one beyond its maximum", chatPath, streamBody, strings.Repeat(events(`{"delta":"a"}`), 600), signed, nil, estimated(10, 600)},
+		{"a short signed answer in Brotli", chatPath, plainBody, "x", signed, brotli, estimated(10, 500)},
+		{"a long one", chatPath, plainBody, bytes, signed, brotli, estimated(10, 30_000)},
+		{"signed embeddings in Brotli", "/v1/embeddings", plainBody, bytes, signed, brotli, estimated(10, 0)},
 		{"a signed call that poses as a free one", "/x/tokenize", plainBody, bytes, signed, brotli, request.Usage{Output: 30_000, Estimated: true}},
 		{"a server that always compresses", chatPath, plainBody, bytes, nil, brotli, estimated(10, 30_000)},
 		{"damaged gzip", chatPath, plainBody, bytes, nil, request.Values{"content-encoding": "gzip"}, estimated(10, 30_000)},
@@ -143,9 +142,27 @@ func TestAnErrorAfterTheWorkPays(t *testing.T) {
 			c.Response(chunk, false)
 		}
 		got := describe(c, tc.status, false).Usage
-		if paysAll := got.Estimated && got.Input == int64(len(plainBody)) && got.Output > 1000 && got.Model == ""; paysAll != tc.pays || !tc.pays && got.Total() > 0 {
+		if paysAll := got.Estimated && got.Input == 10 && got.Output == 500 && got.Model == ""; paysAll != tc.pays || !tc.pays && got.Total() > 0 {
 			t.Errorf("%d %.70s: %+v", tc.status, tc.response, got)
 		}
+	}
+}
+
+func TestAnErrorAfterTheWorkPaysForTextBeyondTheMaximum(t *testing.T) {
+	c := post(chatPath, plainBody)
+	c.BeginResponse(500, nil)
+	c.Response([]byte(`{"error":{"message":"Invalid diff: `+strings.Repeat("word ", 2000)+`"}}`), true)
+	if got := describe(c, 500, false).Usage.Output; got < 2000 || got > 2200 {
+		t.Errorf("an error that quotes 2,000 tokens pays %d", got)
+	}
+}
+
+func TestASignedStreamThatCannotBeReadPaysItsMaximumIfItsClientLeaves(t *testing.T) {
+	c := begin("POST", chatPath, request.Values{"authorization": signature}, streamBody)
+	c.BeginResponse(200, request.Values{"content-encoding": "br", "content-type": "text/event-stream"})
+	c.Response([]byte("x"), false)
+	if got, want := describe(c, 200, true).Usage, estimated(10, 500); got != want {
+		t.Errorf("%+v, want %+v", got, want)
 	}
 }
 

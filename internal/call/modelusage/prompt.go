@@ -135,7 +135,6 @@ type prompt struct {
 	text             estimator
 	query            int64 // units of that text which a reranker reads again with each document
 	size, unreadable int64 // bytes
-	encoded          int64 // bytes of base64 among them
 	notJSON          bool
 	complete         bool
 
@@ -286,7 +285,6 @@ func (r *prompt) valuePart(p []byte) {
 }
 
 func (r *prompt) endValue() {
-	r.encoded += r.base64
 	short := r.scanner.Text() != nil // anything longer is text, whatever its key says
 	switch {
 	case r.role == sealed:
@@ -360,15 +358,6 @@ func (r *prompt) input(model string) int64 {
 		tokens += claudeToolTokens
 	}
 	return tokens
-}
-
-// mostInput returns a bound on the tokens of the body's text. Tokenizers need a token for each byte of some languages, which a
-// client can choose. Media keeps its estimate.
-func (r *prompt) mostInput(model string) int64 {
-	if r.upload && r.notJSON {
-		return r.input(model)
-	}
-	return max(r.input(model), r.size-r.encoded)
 }
 
 // output returns the number of tokens that the request allows the model to generate.

@@ -19,11 +19,7 @@ func (c *Call) verified(b *body, u request.Usage) request.Usage {
 	case b.counts.onlyTotal() && !c.lacksOutput(b):
 		return withUnknownParts(u, c.prompt.input(c.model()))
 	case b.choices.lackReports(u.Output, c.prompt.stated.tokens):
-		u = c.atLeastTheText(b, b.choices.extrapolate(u))
-		if c.prompt.stated.prompts > 1 { // the reported prompt may be the shortest
-			u = c.withMostInput(u)
-		}
-		return u
+		return c.atLeastTheText(b, b.choices.extrapolate(u))
 	case c.textContradicts(b, u):
 		return c.atLeastTheText(b, u)
 	}

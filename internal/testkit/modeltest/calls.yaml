@@ -832,7 +832,7 @@
   path: /completion
   request: '{"prompt":"a","response_fields":["timings"]}'
   type: application/json
-  usage: {input: 44, output: 5000}
+  usage: {input: 3, output: 5000}
   body: |-
     {"timings":{"predicted_n":5000}}
 
@@ -868,6 +868,6 @@
   path: /completion
   request: '{"prompt":"a","n_predict":500,"stream":true}'
   type: text/event-stream
-  usage: {input: 44, output: 500}
+  usage: {input: 1, output: 500}
   body: |
     data: {"error":{"code":500,"message":"Failed to parse input at pos 0: word","type":"server_error"}}
