@@ -179,11 +179,7 @@ func TestUsageOfANewPeriodIsNotQuadratic(t *testing.T) {
 // The tutorial runs this job too, but has no usage in a period that has ended.
 func TestTheRolloverJobOfThePlansPage(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	page, err := os.ReadFile("../../docs/plans.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	job := regexp.MustCompile("(?s)```sql rollover.sql\n(.*?)```").FindStringSubmatch(string(page))[1]
+	job := recipe(t, "rollover.sql")
 	db := newUsageDB(t)
 	role, team := db.login(t, "team")
 	db.exec("SELECT sluice.bind_role($1, 'shop')", role)

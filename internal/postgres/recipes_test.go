@@ -1,0 +1,57 @@
+package postgres
+
+import (
+	"errors"
+	"os"
+	"regexp"
+	"sync"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
+)
+
+// recipe returns a file of SQL from the guide to plans.
+func recipe(t *testing.T, name string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/plans.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	match := regexp.MustCompile("(?s)```sql " + regexp.QuoteMeta(name) + "\n(.*?)```").FindSubmatch(page)
+	if match == nil {
+		t.Fatalf("docs/plans.md has no file %s", name)
+	}
+	return string(match[1])
+}
+
+// The tutorial runs these functions too, but one call at a time.
+func TestAllKeysOfACustomerHaveOnePack(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	const newPack, newKey = `SELECT set_customer('acme', '{"pack": "new", "bought": 9}')`, "SELECT add_key('acme', 'c')"
+	for name, calls := range map[string][2]string{"a key during a purchase": {newPack, newKey}, "a purchase during a new key": {newKey, newPack}} {
+		t.Run(name, func(t *testing.T) {
+			db := newUsageDB(t)
+			db.exec(recipe(t, "customers.sql"))
+			role, team := db.login(t, "team")
+			db.exec("SELECT sluice.bind_role($1, 'shop')", role)
+			for key, org := range map[string]string{"a": "acme", "b": "acme", "other": "globex"} {
+				team.exec(putSQL, key, `{"org": "`+org+`", "quota": 3, "pack": "old", "bought": 5}`)
+			}
+			first := db.another()
+			first.exec("BEGIN; " + calls[0])
+			var second sync.WaitGroup
+			second.Go(func() { wantProblem(t, team.try(calls[1]), "") })
+			wait.For(t, "the second call to wait", func() error {
+				if len(db.texts("SELECT pid::text FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")) == 0 {
+					return errors.New("no session waits for a lock")
+				}
+				return nil
+			})
+			first.exec("COMMIT")
+			second.Wait()
+			team.wantLines("SELECT key, data ->> 'pack', data ->> 'bought', data ->> 'quota' FROM sluice.rows ORDER BY key",
+				"[a new 9 3]", "[b new 9 3]", "[c new 9 3]", "[other old 5 3]")
+		})
+	}
+}
