@@ -131,7 +131,9 @@ func (s *settleDeferred) Step(now limit.Instant, w Waiter) (pending bool, err er
 		s.watch.start(now)
 		s.settle(now)
 		for i := range s.holds {
-			s.queries = append(s.queries, s.engine.Records().Fetch(now, s.holds[i].Key(), w))
+			for _, key := range s.holds[i].Keys() {
+				s.queries = append(s.queries, s.engine.Records().Fetch(now, key, w))
+			}
 		}
 	}
 	if pending, err = awaitQueries(s.queries, w, ErrNoAnswer); !pending {

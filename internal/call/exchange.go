@@ -284,6 +284,7 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 		return
 	}
 	op := NewEnd(f.Engine, x.holds, limit.Amount(cost), req, resp, random())
+	op.isOnly = true
 	for _, t := range op.tickets {
 		t.Unused = resp != nil && resp.NeverSent
 	}

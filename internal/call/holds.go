@@ -99,8 +99,11 @@ func handleOf(e *engine.Engine, r *engine.Reservation, expected *request.Usage) 
 	if len(responses) > 0 {
 		b = appendResponses(append(b, responseMark...), responses, tickets)
 	}
-	for i := range tickets {
-		b = record.AppendTicket(b, &tickets[i])
+	for _, t := range tickets {
+		if e.HasOlderPeer() { // it may get the settlement, and would reject the handle
+			t.Alternative = nil
+		}
+		b = record.AppendTicket(b, &t)
 	}
 	return r.Handle().String() + "." + base64.RawURLEncoding.EncodeToString(e.Sign(b))
 }

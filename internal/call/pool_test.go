@@ -53,7 +53,8 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 	var due limit.Instant // of the next Tick
 	wake := func() { due = 0 }
 	e, err := engine.New(engine.Options{
-		Node: limit.NodeID(name), Seed: match.Seed{byte(len(p.nodes))}, Born: p.Now(), MaxKeys: 1000, Wake: wake, Hurry: wake,
+		Node: limit.NodeID(name), Seed: match.Seed{byte(len(p.nodes))}, Incarnation: uint64(len(p.nodes)) + 1, Born: p.Now(),
+		MaxKeys: 1000, Wake: wake, Hurry: wake,
 	})
 	if err != nil {
 		p.t.Fatal(err)

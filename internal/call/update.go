@@ -39,16 +39,17 @@ type Update struct {
 	terms
 
 	numbers askNumbers
+	isOnly  bool // no caller has the holds, so no other Update settles them
 
 	owned []ownedHold // see update_owners.go
 
 	// See update_tickets.go.
-	tickets      []*record.Ticket // that are in their records
-	queries      []*record.Query  // one for each of those
-	renewing     bool             // the tickets are open, and the queries have their new deadline
-	toLocate     []doubtfulTicket // their owners have to answer before anything is written to a record
-	toNotify     []doubtfulTicket // they are among the tickets, and their owners are told in case that is wrong
-	movedResults []hold.Result    // of the tickets that their owners have
+	tickets      []*record.Ticket    // that are in their records
+	queries      []engine.Settlement // one for each of those
+	renewing     bool                // the tickets are open, and the queries have their new deadline
+	toLocate     []doubtfulTicket    // their owners have to answer before anything is written to a record
+	toNotify     []doubtfulTicket    // they are among the tickets, and their owners are told in case that is wrong
+	movedResults []hold.Result       // of the tickets that their owners have
 }
 
 // terms say what an Update does.

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
@@ -92,9 +93,19 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 	return u.stepTickets(now, w)
 }
 
+// Payments returns the settlements whose cost may move between a quota and its credits. It is for simulations.
+func (u *Update) Payments() (all []*engine.Payment) {
+	for _, q := range u.queries {
+		if p, ok := q.(*engine.Payment); ok {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
 // awaitQueries checks, without blocking, whether queries to other nodes are still pending. It returns noAnswer if one has
 // failed, or is unfinished when the caller gives up by passing a nil w.
-func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bool, err error) {
+func awaitQueries[Q engine.Settlement](queries []Q, w Waiter, noAnswer error) (pending bool, err error) {
 	for _, q := range queries {
 		switch result := q.Result(); {
 		case result == record.Waiting && w != nil:
@@ -114,7 +125,7 @@ func (u *Update) startTickets(now limit.Instant, w Waiter) error {
 		case u.op == hold.Renew:
 			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
 		default:
-			u.queries = append(u.queries, u.engine.SettleTicket(now, t, u.costOfTicket(t), w))
+			u.queries = append(u.queries, u.engine.Pay(now, t, u.costOfTicket(t), u.isOnly, w))
 		}
 	}
 	return nil

@@ -18,6 +18,7 @@ type exactCharge struct {
 	match  int // in decision.matched
 	shadow bool
 	exempt bool // it has taken no tokens: another limit denies, or they come from a queue
+	fits   bool // its cost is incurred, and choosePayer has taken the tokens
 }
 
 // incurred reports whether the charge is for work that is already done (charge: Always). Such a cost counts even if the
@@ -102,13 +103,16 @@ func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.W
 	if lacksPayer || waits && admits || !admits && so.allowed && b.doubtsDenial(now, s, w) {
 		for i := range s.exact {
 			b.refund(now, &s.exact[i])
+			if x := &s.exact[i]; x.fits { // the next attempt charges it
+				b.lease.Undo(now, &x.Charge)
+			}
 		}
 		b.keepForRetry(now, s)
 		return outcomePending
 	}
 	for i := range s.exact {
 		x := &s.exact[i]
-		if x.incurred() {
+		if x.incurred() && !x.fits {
 			b.lease.Take(now, &x.Charge, nil)
 			if x.Outcome != lease.Admitted {
 				admits = admits && x.shadow
@@ -237,7 +241,7 @@ func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (wait
 // keepForRetry keeps the answers that a waiting request has got for a cost of 0, so that its next attempt need not ask again.
 func (b exactBackend) keepForRetry(now limit.Instant, s *scratch) {
 	for i := range s.exact {
-		if x := &s.exact[i]; x.Cost == 0 || x.incurred() && s.matched[x.match].Credits.From != nil {
+		if x := &s.exact[i]; x.Cost == 0 {
 			b.lease.KeepForRetry(now, x.ID.Key)
 		}
 	}

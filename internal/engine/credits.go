@@ -15,7 +15,8 @@ import (
 // credits, and the backend tries again. Holds, bills and statistics then see one ordinary limit: the one that has paid. Repeating the
 // whole decision instead would count paused limits and incurred costs twice.
 //
-// Until then, nothing changes the match, so a request that only looks at its limits asks creditsSeemToPay.
+// Until then, nothing changes the match, so a request that only looks at its limits asks creditsSeemToPay. The settlement of a
+// reservation chooses the payer again, see payment.go.
 
 // prepareCredits lets the credits pay for clients with a quota of 0, which have no counter to try first. In a pause, nothing is spent.
 func (e *core) prepareCredits(now limit.Instant, s *scratch) {
@@ -83,6 +84,7 @@ func (s *scratch) neededTokens(m *match.Charge) limit.Amount {
 func (b *backendSet) tryCredits(now limit.Instant, s *scratch, i int, denial decide.Reading, try func() (isUsedUp bool)) bool {
 	quota := s.matched[i]
 	credits := quota.OnCredits()
+	s.results[i].quota = record.Payer{Key: quota.Key, Rule: s.results[i].rule}
 	s.setPayer(i, &credits)
 	s.results[i].ofQuota = denial
 	if !try() || b.areOnlyHeld(now, s, &quota, &credits) {
@@ -90,6 +92,24 @@ func (b *backendSet) tryCredits(now limit.Instant, s *scratch, i int, denial dec
 	}
 	s.setPayer(i, &quota)
 	return false
+}
+
+// otherPayerOf returns the credits of a match that its quota pays, or the reverse. It returns false if there is only one payer.
+func otherPayerOf(m *match.Charge, r *matchResult) (_ record.Payer, exists bool) {
+	if m.HasCredits() {
+		return creditsOf(m), true
+	}
+	return r.quota, m.PaysFor != nil && r.quota.Rule != nil
+}
+
+func creditsOf(m *match.Charge) record.Payer {
+	return record.Payer{Key: m.Credits.Key, Rule: m.Credits.Terms.Rule}
+}
+
+// creditsTakeDebt chooses the payer of an incurred cost that fits neither the quota nor the credits. The quota pays unless only
+// the credits have a token left, because they have then admitted the work.
+func (b *backendSet) creditsTakeDebt(now limit.Instant, s *scratch, quota *match.Charge) bool {
+	return b.tokensLeft(now, s.rules, quota) <= 0 && b.creditsLeft(now, s, quota) > 0
 }
 
 // areOnlyHeld reports whether a settlement can make room in the credits, but not in the quota. The request then waits for
@@ -136,11 +156,15 @@ func (b exactBackend) orCredits(now limit.Instant, s *scratch, x *exactCharge, t
 		return
 	}
 	var credits exactCharge
+	quota := *m
 	pays := b.tryCredits(now, s, x.match, x.Reading, func() bool {
 		credits = s.exactChargeOf(x.match)
 		credits.Hold = x.Hold
 		credits.exempt = x.exempt
 		take(&credits)
+		if credits.incurred() {
+			return credits.lacksRoom() && !b.creditsTakeDebt(now, s, &quota)
+		}
 		return credits.lacksRoom() && credits.Reading.RetryAfter > mayReturnWithin
 	})
 	if pays {
@@ -148,20 +172,20 @@ func (b exactBackend) orCredits(now limit.Instant, s *scratch, x *exactCharge, t
 	}
 }
 
-// choosePayer gives an incurred cost to the quota while that has a token left, and otherwise to the credits. It charges nothing,
-// and returns true if an owner must answer first.
+// choosePayer gives an incurred cost to the quota if it fits there, and otherwise to the credits. It takes the tokens of a cost that
+// fits, so that no other cost gets the same room. It returns true if an owner must answer first.
 func (b exactBackend) choosePayer(now limit.Instant, s *scratch, x *exactCharge, w lease.Waiter) (waits bool) {
 	if !s.matched[x.match].HasCredits() {
 		return false
 	}
-	ask := func(x *exactCharge) {
-		cost := x.Cost
-		x.Cost = 0
+	takeIfItFits := func(x *exactCharge) {
+		x.Reserve = true
 		b.lease.Take(now, &x.Charge, w)
-		x.Cost = cost
+		x.Reserve = false
+		x.fits = x.Outcome == lease.Admitted
 	}
-	ask(x)
-	b.orCredits(now, s, x, ask)
+	takeIfItFits(x)
+	b.orCredits(now, s, x, takeIfItFits)
 	return x.Outcome == lease.Pending
 }
 
@@ -169,14 +193,15 @@ func (b exactBackend) choosePayer(now limit.Instant, s *scratch, x *exactCharge,
 func (b recordBackend) takeOrCredits(now limit.Instant, s *scratch, c *recordedCharge) {
 	try := b.records.Take
 	if c.Incurred() { // Take would charge both
-		try = b.records.Peek
+		try = b.peekAtRoom
 		defer func() { b.records.Take(now, &c.Charge) }()
 	}
 	try(now, &c.Charge)
 	if c.Admitted {
 		return
 	}
-	if !b.hasRoomForCredits(now, &s.matched[c.match]) {
+	quota := s.matched[c.match]
+	if !b.hasRoomForCredits(now, &quota) {
 		s.results[c.match].unavailable = true
 		return
 	}
@@ -188,11 +213,19 @@ func (b recordBackend) takeOrCredits(now limit.Instant, s *scratch, c *recordedC
 			credits.Cost = 0
 		}
 		try(now, &credits.Charge)
-		return !credits.Admitted
+		takesDebt := !credits.Admitted && c.Incurred() && b.creditsTakeDebt(now, s, &quota)
+		return !credits.Admitted && !takesDebt
 	})
 	if pays {
 		*c = credits
 	}
+}
+
+// peekAtRoom checks whether the whole of an incurred cost fits.
+func (b recordBackend) peekAtRoom(now limit.Instant, c *record.Charge) {
+	c.Reserve = true
+	b.records.Peek(now, c)
+	c.Reserve = false
 }
 
 // describeCredits corrects the verdict of a match with credits. They never renew, so its times are those of the quota. A denial

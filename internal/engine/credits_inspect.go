@@ -33,6 +33,7 @@ func (e *core) insightOf(now limit.Instant, s *scratch, i int, v *request.Verdic
 		c.Owner = e.backends.ownerOf(s.rules, &credits)
 		c.Left = e.backends.tokensLeft(now, s.rules, &credits)
 		c.Enough = c.Left >= s.neededTokens(m)
+		c.Needed = c.Needed || !m.Awaited && m.Cost <= c.Left && m.Cost > e.backends.tokensLeft(now, s.rules, m)
 	}
 	insight.Credits = c
 	return insight

@@ -184,16 +184,20 @@ func TestAPackExpires(t *testing.T) {
 	c.spend("nobody", 1)
 }
 
-func TestAnIncurredCostUsesTheQuotaWhileItHasAToken(t *testing.T) {
+func TestAnIncurredCostGoesWhereItFits(t *testing.T) {
 	eachSharingOfCredits(t, func(t *testing.T, l policy.Limit) {
 		l.Charge = policy.Always
 		c := newCustomer(t, plan{quota: "1000", bought: "500"}, l)
-		c.spend("quota", 990, 100)
-		c.spend("credits", 0, 200)
-		c.hasUsed(1090, 200)
-		c.spend("credits", 400)
+		c.spend("quota", 990)
+		c.spend("credits", 100, 200)
+		c.spend("quota", 0, 5)
+		c.hasUsed(995, 300)
+
+		// A cost that fits neither becomes a debt of the one that has admitted its work.
+		c.spend("quota", 300)
+		c.spend("credits", 0, 400)
 		c.spend("nobody", 0, 7)
-		c.hasUsed(1097, 600)
+		c.hasUsed(1302, 700)
 	})
 }
 

@@ -101,6 +101,7 @@ type matchResult struct {
 	// See credits.go.
 	needsCredits bool           // a look at the quota has found no room
 	ofQuota      decide.Reading // of the quota that has denied, if the credits are the payer
+	quota        record.Payer   // the same quota
 }
 
 // isCharged reports whether the limit of match m keeps its charge. admitted is the outcome of the whole request. A denial

@@ -43,7 +43,8 @@
 //
 // # Credits
 //
-// If Alice's monthly quota has no room, its backend turns to her prepaid credits, see credits.go.
+// If Alice's monthly quota has no room, its backend turns to her prepaid credits, see credits.go. If she reserves an estimate,
+// the real cost chooses between the two again, see payment.go.
 //
 // # Trials
 //
@@ -72,7 +73,7 @@
 // owner forgets the hold, and the error is call.ErrHoldUnknown.
 //
 // A settlement may arrive at any node. For the holds that package hold keeps, call.Update calls AskHold: the hold's owner ends it, and
-// corrects the counters. For the others it calls SettleTicket, which adds a receipt to the record, and waits until a second node has it.
+// corrects the counters. For the others it calls Pay, which adds a receipt to the record, and waits until a second node has it.
 // If a limit loses its records, its open tickets become token holds, see moved.go.
 //
 // # Locks

@@ -132,6 +132,7 @@ type core struct {
 	refusedHolds atomic.Uint64 // see HoldStats
 	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt    atomic.Int64  // the Instant of the first SetPolicy
+	hasOlderPeer atomic.Bool   // see HasOlderPeer
 
 	queues     queues
 	names      *names.Table
@@ -157,6 +158,8 @@ type core struct {
 	hitCounts *hitcount.Node
 	records   *record.Node   // most methods do not need mu
 	approvals *approval.Node // the same
+
+	payments payments // guarded by mu
 
 	recordingsBegun    uint64        // see RecordingsBegun; guarded by mu
 	ignoresGossipUntil limit.Instant // see lateGossipTime; guarded by mu
@@ -206,6 +209,7 @@ func New(o Options) (*Engine, error) {
 	e.approvals = approval.New(e.requestTick, e.requestFlush)
 	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
 	e.keepsNames = o.KeepNames
+	e.payments = payments{byPayer: map[limit.Key]*moveQueue{}}
 	e.holds.SetBuckets(e.lease)
 	table := queueing.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
 	e.backends = newBackendSet(backendSet{

@@ -102,6 +102,9 @@ func (e *core) noteCharges(now limit.Instant, s *scratch, req *request.Request, 
 			if result.hold.Ticket == nil { // the estimate is 0
 				e.records.Reserve(now, m.Key, result.rule, 0, result.hold)
 			}
+			if other, exists := otherPayerOf(m, result); exists {
+				result.hold.Ticket.Alternative = &record.Alternative{Payer: other, Granted: result.hold.Ticket.Estimate()}
+			}
 			e.reserveRest(now, s, m, req, result.hold.Ticket)
 			r.grant.tickets = append(r.grant.tickets, *result.hold.Ticket)
 			if p.response {

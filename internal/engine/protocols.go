@@ -56,6 +56,7 @@ func (e Driver) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	defer e.mu.Unlock()
 	next = min(e.gossip.Tick(now, out), e.queues.table.Tick(now))
 	e.updateViewLocked(now)
+	next = min(next, e.resumePaymentsLocked(now))
 	for _, p := range e.protocols.started {
 		next = min(next, p.Tick(now, e.carry(now, out)))
 	}
@@ -133,6 +134,7 @@ func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.b
 func (e Driver) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.resumePaymentsLocked(now)
 	for _, p := range e.protocols.started {
 		p.Flush(now, e.carry(now, out))
 	}
@@ -159,9 +161,9 @@ func (e *core) Joined() bool {
 	return e.joined
 }
 
-// Left reports whether a leaving node has reported all its usage.
+// Left reports whether a leaving node has reported all its usage, and has given each cost to its payer.
 func (e Driver) Left() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
+	return e.gossip.Left() && e.payments.isIdle() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
 }

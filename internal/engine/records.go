@@ -25,7 +25,7 @@ func (e Storage) RecordingsBegun() uint64 {
 
 // SettleTicket replaces a ticket's estimate with the real cost. Only the first settlement counts. The returned Query is done
 // when a second node has the receipt. Check MayHaveMoved first.
-func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
+func (e *core) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
 	e.lease.Refresh(t.Key)

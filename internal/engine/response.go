@@ -30,7 +30,8 @@ type ResponseHold struct {
 	// IsTicket means that the hold is among Reservation.Tickets.
 	IsTicket bool
 
-	charge charge // zero in a hold from a handle
+	charge charge  // zero in a hold from a handle
+	payers *payers // nil in a hold from a handle, and unless the client has both a quota and credits
 
 	// countedAsOne means that the usage statistics have counted one token instead of the estimate, which is usually far above
 	// the real cost. The settlement adds the rest.
@@ -113,6 +114,9 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 		h.ID = hold.ID(ticket.ID())
 		h.IsTicket = true
 		h.countedAsOne = s.expects(m)
+		if a := ticket.Alternative; a != nil {
+			h.payers = newPayers(ticket.Payer(), a.Payer)
+		}
 	default:
 		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.grant.responses)), Lo: r.Hold.Lo}
 	}

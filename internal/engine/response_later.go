@@ -13,11 +13,27 @@ import (
 // This file has the costs that a hold cannot settle: a WebSocket has many responses, and a later request reads the
 // usage of a background response. The holds must come from a Reservation of this node.
 
-// ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
+// payers has the quota of a client, and then its credits.
+type payers [2]record.Payer
+
+func newPayers(a, b record.Payer) *payers {
+	if a.Rule.NeverRenews() {
+		return &payers{b, a}
+	}
+	return &payers{a, b}
+}
+
+// ChargeResponse charges the cost of one more response to the client of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
 	cost := e.costOf(h, req, resp)
 	if h.IsTicket {
-		e.records.Fetch(now, h.Key(), nil) // for the next call of UsedUp
+		for _, key := range h.Keys() {
+			e.records.Fetch(now, key, nil) // for the next call of UsedUp
+		}
+	}
+	if h.payers != nil {
+		e.chargeEither(now, h.payers, cost)
+		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -25,14 +41,29 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 	e.requestFlush()
 }
 
-// UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. If the limit has records,
-// open holds do not count, and a ban counts as a used-up quota. The result is always false for shadow limits and bills.
+// chargeEither charges a cost like the settlement of an empty hold, which the quota gets while it has a token.
+func (e *Engine) chargeEither(now limit.Instant, p *payers, cost limit.Amount) {
+	first, second := p[0], p[1]
+	if e.unused(now, first) <= 0 && e.unused(now, second) > 0 {
+		first, second = second, first
+	}
+	h := record.Hold{Deadline: now.Add(paymentPatience)}
+	e.records.Reserve(now, first.Key, first.Rule, 0, &h)
+	h.Ticket.Alternative = &record.Alternative{Payer: second}
+	e.Pay(now, h.Ticket, cost, true, nil)
+}
+
+// UsedUp reports whether the client of a hold has used its whole quota and its credits, as far as this node knows. If the limit has
+// records, open holds do not count, and a ban counts as a used-up quota. The result is always false for shadow limits and bills.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	rules := e.meters.rules()
 	key := h.charge.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
 	if l == nil || l.OnlyCounts() || h.charge.onBill {
 		return false
+	}
+	if h.payers != nil {
+		return e.isSpent(now, h.payers[0]) && e.isSpent(now, h.payers[1])
 	}
 	variant := h.charge.counterIn(rules).Variant
 	m := match.Charge{Key: key, Meter: l.Meter}
@@ -46,15 +77,19 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	if rule == nil {
 		return e.read(now, rules, m).Remaining == 0
 	}
-	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the entries of other nodes
-	if ban := rules.Bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
-		return true
-	}
-	return e.records.Balance(now, key, rule).Used >= rule.Params.Burst()
+	ban := rules.Bans[l.ID]
+	return e.isSpent(now, record.Payer{Key: key, Rule: rule}) || ban != nil && e.records.Banned(now, key, ban) > 0
 }
 
-// Key returns the key of the hold's counter.
-func (h *ResponseHold) Key() limit.Key { return h.charge.Counter.Key }
+func (e *core) isSpent(now limit.Instant, p record.Payer) bool { return e.refreshUnused(now, p) <= 0 }
+
+// Keys returns the key of the hold's counter, or those of the client's quota and credits.
+func (h *ResponseHold) Keys() []limit.Key {
+	if h.payers != nil {
+		return []limit.Key{h.payers[0].Key, h.payers[1].Key}
+	}
+	return []limit.Key{h.charge.Counter.Key}
+}
 
 // deferRule returns the rule under which to record the estimate for a model's background response, or nil if the cost cannot
 // be settled later. The request that fetches such a response is not the one that created it, so a cost that reads the request
@@ -74,11 +109,12 @@ func (e *core) deferRule(h *ResponseHold) *record.Rule {
 // ID, so that any node can settle it later with SettleDeferred. If Defer returns true, settle h with 0; otherwise nothing was
 // charged.
 func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
-	rule := e.records.LastKnown(now, h.Key(), e.deferRule(h))
-	if rule == nil || !e.records.Defer(now, h.Key(), rule, h.nameOf(id), estimate) {
+	key := h.charge.Counter.Key
+	rule := e.records.LastKnown(now, key, e.deferRule(h))
+	if rule == nil || !e.records.Defer(now, key, rule, h.nameOf(id), estimate) {
 		return false
 	}
-	e.lease.Refresh(h.Key())
+	e.lease.Refresh(key)
 	return true
 }
 
@@ -89,7 +125,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	if e.deferRule(h) == nil {
 		return true
 	}
-	t := e.records.Deferred(h.Key(), h.nameOf(resp.Background))
+	t := e.deferredTicket(h, resp.Background)
 	if t == nil {
 		return false
 	}
@@ -98,9 +134,25 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 		e.noteUnpriced(h, resp)
 	}
 	if o.Reason == costs.Known && !t.Lapsed(now) {
-		e.SettleTicket(now, t, o.Cost, nil)
+		e.Pay(now, t, o.Cost, false, nil)
 	}
 	return true
+}
+
+// deferredTicket returns the ticket for the estimate of a background response, whoever has paid it. It returns nil if this node
+// lacks the estimate.
+func (e *core) deferredTicket(h *ResponseHold, id string) *record.Ticket {
+	for i, key := range h.Keys() {
+		t := e.records.Deferred(key, h.nameOf(id))
+		if t == nil {
+			continue
+		}
+		if h.payers != nil {
+			t.Alternative = &record.Alternative{Payer: h.payers[1-i]}
+		}
+		return t
+	}
+	return nil
 }
 
 // nameOf hashes the ID of a background response into the name under which its estimate is recorded. A bill gets another name

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/internal/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy"
@@ -144,7 +146,11 @@ func (e Driver) SetView(now limit.Instant, v gossip.View) {
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
 	e.updateViewLocked(now)
+	e.hasOlderPeer.Store(slices.ContainsFunc(v.Members, func(m gossip.Member) bool { return m.Older && !m.Guest }))
 }
+
+// HasOlderPeer reports whether an enforcer of the pool has an earlier revision of the protocols, as during an upgrade.
+func (e *Engine) HasOlderPeer() bool { return e.hasOlderPeer.Load() }
 
 // updateViewLocked passes gossip's current view of the pool to the other protocols.
 func (e *core) updateViewLocked(now limit.Instant) {

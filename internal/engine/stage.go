@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
 // A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
@@ -121,11 +122,11 @@ func (e *core) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge
 	switch {
 	case l == nil, m.Doubt.Refuses():
 	case st.Stored && l.Needs.Usage != "" && !l.Reads.Response && s.awaitsResponse(m):
-		st.Skipped = append(st.Skipped, ResponseHold{LimitID: m.Limit, Limit: limitFor(l, m), Descriptor: m.Descriptor, charge: s.chargeOf(m)})
-		if m.HasCredits() { // they may have paid for the response that this request reads
-			credits := m.OnCredits()
-			st.Skipped = append(st.Skipped, ResponseHold{LimitID: credits.Limit, Limit: l, Descriptor: m.Descriptor, charge: s.chargeOf(&credits)})
+		skipped := ResponseHold{LimitID: m.Limit, Limit: limitFor(l, m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
+		if m.HasCredits() && !m.Unlimited { // they may have paid for the response that this request reads
+			skipped.payers = newPayers(record.Payer{Key: m.Key, Rule: s.rules.RuleFor(m)}, creditsOf(m))
 		}
+		st.Skipped = append(st.Skipped, skipped)
 		if !m.Unlimited && s.rules.BillRule(m) != nil {
 			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, charge: billCharge(m)})
 		}

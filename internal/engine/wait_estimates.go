@@ -45,7 +45,7 @@ func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *requ
 	}
 	estimate := max(1, min(h.formula().Expected(req, expected), h.Limit.Quota.Burst))
 	if st.Unbounded {
-		estimate = max(estimate, e.peaks.AtMost(h.Key(), h.Estimate))
+		estimate = max(estimate, e.peaks.AtMost(h.charge.Counter.Key, h.Estimate))
 	}
 	e.replaceEstimate(now, h, estimate, now, true)
 	h.revisedAt = now
@@ -56,7 +56,7 @@ func (e *Engine) Revise(now limit.Instant, h *ResponseHold, st *Stage, req *requ
 // with a queue, SettleRevised also remembers the cost for the client's next estimates.
 func (e *Engine) SettleRevised(now limit.Instant, h *ResponseHold, cost limit.Amount) bool {
 	if h.hasQueue && cost > 0 {
-		e.peaks.Observe(h.Key(), cost)
+		e.peaks.Observe(h.charge.Counter.Key, cost)
 	}
 	if h.revisedAt == 0 {
 		return false

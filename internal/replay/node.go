@@ -140,7 +140,7 @@ func (n *node) settle(r *openRequest) {
 		}
 		for j := range tickets {
 			if h.IsTicket && hold.ID(tickets[j].ID()) == h.ID {
-				n.engine.SettleTicket(n.now, &tickets[j], r.costs[i], nil)
+				n.engine.Pay(n.now, &tickets[j], r.costs[i], true, nil)
 			}
 		}
 	}

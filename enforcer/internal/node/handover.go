@@ -102,6 +102,10 @@ func (h *handOver) awaitRecords(ctx context.Context, interrupted func() bool) {
 // finish waits for the rest after the last call, and logs why if it has to give up.
 func (h *handOver) finish(ctx context.Context) {
 	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
+	if costs, _ := h.e.engine.Driver().WaitingCosts(); costs > 0 {
+		h.e.opts.Log.Warn("open holds still fill a quota or its credits, so some costs stay with the payer of their reservation: "+
+			"raise --drain-time, or spec.drainTime of the pool", "costs", costs)
+	}
 	var reason string
 	switch {
 	case !state.OthersServe && h.e.missesEnforcer(): // with nobody to send to, the protocols report that they are done

@@ -29,6 +29,9 @@ type Member struct {
 
 	// Guest means that the node does not count for the majority, see Options.Guest.
 	Guest bool
+
+	// Older means that the node has an earlier revision of the protocols than this one.
+	Older bool
 }
 
 // View is the pool, as membership knows it. A member that is missing from a View has gone.

@@ -102,7 +102,7 @@
 // A ban is a record too, see ban.go. A client's bill is the usage that a database reports for it; some entries count only
 // there, and not against the limit, see bills.go and refund.go.
 // crossings.go finds the clients that have reached a threshold of notifyAt. credits.go protects the records of prepaid credits, and
-// unknown.go those that a later release has written.
+// unknown.go those that a later release has written. payers.go lets a cost move between a quota and its credits.
 //
 // # Memory
 //

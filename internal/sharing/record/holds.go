@@ -16,6 +16,9 @@ type Ticket struct {
 	// Unused means that the request never reached the application, and that no caller has the ticket. Its settlement is then
 	// never repeated, so a cost of 0 needs no receipt.
 	Unused bool
+
+	// Alternative is nil unless the limit has credits, and the real cost may choose the other payer.
+	Alternative *Alternative
 }
 
 // Rule returns the rule under which the ticket's tokens were reserved.
@@ -42,18 +45,30 @@ func (t *Ticket) Lapsed(now limit.Instant) bool {
 	return now.Sub(t.receipt.at) > SettleTime && now > t.receipt.time
 }
 
-// AppendTicket appends the binary form of a ticket.
-func AppendTicket(b []byte, t *Ticket) []byte { return appendGroups(b, t.Key, entries{t.receipt}, nil) }
+// AppendTicket appends the binary form of a ticket: a group with its receipt, and one with a cell for its Alternative.
+func AppendTicket(b []byte, t *Ticket) []byte {
+	b = appendGroups(b, t.Key, entries{t.receipt}, nil)
+	if a := t.Alternative; a != nil {
+		b = appendGroups(b, a.Key, entries{a.asEntry(t)}, nil)
+	}
+	return b
+}
 
 // ParseTickets decodes a sequence of tickets written by AppendTicket. It returns ErrMalformed for invalid bytes.
 func ParseTickets(b []byte) (all []Ticket, err error) {
 	var d decoder
 	for r := wire.NewReader(b); r.Len() > 0; {
 		key, rs := d.group(&r, nil)
-		if r.Failed() || len(rs) != 1 || rs[0].kind != receipt || isUnknown(rs[0]) {
+		switch last := len(all) - 1; {
+		case r.Failed() || len(rs) != 1 || isUnknown(rs[0]):
+			return nil, ErrMalformed
+		case rs[0].kind == receipt:
+			all = append(all, Ticket{Key: key, receipt: rs[0]})
+		case rs[0].kind == cell && last >= 0 && all[last].Alternative == nil:
+			all[last].Alternative = &Alternative{Payer{key, rs[0].rule}, rs[0].charged}
+		default:
 			return nil, ErrMalformed
 		}
-		all = append(all, Ticket{Key: key, receipt: rs[0]})
 	}
 	return all, nil
 }

@@ -60,7 +60,7 @@ func EngineView(v membership.View) gossip.View {
 	view := gossip.View{Expected: v.Expected, Zone: v.Self.Zone, Leaving: v.Self.State == membership.Leaving}
 	for _, m := range v.Members {
 		view.Members = append(view.Members, gossip.Member{
-			Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State], Zone: m.Zone, Guest: m.Guest,
+			Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State], Zone: m.Zone, Guest: m.Guest, Older: m.Older,
 		})
 	}
 	return view

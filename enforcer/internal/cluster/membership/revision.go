@@ -11,8 +11,9 @@ import (
 
 const (
 	// revision says which kinds of frame this enforcer understands. It announces that to its peers. A new kind of frame
-	// needs a higher one, and may go only to the peers that announce it.
-	revision = 14
+	// needs a higher one, and may go only to the peers that announce it. So does a new form of handle, because any
+	// enforcer may have to settle it. From revision 15, a ticket can name its other payer.
+	revision = 15
 
 	// oldestRevision is that of the last release. An enforcer with a lower one would drop or misread frames.
 	oldestRevision = 14

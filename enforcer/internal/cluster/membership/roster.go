@@ -104,7 +104,7 @@ func (r *roster) updateZone() (changed bool) {
 // view removes the nodes that are known to be dead, and returns the rest. The view may change
 // at nextChange without a new event. Zero means that it does not.
 func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
-	v = View{Self: r.self.member(), Listed: len(r.seeds) > 0}
+	v = View{Self: r.member(&r.self), Listed: len(r.seeds) > 0}
 	met := r.met()
 	holders := r.holders()
 	for name, n := range r.nodes {
@@ -122,7 +122,7 @@ func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 		if !expires.IsZero() && (nextChange.IsZero() || expires.Before(nextChange)) {
 			nextChange = expires
 		}
-		v.Members = append(v.Members, n.member())
+		v.Members = append(v.Members, r.member(n))
 	}
 	slices.SortFunc(v.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	for _, n := range r.nodes {
@@ -196,8 +196,8 @@ func (r *roster) expiry(n *node, addressTaken bool, now time.Time) (expires time
 	}
 }
 
-func (n *node) member() Member {
-	m := Member{Name: n.name, Zone: n.zone, Guest: n.guest}
+func (r *roster) member(n *node) Member {
+	m := Member{Name: n.name, Zone: n.zone, Guest: n.guest, Older: n.revision < r.self.revision}
 	if n.address.IsValid() {
 		m.Address = n.address.String()
 	}

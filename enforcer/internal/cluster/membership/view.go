@@ -52,6 +52,9 @@ type Member struct {
 
 	// Guest is that of its Options.
 	Guest bool
+
+	// Older means that it announces an earlier revision of the protocols than this enforcer.
+	Older bool
 }
 
 // View lists who belongs to the pool, as one enforcer sees it. The views of all enforcers agree

@@ -38,6 +38,8 @@ type behaviour struct {
 	paced      bool // it keeps its average rate exactly, and waits once for each token
 	mixesCosts bool // its calls cost from 1 to maxMixedCost
 
+	crowdsQuota bool // see crowdingClients
+
 	slowUntil  time.Duration // after the start of the load; until then, it makes a call in each slowGap
 	burstUntil time.Duration // after the start of the load; a burst that an outage has delayed ends then
 
@@ -166,6 +168,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		maps.Copy(byName, ordinaryClients(l))
 		maps.Copy(byName, burstingClients(s, l))
 		maps.Copy(byName, clientsOfYear(s, l))
+		maps.Copy(byName, crowdingClients(l))
 		if l.KeepsAbandoned {
 			byName["abandoning"] = abandoner
 		}

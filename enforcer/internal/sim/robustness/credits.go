@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/policy"
 )
@@ -12,7 +13,7 @@ import (
 // This file has the scripts and the law of prepaid credits. A client has one account for its quota and one for its credits, each
 // with the calls that it has paid. All laws of a quota hold for both, but the credits don't renew at the end of a month.
 
-// Credits is the law that credits pay only if the quota has no room.
+// Credits is the law that credits pay only if the quota has no room. For a settlement, open holds do not count.
 const Credits Law = "credits"
 
 // Restore is the fault that merges a backup from before the first fault into the pool. It excuses nothing.
@@ -29,6 +30,9 @@ const creditsPerQuota = 5
 type Archive interface {
 	BackUp()
 	Restore(node int)
+
+	// NotePayers fills in the Payers of all settlements so far.
+	NotePayers()
 }
 
 // payer says which part of a limit with credits an account is about.
@@ -77,6 +81,26 @@ func (s *Script) Customers() (names []string) {
 	return slices.Compact(names)
 }
 
+// crowdingClients returns the clients whose simultaneous costs exceed both their estimates and what is left of the quota. Their
+// credits suffice, so an Exact quota must not be overdrawn.
+func crowdingClients(l Limit) map[string]behaviour {
+	if !l.Credits || l.Kind == Quota {
+		return nil
+	}
+	b := behaviour{honest: true, burst: 4, further: 3, cost: 3, crowdsQuota: true}
+	if l.settlesCosts() {
+		b.parallel = 4
+		b.estimate = 1
+		b.keeps = 100 * time.Millisecond
+	}
+	return map[string]behaviour{"crowding": b}
+}
+
+// keepsToItsQuota reports whether this is the account of an Exact quota whose credits can pay for all the rest.
+func (a *account) keepsToItsQuota() bool {
+	return a.payer == itsQuota && a.isExact() && a.clients[0].crowdsQuota
+}
+
 // setCredits turns the size of a limit into its credits, and gives it a smaller quota.
 func (l Limit) setCredits(out *policy.Limit) {
 	if !l.Credits {
@@ -95,6 +119,7 @@ func (a *account) splitByPayer() []*account {
 		return a.splitByPeriod()
 	}
 	a.markRacingCosts()
+	a.markMovedCosts()
 	credits := a.paidBy(itsCredits)
 	credits.quotas = a.paidBy(itsQuota).splitByPeriod()
 	all := append(slices.Clone(credits.quotas), credits)
@@ -111,6 +136,15 @@ func (a *account) markRacingCosts() {
 		races := func(other *Call) bool { return other != c && other.Cost > 0 && other.overlaps(c.Interval) }
 		if a.Kind == Always && c.Outcome == Denied && c.Cost > 0 && slices.ContainsFunc(a.calls, races) {
 			c.HidesPayer = true
+		}
+	}
+}
+
+// markMovedCosts finds the reservations whose settlement has chosen the other payer.
+func (a *account) markMovedCosts() {
+	for _, c := range a.calls {
+		if onCredits, known := c.Payers[a.position]; known && onCredits != slices.Contains(c.releases.PaidByCredits, a.position) {
+			c.releases.moved = append(c.releases.moved, a.position)
 		}
 	}
 }
@@ -135,26 +169,49 @@ func (a *account) paidBy(p payer) *account {
 	part.calls = slices.DeleteFunc(slices.Clone(a.calls), func(c *Call) bool {
 		decision := c.decision()
 		isOfBoth := decision.Outcome == NoAnswer || decision.HidesPayer || decision.Cost == 0
-		return !isOfBoth && slices.Contains(decision.PaidByCredits, a.position) != (p == itsCredits)
+		isOnCredits := slices.Contains(decision.PaidByCredits, a.position) != slices.Contains(decision.moved, a.position)
+		return !isOfBoth && isOnCredits != (p == itsCredits)
 	})
 	return &part
 }
 
-// checkCredits looks for a request that the credits have paid, although the quota had room for it.
+// checkCredits looks for a cost that the credits have paid, although the quota had room for it.
 func (a *account) checkCredits() string {
 	for _, c := range a.calls {
-		if c.Op == Settle || c.Outcome != Admitted || c.Cost == 0 {
+		isSettled := c.Op == Settle && a.settlesCosts()
+		if c.Outcome != Admitted || a.admittedTokens(c) == 0 || c.Op == Reserve && a.settlesCosts() && !c.audit {
 			continue
 		}
 		least := math.Inf(1) // near midnight, the call may have met either period
 		for _, quota := range a.quotas {
 			least = min(least, quota.spareAfter(c))
 		}
-		if least >= 0 && !a.excuses(lastTokensLeased, a.isExact() && least < a.lastTokens(c)) {
+		switch {
+		case least < 0:
+		case isSettled && a.excuses(moveInterrupted, a.mayInterruptMove(c)):
+		case !isSettled && a.excuses(lastTokensLeased, a.isExact() && least < a.lastTokens(c)):
+		default:
 			return fmt.Sprintf("has paid %d credits at node %d at %v, although its quota had room for them and %.0f more", c.Cost, c.Node, c.To, least)
 		}
 	}
 	return ""
+}
+
+// moveTime is how long the cost of a settlement may wait for the open holds of the clients here.
+const moveTime = 3 * time.Second
+
+// longestMove returns how long after its settlement a cost may reach this account, and so meet a raise.
+func (a *account) longestMove() time.Duration {
+	if a.Credits && a.settlesCosts() {
+		return moveTime
+	}
+	return 0
+}
+
+// mayInterruptMove reports whether the end of the month or a failure may have kept the cost of a settlement from its quota.
+func (a *account) mayInterruptMove(c *Call) bool {
+	moving := Interval{c.releases.From - clockError, c.To + moveTime}
+	return a.Script.has(MonthEnd) && moving.contains(a.Script.timeOf(MonthEnd).From) || a.anyEvent(moving, (*Event).hidesNodes)
 }
 
 // lastTokens returns how many tokens of an Exact quota a call may miss: the leases, and one request for each node.
@@ -163,17 +220,37 @@ func (a *account) lastTokens(c *Call) float64 {
 }
 
 // spareAfter returns the fewest tokens that a quota's period would have left if it had paid for a call. That is negative if it may
-// have lacked room, and infinite if the call is of another period.
+// have lacked room, and infinite if the call is of another period. The cost of a settlement waits for open holds, so it is compared
+// with the real usage of the whole period.
 func (a *account) spareAfter(c *Call) float64 {
 	midnight := a.Script.timeOf(MonthEnd).From
-	if a.hasEnded && c.From > midnight+clockError || a.previous != nil && c.To < midnight-clockError {
+	if decided := c.decision(); a.hasEnded && decided.From > midnight+clockError || a.previous != nil && decided.To < midnight-clockError {
 		return math.Inf(1)
 	}
+	counted := a.mostCounted(c)
+	if c.Op == Settle {
+		counted = a.mostDebt() + a.uncertain() + a.sum(always, isLoad) + a.expiredEstimates(c)
+	}
 	needed := c.Cost
-	if a.keepsDebt() {
+	if c.Op == Reserve && a.Kind == Priced {
 		needed = 1
 	}
-	return a.leastSizeIn(c.Interval) - a.mostCounted(c) - float64(needed)
+	return a.leastSizeIn(c.Interval) - counted - float64(needed)
+}
+
+// expiredEstimates returns the estimates that stayed charged after their timeout while the cost of a settlement could move. They
+// count as usage until their late settlement.
+func (a *account) expiredEstimates(c *Call) (tokens float64) {
+	for _, late := range a.calls {
+		if a.Kind != Priced || late.Op != Settle || late.repeats {
+			continue
+		}
+		expired := Interval{late.releases.From + late.releases.Timeout, late.To + unsent}
+		if expired.length() > 0 && expired.overlaps(c.widen(0, moveTime)) {
+			tokens += estimated
+		}
+	}
+	return tokens
 }
 
 // mostCounted returns the most tokens that may have counted while a call was decided. A parallel request may take tokens, and

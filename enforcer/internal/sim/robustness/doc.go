@@ -22,7 +22,7 @@
 //	quiet      an idle pool sends only its heartbeats
 //	timely     each node that gets calls has the true time, although one clock is wrong; an enforcer that is far off stays out
 //	billed     the usage view of the database shows the admitted costs
-//	credits    credits pay only if the quota has no room; bound, lost and doubled hold for each of the two
+//	credits    credits pay only if the real cost does not fit the quota; bound, lost and doubled hold for each of the two
 //
 // promises.go has the first table of the manual: what a rollout, a crash or a split may add to a bound. Every other exception
 // is an Excuse, which checks its own cause. The checker prints how often each was needed.

@@ -56,8 +56,11 @@ var (
 	returnUnstored = newExcuse("doubled: the storage missed the return of a long request's slot")
 )
 
-// The excuse for credits that pay early.
-var lastTokensLeased = newExcuse("credits: other nodes had leased the last tokens of the quota")
+// Excuses for credits that pay early.
+var (
+	lastTokensLeased = newExcuse("credits: other nodes had leased the last tokens of the quota")
+	moveInterrupted  = newExcuse("credits: a failure or the end of the month came before a settled cost could move to the quota")
+)
 
 // Excuses for calls without a decision.
 var (

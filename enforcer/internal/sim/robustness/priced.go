@@ -43,7 +43,7 @@ func quitters() map[string]behaviour {
 
 // underestimated returns how many tokens a client may use above its quota because its estimates were too low.
 func (a *account) underestimated() float64 {
-	if a.Kind != Priced {
+	if a.Kind != Priced && !a.clients[0].crowdsQuota || a.keepsToItsQuota() {
 		return 0
 	}
 	requests := float64(a.clients[0].parallel) + a.total(always, a.unchecked)

@@ -31,7 +31,7 @@ func (a *account) checkQuota() string {
 	}
 	tolerance := a.underestimated() + a.timeoutExcess()(always) + a.uncountedInYear()
 	extra := 0
-	if !a.isExact() || a.excuses(costWasInFlight, a.Kind == Always) {
+	if !a.isExact() || a.excuses(costWasInFlight, a.Kind == Always && !a.keepsToItsQuota()) {
 		extra = extraRequests
 	}
 	got := 0.0
@@ -39,7 +39,7 @@ func (a *account) checkQuota() string {
 	admitted := newTally(all)
 	for i, c := range all {
 		got += c.tokens
-		bound := a.sizeSince(0, c.Interval, admitted) + tolerance
+		bound := a.sizeSince(0, c.widen(0, a.longestMove()), admitted) + tolerance
 		bound += a.total(Interval{0, c.To}, func(e *Event) float64 { return excesses[e] })
 		for _, last := range all[max(0, i+1-extra) : i+1] {
 			bound += last.tokens

@@ -159,6 +159,9 @@ func Run(s Script, c Cluster) *History {
 	}
 	r.awaitReclaim()
 	r.audit()
+	if s.HasCredits() {
+		r.archive.NotePayers()
+	}
 	for _, s := range c.Stalls() {
 		r.Stalls = append(r.Stalls, stall.Interval(s))
 	}

@@ -150,6 +150,7 @@ func (c *openCall) end(err error) {
 func (c *openCall) finish(outcome robustness.Outcome) {
 	p := c.process
 	done := c.done
+	c.keepPayments()
 	c.Outcome = outcome
 	c.To = max(c.From, p.cluster.Now())
 	c.LostFrames = p.cluster.world.Lost - c.lost

@@ -1,9 +1,12 @@
 package simulated
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/internal/call"
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/policy"
 	"github.com/sluice-dev/sluice/internal/policy/table"
 	"github.com/sluice-dev/sluice/internal/request"
@@ -28,11 +31,44 @@ func (c *Cluster) addCustomers(s *policy.Snapshot) {
 func (c *openCall) notePayers() {
 	c.HidesPayer = c.answer.Outcome == request.Denied && c.answer.Verdict.Shortfall == 0
 	for _, v := range c.answer.Applied {
-		for _, position := range c.Limits {
-			if name, _, _ := strings.Cut(v.Quota.Limit, "-"); v.Quota.Credits && name == robustness.LimitName(position) {
-				c.PaidByCredits = append(c.PaidByCredits, position)
-			}
+		if v.Quota.Credits {
+			c.PaidByCredits = append(c.PaidByCredits, c.positionOf(v.Quota))
 		}
+	}
+}
+
+// positionOf returns the position in the script of one of the call's limits.
+func (c *openCall) positionOf(q *request.Quota) int {
+	name, _, _ := strings.Cut(q.Limit, "-")
+	return c.Limits[slices.IndexFunc(c.Limits, func(position int) bool { return name == robustness.LimitName(position) })]
+}
+
+// payment is the part of a settlement for one limit with credits.
+type payment struct {
+	*engine.Payment
+	call     *robustness.Call
+	position int // of the limit
+}
+
+// keepPayments remembers the costs of a settlement that may still move to their other payer.
+func (c *openCall) keepPayments() {
+	update, isSettlement := c.operation.(*call.Update)
+	if !isSettlement {
+		return
+	}
+	for _, p := range update.Payments() {
+		l := c.process.engine.LimitIndex().ByID(p.Payer().Rule.Limit)
+		c.process.cluster.payments = append(c.process.cluster.payments, payment{p, c.Call, c.positionOf(l.Quota)})
+	}
+}
+
+// NotePayers implements robustness.Archive.
+func (c *Cluster) NotePayers() {
+	for _, p := range c.payments {
+		if p.call.Payers == nil {
+			p.call.Payers = map[int]bool{}
+		}
+		p.call.Payers[p.position] = p.Payer().Rule.NeverRenews()
 	}
 }
 

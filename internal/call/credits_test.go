@@ -1,0 +1,307 @@
+package call
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/engine"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy"
+	"github.com/sluice-dev/sluice/internal/policy/table"
+	"github.com/sluice-dev/sluice/internal/request"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/hold"
+)
+
+// prepaid returns a quota of 1,000 a month with some credits.
+func prepaid(credits int) policy.Limit {
+	return policy.Limit{
+		Name: "monthly", Key: []string{"row['org']"}, Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 1000, Per: "Month"},
+		Sharing: "Exact", Refunds: policy.RefundsDeny, Credits: &policy.Credits{Bought: fmt.Sprint(credits)},
+	}
+}
+
+func compileWithCustomer(t *testing.T, l policy.Limit, paused bool) *policy.Snapshot {
+	t.Helper()
+	s, err := policy.Compile(&policy.Document{Version: policy.NewestVersion, Pool: "default", Paused: paused, Policies: []policy.Policy{{
+		Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}, Usage: policy.OpenAI,
+		Table: &policy.Table{Name: "customers", Key: "request.path + 'a'"},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := table.New()
+	if err := rows.Put("a", []table.Field{{Column: "org", Value: "acme"}}); err != nil {
+		t.Fatal(err)
+	}
+	s.Tables.Of(table.Name{Namespace: "shop", Name: "customers"}).Store(rows.Table())
+	return s
+}
+
+func newCustomerPool(t *testing.T, seed uint64, l policy.Limit) *simulatedPool {
+	return newSeededPool(t, seed, 3, compileWithCustomer(t, l, false))
+}
+
+// forSeeds runs a test with several seeds, which give the records and the holds different owners.
+func forSeeds(t *testing.T, l policy.Limit, test func(*simulatedPool)) {
+	for seed := range uint64(6) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			l.Name = fmt.Sprint("monthly-", seed)
+			test(newCustomerPool(t, seed, l))
+		})
+	}
+}
+
+// reserveJob returns the handle of a reservation.
+func (p *simulatedPool) reserveJob(node int, estimate limit.Amount) string {
+	p.t.Helper()
+	r := &Reserve{Check: Check{Engine: p.nodes[node%len(p.nodes)], Request: webRequest(), Answer: new(request.Answer)}}
+	r.Request.Cost = estimate
+	r.Reservation = engine.Reservation{Hold: hold.ID{Hi: p.Rand().Uint64(), Lo: p.Rand().Uint64()}, Timeout: 10 * limit.Minute}
+	if err := p.run(r); err != nil || !r.granted {
+		p.t.Fatalf("a reservation of %d gets %+v (%v)", estimate, r.Answer.Verdict, err)
+	}
+	return r.Handle()
+}
+
+func (p *simulatedPool) settling(node int, handle string, cost limit.Amount) Operation {
+	p.t.Helper()
+	e := p.nodes[node%len(p.nodes)]
+	holds, err := ParseHandle(p.Now(), e, handle)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return NewSettle(e, holds, cost, p.Rand().Uint64())
+}
+
+// runTogether runs operations that begin at the same instant.
+func (p *simulatedPool) runTogether(ops ...Operation) {
+	p.t.Helper()
+	for ; len(ops) > 0; p.Run(limit.Millisecond) {
+		ops = slices.DeleteFunc(ops, func(op Operation) bool {
+			pending, err := op.Step(p.Now(), polling{})
+			if err != nil {
+				p.t.Fatal(err)
+			}
+			return !pending
+		})
+	}
+}
+
+func TestTheRealCostChoosesThePayer(t *testing.T) {
+	for name, c := range map[string]struct {
+		credits, rounds, parallel int
+		estimate, cost            limit.Amount
+		quota, spent              limit.Amount
+	}{
+		"high estimates, one after another": {5000, 100, 1, 600, 10, 1000, 0},
+		"high estimates in parallel":        {5000, 10, 8, 400, 10, 800, 0},
+		"holds that fill the whole quota":   {5000, 10, 8, 500, 10, 800, 0},
+		"beyond the quota":                  {5000, 5, 4, 400, 100, 1000, 1000},
+		"low estimates":                     {5000, 2, 4, 10, 300, 900, 1500},
+		"a cost above the whole quota":      {5000, 2, 1, 10, 2000, 0, 4000},
+		"a cost that fits neither":          {500, 1, 1, 10, 2000, 2000, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSharings(t, prepaid(c.credits), func(t *testing.T, l policy.Limit) {
+				p := newCustomerPool(t, 1, l)
+				for round := range c.rounds {
+					var handles []string
+					for i := range c.parallel {
+						handles = append(handles, p.reserveJob(round+i, c.estimate))
+						p.Run(300 * limit.Millisecond) // for Gossip
+					}
+					for i, handle := range slices.Backward(handles) { // so those on the credits end while the quota is still held
+						p.runTogether(p.settling(round+i+1, handle, c.cost))
+						p.runTogether(p.settling(round+i+2, handle, c.cost))
+						p.Run(300 * limit.Millisecond)
+					}
+				}
+				p.expectUsed(c.quota, c.spent)
+			})
+		})
+	}
+}
+
+func TestSimultaneousSettlementsDoNotShareTheRoom(t *testing.T) {
+	for name, estimate := range map[string]limit.Amount{"from the quota": 10, "from the credits": 1001} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, prepaid(50_000), func(p *simulatedPool) {
+				var settlements []Operation
+				for i := range 12 {
+					settlements = append(settlements, p.settling(i+1, p.reserveJob(i, estimate), 300))
+				}
+				p.runTogether(settlements...)
+				p.expectUsed(900, 2700)
+			})
+		})
+	}
+}
+
+func TestSimultaneousRepetitionsMoveACostOnce(t *testing.T) {
+	for name, c := range map[string]struct{ estimate, cost, quota, spent limit.Amount }{
+		"to the quota":   {2000, 300, 300, 0},
+		"to the credits": {10, 1200, 0, 1200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, prepaid(5000), func(p *simulatedPool) {
+				handle := p.reserveJob(0, c.estimate)
+				p.runTogether(p.settling(0, handle, c.cost), p.settling(1, handle, c.cost), p.settling(2, handle, c.cost))
+				p.expectUsed(c.quota, c.spent)
+				p.Run(10 * limit.Minute) // the owner forgets which settlement had its turn
+				p.runTogether(p.settling(1, handle, c.cost), p.settling(2, handle, 7))
+				p.expectUsed(c.quota, c.spent)
+			})
+		})
+	}
+}
+
+func TestSimultaneousIncurredCostsDoNotShareTheRoom(t *testing.T) {
+	l := prepaid(5000)
+	l.Charge = policy.Always
+	forSeeds(t, l, func(p *simulatedPool) {
+		var checks []Operation
+		for i := range 12 {
+			c := &Check{Engine: p.nodes[i%3], Request: webRequest(), Answer: new(request.Answer)}
+			c.Request.Cost = 300
+			checks = append(checks, c)
+		}
+		p.runTogether(checks...)
+		p.expectUsed(900, 2700)
+	})
+}
+
+func TestACostDoesNotTakeTheRoomOfAnOpenHold(t *testing.T) {
+	forSeeds(t, prepaid(5000), func(p *simulatedPool) {
+		first, second := p.reserveJob(0, 1000), p.reserveJob(1, 1000)
+		p.runTogether(p.settling(2, second, 100))
+		p.Run(limit.Minute)
+		if p.nodes[2].Driver().Left() {
+			p.t.Error("the node could stop while a cost waits for its payer")
+		}
+		p.runTogether(p.settling(0, first, 950))
+		p.expectUsed(950, 100)
+		if costs, _ := p.nodes[2].Driver().WaitingCosts(); costs != 0 {
+			p.t.Errorf("%d costs still wait, although real usage has filled the quota", costs)
+		}
+	})
+}
+
+func TestAnExpiredHoldKeepsNoRoom(t *testing.T) {
+	p := newCustomerPool(t, 1, prepaid(5000))
+	late := p.reserveJob(0, 600)
+	p.Run(11 * limit.Minute)
+	p.runTogether(p.settling(1, p.reserveJob(1, 600), 600))
+	p.runTogether(p.settling(2, late, 500))
+	p.expectUsed(600, 500)
+}
+
+func TestACostMovesWithinTheDayOfItsReservation(t *testing.T) {
+	p := newCustomerPool(t, 1, prepaid(5000))
+	p.Run(limit.Day - limit.Minute)
+	toCredits, toQuota := p.reserveJob(0, 10), p.reserveJob(0, 2000)
+	p.Run(2 * limit.Minute)
+	p.runTogether(p.settling(1, toCredits, 1500))
+	p.runTogether(p.settling(2, toQuota, 1000))
+	p.expectUsed(1000, 1500)
+}
+
+func TestNoSettlementSpendsCreditsInAPause(t *testing.T) {
+	l := prepaid(5000)
+	p := newCustomerPool(t, 1, l)
+	handle := p.reserveJob(0, 10)
+	for _, paused := range []bool{true, false} {
+		for _, e := range p.nodes {
+			e.Driver().SetPolicy(p.Now(), compileWithCustomer(t, l, paused))
+		}
+		p.runTogether(p.settling(1, handle, 1500))
+		p.Run(limit.Second)
+	}
+	p.expectUsed(1500, 0)
+}
+
+func TestAHandleNamesOnePayerWhileAnOlderEnforcerMaySettleIt(t *testing.T) {
+	p := newCustomerPool(t, 1, prepaid(5000))
+	for _, isOlder := range []bool{true, false} {
+		members := []gossip.Member{{Name: "1", Address: "1", State: gossip.Alive, Older: isOlder}, {Name: "2", Address: "2", State: gossip.Alive}}
+		p.nodes[0].Driver().SetView(p.Now(), gossip.View{Members: members})
+		p.Run(4 * limit.Second)
+		holds, err := ParseHandle(p.Now(), p.nodes[1], p.reserveJob(0, 10))
+		if err != nil || (holds.tickets[0].Alternative == nil) != isOlder {
+			t.Errorf("with an older peer: %t; the handle has %+v (%v)", isOlder, holds.tickets, err)
+		}
+	}
+}
+
+func modelBudget(credits int) policy.Limit {
+	l := prepaid(credits)
+	l.Cost = "usage.output"
+	return l
+}
+
+func TestModelCallsSpendCreditsOnlyBeyondTheQuota(t *testing.T) {
+	forSeeds(t, modelBudget(50_000), func(p *simulatedPool) {
+		for _, want := range [][]limit.Amount{{360, 0}, {720, 0}, {990, 90}, {990, 450}} {
+			var calls []*Reserve
+			for i := range 4 {
+				calls = append(calls, p.openStage(i%3, engine.Stage{Expected: &request.Usage{Output: 4000}}))
+			}
+			for _, r := range slices.Backward(calls) {
+				p.end(r, used(90))
+				p.Run(10 * limit.Millisecond)
+			}
+			p.expectUsed(want...)
+		}
+	})
+}
+
+func TestAWebSocketGoesOnWithTheCredits(t *testing.T) {
+	forSharings(t, modelBudget(500), func(t *testing.T, l policy.Limit) {
+		p := newCustomerPool(t, 1, l)
+		r := p.openStage(0, engine.Stage{Expected: &request.Usage{}})
+		responses := 0
+		for h := &r.Holds().responses[0]; !r.Engine.UsedUp(p.Now(), h) && responses < 20; responses++ {
+			r.Engine.ChargeResponse(p.Now(), h, nil, used(300))
+			p.Run(limit.Second)
+		}
+		p.end(r, &request.Response{Status: 101, Usage: request.Usage{Final: true}})
+		p.expectUsed(1200, 600) // the quota pays three, the credits one, and then each gets a debt
+	})
+}
+
+func TestABackgroundResponseIsPaidOnceByItsRealCost(t *testing.T) {
+	p := newCustomerPool(t, 1, modelBudget(50_000))
+	running := p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 1000}})
+	estimate := request.Usage{Output: 4000, Estimated: true}
+	r := p.openStage(1, engine.Stage{Expected: &estimate})
+	op := NewEnd(r.Engine, r.Holds(), -1, r.Request, &request.Response{Status: 200, Usage: estimate}, 1)
+	op.deferCosts(p.Now(), r.Holds().responses, "r1")
+	op.Send(p.Now())
+	p.end(running, used(100))
+	p.expectUsed(100, 4000)
+	stored := used(700)
+	stored.Background = "r1"
+	for node, e := range p.nodes {
+		p.runTogether(&settleDeferred{engine: e, holds: p.openStage(node, engine.Stage{Stored: true}).Reservation.Stage.Skipped, resp: stored})
+		p.expectUsed(800, 0)
+	}
+	for _, h := range p.openStage(0, engine.Stage{Stored: true}).Reservation.Stage.Skipped {
+		p.nodes[0].ChargeResponse(p.Now(), &h, nil, used(50))
+	}
+	p.expectUsed(850, 0)
+}
+
+// A node without the record takes a late cost for an excess, until it learns that the estimate has stayed charged.
+func TestARecordThatArrivesDuringASettlementCausesNoRefund(t *testing.T) {
+	forSeeds(t, modelBudget(5000), func(p *simulatedPool) {
+		for node, e := range p.nodes {
+			r := p.openStage((node+1)%3, engine.Stage{Expected: &request.Usage{Output: 200}})
+			p.Run(10 * limit.Minute)
+			settlement := p.settling(node, r.Handle(), 50)
+			e.Records().Fetch(p.Now(), r.Holds().tickets[0].Key, nil)
+			p.runTogether(settlement)
+		}
+		p.expectUsed(150, 0)
+	})
+}
