@@ -22,6 +22,7 @@ type Balance struct {
 	Quota, Used, Held, Left int64
 
 	// ResetAt is when the client has its whole quota again. It is zero if it has that now, and for slots and credits.
+	// With a debt at a FixedWindow, it is the first renewal that leaves the client tokens.
 	ResetAt time.Time
 
 	// Approximate means that the limit has no usage records, so the figures are what one enforcer knows. Used

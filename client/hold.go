@@ -101,7 +101,7 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	hold := &Hold{client: c, request: q.Request, estimate: cost, usage: in.GetUsage()}
 	switch {
 	case ctx.Err() != nil:
-		c.cancelGrant(in, answer)
+		c.cancelGrant(answer)
 		return nil, Decision{}, ctx.Err()
 	case rejected(err):
 		return nil, Decision{}, markRefusal(err)
@@ -125,15 +125,10 @@ func firstTimeout(answer *limitsv1.ReserveResponse) time.Duration {
 }
 
 // cancelGrant cancels a hold that has not reached its caller. The answer may be nil.
-func (c *Client) cancelGrant(in *limitsv1.ReserveRequest, answer *limitsv1.ReserveResponse) {
-	if answer.GetHold() == "" {
-		return
+func (c *Client) cancelGrant(answer *limitsv1.ReserveResponse) {
+	if answer.GetHold() != "" {
+		c.settler.start(&settlement{hold: answer.GetHold()})
 	}
-	s := &settlement{hold: answer.GetHold()}
-	if r := in.GetRequest(); answer.GetSlotTimeout() != nil && (r.Cost == nil || r.GetCost() > 1) {
-		s.cost = 1 // with a slot, 0 would leave the whole estimate charged
-	}
-	c.settler.start(s)
 }
 
 // keepSlots returns a hold that renews the slots and estimates of a check, or nil if it has none.
@@ -220,8 +215,8 @@ func gone(err error) bool {
 	return code == codes.NotFound || code == codes.FailedPrecondition
 }
 
-// Settle ends the hold with the real cost. 0 returns all tokens, unless the hold has a slot: then it returns
-// only the slot. Only the first Settle or Release counts.
+// Settle ends the hold with the real cost. 0 returns all reserved tokens, so use Release to return only a slot.
+// Only the first Settle or Release counts.
 //
 // The cost counts even if ctx has ended, or if Options.Fallback has granted the hold. Settle waits for one attempt,
 // at most until ctx ends. If no enforcer answers, it returns nil, and the client repeats the settlement in the

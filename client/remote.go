@@ -39,7 +39,7 @@ type remote struct {
 	*batcher
 
 	// cancelGrant gets each answer to a reservation that its caller did not get.
-	cancelGrant func(*limitsv1.ReserveRequest, *limitsv1.ReserveResponse)
+	cancelGrant func(*limitsv1.ReserveResponse)
 }
 
 // Reserve implements Enforcer.
@@ -60,7 +60,7 @@ func (r remote) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limi
 			}
 			return m.limits.Reserve(ctx, attempt)
 		},
-		late: func(out *limitsv1.ReserveResponse) { r.cancelGrant(in, out) },
+		late: r.cancelGrant,
 	}.call(ctx)
 }
 

@@ -200,7 +200,7 @@ func TestAGrantWithASlotIsCancelledWithoutItsEstimate(t *testing.T) {
 		r.granted = leave
 		_, err := connect(t, client.Options{Enforcer: r}).Reserve(ctx, client.Request{}, 2000)
 		r.after(0, func() {
-			if err == nil || !slices.Equal(r.settled, []int64{1}) {
+			if err == nil || !slices.Equal(r.settled, []int64{0}) {
 				t.Errorf("Reserve returns %v, and settles %v", err, r.settled)
 			}
 		})

@@ -136,7 +136,7 @@ func (f *Frontend) end(p *Pending) (handle string) {
 // enforcers.
 func (f *Frontend) ReturnSlots(handle string) {
 	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {
-		newSettle(f.Engine, holds, realCost(0), nil, random()).Send(f.Runner.now())
+		NewSettle(f.Engine, holds, 0, random()).Send(f.Runner.now())
 	}
 }
 

@@ -96,10 +96,8 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 		return nil, fmt.Errorf("%w; %w", err, ErrInvalidSettlement)
 	}
 	common := keepEstimate
-	if s.Cancel {
-		common = 0
-	} else if s.Cost != nil {
-		common = holds.callerCost(*s.Cost)
+	if s.Cost != nil {
+		common = realCost(*s.Cost)
 	}
 	u := newSettle(e, holds, common, it.costs, random)
 	u.setRemark(remarkOf(s))

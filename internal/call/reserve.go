@@ -71,7 +71,7 @@ func (r *Reserve) Cancel(now limit.Instant) {
 	if r.watch.running {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
-		newSettle(r.Engine, r.Holds(), 0, nil, ^r.Reservation.Hold.Lo).Send(now)
+		NewSettle(r.Engine, r.Holds(), 0, ^r.Reservation.Hold.Lo).Send(now)
 		if r.granted {
 			r.Engine.RefundFinal(now, &r.Reservation)
 		}

@@ -67,24 +67,14 @@ type ownCosts map[hold.ID]limit.Amount
 // keepEstimate is the cost that leaves the reserved tokens charged.
 const keepEstimate limit.Amount = -1
 
-// NewSettle returns the Update that settles holds with the cost that a caller has sent. A cost of 0 refunds the reserved
-// tokens, unless there are slots too: callers send 0 just to return a slot, so the estimate then stays. The argument random
-// identifies the call, so that it takes effect only once.
+// NewSettle returns the Update that settles holds with the cost that a caller has sent. The argument random identifies the call,
+// so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
-	return newSettle(e, holds, holds.callerCost(cost), nil, random)
+	return newSettle(e, holds, realCost(cost), nil, random)
 }
 
 func newSettle(e *engine.Engine, holds Holds, cost limit.Amount, costs ownCosts, random uint64) *Update {
 	return newUpdate(e, holds, terms{op: hold.Settle, cost: cost, costs: costs}, random)
-}
-
-// callerCost converts the cost that a caller has sent to the one to settle with. Callers send 0 just to return a slot, so for
-// holds with slots, 0 leaves the estimate charged.
-func (h Holds) callerCost(cost limit.Amount) limit.Amount {
-	if cost == 0 && len(h.slots) > 0 {
-		return keepEstimate
-	}
-	return realCost(cost)
 }
 
 // realCost clamps a cost to the range that a settlement accepts. A cost of 0 refunds all reserved tokens.

@@ -59,7 +59,7 @@ func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
 		want   [2]limit.Amount
 	}{
 		"0 without a slot":       {rate, settle(0), [2]limit.Amount{100}},
-		"0 with a slot":          {both, settle(0), [2]limit.Amount{40, 1}},
+		"0 with a slot":          {both, settle(0), [2]limit.Amount{100, 1}},
 		"a cost with a slot":     {both, settle(5), [2]limit.Amount{95, 1}},
 		"the caller has left":    {both, func(f *Frontend, r *Reserve) { r.Cancel(f.Runner.now()) }, [2]limit.Amount{100, 1}},
 		"a proxy finds 0":        {both, end(0), [2]limit.Amount{100, 1}},

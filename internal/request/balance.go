@@ -21,6 +21,7 @@ type Balance struct {
 	Used, Held, Left limit.Amount
 
 	// ResetAt is when the client has its whole quota again. It is 0 if it has that now, and for slots and credits.
+	// With a debt at a FixedWindow, it is the first renewal that leaves the client tokens.
 	ResetAt limit.Instant
 
 	// Approximate means that the limit has no usage records. The figures are then what one enforcer knows,

@@ -65,7 +65,4 @@ type Settlement struct {
 
 	// Request repeats that of the reservation, for costs that read both the request and the response. It may be nil.
 	Request *Request
-
-	// Cancel takes the place of Cost. It returns the reserved tokens even if the reservation has a slot, which a Cost of 0 does not.
-	Cancel bool
 }

@@ -145,7 +145,8 @@ export class Reservation implements Hold {
       // The cost alone would replace the price of the expected usage.
       this.#settlement = { ...this.#settlement, usage: this.#usage, request: this.#call.request };
     }
-    const cancels = cost === 0 && this.#call.answer.slotTimeout; // 0 alone would return only the slots
+    // At an enforcer of 0.10, 0 alone returns only the slots.
+    const cancels = cost === 0 && this.#call.answer.slotTimeout;
     const onlyCost = cancels ? { cost, cancel: true } : { cost };
     let result = await this.#update("settle", { ...this.#settlement, ...onlyCost }, patience).catch(
       (error) => ({ status: 400, description: String(error) }),

@@ -183,7 +183,7 @@ func (h *handler) endOrRenew(r *http.Request, hold string, c *holdUpdate, settle
 	case c.isItemized():
 		return h.settleItemized(r.Context(), hold, &c.Settlement)
 	case settles && (c.Cost == nil || *c.Cost < 0):
-		return errors.New(`send the real cost, such as {"cost": 123}; 0 returns the slots, or cancels a hold that has none`)
+		return errors.New(`send the real cost, such as {"cost": 123}; to return only a slot, send the cost that you have reserved`)
 	case settles:
 		return h.options.Holder.Settle(r.Context(), hold, *c.Cost)
 	}

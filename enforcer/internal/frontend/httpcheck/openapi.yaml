@@ -421,8 +421,8 @@ components:
         A limit takes the first of these that it gets: its entry in costs, the value of its cost expression for response and
         usage, and cost. Otherwise it keeps its estimate.
       properties:
-        cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns only the slots, or cancels a hold that has none."}
-        cancel: {type: boolean, description: "Settles with a cost of 0, and returns the tokens even if the hold has slots."}
+        cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns all reserved tokens. To return only a slot, send the reserved cost."}
+        cancel: {type: boolean, description: "The same as a cost of 0."}
         costs: {type: object, additionalProperties: {type: integer, format: int64, minimum: 0}, description: "The cost for each limit, by POLICY/LIMIT."}
         response: {$ref: "#/components/schemas/Response"}
         usage: {$ref: "#/components/schemas/Usage"}
@@ -581,7 +581,7 @@ components:
         used: {type: integer, format: int64, description: "The tokens or slots that count now, without open holds."}
         held: {type: integer, format: int64, description: The estimates of open holds.}
         left: {type: integer, format: int64, minimum: 0}
-        resetAt: {type: string, format: date-time, description: When the client has its whole quota again.}
+        resetAt: {type: string, format: date-time, description: "When the client has its whole quota again. If it has a debt at a FixedWindow, the first renewal that leaves it tokens."}
         approximate: {type: boolean, description: "The figures are what this enforcer knows, and used includes the holds. Do not bill by them."}
 
     EnvoyRequest:

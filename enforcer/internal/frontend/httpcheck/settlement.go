@@ -81,9 +81,12 @@ func (s *Settlement) isItemized() bool {
 
 // Parse checks a settlement, and returns it in the form that limits read. The error says what to send instead.
 func (s *Settlement) Parse() (*request.Settlement, error) {
-	out := &request.Settlement{Costs: make(map[string]limit.Amount, len(s.Costs)), Cost: (*limit.Amount)(s.Cost), Cancel: s.Cancel}
+	out := &request.Settlement{Costs: make(map[string]limit.Amount, len(s.Costs)), Cost: (*limit.Amount)(s.Cost)}
 	if s.Cancel && s.Cost != nil && *s.Cost != 0 {
 		return nil, errors.New("cancel means a cost of 0: omit either cancel or cost")
+	}
+	if s.Cancel {
+		out.Cost = new(limit.Amount)
 	}
 	if s.Cost != nil && *s.Cost < 0 {
 		return nil, errors.New("the cost is negative: send 0 or more, or omit it to keep the estimates")

@@ -165,7 +165,7 @@ class Settle(Call):
         self._reservation = reservation
         self._cost = {"cost": reservation.settlement["cost"]}
         if self._cost["cost"] == 0 and "slotTimeout" in reservation.call.answer:
-            self._cost["cancel"] = True  # 0 alone would return only the slots
+            self._cost["cancel"] = True  # at an enforcer of 0.10, 0 alone returns only the slots
         self._body = reservation.settlement | self._cost
         is_reported = reservation.has_real_cost or self._body.keys() & {"usage", "response"}
         if reservation.call.usage is not None and not is_reported:  # the cost would replace its price

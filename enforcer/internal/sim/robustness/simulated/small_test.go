@@ -352,11 +352,9 @@ func (p smallPool) useAndReturn(check robustness.Call) {
 	}
 	p.wantBurst("after the other limit has denied", check, 3)
 
-	if !p.policy.Meters[1].InFlight { // with a slot, a cost of 0 keeps the estimate
-		p.sendTo(1, robustness.Call{Op: robustness.Settle, Hold: reserved[0].Hold})
-		p.world.Run(shared)
-		p.wantBurst("after a settlement with 0", check, 1)
-	}
+	p.sendTo(1, robustness.Call{Op: robustness.Settle, Hold: reserved[0].Hold})
+	p.world.Run(shared)
+	p.wantBurst("after a settlement with 0", check, 1)
 
 	refund := check
 	refund.Cost = -2
