@@ -360,3 +360,22 @@ func TestAnItemizedSettlementWhileThePolicyChanges(t *testing.T) {
 	}
 	p.expectUsed(5)
 }
+
+func TestEachNodeTellsRunningRequestsFromAUsedUpBudget(t *testing.T) {
+	forSharings(t, daily(1000, "usage.output"), func(t *testing.T, l policy.Limit) {
+		for _, hasEnded := range []bool{false, true} {
+			p := newSimulatedPool(t, 5, compile(t, l))
+			first := p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 1000}})
+			if hasEnded {
+				p.end(first, used(1000))
+			}
+			p.Run(limit.Minute)
+			for node := range p.nodes {
+				r := p.opening(node)
+				if err := p.run(r); err != nil || r.granted || r.Answer.Verdict.OnlyHeld == hasEnded {
+					t.Errorf("the first request has ended: %t; node %d answers %+v (%v)", hasEnded, node, r.Answer.Verdict, err)
+				}
+			}
+		}
+	})
+}

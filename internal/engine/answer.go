@@ -13,20 +13,37 @@ import (
 
 // answer fills in ans with a verdict for each matched limit, and with the outcome of the whole request. admitted says whether
 // the request as a whole may pass.
-func (s *decision) answer(admitted bool, ans *request.Answer) {
+func (s *decision) answer(now limit.Instant, admitted bool, ans *request.Answer) {
 	applied := s.applied(ans)
 	for i := range applied {
 		r := &s.results[s.results[i].first]
-		setVerdict(&applied[i], &s.matched[i], &r.reading, r.admits)
-		applied[i].Unavailable = r.unavailable
+		v, m := &applied[i], &s.matched[i]
+		setVerdict(now, v, m, &r.reading, r.admits)
+		v.Unavailable = r.unavailable
+		v.OnlyHeld = r.onlyHeld
+		if v.Remaining == 0 && r.rule != nil {
+			v.ResetAfter = renewalOf(now, &r.rule.Params, &r.reading)
+		}
 		if s.rules.Credits {
-			describeCredits(&applied[i], &s.matched[i], r)
+			describeCredits(v, m, r)
+		}
+		if v.Denied && m.Until != 0 { // a ban outlasts the override
+			v.RetryAfter = max(v.RetryAfter, r.banLeft)
 		}
 	}
 	s.summarize(admitted, ans)
 	if !admitted {
 		s.nameRefusedRefund(ans)
 	}
+}
+
+// renewalOf returns when the quota of a reading resets. With a debt, a fixed window is whole only after a further period, but
+// its client wants to know when it can work again.
+func renewalOf(now limit.Instant, p *decide.Params, r *decide.Reading) limit.Span {
+	if !p.IsFixed() || r.Remaining > 0 {
+		return r.ResetAfter
+	}
+	return min(r.ResetAfter, max(r.RetryAfter, p.WindowEnd(now).Sub(now)))
 }
 
 // applied resizes ans.Applied to one verdict for each match, and returns it for the caller to fill in.
@@ -87,6 +104,7 @@ func copyVerdict(to, v *request.Verdict) {
 	to.Quota = v.Quota
 	to.Denied = v.Denied
 	to.Unavailable = v.Unavailable
+	to.OnlyHeld = v.OnlyHeld
 	to.Shortfall = v.Shortfall
 	to.Remaining = v.Remaining
 	to.ResetAfter = v.ResetAfter
@@ -98,11 +116,12 @@ func copyVerdict(to, v *request.Verdict) {
 
 // setVerdict fills in v, one limit's part of an answer, from the reading of its counter. admits says whether that limit admits
 // the request.
-func setVerdict(v *request.Verdict, m *match.Charge, r *decide.Reading, admits bool) {
+func setVerdict(now limit.Instant, v *request.Verdict, m *match.Charge, r *decide.Reading, admits bool) {
 	v.Quota = m.Quota
 	v.Doubt = m.Doubt
 	v.Denied = !admits
 	v.Unavailable = false
+	v.OnlyHeld = false
 	v.Shortfall = 0
 	v.Remaining = r.Remaining
 	v.ResetAfter = r.ResetAfter
@@ -113,7 +132,9 @@ func setVerdict(v *request.Verdict, m *match.Charge, r *decide.Reading, admits b
 	} else {
 		v.NextAfter = 0
 		v.RetryAfter = r.RetryAfter
-		if r.RetryAfter == limit.Forever && m.Cost > m.Quota.Burst && m.Quota.Burst > 0 {
+		if m.Until != 0 {
+			v.RetryAfter = min(r.RetryAfter, max(1, m.Until.Sub(now)))
+		} else if r.RetryAfter == limit.Forever && m.Cost > m.Quota.Burst && m.Quota.Burst > 0 {
 			v.ExcessiveCost = m.Cost
 		}
 	}

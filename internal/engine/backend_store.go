@@ -139,11 +139,11 @@ func (b *backendSet) decideOne(now limit.Instant, s *scratch, ans *request.Answe
 		ans.Outcome = request.Denied
 		s.rules.Uncounted.Count(m, false)
 	}
-	setVerdict(&s.applied(ans)[0], m, &c.Reading, c.Admitted)
-	setVerdict(&ans.Verdict, m, &c.Reading, c.Admitted)
+	setVerdict(now, &s.applied(ans)[0], m, &c.Reading, c.Admitted)
+	setVerdict(now, &ans.Verdict, m, &c.Reading, c.Admitted)
 	for d := range ans.Descriptors {
 		if m.Descriptor == d || m.Descriptor == match.AllDescriptors {
-			setVerdict(&ans.Descriptors[d], m, &c.Reading, c.Admitted)
+			setVerdict(now, &ans.Descriptors[d], m, &c.Reading, c.Admitted)
 		}
 	}
 	return true
@@ -182,7 +182,7 @@ func (b *backendSet) decideInStore(now limit.Instant, s *scratch, ans *request.A
 		if c.Dropped {
 			c.Reading = b.readStore(now, c)
 		}
-		setVerdict(&applied[i], m, &c.Reading, c.Admitted)
+		setVerdict(now, &applied[i], m, &c.Reading, c.Admitted)
 		if !c.Admitted {
 			s.noteDenial(m)
 		}

@@ -138,6 +138,7 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	switch {
 	case rule != nil:
 		of = e.records.Balance(now, key, rule)
+		of.ResetAfter = renewalOf(now, &rule.Params, &of.Reading)
 	case a.counted:
 		of.Remaining = max(0, a.rules.Snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
 	default:

@@ -213,7 +213,7 @@ func (e *core) decide(now limit.Instant, s *scratch, allowed bool, ans *request.
 	if !allowed {
 		e.shortenRetries(now, s)
 	}
-	s.answer(allowed, ans)
+	s.answer(now, allowed, ans)
 	return false
 }
 
@@ -227,7 +227,7 @@ func (e Inspector) Try(now limit.Instant, req *request.Request, ans *request.Ans
 	}
 	allowed := e.peek(now, s)
 	e.backends.reread(now, s, allowed)
-	s.answer(allowed, ans)
+	s.answer(now, allowed, ans)
 	for i := range s.matched {
 		insights = append(insights, e.insightOf(now, s, i, &ans.Applied[i]))
 	}

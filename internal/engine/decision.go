@@ -98,6 +98,8 @@ type matchResult struct {
 	reading     decide.Reading
 	banLeft     limit.Span // how much longer the client is banned
 
+	onlyHeld bool // see request.Verdict
+
 	// See credits.go.
 	needsCredits bool           // a look at the quota has found no room
 	ofQuota      decide.Reading // of the quota that has denied, if the credits are the payer

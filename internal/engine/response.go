@@ -65,15 +65,15 @@ func (s *scratch) awaitsResponse(m *match.Charge) bool {
 // or an Exact limit may still deny them.
 const retryWhileHeld = limit.Second
 
-// shortenRetries tells a client to retry soon if a limit denies it only because of open holds. Their settlements may free
-// tokens long before the refill does. It applies to response costs and reservations.
+// shortenRetries tells a client if a limit denies it only because of open holds, and that it should retry soon. Their settlements
+// may free tokens long before the refill does. It applies to response costs and reservations.
 func (e *core) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if !s.reservesFor(m) {
 			continue
 		}
-		if r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
+		if r.admits || r.rule == nil || r.banLeft > 0 || r.unavailable || m.Cost > m.Quota.Burst {
 			continue
 		}
 		b := e.records.Balance(now, m.Key, r.rule)
@@ -82,6 +82,10 @@ func (e *core) shortenRetries(now limit.Instant, s *scratch) {
 		mayFollowBan := ban != nil && ban.Params.Per() <= r.rule.Params.Period()
 		mayHaveHolds := b.Held != 0 || r.rejected || r.kind == ruleset.Exact && !mayFollowBan
 		if deniesWithoutHolds(m, b) || !mayHaveHolds {
+			continue
+		}
+		r.onlyHeld = b.Held != 0 || r.rejected
+		if r.reading.RetryAfter <= retryWhileHeld {
 			continue
 		}
 		r.reading.RetryAfter = retryWhileHeld

@@ -61,7 +61,11 @@ func (b *backendSet) doubtsDenial(now limit.Instant, s *scratch, w lease.Waiter)
 	if !lacksTokens || refillsMeanwhile || meter.HasQueue() || meter.Fair != nil || !s.returnsTokens(m) || !b.lease.HasPeers() {
 		return false
 	}
-	waits = !b.isUsedUpForGood(now, s, m, &s.results[x.match]) && b.doubt(now, s, m.Key, w)
+	r := &s.results[x.match]
+	waits = !b.isUsedUpForGood(now, s, m, r) && b.doubt(now, s, m.Key, w)
+	if waits && s.waiting.Doubted == nil && r.rule != nil && s.reservesFor(m) {
+		b.records.Fetch(now, m.Key, nil) // it shows whether usage or open holds fill the limit
+	}
 	if waits {
 		s.waiting.Doubted = &approval.Denial{Client: m.Key, At: now, Reading: x.Reading}
 	}

@@ -223,6 +223,7 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 		}
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
 			ended := c.hasEnded(f, at, o)
+			e.Until = endOfRestriction(o, e.Quota, out.Quota)
 			if ended && e.Meter > out.Meter {
 				c.snapshot.noteEnd(e.Meter, o)
 			}

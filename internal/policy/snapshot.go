@@ -319,6 +319,9 @@ type Exception struct {
 
 	// ForgetsUsage means that it is Unlimited, or refills within a minute. Its usage is billed in the periods of the limit's own rate.
 	ForgetsUsage bool
+
+	// Until is when the override ends. It is 0 without an end, and for a raise, whose end helps no denied client.
+	Until limit.Instant
 }
 
 // HasOneRate reports whether the limit has no overrides, no From and no Table.

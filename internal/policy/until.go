@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/request"
 )
 
 // An override that has ended keeps its position and its meter, so that counters and holds can still name it. It only matches
@@ -37,6 +38,19 @@ func (c *compiler) hasEnded(f *faults, field string, o *Override) bool {
 		s.NextEnd = min(s.NextEnd, end)
 	}
 	return end <= s.Time
+}
+
+// endOfRestriction returns Exception.Until for an override with the quota q, which is nil if it is invalid.
+func endOfRestriction(o *Override, q, ofLimit *request.Quota) limit.Instant {
+	end, _ := o.End() // hasEnded has reported any error
+	if end == limit.Never || q == nil || o.Unlimited {
+		return 0
+	}
+	rate := func(q *request.Quota) float64 { return float64(q.Requests) / float64(q.Per) }
+	if isRaise := !o.Deny && q.Burst > ofLimit.Burst && rate(q) >= rate(ofLimit); isRaise {
+		return 0
+	}
+	return end
 }
 
 func (s *Snapshot) noteEnd(meter int, o *Override) {

@@ -131,6 +131,9 @@ type Verdict struct {
 	// counter did not answer, or a table is full. The client may well have quota left.
 	Unavailable bool
 
+	// OnlyHeld is set together with Denied if the client has not used its quota up, but running requests have reserved the rest.
+	OnlyHeld bool
+
 	// Shortfall says why the client's credits have not paid for a denied request.
 	Shortfall Shortfall
 

@@ -1366,8 +1366,8 @@ func (x *ReserveResponse) GetSlotTimeout() *durationpb.Duration {
 	return nil
 }
 
-// SettleRequest has the real cost of a request. 0 cancels a hold without a slot. If the hold has a
-// slot, 0 returns only the slot, and the estimate stays charged.
+// SettleRequest has the real cost of a request. 0 returns all reserved tokens. To return only a
+// slot, set keep_estimate.
 type SettleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Hold  string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
@@ -1911,6 +1911,7 @@ type Balance struct {
 	Held            int64   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"` // by reservations that are neither settled nor expired
 	Left            int64   `protobuf:"varint,6,opt,name=left,proto3" json:"left,omitempty"`
 	// When the client has its whole quota again. It is absent if it has that now, and for slots and credits.
+	// With a debt at a FixedWindow, it is the first renewal that leaves the client tokens.
 	ResetAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reset_at,json=resetAt,proto3" json:"reset_at,omitempty"`
 	// The limit has no usage records, so this is only what one enforcer knows. Used then includes the
 	// holds. Otherwise all enforcers give the same answer.

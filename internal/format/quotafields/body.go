@@ -2,6 +2,7 @@ package quotafields
 
 import (
 	"encoding/json"
+	"net/http"
 	"strconv"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -13,6 +14,9 @@ const (
 	quotaExceeded   = `{"type":"https://iana.org/assignments/http-problem-types#quota-exceeded","title":"Quota exceeded","status":`
 	reducedCapacity = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity","title":"Temporary reduced capacity","status":`
 )
+
+// forbidden begins the problem for a client that is blocked with 403. No registered type fits it.
+const forbidden = `{"title":"Forbidden","status":`
 
 // AppendProblem appends the JSON body of a denial to b, a problem of RFC 9457. Status is the
 // HTTP status that goes with it. It is for an application that asks about a request, so it ignores onDeny.
@@ -29,6 +33,8 @@ func appendProblem(b []byte, ans *request.Answer, status int, show view) []byte 
 		head = reducedCapacity
 	} else if ans.RefundRefused {
 		head = refundRefused
+	} else if status == http.StatusForbidden && isForbidden(ans) {
+		head = forbidden
 	}
 	b = strconv.AppendInt(append(b, head...), int64(status), 10)
 	b = appendDetail(append(b, `,"detail":"`...), ans, show)

@@ -42,7 +42,19 @@ func ClientStatus(ans *request.Answer, status int) int {
 
 // usedUp reports whether the reason of a denial is that the client has no quota left.
 func usedUp(ans *request.Answer) bool {
-	return !ans.Unavailable() && !ans.RefundRefused && !invalid(ans)
+	return !ans.Unavailable() && !ans.RefundRefused && !invalid(ans) && !ans.Verdict.OnlyHeld
+}
+
+// isForbidden reports whether a limit with the status 403 blocks the client, which therefore has no quota to exceed.
+func isForbidden(ans *request.Answer) bool {
+	on := ans.OnDeny()
+	return on != nil && on.Status == http.StatusForbidden && usedUp(ans) && ans.Verdict.Quota.Requests == 0 && ans.Verdict.Shortfall == 0
+}
+
+// HasRetryAfter reports whether a denial has that field. A client that is forbidden for good would wait for a day, although a new
+// row or policy may admit it at any moment.
+func HasRetryAfter(ans *request.Answer) bool {
+	return ans.Verdict.RetryAfter != limit.Forever || !isForbidden(ans)
 }
 
 // invalid reports whether a request is denied because a limit cannot read it.
@@ -168,6 +180,8 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		return append(b, refundAdvice...)
 	case v.Unavailable:
 		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
+	case v.OnlyHeld:
+		return appendWait(append(b, " is not used up, but running requests have reserved the rest: retry after "...), WaitSeconds(v))
 	case v.Shortfall != 0:
 		return appendShortfall(b, v)
 	case v.ExcessiveCost > 0 && show.shows(v.Quota):

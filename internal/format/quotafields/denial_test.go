@@ -57,6 +57,10 @@ func TestTheBodyOfADenial(t *testing.T) {
 		"Anthropic": {anthropic, nil, 429, `{"type":"error","error":{"type":"rate_limit_error","message":"limit chat/tokens ` + noRoom + `"}}`},
 		"unchecked": {openAI, unavailable, 503, `{"error":{"message":"limit chat/tokens cannot be checked now: retry after 1 second",` +
 			`"type":"server_error","param":null,"code":"service_unavailable"}}`},
+		"only running requests fill it": {openAI, func(a *request.Answer) { a.Verdict.OnlyHeld = true }, 429, `{"error":{"message":"limit chat/tokens is not ` +
+			`used up, but running requests have reserved the rest: retry after 30 seconds","type":"rate_limit_error","param":null,"code":"rate_limit_exceeded"}}`},
+		"blocked with 403": {request.OnDeny{Status: 403, Message: "Unknown.", HideQuota: true}, func(a *request.Answer) { a.Verdict.Quota.Requests = 0 }, 403,
+			`{"title":"Forbidden","status":403,"detail":"Unknown.","outcome":"denied"}`},
 		"a refusal": {
 			request.OnDeny{Status: 402},
 			tooLarge, 413,
@@ -81,7 +85,7 @@ func TestTheBodyOfADenial(t *testing.T) {
 		if text := quotafields.Explanation(ans); text == "" || !strings.Contains(tc.body, fmt.Sprintf("%q", text)) {
 			t.Errorf("%s: the explanation is %q", name, text)
 		}
-		if fields := new(quotafields.Writer).Of(ans); tc.change != nil && len(fields) > 1 {
+		if fields := new(quotafields.Writer).Of(ans); tc.change != nil && !ans.Verdict.OnlyHeld && len(fields) > 1 {
 			t.Errorf("%s: the headers %v claim something about the quota", name, fields)
 		}
 	}
@@ -163,6 +167,56 @@ func TestAnSDKRetriesOnlyAShortWait(t *testing.T) {
 		v.Quota.InFlight = tc.inFlight
 		if got := new(quotafields.Writer).Of(decidedBy(v)); len(got) != 2 || got[1] != tc.want {
 			t.Errorf("%+v: the headers are %v", tc, got)
+		}
+	}
+}
+
+func TestOnlyAClientThatIsForbiddenForGoodGetsNoRetryAfter(t *testing.T) {
+	for name, tc := range map[string]struct {
+		status int
+		wait   limit.Span
+		want   string
+	}{
+		"403 for good":    {403, limit.Forever, ""},
+		"403 for an hour": {403, limit.Hour, "3600"},
+		"429 for good":    {0, limit.Forever, "86400"},
+	} {
+		v := verdictOf("unknown", 0, &request.OnDeny{Status: tc.status, HideQuota: true})
+		v.Quota.Requests = 0
+		v.RetryAfter = tc.wait
+		got := ""
+		for _, f := range new(quotafields.Writer).Of(decidedBy(v)) {
+			got += f.Value
+		}
+		if got != tc.want {
+			t.Errorf("%s: the fields have the values %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestTheListsShowTheLongestQuotaSecond(t *testing.T) {
+	long := func(name string, per limit.Span, on *request.OnDeny) request.Verdict {
+		v := verdictOf(name, 90, on)
+		v.Quota.Per = per
+		return v
+	}
+	rate, day, month := verdictOf("rate", 5, nil), long("day", limit.Day, nil), long("month", 30*limit.Day, nil)
+	const ofRate, ofMonth = `"chat/rate";a=5;w=50;r=5;t=50`, `"chat/month";a=90;w=50;r=90;t=50`
+	var writer quotafields.Writer
+	for name, tc := range map[string]struct {
+		applied       []request.Verdict
+		policy, state string
+	}{
+		"a rate has the least left": {[]request.Verdict{rate, month, day}, `"chat/rate";q=100;w=60, "chat/month";q=100;w=2592000`, ofRate + ", " + ofMonth},
+		"the month has":             {[]request.Verdict{month, rate, day}, `"chat/month";q=100;w=2592000`, ofMonth},
+		"no quota":                  {[]request.Verdict{rate, long("hour", limit.Hour, nil)}, `"chat/rate";q=100;w=60`, ofRate},
+		"a hidden quota":            {[]request.Verdict{rate, long("day", limit.Day, &request.OnDeny{HideQuota: true})}, `"chat/rate";q=100;w=60`, ofRate},
+	} {
+		for _, write := range []func(*request.Answer) []quotafields.Field{writer.Of, writer.Borrow} {
+			got := write(decidedBy(tc.applied...))
+			if got[0].Value != tc.policy || got[1].Value != tc.state || got[3].Value != fmt.Sprint(tc.applied[0].Remaining) {
+				t.Errorf("%s: the fields are %v", name, got)
+			}
 		}
 	}
 }

@@ -122,7 +122,7 @@ func tightest(applied []request.Verdict, selects func(*request.Quota) bool) (fou
 	}
 	for i := range applied {
 		v := &applied[i]
-		if q := v.Quota; q.Shadow || q.Hidden() || q.Requests == limit.MaxAmount || v.Unavailable || !selects(q) {
+		if !isVisible(v) || !selects(v.Quota) {
 			continue
 		}
 		if found == nil || left(v) < left(found) {
@@ -130,4 +130,9 @@ func tightest(applied []request.Verdict, selects func(*request.Quota) bool) (fou
 		}
 	}
 	return found
+}
+
+// isVisible reports whether a client may see the figures of a verdict, and whether it has any.
+func isVisible(v *request.Verdict) bool {
+	return !v.Quota.Shadow && !v.Quota.Hidden() && v.Quota.Requests != limit.MaxAmount && !v.Unavailable
 }

@@ -5,6 +5,7 @@
 package quotafields
 
 import (
+	"cmp"
 	"math/bits"
 	"strconv"
 	"unsafe"
@@ -26,7 +27,7 @@ type Writer struct {
 
 	quotas request.PerQuota[quota]
 	fields []Field
-	text   []byte // the last value of RateLimit
+	text   []byte // the last value of RateLimit, and of RateLimit-Policy if it has two items
 }
 
 // quota has the cached parts of a quota: the values of RateLimit-Policy and X-RateLimit-Limit,
@@ -42,8 +43,8 @@ const maxInteger = 999_999_999_999_999
 // second.
 const neverWait = limit.Day
 
-// Of returns the fields for an answer. They describe the limit that decided it. If there is no
-// such limit, the client is unlimited, or the request is invalid, Of returns no fields. If the limit could not be checked,
+// Of returns the fields for an answer. They describe the limit that decided it, and then the longest quota. If there is no
+// such limit, the client is unlimited or forbidden for good, or the request is invalid, Of returns no fields. If the limit could not be checked,
 // or is hidden and denies, it returns only Retry-After. A provider's format adds its own fields. The result is valid until the next call.
 func (w *Writer) Of(ans *request.Answer) []Field { return w.write(ans, false) }
 
@@ -61,12 +62,14 @@ func (w *Writer) write(ans *request.Answer, borrow bool) []Field {
 	}
 	var fields []Field
 	switch {
+	case !HasRetryAfter(ans):
+		fields = w.fields[:0]
 	case !v.Quota.Hidden():
-		fields = w.standard(v, borrow)
+		fields = w.standard(v, ans.Applied, borrow)
 	case v.Denied:
 		fields = w.onlyRetryAfter(v)
 	default:
-		fields = w.standard(tightest(ans.Applied, func(*request.Quota) bool { return true }), borrow)
+		fields = w.standard(tightest(ans.Applied, func(*request.Quota) bool { return true }), ans.Applied, borrow)
 	}
 	if format := formatOf(ans); format != request.FormatProblem {
 		fields = appendProvider(fields, ans, format)
@@ -81,54 +84,93 @@ func (w *Writer) onlyRetryAfter(v *request.Verdict) []Field {
 	return w.fields
 }
 
-// standard returns the fields that describe a verdict, which may be nil.
-func (w *Writer) standard(v *request.Verdict, borrow bool) []Field {
+// standard returns the fields that describe a verdict, which may be nil. The two lists also get the longest quota among applied.
+func (w *Writer) standard(v *request.Verdict, applied []request.Verdict, borrow bool) []Field {
 	if v == nil || v.Quota.Requests == limit.MaxAmount {
 		return nil
 	}
 	q := w.quotas.Of(v.Quota, describe)
-	state, remaining, wait := w.state(q.name, v, borrow)
-	if v.Remaining > maxInteger {
-		remaining = strconv.FormatInt(int64(v.Remaining), 10)
+	w.text = w.text[:0]
+	remaining, wait := w.appendState(q.name, v)
+	stateEnd := len(w.text)
+	if long := longestQuota(applied, v.Quota); long != nil && q.policy != "" {
+		stateEnd = w.appendSecond(q.policy, long)
+	}
+	text := unsafe.String(unsafe.SliceData(w.text), len(w.text))
+	if !borrow {
+		text = string(w.text)
 	}
 	fields := w.fields[:0]
 	if q.policy != "" {
-		fields = append(fields, Field{"RateLimit-Policy", q.policy})
+		fields = append(fields, Field{"RateLimit-Policy", cmp.Or(text[stateEnd:], q.policy)})
 	}
 	if q.name != "" {
-		fields = append(fields, Field{"RateLimit", state})
+		fields = append(fields, Field{"RateLimit", text[:stateEnd]})
 	}
 	if v.Denied {
-		fields = append(fields, Field{"Retry-After", wait})
+		fields = append(fields, Field{"Retry-After", wait.of(text)})
 	}
 	if !w.OmitXRateLimit {
+		left := remaining.of(text)
+		if v.Remaining > maxInteger {
+			left = strconv.FormatInt(int64(v.Remaining), 10)
+		}
 		fields = append(fields,
 			Field{"X-RateLimit-Limit", q.limit},
-			Field{"X-RateLimit-Remaining", remaining},
-			Field{"X-RateLimit-Reset", wait})
+			Field{"X-RateLimit-Remaining", left},
+			Field{"X-RateLimit-Reset", wait.of(text)})
 	}
 	w.fields = fields
 	return fields
 }
 
-// state returns the value of RateLimit: the available quota (a), and the window in seconds in
-// which the client can use it (w). Clients of drafts before 12 read the same numbers as r and t.
-// Remaining and wait are the texts of r and t. They share the memory of value.
-func (w *Writer) state(name string, v *request.Verdict, borrow bool) (value, remaining, wait string) {
+// span is a part of Writer.text.
+type span struct{ from, to int }
+
+func (s span) of(text string) string { return text[s.from:s.to] }
+
+// appendState appends an item of RateLimit to w.text: the available quota (a), and the window in seconds in which the client can use
+// it (w). Clients of drafts before 12 read the same numbers as r and t. It returns where the numbers of r and t are.
+func (w *Writer) appendState(name string, v *request.Verdict) (remaining, wait span) {
 	seconds := WaitSeconds(v)
-	b := append(append(w.text[:0], name...), ";a="...)
-	from := len(b)
+	b := append(append(w.text, name...), ";a="...)
+	remaining.from = len(b)
 	b = strconv.AppendInt(b, int64(min(v.Remaining, maxInteger)), 10)
-	to := len(b)
+	remaining.to = len(b)
 	b = strconv.AppendInt(append(b, ";w="...), max(1, seconds), 10) // the draft requires at least 1
-	b = append(append(append(b, ";r="...), b[from:to]...), ";t="...)
+	b = append(append(append(b, ";r="...), b[remaining.from:remaining.to]...), ";t="...)
 	w.text = strconv.AppendInt(b, seconds, 10)
-	if borrow {
-		value = unsafe.String(unsafe.SliceData(w.text), len(w.text))
-	} else {
-		value = string(w.text)
+	return remaining, span{len(b), len(w.text)}
+}
+
+// appendSecond appends a second item to the value of RateLimit in w.text, and then the value of RateLimit-Policy with both items.
+// It returns where the first value ends.
+func (w *Writer) appendSecond(firstPolicy string, v *request.Verdict) (stateEnd int) {
+	q := w.quotas.Of(v.Quota, describe)
+	if q.policy == "" {
+		return len(w.text)
 	}
-	return value, value[from:to], value[len(b):]
+	w.text = append(w.text, ", "...)
+	w.appendState(q.name, v)
+	stateEnd = len(w.text)
+	w.text = append(append(append(w.text, firstPolicy...), ", "...), q.policy...)
+	return stateEnd
+}
+
+// longestQuota returns the visible limit with the longest period, if that is at least a day, and longer than the period of the
+// limit that is shown first. A short rate usually has the least left, and would hide the rest of the month.
+func longestQuota(applied []request.Verdict, first *request.Quota) (found *request.Verdict) {
+	longest := limit.Day - 1
+	if !first.InFlight {
+		longest = max(longest, first.Per)
+	}
+	for i := range applied {
+		if v := &applied[i]; v.Quota.Per > longest && !v.Quota.InFlight && isVisible(v) {
+			found = v
+			longest = v.Quota.Per
+		}
+	}
+	return found
 }
 
 func describe(q *request.Quota) quota {

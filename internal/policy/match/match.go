@@ -64,6 +64,9 @@ type Charge struct {
 	Group int32
 	Limit uint64
 
+	// Until is when the client's override ends, if that lets it have more. Otherwise it is 0.
+	Until limit.Instant
+
 	// Doubt is nil unless the content of the request is unclear. With a refusal, Deny is set.
 	Doubt *request.Doubt
 
@@ -282,7 +285,9 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	}
 	m.keyVaries = m.readings.Choices() != choices || m.readsOtherPath() && keyReadsPath(l)
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
-	responseCost := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost)
+	// So does a refund, which has no response.
+	isRefund := cost < 0 && !m.Reserves
+	responseCost := l.ResponseCost != nil && !isRefund && (in.Descriptor == nil || !in.Descriptor.HasCost)
 	awaited := false
 	failed := false
 	var formula *expression.Int // nil if the caller's cost counts
@@ -315,6 +320,7 @@ func (m *Matcher) applyReading(l *policy.CompiledLimit, cost limit.Amount, descr
 	c.WithoutTable = false
 	c.Unidentified = false
 	c.BillDay = 0
+	c.Until = 0
 	c.Doubt = nil
 	c.Credits = Credits{}
 	c.PaysFor = nil
@@ -355,6 +361,7 @@ func (c *Charge) apply(e *policy.Exception) {
 	c.Meter = e.Meter
 	c.Deny = e.Deny
 	c.Unlimited = e.Unlimited
+	c.Until = e.Until
 }
 
 // next extends out by one Charge. The caller must set all its fields, because they may have

@@ -358,7 +358,9 @@ func (c *check) httpAnswer() *limitsv1.HTTPAnswer {
 		out.Fields[f.Name] = f.Value
 	}
 	if after, ok := quotafields.RetryAfter(&c.ans.Verdict); ok && c.ans.Outcome == request.Denied {
-		out.Fields["Retry-After"] = after
+		if quotafields.HasRetryAfter(&c.ans) {
+			out.Fields["Retry-After"] = after
+		}
 		status := quotafields.ClientStatus(&c.ans, c.status(&c.ans))
 		out.Problem = quotafields.AppendDenial(nil, &c.ans, status)
 		if c.ans.OnDeny() != nil {

@@ -84,7 +84,7 @@ func (r *reader) reasonOf(v *request.Verdict, c client) denial.Reason {
 		return denial.WaitTimeout
 	case q.FairShare:
 		return denial.FairShare
-	case q.InFlight:
+	case q.InFlight, v.OnlyHeld:
 		return denial.InFlight
 	}
 	return denial.UsedUp

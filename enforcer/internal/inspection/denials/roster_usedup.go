@@ -31,6 +31,8 @@ func longWait(v *request.Verdict) limit.Span {
 	switch wait := max(v.RetryAfter, v.NextAfter); {
 	case v.Quota.Shadow || wait < limit.Minute:
 		return 0
+	case v.Quota.Requests == 0 && v.Shortfall == 0: // it is blocked, though maybe not for good
+		return 0
 	case wait < limit.Forever:
 		return wait
 	case v.Shortfall != 0:
