@@ -43,9 +43,8 @@ static_resources:
                   - {key: x-forwarded-host, value: "%REQ(:authority)%"}
                   - {key: x-forwarded-uri, value: "%REQ(:path)%"}
                   - {key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
-                  # Hedging: after this time Envoy also asks another enforcer, without cancelling the slow try.
-                  - {key: x-envoy-upstream-rq-per-try-timeout-ms, value: "250"}  # to wait: 6000
-                  - {key: x-envoy-hedge-on-per-try-timeout, value: "true"}
+                  # After this time Envoy cancels the try and asks another enforcer. Don't hedge: both could charge.
+                  - {key: x-envoy-upstream-rq-per-try-timeout-ms, value: "5000"}  # to wait: 6000
                 authorization_response:
                   allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
                 retry_policy:                       # another enforcer answers while one restarts

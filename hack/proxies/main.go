@@ -63,7 +63,7 @@ func (o *options) selects(names ...string) bool {
 }
 
 func parseFlags(args []string) (opts options) {
-	known := append(names(proxies), balancersName, browsersName, boundName, neighboursName, releasedName, sitesName, globalName, spikesName, hedgingName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
+	known := append(names(proxies), balancersName, browsersName, boundName, neighboursName, releasedName, sitesName, globalName, spikesName, pausesName, burstsName, hookName, lostName, queueName, waitsName, replayName, pairsName, meshName)
 	for _, c := range controllers {
 		known = append(known, c.name)
 	}
@@ -96,7 +96,7 @@ func run(ctx context.Context, opts options) error {
 	defer s.close()
 	for _, check := range []func() error{
 		s.checkBalancers, s.checkBrowsers, s.checkBounds, s.checkNeighbours, s.checkReleased,
-		s.checkSites, s.checkGlobalProxies, s.checkSpikes, s.checkHedging, s.checkBursts, s.checkHook, s.checkLost,
+		s.checkSites, s.checkGlobalProxies, s.checkSpikes, s.checkPauses, s.checkBursts, s.checkHook, s.checkLost,
 		s.checkQueue, s.checkWaits, s.checkReplay, s.checkMesh, s.checkPairs, s.checkControllers,
 	} {
 		if err := check(); err != nil {

@@ -125,7 +125,7 @@ func start(t *testing.T) *frozen {
 	return e
 }
 
-// abandon freezes the enforcer, makes calls and gives them up, and resumes it. Like a proxy that hedges, it sends no deadline.
+// abandon freezes the enforcer, makes calls and gives them up, and resumes it. Like most proxies, it sends no deadline.
 func (e *frozen) abandon(n int, call caller) {
 	e.Signal(syscall.SIGSTOP)
 	defer e.Signal(syscall.SIGCONT)

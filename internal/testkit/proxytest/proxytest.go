@@ -58,11 +58,7 @@ func (at Site) Environment(path string) []string {
 // shortTimeout matches the timeouts of up to a second. In Envoy's rate limit filter, max_interval also limits each try.
 var shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server| check)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
 
-// shortTry matches the time, below a second, after which Envoy asks a second enforcer.
-var shortTry = regexp.MustCompile(`(per-try-timeout-ms, value: )"[1-9]\d{0,2}"`)
-
 // Patient sets the short timeouts in a proxy's file to 10 s, so that a busy machine does not change what the proxy does.
 func Patient(text string) string {
-	text = shortTry.ReplaceAllString(text, `${1}"10000"`)
 	return shortTimeout.ReplaceAllString(text, "${1}10s")
 }
