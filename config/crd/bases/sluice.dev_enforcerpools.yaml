@@ -1616,11 +1616,12 @@ spec:
                 x-kubernetes-list-type: map
               drainTime:
                 description: |-
-                  DrainTime is how long a stopping enforcer waits for requests that have a
-                  slot through Envoy's ext_proc filter, such as streams and WebSockets behind
-                  a Gateway, and for uploads that a limit reads. It exits as soon as the last
-                  one ends. After this time, Envoy cuts them, or lets them continue unchecked
-                  if it fails open. The time also bounds a long hand-over of the counts.
+                  DrainTime is how long a stopping enforcer waits for requests through
+                  Envoy's ext_proc filter, as behind a Gateway, that have a slot, an upload
+                  that a limit reads, or a cost from the response, such as model calls. It
+                  exits as soon as the last one ends. After this time, they are charged like
+                  aborted requests, and Envoy cuts those with a slot unless it fails open.
+                  The time also bounds a long hand-over of the counts.
 
                   It is from 1s to 1h, and the default is 5m. The grace period of the pods
                   is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one

@@ -42,21 +42,31 @@ func (e *Enforcer) stopHTTP(ctx context.Context) {
 	}
 }
 
-// stopGRPC does the same for gRPC. Streams with a slot or an upload have until the deadline.
+// stopGRPC does the same for gRPC. Streams with a slot, an upload or a pending cost have until the deadline.
 func (e *Enforcer) stopGRPC(ctx context.Context, deadline time.Time) {
-	if e.extProc != nil {
-		defer time.AfterFunc(lifecycle.StreamTime, panics.Func(e.extProc.EndStreams)).Stop()
-	}
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		defer panics.Recover()
 		e.grpc.GracefulStop()
 	}()
-	select {
-	case <-stopped:
+	stopsWithin := func(d time.Duration) bool {
+		select {
+		case <-stopped:
+			return true
+		case <-time.After(d):
+			return false
+		}
+	}
+	if stopsWithin(lifecycle.StreamTime) {
 		return
-	case <-time.After(lifecycle.CallTime):
+	}
+	if e.extProc != nil {
+		e.extProc.EndStreams()
+	}
+	// The streams use this time to end, or to say that they must finish. It begins only now, so that a pause cannot skip it.
+	if stopsWithin(lifecycle.CloseTime) {
+		return
 	}
 	if e.extProc != nil {
 		e.drainStreams(ctx, deadline, stopped)
@@ -65,16 +75,16 @@ func (e *Enforcer) stopGRPC(ctx context.Context, deadline time.Time) {
 	<-stopped
 }
 
-// drainStreams ends all gRPC calls except the streams with a slot or an upload. Those have until the deadline. Stopped is closed when the
+// drainStreams ends all gRPC calls except the awaited streams. Those have until the deadline. Stopped is closed when the
 // gRPC server has no connection left.
 func (e *Enforcer) drainStreams(ctx context.Context, deadline time.Time, stopped <-chan struct{}) {
 	e.extProc.CloseOtherConnections()
 	if e.extProc.AwaitedStreams() > 0 {
-		e.opts.Log.Info("waiting for requests that have a slot or are uploading", "requests", e.extProc.AwaitedStreams(), "until", deadline)
+		e.opts.Log.Info("waiting for requests that have a slot, an upload or a cost from the response", "requests", e.extProc.AwaitedStreams(), "until", deadline)
 	}
 	why := e.awaitStreams(ctx, deadline)
 	if why != "" {
-		e.opts.Log.Warn("uploads are denied, and requests lose their slots; Envoy cuts them, or lets them run if it fails open",
+		e.opts.Log.Warn("open requests are charged like aborted ones; uploads and WebSockets end, and so do requests with a slot unless Envoy fails open",
 			"requests", e.extProc.AwaitedStreams(), "reason", why)
 	}
 	e.extProc.EndAwaitedStreams()

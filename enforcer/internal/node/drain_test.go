@@ -41,7 +41,7 @@ func (r *running) proxy(path string) *proxied {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	headers := &extprocv3.HttpHeaders{Headers: &corev3.HeaderMap{Headers: []*corev3.HeaderValue{{Key: ":path", RawValue: []byte(path)}}}}
+	headers := &extprocv3.HttpHeaders{Headers: &corev3.HeaderMap{Headers: []*corev3.HeaderValue{{Key: ":path", RawValue: []byte(path)}, {Key: "x-api-key", RawValue: []byte(path)}}}}
 	_ = stream.Send(&extprocv3.ProcessingRequest{Request: &extprocv3.ProcessingRequest_RequestHeaders{RequestHeaders: headers}}) // Recv returns the error
 	answer, err := stream.Recv()
 	if err != nil {
@@ -104,6 +104,49 @@ func TestAStoppingEnforcerKeepsItsSlotsUntilTheirRequestsEnd(t *testing.T) {
 			other.expectStatus("after the drain", path, http.StatusOK)
 		}
 	})
+}
+
+func TestAStoppingEnforcerHandsOverTheCostOfALongRequest(t *testing.T) {
+	const byStatus = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  domain: web
+  limits:
+  - {name: month, key: ["request.headers['x-api-key']"], cost: response.status, rate: {requests: 1000, per: Month}, algorithm: FixedWindow, sharing: %s}
+`
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		t.Run(sharing, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, fmt.Sprintf(byStatus, sharing))})
+				var requests []*proxied
+				for _, path := range paths {
+					requests = append(requests, pool[0].proxy(path))
+				}
+				pool[0].BeginStop()
+				time.Sleep(4 * time.Minute) // longer than a hold lasts without a renewal
+				for _, p := range requests {
+					p.respond(t, "200")
+				}
+				if took := pool[0].timeToStop(); took > time.Second {
+					t.Errorf("the enforcer ends %v after its last request", took)
+				}
+				for _, path := range paths {
+					enforcertest.Soon(t, path+" to pay 200", func() error { return pool[1].checkBalance(path, 200, 0) })
+				}
+			})
+		})
+	}
+}
+
+// respond sends the headers of the response.
+func (p *proxied) respond(t *testing.T, code string) {
+	t.Helper()
+	headers := &extprocv3.HttpHeaders{Headers: &corev3.HeaderMap{Headers: []*corev3.HeaderValue{{Key: ":status", RawValue: []byte(code)}}}}
+	_ = p.Send(&extprocv3.ProcessingRequest{Request: &extprocv3.ProcessingRequest_ResponseHeaders{ResponseHeaders: headers}}) // Recv returns the error
+	if _, err := p.Recv(); err != nil {
+		t.Fatalf("the response finds no enforcer: %v", err)
+	}
 }
 
 func TestADrainHasAnEnd(t *testing.T) {

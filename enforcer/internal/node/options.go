@@ -142,8 +142,8 @@ type Options struct {
 	// OmitXRateLimit omits the X-RateLimit-* headers from the answers to Envoy.
 	OmitXRateLimit bool
 
-	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot, or an upload that a limit
-	// reads. It also bounds a long hand-over of the counts. The default is v1alpha1.DefaultDrainTime.
+	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot, an upload that a limit
+	// reads, or a cost from the response. It also bounds a long hand-over of the counts. The default is v1alpha1.DefaultDrainTime.
 	DrainTime time.Duration
 
 	// SidecarAdmin is the address of the admin port of the enforcer's Istio sidecar. With it, the enforcer warns if the sidecar

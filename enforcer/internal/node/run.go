@@ -18,7 +18,8 @@ import (
 
 // Run answers calls until ctx ends or a server fails. When ctx ends, it reports that the
 // enforcer is not ready, finishes the calls in progress, reports its last usage to its peers,
-// and returns nil. Streams of ext_proc with a slot, and very many records, can delay that by Options.DrainTime.
+// and returns nil. Streams of ext_proc with a slot or a pending cost, and very many records, can delay that by
+// Options.DrainTime.
 //
 // Run also fails if the machine's clock was too far ahead to join the pool, and has been set back. Create a new Enforcer then.
 // A guest that is called through Check and the like waits instead.

@@ -30,7 +30,7 @@ const (
 	checkInterval = time.Second
 
 	// maxSilentChecks is the number of checks in a row after which the connection of a silent proxy is closed. That happens
-	// only if it has had a slot. Larger: the slots of a frozen Envoy return later. Smaller: a
+	// only if it has had a stream that delays a stop. Larger: the slots of a frozen Envoy return later. Smaller: a
 	// burst that stalls Envoy may end its streams, and its requests then run without their slots.
 	maxSilentChecks = 25
 )

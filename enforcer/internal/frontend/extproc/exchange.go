@@ -82,7 +82,7 @@ func (x *exchange) follow() error {
 	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
 		select {
 		case <-x.stopSignal():
-			if x.delaysStop || !x.bodies.ChecksUpload() {
+			if x.delaysStop || !x.mustFinish() {
 				return x.stop()
 			}
 			x.delayStop()

@@ -185,19 +185,6 @@ func TestAStreamOutlastsTheAgeOfItsConnection(t *testing.T) {
 	})
 }
 
-func TestStreamsDoNotBlockAStop(t *testing.T) {
-	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
-		one := s.open()
-		one.send(post("/"))
-		one.send(respond(false, ":status: 200", events))
-		one.send(download(usage, false))
-		s.EndStreams()
-		s.grpc.GracefulStop()
-		one.expectEnd() // after an error, Envoy would cut the response unless it fails open
-		s.expectUsed(40)
-	})
-}
-
 // The measure includes the client's side of each stream.
 func TestAStreamKeepsNoBody(t *testing.T) {
 	const streams, maxBytes = 50, 64 << 10

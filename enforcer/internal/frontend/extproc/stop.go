@@ -11,7 +11,7 @@ import (
 
 // This file ends streams when the enforcer stops. Envoy never reopens a stream, so no other enforcer can take one over. A
 // request whose stream has ended is charged like an aborted one, and loses its slots. An upload that a limit is checking cannot
-// go on at all. So a stop awaits the streams with a slot or with such an upload.
+// go on at all. So a stop awaits the streams with a slot, with such an upload, or with a cost that the response has yet to show.
 
 // errDrained leaves it to Envoy's failure_mode_allow whether a request goes on without its slot.
 var errDrained = status.Error(codes.Unavailable, "this enforcer has stopped before the end of a request with a slot")
@@ -34,11 +34,11 @@ func (s *Server) EndStreams() { s.endStreams.begin() }
 // CloseOtherConnections closes the connections that have never had an awaited stream, whichever service they call.
 func (s *Server) CloseOtherConnections() { s.closeOthers.begin() }
 
-// AwaitedStreams returns the number of streams that delay a stop. Uploads count only after EndStreams.
+// AwaitedStreams returns the number of streams that delay a stop. Those without a slot count only after EndStreams.
 func (s *Server) AwaitedStreams() int { return int(s.awaitedStreams.Load()) }
 
-// EndAwaitedStreams denies the uploads, and ends the other streams with an error. Envoy then cuts their responses, unless it
-// fails open.
+// EndAwaitedStreams denies the uploads and WebSockets. Streams with a slot end with an error, so Envoy cuts their responses
+// unless it fails open. The other responses continue. All are charged like aborted ones.
 func (s *Server) EndAwaitedStreams() { s.endAwaitedStreams.begin() }
 
 // noteSlot makes the stream awaited once it has a slot of an enforced limit. Call it after each decision.
@@ -47,6 +47,13 @@ func (x *exchange) noteSlot() {
 		x.hasSlot = true
 		x.delayStop()
 	}
+}
+
+// mustFinish reports whether the stream delays a stop even without a slot.
+func (x *exchange) mustFinish() bool {
+	cost := x.open.CostNeeds()
+	awaitsCost := cost.Usage != "" || cost.Trailers && x.response.Trailers == nil || cost.Headers && x.response.Headers == nil
+	return awaitsCost || x.bodies.ChecksUpload() || x.bodies.KeepsBytes()
 }
 
 func (x *exchange) delayStop() {
@@ -64,12 +71,14 @@ func (x *exchange) allowStop() {
 	}
 }
 
-// stopSignal returns the channel that is closed when the stream has to end. It is nil while an end would damage a body.
+// stopSignal returns the channel that is closed when the stream has to end, or to begin delaying the stop. It is nil while an
+// end would damage a body.
 func (x *exchange) stopSignal() <-chan struct{} {
 	switch {
+	case !x.delaysStop:
 	case x.bodies.KeepsBytes():
 		return nil
-	case x.hasSlot, x.delaysStop && x.bodies.ChecksUpload():
+	case x.hasSlot, x.mustFinish():
 		return x.server.endAwaitedStreams.due.Done()
 	}
 	return x.server.endStreams.due.Done()
