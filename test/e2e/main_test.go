@@ -13,7 +13,7 @@ import (
 // installation; the upgrade removes it and begins with the previous release. `make e2e
 // TEST='-run /kill'` runs only the scenarios whose name contains "kill". At the usual length of the soak it
 // runs the installation with its protection, kubectl sluice, the kill of an enforcer, the stop of all, the scenarios of
-// platforms_test.go, and the upgrade.
+// platforms_test.go and models_test.go, and the upgrade.
 func TestSluiceOnACluster(t *testing.T) {
 	suite.Only(t, suite.E2E)
 	c := connect(t)
@@ -29,6 +29,7 @@ func TestSluiceOnACluster(t *testing.T) {
 	t.Run("IPv6", c.runOnIPv6)
 	t.Run("all enforcers stop", c.stopAllEnforcers)
 	t.Run("drains and a lost node", c.drainAndLoseNodes)
+	t.Run("model calls", c.billModelCalls)
 	if suite.Length(false, true) {
 		c.runLongScenarios(t, r, current)
 	}
