@@ -35,6 +35,52 @@ func TestConfigFollowsThePolicy(t *testing.T) {
 	}
 }
 
+func TestAWrittenDenyMakesEachProxyFailClosed(t *testing.T) {
+	const deny = "sharing: Exact, onUnreachable: Deny"
+	for _, proxy := range proxyconfig.Names() {
+		config := func(limit string, site proxyconfig.Site) (file, notes string, err error) {
+			var out, errOut strings.Builder
+			policy := "{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop}, spec: {limits: [{name: paid, " + limit + "}]}}"
+			command := proxyconfig.Command{Proxy: proxy, Files: enforcertest.PolicyFile(t, policy), Site: site}
+			err = plugin.Run(t.Context(), plugin.Options{Out: &out, Err: &errOut, Namespace: "shop", Pool: "default", PoolNamespace: "sluice-system"}, plugin.Config{Command: command})
+			return out.String(), errOut.String(), err
+		}
+		const quota = "rate: {requests: 5, per: 24h}, "
+		open, _, _ := config(quota+"sharing: Exact", proxyconfig.Site{})
+		closed, _, _ := config(quota+"sharing: Exact", proxyconfig.Site{FailClosed: true})
+		if !strings.Contains(open, "requests pass") || !strings.Contains(closed, "requests fail") {
+			t.Fatalf("%s: the files do not say what happens in an outage:\n%s\n%s", proxy, open, closed)
+		}
+		for _, c := range []struct {
+			limit      string
+			site       proxyconfig.Site
+			file, note string
+		}{
+			{limit: deny, file: closed, note: "limit paid of policy shop/web has onUnreachable: Deny, so the file fails closed"},
+			{limit: deny, site: proxyconfig.Site{FailOpen: true}, file: open, note: "with --fail-open its requests pass unchecked"},
+			{limit: deny, site: proxyconfig.Site{FailClosed: true}, file: closed},
+			{limit: deny + ", mode: Shadow", file: open, note: "print the file again"},
+			{limit: "sharing: Exact, onUnreachable: Admit", file: open},
+		} {
+			file, notes, err := config(quota+c.limit, c.site)
+			if err != nil || file != c.file || !strings.Contains(notes, c.note) || c.note == "" && strings.Contains(notes, "onUnreachable") {
+				t.Errorf("%s, %s, %+v: error %v; the file is right: %v; notes:\n%s", proxy, c.limit, c.site, err, file == c.file, notes)
+			}
+		}
+		if _, _, err := config(quota+deny, proxyconfig.Site{FailOpen: true, FailClosed: true}); err == nil {
+			t.Errorf("%s: both flags are accepted together", proxy)
+		}
+		if proxy != "envoy" { // only it has slots
+			continue
+		}
+		for limit, want := range map[string]string{"inFlight: {requests: 1, timeout: 1m}": "requests pass", "inFlight: {requests: 1, timeout: 1m}, onUnreachable: Deny": "requests fail"} {
+			if file, _, err := config(limit, proxyconfig.Site{}); !strings.Contains(file, want) {
+				t.Errorf("with %s, the file lacks %q: %v", limit, want, err)
+			}
+		}
+	}
+}
+
 func TestConfigReadsAllPoliciesOfTheDomainInACluster(t *testing.T) {
 	policy := func(name, domain, pool, wait string) string {
 		return fmt.Sprintf(`{"metadata": {"namespace": "shop", "name": %q}, "spec": {"domain": %q, "poolRef": {"name": %q},

@@ -44,7 +44,7 @@ const (
 	// WrongClock, DeniedByMesh, QuotaRemoved or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
-	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
+	// TooManyAncestors, CannotWait, FailsOpen, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
 	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode,
 	// CheckpointsFailed, CheckpointsFull, WrongClock.
@@ -155,6 +155,10 @@ const (
 	// their callers declared no time to wait. The warning ends after ten minutes
 	// without such a denial. A Gateway without maxWait causes it without traffic.
 	ReasonCannotWait = "CannotWait"
+
+	// ReasonFailsOpen: an enforced limit has onUnreachable Deny, but its Gateway
+	// admits all requests while no enforcer answers.
+	ReasonFailsOpen = "FailsOpen"
 
 	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not
 	// exist or has no EndpointSlice. The limit has the slots of one endpoint.

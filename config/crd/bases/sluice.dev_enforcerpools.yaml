@@ -1868,7 +1868,8 @@ spec:
                       description: |-
                         OnFailure is Admit or Deny. It says what the proxies do with a request if
                         no enforcer answers. The default is Admit. Traefik can only deny, so its
-                        default is Deny, and Admit is reported as Unsupported.
+                        default is Deny, and Admit is reported as Unsupported. With Admit, a policy
+                        with onUnreachable Deny gets the warning FailsOpen.
                       enum:
                       - Admit
                       - Deny

@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/format/hook"
 	"github.com/sluice-dev/sluice/internal/format/report"
 	"github.com/sluice-dev/sluice/internal/policy/capability"
 )
@@ -140,6 +141,7 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 		p.compareWithSettings(&a, g, t, r)
 	}
 	p.compareWithFrontEnd(&a, g, t)
+	a.warn(v1alpha1.ReasonFailsOpen, g.admitsUnchecked(t.policy))
 	a.warn(g.warning.Reason, g.warning.Message)
 	a.Traffic = []report.Traffic{{Gateway: name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
 	return a
@@ -160,6 +162,22 @@ func (p *pass) compareWithFrontEnd(a *Ancestor, g *gateway, t target) {
 			a.warn(v1alpha1.ReasonCannotWait, front.Explain(l.name, l.features&waiting))
 		}
 	}
+}
+
+// admitsUnchecked returns a warning if the Gateway fails open although an enforced limit of a policy has onUnreachable: Deny.
+// Otherwise it returns "". A policy cannot close the Gateway itself, because that would affect the routes of other teams.
+func (g *gateway) admitsUnchecked(policy *v1alpha1.RateLimitPolicy) string {
+	if g.implementation == traefik || g.OnFailure == hook.Deny {
+		return ""
+	}
+	defaults := g.pool.Spec.Defaults
+	for i := range policy.Spec.Limits {
+		if l := &policy.Spec.Limits[i]; defaults.OnUnreachableOf(l) == v1alpha1.OnUnreachableDeny && defaults.ModeOf(l) != v1alpha1.ModeShadow {
+			return fmt.Sprintf("limit %s has onUnreachable: Deny, but %s admits all requests while no enforcer answers: "+
+				"set onFailure: Deny for it in spec.gateways of EnforcerPool %s", l.Name, gatewayKey(g.Name), g.pool.Name)
+		}
+	}
+	return ""
 }
 
 // notInPool returns a problem unless a Gateway, which may be nil, belongs to a pool.

@@ -204,3 +204,38 @@ func TestALimitWithWaitNeedsMaxWait(t *testing.T) {
 		t.Errorf("with maxWait, the warnings are %q", got)
 	}
 }
+
+func TestAWrittenDenyNeedsAGatewayThatFailsClosed(t *testing.T) {
+	const deny, exact = v1alpha1.OnUnreachableDeny, v1alpha1.SharingExact
+	written := v1alpha1.Limit{Sharing: exact, OnUnreachable: deny}
+	for name, c := range map[string]struct {
+		gateway   string
+		limit     v1alpha1.Limit
+		defaults  v1alpha1.LimitDefaults
+		onFailure v1alpha1.OnFailure
+		warns     bool
+	}{
+		"Envoy Gateway":          {gateway: "envoy", limit: written, warns: true},
+		"Istio":                  {gateway: "istio", limit: written, onFailure: v1alpha1.OnFailureAdmit, warns: true},
+		"the pool's default":     {gateway: "envoy", limit: v1alpha1.Limit{Sharing: exact}, defaults: v1alpha1.LimitDefaults{OnUnreachable: deny}, warns: true},
+		"a closed Gateway":       {gateway: "envoy", limit: written, onFailure: v1alpha1.OnFailureDeny},
+		"Traefik":                {gateway: "traefik", limit: written},
+		"a trial":                {gateway: "envoy", limit: v1alpha1.Limit{Sharing: exact, OnUnreachable: deny, Mode: v1alpha1.ModeShadow}},
+		"a trial by default":     {gateway: "envoy", limit: written, defaults: v1alpha1.LimitDefaults{Mode: v1alpha1.ModeShadow}},
+		"the default with slots": {gateway: "envoy", limit: v1alpha1.Limit{InFlight: &v1alpha1.InFlight{}}},
+	} {
+		w := newWorld(t)
+		w.Pools[0].Spec.Defaults = &c.defaults
+		for i := range w.Pools[0].Spec.Gateways {
+			w.Pools[0].Spec.Gateways[i].OnFailure = c.onFailure
+		}
+		c.limit.Name = "paid"
+		w.route("cart", true, "name: "+c.gateway)
+		w.policy("HTTPRoute/cart").Spec.Limits[0] = c.limit
+		want := "FailsOpen: limit paid has onUnreachable: Deny, but Gateway shop/" + c.gateway +
+			" admits all requests while no enforcer answers: set onFailure: Deny for it in spec.gateways of EnforcerPool default"
+		if got := w.warnings(); c.warns && got != want || !c.warns && got != "" {
+			t.Errorf("%s has the warnings %q", name, got)
+		}
+	}
+}

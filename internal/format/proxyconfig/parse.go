@@ -31,7 +31,7 @@ type address struct {
 func (a address) String() string { return net.JoinHostPort(a.Host, strconv.Itoa(a.Port)) }
 
 func (p *Proxy) parse(c Config) (*values, error) {
-	v := &values{Proxy: p, Limits: c.Limits, BalancerHops: c.BalancerHops, FailClosed: c.FailClosed, MaxConnections: c.MaxConnections}
+	v := &values{Proxy: p, Limits: c.Limits, BalancerHops: c.BalancerHops, FailClosed: c.failsClosed(), MaxConnections: c.MaxConnections}
 	var errs []error
 	check := func(valid bool, field, value, remedy string) {
 		if !valid {
@@ -39,6 +39,9 @@ func (p *Proxy) parse(c Config) (*values, error) {
 		}
 	}
 	check(plainName.MatchString(strings.ReplaceAll(c.Domain, "/", "")), "spec.domain", c.Domain, "use only letters, digits, dots, slashes, hyphens and underscores")
+	if c.FailClosed && c.FailOpen {
+		errs = append(errs, errors.New("--fail-closed and --fail-open contradict each other: remove one of them"))
+	}
 	check(c.MaxConnections >= 0, "--max-connections", strconv.Itoa(c.MaxConnections), "write a positive number, such as twice the application's workers")
 
 	for _, host := range c.Hosts {

@@ -75,6 +75,7 @@ type Site struct {
 	BalancerHops   int      // how many balancers each request passes; 0 if the user has not said so
 	Origins        []string // of the pages that may read a denial, or "*"
 	FailClosed     bool
+	FailOpen       bool // despite Limits.DeniesUnchecked
 	MaxConnections int // to the application; 0 for any number
 }
 
@@ -86,6 +87,9 @@ type Limits struct {
 	Headers      []string      // that expressions read
 	ByAddress    bool          // a limit reads source.address
 	LongRequests bool          // a limit follows requests to their end
+
+	// DeniesUnchecked names the first enforced limit with onUnreachable: Deny, or is "". Such a limit makes the file fail closed.
+	DeniesUnchecked string
 }
 
 // Config is all that decides the files of a proxy.
@@ -93,6 +97,8 @@ type Config struct {
 	Site
 	Limits
 }
+
+func (c *Config) failsClosed() bool { return c.FailClosed || c.DeniesUnchecked != "" && !c.FailOpen }
 
 // Shipped returns the values of the files in config/proxies.
 func Shipped() Config {

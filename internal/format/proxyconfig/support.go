@@ -1,6 +1,7 @@
 package proxyconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -30,7 +31,8 @@ var nginxHeader = regexp.MustCompile(`^[\w-]+$`)
 var hopHeaders = []string{"connection", "expect", "keep-alive", "te", "transfer-encoding"}
 
 // LimitsOf returns what the limits of a domain need, and the steps that remain for the user. It fails if the proxy cannot
-// enforce one of them. Limits in mode Shadow count too, so that the file is still right when their trial ends.
+// enforce one of them. Limits in mode Shadow count too, so that the file is still right when their trial ends. But a
+// trial must refuse nothing, so it does not make the file fail closed.
 func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []string, _ error) {
 	limits := Limits{Domain: domain}
 	for i := range s.Document.Policies {
@@ -48,6 +50,7 @@ func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []s
 	limits.Headers, _ = d.Lookups().Names(expression.Header)
 	readsRequests := slices.ContainsFunc(d.Limits, func(l *policy.CompiledLimit) bool { return l.Features().Has(capability.Request) })
 	var errs []error
+	trial := "" // a limit that will make the file fail closed once it is enforced
 	for _, l := range d.Limits {
 		needs := l.Features()
 		limits.ByAddress = limits.ByAddress || needs.Has(capability.Address)
@@ -58,13 +61,25 @@ func (p *Proxy) LimitsOf(s *policy.Snapshot, domain string) (_ Limits, notes []s
 		case p.FrontEnd.Lacks(needs) != 0:
 			errs = append(errs, p.cannotEnforce(l))
 		default:
-			if advice := s.Meters[l.Meter].Advice(); advice != "" {
+			meter := &s.Meters[l.Meter]
+			if meter.OnUnreachable == policy.Deny && !meter.OnUnreachableUnset {
+				name := fmt.Sprintf("limit %s of policy %s/%s", l.Quota.Limit, l.Quota.Namespace, l.Quota.Policy)
+				if l.Shadow() {
+					trial = cmp.Or(trial, name)
+				} else {
+					limits.DeniesUnchecked = cmp.Or(limits.DeniesUnchecked, name)
+				}
+			}
+			if advice := meter.Advice(); advice != "" {
 				notes = append(notes, "limit "+l.Quota.Limit+": "+advice)
 			}
 			for f := range (needs &^ p.FrontEnd.Gives &^ setUpByFile).All() {
 				notes = append(notes, "this file is not enough: "+p.FrontEnd.Explain(l.Quota.Limit, f))
 			}
 		}
+	}
+	if trial != "" && limits.DeniesUnchecked == "" {
+		notes = append(notes, trial+" has onUnreachable: Deny, but is in mode Shadow: print the file again when you enforce it, so that it fails closed")
 	}
 	return limits, notes, errors.Join(errs...)
 }
@@ -134,6 +149,14 @@ func (p *Proxy) Doubts(c Config) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s needs the enforcers' port for gRPC: check that %d is that of --rls-listen", p.Title, port))
 	case p.enforcerPort == httpPort && port == grpcPort:
 		notes = append(notes, fmt.Sprintf("%s needs the enforcers' port for HTTP: check that %d is that of --http-listen", p.Title, port))
+	}
+	switch {
+	case c.DeniesUnchecked == "", c.FailClosed:
+	case c.FailOpen:
+		notes = append(notes, c.DeniesUnchecked+" has onUnreachable: Deny, but with --fail-open its requests pass unchecked while no enforcer answers")
+	default:
+		notes = append(notes, c.DeniesUnchecked+" has onUnreachable: Deny, so the file fails closed: all requests fail while no enforcer answers; "+
+			"to let them pass, add --fail-open")
 	}
 	if c.ByAddress && len(v.Balancer) == 0 {
 		notes = append(notes, "if a load balancer or a CDN is in front of the proxy, add --balancer, or all visitors share its address")
