@@ -76,7 +76,7 @@ type Site struct {
 	Origins        []string // of the pages that may read a denial, or "*"
 	FailClosed     bool
 	FailOpen       bool // despite Limits.DeniesUnchecked
-	MaxConnections int // to the application; 0 for any number
+	MaxConnections int  // to the application; 0 for any number
 }
 
 // Limits is what the limits of a domain need from the file.
