@@ -13,8 +13,10 @@ import (
 // once could overdraw the quota. So a settled cost waits here, until it fits or real usage has filled the payer that it waits for.
 
 const (
-	// movePause is the time between two attempts for one payer. Larger: balances show the wrong payer for longer.
-	movePause = 250 * limit.Millisecond
+	// The time between two attempts for one payer grows from movePause to maxMovePause while no cost joins its queue, so that an
+	// abandoned hold causes few messages. Larger: balances show the wrong payer for longer.
+	movePause    = 250 * limit.Millisecond
+	maxMovePause = 5 * limit.Second
 
 	// A cost waits for at most maxMoveTime, and at most maxMoves costs wait at a node. Any others stay where they are.
 	maxMoveTime = limit.Hour
@@ -37,6 +39,7 @@ type payments struct {
 type moveQueue struct {
 	payer   record.Payer
 	costs   []*Payment
+	grewAt  limit.Instant
 	due     limit.Instant
 	isAsked bool // the owner's answer is on its way
 	wakeUp
@@ -71,7 +74,7 @@ func (e *core) queueMoveLocked(now limit.Instant, p *Payment) {
 	}
 	q := ps.byPayer[payer.Key]
 	if q == nil {
-		q = &moveQueue{due: now}
+		q = &moveQueue{}
 		q.flush = e.requestFlush
 		ps.byPayer[payer.Key] = q
 		ps.queues = append(ps.queues, q)
@@ -79,6 +82,8 @@ func (e *core) queueMoveLocked(now limit.Instant, p *Payment) {
 	}
 	q.payer = payer // its terms are the latest
 	q.costs = append(q.costs, p)
+	q.grewAt = now
+	q.due = min(q.due, now.Add(movePause))
 	ps.moves++
 	if len(q.costs) == 1 {
 		e.moveCostsLocked(now, q)
@@ -87,7 +92,7 @@ func (e *core) queueMoveLocked(now limit.Instant, p *Payment) {
 
 // moveCostsLocked moves the costs of a queue for which its payer has room, and drops those for which it never will.
 func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
-	q.due = now.Add(movePause)
+	q.due = now.Add(min(max(now.Sub(q.grewAt)/4, movePause), maxMovePause))
 	q.isAsked = false
 	unused := e.refreshUnused(now, q.payer)
 	e.payments.moves -= len(q.costs)
