@@ -107,6 +107,8 @@ type account struct {
 
 	quotas []*account // of the periods, in the account of credits
 
+	movedAway []*Call // whose hold was in this account, and whose cost the other payer has got
+
 	// These are for scripts with milestones.
 	optional map[*Call]int // admitted tokens that the pool need not count
 	previous *account      // of the period before this one, or nil

@@ -170,7 +170,11 @@ func (a *account) paidBy(p payer) *account {
 		decision := c.decision()
 		isOfBoth := decision.Outcome == NoAnswer || decision.HidesPayer || decision.Cost == 0
 		isOnCredits := slices.Contains(decision.PaidByCredits, a.position) != slices.Contains(decision.moved, a.position)
-		return !isOfBoth && isOnCredits != (p == itsCredits)
+		isOfOther := !isOfBoth && isOnCredits != (p == itsCredits)
+		if isOfOther && slices.Contains(decision.moved, a.position) {
+			part.movedAway = append(part.movedAway, c)
+		}
+		return isOfOther
 	})
 	return &part
 }
@@ -224,18 +228,20 @@ func (a *account) lastTokens(c *Call) float64 {
 // with the real usage of the whole period.
 func (a *account) spareAfter(c *Call) float64 {
 	midnight := a.Script.timeOf(MonthEnd).From
-	if decided := c.decision(); a.hasEnded && decided.From > midnight+clockError || a.previous != nil && decided.To < midnight-clockError {
+	if began := c.decision(); a.hasEnded && began.From > midnight+clockError || a.previous != nil && began.To < midnight-clockError {
 		return math.Inf(1)
 	}
 	counted := a.mostCounted(c)
+	decided := c.Interval
 	if c.Op == Settle {
+		decided.To += moveTime // the quota may be lowered meanwhile
 		counted = a.mostDebt() + a.uncertain() + a.sum(always, isLoad) + a.expiredEstimates(c)
 	}
 	needed := c.Cost
 	if c.Op == Reserve && a.Kind == Priced {
 		needed = 1
 	}
-	return a.leastSizeIn(c.Interval) - counted - float64(needed)
+	return a.leastSizeIn(decided) - counted - float64(needed)
 }
 
 // expiredEstimates returns the estimates that stayed charged after their timeout while the cost of a settlement could move. They

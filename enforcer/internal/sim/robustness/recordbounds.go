@@ -1,6 +1,9 @@
 package robustness
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // This file has the bounds of docs/guarantees.md for limits with records. Change them together.
 
@@ -82,7 +85,7 @@ func (a *account) unsettled(e *Event) (tokens float64) {
 	if e.Volume == OldVolume && a.losesRecords(e) {
 		copied = Interval{a.Load.From + warmUp - stored, a.Load.From + warmUp + a.clients[0].keeps + answerTime}
 	}
-	for _, c := range a.calls {
+	for _, c := range slices.Concat(a.calls, a.movedAway) {
 		if a.settlesCosts() && c.Op == Settle && e.losesBoth() && (lost.contains(c.To) || copied.contains(c.To)) {
 			tokens += estimated
 		}

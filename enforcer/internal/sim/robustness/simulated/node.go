@@ -113,15 +113,21 @@ func (n *node) setState(s robustness.State) {
 // farewell is how long membership takes to tell the pool that a node has stopped.
 const farewell = 300 * limit.Millisecond
 
-// drainTime is the default of a pool.
-const drainTime = 5 * limit.Minute
+// drainTime returns the default of a pool. With credits it is shorter: a cost may wait for all of it behind a hold whose receipt
+// a crash has lost, and a run does not wait that long for a node.
+func (c *Cluster) drainTime() limit.Span {
+	if c.script.HasCredits() {
+		return 15 * limit.Second
+	}
+	return 5 * limit.Minute
+}
 
 func (n *node) stop() {
 	p := n.process
 	n.setState(robustness.Stopping)
 	n.machine.After(0, n.member.announceLeave)
 	drained := p.now().Add(limit.Span(lifecycle.NoticeTime))
-	leave := lifecycle.NewLeave(drained, p.now().Add(drainTime))
+	leave := lifecycle.NewLeave(drained, p.now().Add(n.cluster.drainTime()))
 	n.machine.Every(limit.Span(lifecycle.NoticeTime), poll, func() bool {
 		p.drains = true
 		for _, c := range slices.Clone(p.calls) {
