@@ -228,20 +228,18 @@ func (a *account) lastTokens(c *Call) float64 {
 // with the real usage of the whole period.
 func (a *account) spareAfter(c *Call) float64 {
 	midnight := a.Script.timeOf(MonthEnd).From
-	if began := c.decision(); a.hasEnded && began.From > midnight+clockError || a.previous != nil && began.To < midnight-clockError {
+	if decided := c.decision(); a.hasEnded && decided.From > midnight+clockError || a.previous != nil && decided.To < midnight-clockError {
 		return math.Inf(1)
 	}
-	counted := a.mostCounted(c)
-	decided := c.Interval
 	if c.Op == Settle {
-		decided.To += moveTime // the quota may be lowered meanwhile
-		counted = a.mostDebt() + a.uncertain() + a.sum(always, isLoad) + a.expiredEstimates(c)
+		used := a.mostDebt() + a.uncertain() + a.sum(always, isLoad) + a.expiredEstimates(c)
+		return a.leastSizeIn(c.widen(0, moveTime)) - used - float64(c.Cost) // the quota may be lowered while the cost waits
 	}
 	needed := c.Cost
 	if c.Op == Reserve && a.Kind == Priced {
 		needed = 1
 	}
-	return a.leastSizeIn(decided) - counted - float64(needed)
+	return a.leastSizeIn(c.Interval) - a.mostCounted(c) - float64(needed)
 }
 
 // expiredEstimates returns the estimates that stayed charged after their timeout while the cost of a settlement could move. They
@@ -263,10 +261,11 @@ func (a *account) expiredEstimates(c *Call) (tokens float64) {
 // return them when another limit denies it.
 func (a *account) mostCounted(c *Call) float64 {
 	tokens := a.mostDebt() + a.uncertain()
+	isSettled := a.knownAsSettled(c)
 	for _, other := range a.calls {
 		switch {
 		case other.From > c.To:
-		case other.Op == Reserve && other.Outcome == Admitted && !a.isKnownAsSettled(other, c):
+		case other.Op == Reserve && other.Outcome == Admitted && !isSettled[other]:
 			tokens += float64(max(other.Cost, estimated))
 		case other.Op != Settle && other.Outcome != Admitted && other.overlaps(c.Interval):
 			tokens += float64(other.Cost)
@@ -277,11 +276,14 @@ func (a *account) mostCounted(c *Call) float64 {
 	return tokens
 }
 
-// isKnownAsSettled reports whether the node of a call must know that a reservation is settled.
-func (a *account) isKnownAsSettled(reserve, c *Call) bool {
-	return slices.ContainsFunc(a.calls, func(settle *Call) bool {
-		since := Interval{settle.From, c.To}
-		isKnown := settle.To+unsent < c.From && !a.anyEvent(since, (*Event).movesOwners)
-		return settle.releases == reserve && settle.Outcome == Admitted && isKnown
-	})
+// knownAsSettled returns the reservations of which the node of a call must know that they are settled.
+func (a *account) knownAsSettled(c *Call) map[*Call]bool {
+	reservations := map[*Call]bool{}
+	for _, settle := range a.calls {
+		isEarlier := settle.Op == Settle && settle.Outcome == Admitted && settle.To+unsent < c.From
+		if isEarlier && !a.anyEvent(Interval{settle.From, c.To}, (*Event).movesOwners) {
+			reservations[settle.releases] = true
+		}
+	}
+	return reservations
 }
