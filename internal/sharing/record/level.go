@@ -206,6 +206,7 @@ func (rs entries) deadline(c *entry, h *hold) (deadline limit.Instant, open bool
 func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
 	refunded := limit.Amount(0)
+	var spilled spill
 	for i, u := range uses {
 		r.noteHiddenUses(uses[i:])
 		if refunded < 0 && r.rule.sameWindows(u.rule) && u.rule.Params.Burst() < r.rule.Params.Burst() {
@@ -217,9 +218,11 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 		if p := &r.rule.Params; p.Algorithm() == decide.Sliding && u.at < r.at {
 			r.state = p.DebitAll(r.state, r.at, u.debit(p, decide.State{}, tokens))
 		} else if wide := widest(uses[:i+1]); wide != nil && r.rule == u.rule {
+			aside := p.Aside(r.state, u.at)
 			r.convert(wide, u.at)
 			r.state = wide.Params.Debit(r.state, u.at, tokens)
 			r.convert(u.rule, u.at)
+			spilled = spill{wide, spilled.tokens + p.Aside(r.state, u.at) - aside}
 		} else {
 			r.state = u.debit(p, r.state, tokens)
 			r.at = max(r.at, u.at)
@@ -229,10 +232,34 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 			w.observe(r.level, refunded, uses[i+1:])
 		}
 		if i+1 == len(uses) || uses[i+1].end != u.end {
-			r.finishSlice(u.end, refunded)
+			r.finishSlice(u.end, r.refundSpill(spilled, refunded))
 			refunded = 0
+			spilled = spill{}
 		}
 	}
+}
+
+// spill has the tokens that the cells of one slice have set aside, because a higher quota was in force while they were charged.
+type spill struct {
+	wide   *Rule
+	tokens limit.Amount
+}
+
+// refundSpill gives the refunds of a slice to the tokens that it has set aside, and returns the rest. Those tokens may exceed the
+// lower quota only because refunds come last. Refunds are negative amounts.
+func (r *reading) refundSpill(s spill, refunded limit.Amount) (rest limit.Amount) {
+	if s.wide == nil {
+		return refunded
+	}
+	rule := r.rule
+	taken := min(-refunded, s.tokens, rule.Params.Aside(r.state, r.at))
+	if taken <= 0 {
+		return refunded
+	}
+	r.convert(s.wide, r.at)
+	r.state = s.wide.Params.Move(r.state, r.at, -taken)
+	r.convert(rule, r.at)
+	return refunded + taken
 }
 
 // refundEarly applies refunds just before the quota is lowered; applied later, they would free tokens of the lower quota. It

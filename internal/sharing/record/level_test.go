@@ -150,6 +150,20 @@ func TestALoweredLimitRefillsAgain(t *testing.T) {
 	expectUsed(t, n, start.Add(41*minute), lowered, 25)
 }
 
+// The cost that another node has reversed must not become room under the lower quota.
+func TestARefundAfterARevertedRaiseFreesOnlyItsOwnTokens(t *testing.T) {
+	usual, raised := monthly(200), monthly(400)
+	a, b := lone(0), lone(1)
+	a.Add(start, key, usual, 150)
+	a.Add(start.Add(minute), key, raised, 8)
+	a.Add(start.Add(2*minute), key, usual, 47)
+	b.learn(start.Add(3*minute), a.entriesOf(key))
+	b.Add(start.Add(3*minute), key, usual, -12)
+	if got := b.entriesOf(key).used(start.Add(4*minute), usual); got != 193 {
+		t.Errorf("%d tokens count, want 193", got)
+	}
+}
+
 func TestARateThatReturnsRefillsAsBefore(t *testing.T) {
 	slow := bucket(2400, day)
 	fast := bucket(2400, 2*minute)
