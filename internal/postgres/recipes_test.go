@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -25,6 +26,16 @@ func recipe(t *testing.T, name string) string {
 	return string(match[1])
 }
 
+func awaitBlockedSession(t *testing.T, db usageDB) {
+	t.Helper()
+	wait.For(t, "the second call to wait", func() error {
+		if len(db.texts("SELECT pid::text FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")) == 0 {
+			return errors.New("no session waits for a lock")
+		}
+		return nil
+	})
+}
+
 // The tutorial runs these functions too, but one call at a time.
 func TestAllKeysOfACustomerHaveOnePack(t *testing.T) {
 	suite.Only(t, suite.Integration)
@@ -42,16 +53,42 @@ func TestAllKeysOfACustomerHaveOnePack(t *testing.T) {
 			first.exec("BEGIN; " + calls[0])
 			var second sync.WaitGroup
 			second.Go(func() { wantProblem(t, team.try(calls[1]), "") })
-			wait.For(t, "the second call to wait", func() error {
-				if len(db.texts("SELECT pid::text FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")) == 0 {
-					return errors.New("no session waits for a lock")
-				}
-				return nil
-			})
+			awaitBlockedSession(t, db)
 			first.exec("COMMIT")
 			second.Wait()
 			team.wantLines("SELECT key, data ->> 'pack', data ->> 'bought', data ->> 'quota' FROM sluice.rows ORDER BY key",
 				"[a new 9 3]", "[b new 9 3]", "[c new 9 3]", "[other old 5 3]")
 		})
 	}
+}
+
+func TestTheRolloverJobKeepsASimultaneousTopUp(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(recipe(t, "customers.sql"))
+	role, team := db.login(t, "team")
+	db.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	team.exec(putSQL, "a", `{"org": "acme", "quota": 3, "day": 1, "rolloverSince": "2026-01-01", "bought": 5}`)
+	topUp := db.another()
+	topUp.exec(`BEGIN; SELECT set_customer('acme', '{"bought": 9}')`)
+	var job sync.WaitGroup
+	job.Go(func() {
+		wantProblem(t, team.try(strings.ReplaceAll(recipe(t, "rollover.sql"), ":'day'", "'2027-01-01'")), "")
+	})
+	awaitBlockedSession(t, db)
+	topUp.exec("COMMIT")
+	job.Wait()
+	team.wantLines("SELECT data ->> 'bought', data ->> 'carry' FROM sluice.rows", "[9 3]")
+}
+
+func TestTheRecipesKeepRowsAfterAMistake(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(recipe(t, "customers.sql"))
+	role, team := db.login(t, "team")
+	db.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	team.exec(putSQL, "a", `{"org": "acme"}`)
+	team.exec(putSQL, "b", `{"org": "globex"}`)
+	team.exec("SELECT set_customer('acme', NULL), add_key('acme', 'b')")
+	team.wantLines("SELECT key, data ->> 'org' FROM sluice.rows ORDER BY key", "[a acme]", "[b globex]")
 }

@@ -204,7 +204,7 @@ func TestTheRolloverJobOfThePlansPage(t *testing.T) {
 		)
 	}
 	for range 2 { // a repeated job changes nothing
-		team.lines(strings.ReplaceAll(job, ":'day'", "'2021-04-30'"))
+		team.exec(strings.ReplaceAll(job, ":'day'", "'2021-04-30'"))
 		team.wantLines("SELECT key, data ->> 'carry', data ->> 'carryFor' FROM sluice.rows WHERE data ? 'carry' ORDER BY key",
 			"[active 700 2021-04-30]", "[heavy 0 2021-04-30]", "[idle 1000 2021-04-30]", "[last-day 600 2021-04-30]")
 	}
