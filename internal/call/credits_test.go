@@ -177,10 +177,11 @@ func TestACostDoesNotTakeTheRoomOfAnOpenHold(t *testing.T) {
 		first, second := p.reserveJob(0, 1000), p.reserveJob(1, 1000)
 		p.runTogether(p.settling(2, second, 100))
 		p.Run(limit.Minute)
-		if p.nodes[2].Driver().Left() {
-			p.t.Error("the node could stop while a cost waits for its payer")
+		if costs, _ := p.nodes[2].Driver().WaitingCosts(); costs != 1 {
+			p.t.Errorf("%d costs wait for their payer, want 1", costs)
 		}
 		p.runTogether(p.settling(0, first, 950))
+		p.Run(5 * limit.Second)
 		p.expectUsed(950, 100)
 		if costs, _ := p.nodes[2].Driver().WaitingCosts(); costs != 0 {
 			p.t.Errorf("%d costs still wait, although real usage has filled the quota", costs)
@@ -198,8 +199,7 @@ func TestAnExpiredHoldKeepsNoRoom(t *testing.T) {
 }
 
 func TestACostMovesWithinTheDayOfItsReservation(t *testing.T) {
-	p := newCustomerPool(t, 1, prepaid(5000))
-	p.Run(limit.Day - limit.Minute)
+	p := newPoolAt(t, newYear.Add(limit.Day-limit.Minute), 1, 3, compileWithCustomer(t, prepaid(5000), false))
 	toCredits, toQuota := p.reserveJob(0, 10), p.reserveJob(0, 2000)
 	p.Run(2 * limit.Minute)
 	p.runTogether(p.settling(1, toCredits, 1500))
@@ -223,13 +223,16 @@ func TestNoSettlementSpendsCreditsInAPause(t *testing.T) {
 
 func TestAHandleNamesOnePayerWhileAnOlderEnforcerMaySettleIt(t *testing.T) {
 	p := newCustomerPool(t, 1, prepaid(5000))
-	for _, isOlder := range []bool{true, false} {
-		members := []gossip.Member{{Name: "1", Address: "1", State: gossip.Alive, Older: isOlder}, {Name: "2", Address: "2", State: gossip.Alive}}
+	for _, step := range []struct {
+		isOlder, namesBoth bool
+		lasts              limit.Span
+	}{{true, false, 10 * limit.Minute}, {false, false, limit.Minute}, {false, true, 5 * limit.Minute}} { // it may be restarting
+		members := []gossip.Member{{Name: "1", Address: "1", State: gossip.Alive, Older: step.isOlder}, {Name: "2", Address: "2", State: gossip.Alive}}
 		p.nodes[0].Driver().SetView(p.Now(), gossip.View{Members: members})
-		p.Run(4 * limit.Second)
+		p.Run(step.lasts)
 		holds, err := ParseHandle(p.Now(), p.nodes[1], p.reserveJob(0, 10))
-		if err != nil || (holds.tickets[0].Alternative == nil) != isOlder {
-			t.Errorf("with an older peer: %t; the handle has %+v (%v)", isOlder, holds.tickets, err)
+		if err != nil || (holds.tickets[0].Alternative != nil) != step.namesBoth {
+			t.Errorf("after %+v, the handle has %+v (%v)", step, holds.tickets, err)
 		}
 	}
 }
@@ -270,16 +273,117 @@ func TestAWebSocketGoesOnWithTheCredits(t *testing.T) {
 	})
 }
 
-func TestABackgroundResponseIsPaidOnceByItsRealCost(t *testing.T) {
-	p := newCustomerPool(t, 1, modelBudget(50_000))
-	running := p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 1000}})
-	estimate := request.Usage{Output: 4000, Estimated: true}
-	r := p.openStage(1, engine.Stage{Expected: &estimate})
+// startInBackground makes a call whose estimate stays charged, under the ID r1.
+func (p *simulatedPool) startInBackground(node int, output int64) {
+	estimate := request.Usage{Output: output, Estimated: true}
+	r := p.openStage(node, engine.Stage{Expected: &estimate})
 	op := NewEnd(r.Engine, r.Holds(), -1, r.Request, &request.Response{Status: 200, Usage: estimate}, 1)
 	op.deferCosts(p.Now(), r.Holds().responses, "r1")
 	op.Send(p.Now())
+}
+
+func TestCallsBesideABackgroundResponseGetTheirCreditsBack(t *testing.T) {
+	forSeeds(t, modelBudget(50_000), func(p *simulatedPool) {
+		p.startInBackground(0, 990)
+		for node := range p.nodes {
+			p.Run(limit.Minute)
+			p.end(p.openStage(node, engine.Stage{Expected: &request.Usage{Output: 200}}), used(100))
+		}
+		stored := used(50)
+		stored.Background = "r1"
+		p.runTogether(&settleDeferred{engine: p.nodes[1], holds: p.openStage(1, engine.Stage{Stored: true}).Reservation.Stage.Skipped, resp: stored})
+		p.Run(5 * limit.Second)
+		p.expectUsed(350, 0)
+	})
+}
+
+func TestAnEstimateThatStaysChargedDoesNotOverdrawTheQuota(t *testing.T) {
+	for name, c := range map[string]struct {
+		credits      int
+		start        func(*simulatedPool)
+		quota, spent limit.Amount
+	}{
+		"in the background": {5000, func(p *simulatedPool) { p.startInBackground(1, 4000) }, 500, 4000},
+		"never settled":     {5000, func(p *simulatedPool) { p.reserveJob(1, 800) }, 500, 800},
+		"with room":         {5000, func(p *simulatedPool) { p.reserveJob(1, 500) }, 1000, 0},
+		"too few credits":   {100, func(p *simulatedPool) { p.reserveJob(1, 800) }, 1300, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, modelBudget(c.credits), func(p *simulatedPool) {
+				p.end(p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 500}}), used(500))
+				p.Run(limit.Second)
+				c.start(p)
+				p.expectUsedOrHeld(c.quota, c.spent)
+			})
+		})
+	}
+}
+
+// A node that has not seen the client yet believes that the credits have room for the whole estimate.
+func TestTheLastTokensOfAQuotaAdmitACallAfterTheCreditsAreSpent(t *testing.T) {
+	forSeeds(t, modelBudget(2000), func(p *simulatedPool) {
+		for _, cost := range []int64{2000, 900} {
+			p.end(p.openStage(0, engine.Stage{Expected: &request.Usage{Output: cost}}), used(cost))
+			p.Run(limit.Minute)
+		}
+		for node := range p.nodes {
+			p.end(p.openStage(node, engine.Stage{Expected: &request.Usage{Output: 800}}), used(10))
+			p.Run(limit.Second)
+		}
+		p.expectUsed(930, 2000)
+	})
+}
+
+// Otherwise a stopping enforcer would wait for such a client until its drain time is over.
+func TestNewCallsLeaveRoomForAWaitingCost(t *testing.T) {
+	forSeeds(t, modelBudget(500_000), func(p *simulatedPool) {
+		open := func(node int) *Reserve { return p.openStage(node, engine.Stage{Expected: &request.Usage{Output: 500}}) }
+		calls := []*Reserve{open(1), open(1), open(1), open(1)}
+		p.end(open(0), used(5))
+		for range 20 {
+			p.end(calls[0], used(1))
+			calls = append(calls[1:], open(1))
+			p.Run(500 * limit.Millisecond)
+		}
+		if costs, _ := p.nodes[0].Driver().WaitingCosts(); costs != 0 {
+			p.t.Errorf("%d costs still wait", costs)
+		}
+	})
+}
+
+func TestCallsThatSpanTheEndOfAPeriod(t *testing.T) {
+	for name, c := range map[string]struct{ before, estimate, cost, inNewPeriod, spent limit.Amount }{
+		"from the credits to the new period": {0, 3000, 400, 400, 0},
+		"too much for the new period":        {0, 3000, 1400, 0, 1400},
+		"too much for the old period":        {800, 100, 500, 500, 0},
+		"too much for both periods":          {800, 100, 1500, 0, 1500},
+		"room in the old period":             {500, 100, 500, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(3) {
+				l := prepaid(5000)
+				l.Name = fmt.Sprint("monthly-", seed)
+				p := newPoolAt(t, newYear.Add(-limit.Minute), seed, 3, compileWithCustomer(t, l, false))
+				if c.before > 0 {
+					p.runTogether(p.settling(0, p.reserveJob(0, c.before), c.before))
+					p.Run(limit.Second)
+				}
+				handle := p.reserveJob(1, c.estimate)
+				p.Run(5 * limit.Minute)
+				p.runTogether(p.settling(2, handle, c.cost))
+				p.runTogether(p.settling(0, handle, c.cost))
+				p.expectUsed(c.inNewPeriod, c.spent)
+			}
+		})
+	}
+}
+
+func TestABackgroundResponseIsPaidOnceByItsRealCost(t *testing.T) {
+	p := newCustomerPool(t, 1, modelBudget(50_000))
+	running := p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 1000}})
+	p.startInBackground(1, 4000)
 	p.end(running, used(100))
-	p.expectUsed(100, 4000)
+	p.expectUsedOrHeld(100, 4000)
 	stored := used(700)
 	stored.Background = "r1"
 	for node, e := range p.nodes {

@@ -66,17 +66,32 @@ func (p *simulatedPool) crashLast() {
 // expectUsed compares the balances at the first node. No hold may be open.
 func (p *simulatedPool) expectUsed(want ...limit.Amount) {
 	p.t.Helper()
+	for i, b := range p.settledBalances() {
+		if b.Used != want[i] || b.Held != 0 {
+			p.t.Errorf("limit %d: %d used and %d held, want %d and 0", i, b.Used, b.Held, want[i])
+		}
+	}
+}
+
+func (p *simulatedPool) expectUsedOrHeld(want ...limit.Amount) {
+	p.t.Helper()
+	for i, b := range p.settledBalances() {
+		if b.Used+b.Held != want[i] {
+			p.t.Errorf("limit %d: %d used and %d held, want %d in all", i, b.Used, b.Held, want[i])
+		}
+	}
+}
+
+// settledBalances returns the balance of each limit, once the nodes have exchanged their changes.
+func (p *simulatedPool) settledBalances() []request.Balance {
+	p.t.Helper()
 	p.Run(2 * limit.Second)
 	op := &Balance{Engine: p.nodes[0]}
 	op.Accounts, _ = op.Engine.Inspector().Accounts(webRequest())
 	if err := p.run(op); err != nil {
 		p.t.Fatal(err)
 	}
-	for i, b := range op.Result {
-		if b.Used != want[i] || b.Held != 0 {
-			p.t.Errorf("limit %d: %d used and %d held, want %d and 0", i, b.Used, b.Held, want[i])
-		}
-	}
+	return op.Result
 }
 
 // expectAverage makes all nodes expect a cost of the first limit.
@@ -378,4 +393,34 @@ func TestEachNodeTellsRunningRequestsFromAUsedUpBudget(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestEachNodeTellsACheckThatOnlyHoldsFillItsQuota(t *testing.T) {
+	forSharings(t, daily(1000, ""), func(t *testing.T, l policy.Limit) {
+		for _, cost := range []limit.Amount{0, 1} {
+			for _, hasEnded := range []bool{false, true} {
+				p := newSimulatedPool(t, 5, compile(t, l))
+				handle := p.reserveJob(0, 1000)
+				if hasEnded {
+					p.runTogether(p.settling(0, handle, 1000))
+				}
+				p.Run(limit.Minute)
+				for _, e := range p.nodes {
+					c := &Check{Engine: e, Request: webRequest(), Answer: new(request.Answer)}
+					c.Request.Cost = cost
+					err := p.run(c)
+					if v := c.Answer.Verdict; err != nil || !v.Denied || v.OnlyHeld == hasEnded || (v.RetryAfter > limit.Second) != hasEnded {
+						t.Errorf("the job has ended: %t; a cost of %d gets %+v (%v)", hasEnded, cost, v, err)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestAHoldDoesNotGrowToTheAverageOfOtherClients(t *testing.T) {
+	p := newSimulatedPool(t, 1, compile(t, daily(1000, "usage.total")))
+	p.expectAverage(3000)
+	p.reserveJob(0, 800)
+	p.expectUsedOrHeld(1000)
 }

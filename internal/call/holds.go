@@ -100,7 +100,7 @@ func handleOf(e *engine.Engine, r *engine.Reservation, expected *request.Usage) 
 		b = appendResponses(append(b, responseMark...), responses, tickets)
 	}
 	for _, t := range tickets {
-		if e.HasOlderPeer() { // it may get the settlement, and would reject the handle
+		if e.MayHaveOlderPeer(t.ReservedAt()) { // it may get the settlement, and would reject the handle
 			t.Alternative = nil
 		}
 		b = record.AppendTicket(b, &t)

@@ -27,8 +27,15 @@ func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simula
 }
 
 func newSeededPool(t *testing.T, seed uint64, size int, snapshot *policy.Snapshot) *simulatedPool {
+	return newPoolAt(t, newYear, seed, size, snapshot)
+}
+
+// newYear is midnight on 1 January 2027 in UTC.
+const newYear = limit.Instant(1_798_761_600 * limit.Second)
+
+func newPoolAt(t *testing.T, start limit.Instant, seed uint64, size int, snapshot *policy.Snapshot) *simulatedPool {
 	suite.WithoutRace(t, "a simulated pool has only one goroutine")
-	p := &simulatedPool{World: sim.New(seed, limit.Instant(1_798_761_600*limit.Second)), t: t}
+	p := &simulatedPool{World: sim.New(seed, start), t: t}
 	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
 	for range size {
 		p.add(snapshot)

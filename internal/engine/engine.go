@@ -120,19 +120,19 @@ func (e *Engine) Inspector() Inspector { return Inspector{&e.core} }
 
 // core is the state of a node. Its few exported methods are for every kind of caller.
 type core struct {
-	savesRecords bool
-	store        *account.Store
-	memory       *memquota.Plan
-	meters       *meterTable
-	index        ruleset.IndexCache
-	backends     *backendSet
-	scratches    sync.Pool     // of *scratch, see scratchFor
-	failed       atomic.Uint64 // expressions that failed on a request
-	withoutTable atomic.Uint64 // see Report.WithoutTable
-	refusedHolds atomic.Uint64 // see HoldStats
-	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
-	startedAt    atomic.Int64  // the Instant of the first SetPolicy
-	hasOlderPeer atomic.Bool   // see HasOlderPeer
+	savesRecords   bool
+	store          *account.Store
+	memory         *memquota.Plan
+	meters         *meterTable
+	index          ruleset.IndexCache
+	backends       *backendSet
+	scratches      sync.Pool     // of *scratch, see scratchFor
+	failed         atomic.Uint64 // expressions that failed on a request
+	withoutTable   atomic.Uint64 // see Report.WithoutTable
+	refusedHolds   atomic.Uint64 // see HoldStats
+	busyUntil      atomic.Int64  // an Instant, see OwnersAreBusy
+	startedAt      atomic.Int64  // the Instant of the first SetPolicy
+	olderPeerUntil atomic.Int64  // a limit.Instant, see MayHaveOlderPeer
 
 	queues     queues
 	names      *names.Table

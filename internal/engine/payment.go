@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/internal/sharing/hold"
 	"github.com/sluice-dev/sluice/internal/sharing/lease"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
@@ -23,6 +24,9 @@ import (
 //
 // A cost stays if the other payer has no room for it either. If only open holds fill that payer, the cost waits for their settlements,
 // see payment_moves.go.
+//
+// No tokens can be taken from a period that has ended. A cost on the credits then moves to the quota of the new period. A cost on the
+// quota stays in its own period, unless the record shows that it does not fit there.
 
 const (
 	// paymentPatience is how long a settlement waits for other nodes to choose its payer. It must leave time to confirm the receipt
@@ -51,7 +55,6 @@ type Payment struct {
 	cost   limit.Amount
 	isOnly bool // no other settlement of the ticket exists
 	began  limit.Instant
-	until  limit.Instant // the cost may move before then
 
 	step    paymentStep
 	lookup  *record.Query   // nil until it begins
@@ -66,9 +69,9 @@ type Payment struct {
 // Result says whether a second node has the settlement. It is safe for concurrent use.
 func (p *Payment) Result() record.Result { return record.Result(p.result.Load()) }
 
-// Payer returns the counter that has the cost. That may change after the Result. It is not safe for concurrent use, so outside of
+// Ticket returns the ticket that has the cost. That may change after the Result. It is not safe for concurrent use, so outside of
 // this package only simulations call it.
-func (p *Payment) Payer() record.Payer { return p.ticket.Payer() }
+func (p *Payment) Ticket() *record.Ticket { return &p.ticket }
 
 func (p *Payment) isOnCredits() bool { return p.ticket.Rule().NeverRenews() }
 
@@ -84,7 +87,6 @@ func (e *Engine) Pay(now limit.Instant, t *record.Ticket, cost limit.Amount, isO
 	defer e.mu.Unlock()
 	e.payments.started++
 	p := &Payment{ticket: *t, cost: cost, isOnly: isOnly, began: now, caller: w, serial: e.payments.started}
-	p.until = min(periodEndOf(t), now.Add(maxMoveTime))
 	p.flush = e.requestFlush
 	if p.isOnCredits() {
 		p.step = lookUp
@@ -102,19 +104,30 @@ func (e *core) mayMove(now limit.Instant, t *record.Ticket, cost limit.Amount) b
 	case t.Alternative == nil || cost == 0:
 		return false
 	case t.Rule().NeverRenews():
-		return now < periodEndOf(t) && cost <= e.unused(now, t.Alternative.Payer)
+		return cost <= e.unused(now, t.Alternative.Payer)
 	}
-	return e.excessOf(now, t, cost) > 0 && now < periodEndOf(t)
+	return e.excessOf(now, t, cost) > 0
 }
 
-// periodEndOf returns the end of the quota's period in which a ticket was reserved. A later period must not pay its cost, and no
-// tokens can be taken from one that has ended.
-func periodEndOf(t *record.Ticket) limit.Instant {
-	quota := t.Rule()
-	if quota.NeverRenews() {
-		quota = t.Alternative.Rule
+// periodEndOf returns the end of the period in which the ticket of a quota was reserved.
+func periodEndOf(t *record.Ticket) limit.Instant { return t.Rule().Params.WindowEnd(t.ReservedAt()) }
+
+func hasPeriodEnded(now limit.Instant, t *record.Ticket) bool {
+	return !t.Rule().NeverRenews() && now >= periodEndOf(t)
+}
+
+// fitsEndedPeriod reports whether a payment is of a quota's period that has ended, and whose usage leaves room for its cost.
+func (e *core) fitsEndedPeriod(now limit.Instant, p *Payment) bool {
+	t := &p.ticket
+	if !hasPeriodEnded(now, t) {
+		return false
 	}
-	return quota.Params.WindowEnd(t.ReservedAt())
+	end := periodEndOf(t)
+	used := e.records.FinalBalance(end, t.Key, t.Rule()).Used
+	if t.Deadline() < end && e.records.StillCounts(end, t) {
+		used -= t.Estimate()
+	}
+	return used.Add(p.cost) <= t.Rule().Params.Burst()
 }
 
 // unused returns the tokens that a payer would have left without its open holds, as far as this node knows.
@@ -164,6 +177,10 @@ func (e *core) writeReceipt(now limit.Instant, p *Payment) {
 }
 
 func (e *core) claimExcess(now limit.Instant, p *Payment) (waits bool) {
+	if hasPeriodEnded(now, &p.ticket) {
+		p.step = lookUp
+		return false
+	}
 	excess := e.excessOf(now, &p.ticket, p.cost)
 	if excess <= 0 { // entries have arrived meanwhile, and show that the estimate still counts
 		e.writeReceipt(now, p)
@@ -183,7 +200,7 @@ func (e *core) claimExcess(now limit.Instant, p *Payment) (waits bool) {
 }
 
 func (e *core) lookUp(now limit.Instant, p *Payment) (waits bool) {
-	if p.isOnly {
+	if p.isOnly && !hasPeriodEnded(now, &p.ticket) {
 		e.beginMoveLocked(now, p)
 		return false
 	}
@@ -193,10 +210,10 @@ func (e *core) lookUp(now limit.Instant, p *Payment) (waits bool) {
 	switch result := p.lookup.Result(); {
 	case result == record.Waiting:
 		return true
-	case result == record.Done && e.records.AwaitsCost(now, &p.ticket) && e.mayMove(now, &p.ticket, p.cost):
-		p.step = openTurn
-	default:
+	case result != record.Done, !e.records.AwaitsCost(now, &p.ticket), !e.mayMove(now, &p.ticket, p.cost), e.fitsEndedPeriod(now, p):
 		e.writeReceipt(now, p)
+	default:
+		p.step = openTurn
 	}
 	return false
 }
@@ -281,13 +298,17 @@ const (
 	claimDenied
 )
 
+// currentRule returns the counter of a payer, and its rule in the policy that is in force. The rule is nil if the limit is gone.
+func (e *core) currentRule(payer record.Payer) (estimate.ID, *record.Rule) {
+	id := e.meters.counterOf(payer.Key, payer.Rule)
+	return id, e.meters.rules().RuleOf(id.Limit, id.Variant).Like(payer.Rule)
+}
+
 // claim takes tokens from a payer if it has room for all of them. The hold has a ticket only if they are granted. Settle or release it
 // at once.
 func (e *core) claim(now limit.Instant, payer record.Payer, tokens limit.Amount, w lease.Waiter) (*record.Hold, claimOutcome) {
-	id := e.meters.counterOf(payer.Key, payer.Rule)
-	rules := e.meters.rules()
-	rule := rules.RuleOf(id.Limit, id.Variant).Like(payer.Rule)
-	l := e.index.Of(rules).ByID(id.Limit)
+	id, rule := e.currentRule(payer)
+	l := e.index.Of(e.meters.rules()).ByID(id.Limit)
 	if rule == nil || l == nil || l.Quota.Paused || rule.NeverRenews() && !e.records.AdmitsCredits(now, payer.Key, rule) {
 		return nil, claimUnanswered
 	}

@@ -57,8 +57,6 @@ func (w *wakeUp) Wake() {
 	w.flush()
 }
 
-func (ps *payments) isIdle() bool { return len(ps.open)+len(ps.queues) == 0 }
-
 // isMoving reports whether an owner is about to say if the cost of a payment fits.
 func (ps *payments) isMoving(p *Payment) bool {
 	q := ps.byPayer[p.ticket.Alternative.Key]
@@ -94,9 +92,12 @@ func (e *core) queueMoveLocked(now limit.Instant, p *Payment) {
 func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
 	q.due = now.Add(min(max(now.Sub(q.grewAt)/4, movePause), maxMovePause))
 	q.isAsked = false
-	unused := e.refreshUnused(now, q.payer)
+	unused := limit.Amount(0)
+	if _, rule := e.currentRule(q.payer); rule != nil {
+		unused = e.refreshUnused(now, record.Payer{Key: q.payer.Key, Rule: rule})
+	}
 	e.payments.moves -= len(q.costs)
-	q.costs = slices.DeleteFunc(q.costs, func(p *Payment) bool { return p.cost > unused || now >= p.until })
+	q.costs = slices.DeleteFunc(q.costs, func(p *Payment) bool { return p.cost > unused || now.Sub(p.began) >= maxMoveTime })
 	var onCredits []*Payment
 	for len(q.costs) > 0 {
 		p := q.costs[0]
@@ -120,7 +121,7 @@ func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
 // resumePaymentsLocked does the work of the payments and queues that are woken or due. It returns the longest time until the next call.
 func (e *core) resumePaymentsLocked(now limit.Instant) (next limit.Span) {
 	ps := &e.payments
-	if ps.isIdle() {
+	if len(ps.open)+len(ps.queues) == 0 {
 		return limit.Forever
 	}
 	ps.pendingAt = now

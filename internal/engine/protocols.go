@@ -161,9 +161,10 @@ func (e *core) Joined() bool {
 	return e.joined
 }
 
-// Left reports whether a leaving node has reported all its usage, and has given each cost to its payer.
+// Left reports whether a leaving node has reported all its usage, and has finished its settlements. Their costs may still wait for
+// another payer, see WaitingCosts.
 func (e Driver) Left() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.gossip.Left() && e.payments.isIdle() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
+	return e.gossip.Left() && len(e.payments.open) == 0 && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
 }

@@ -66,13 +66,10 @@ func (s *scratch) awaitsResponse(m *match.Charge) bool {
 const retryWhileHeld = limit.Second
 
 // shortenRetries tells a client if a limit denies it only because of open holds, and that it should retry soon. Their settlements
-// may free tokens long before the refill does. It applies to response costs and reservations.
+// may free tokens long before the refill does.
 func (e *core) shortenRetries(now limit.Instant, s *scratch) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if !s.reservesFor(m) {
-			continue
-		}
 		if r.admits || r.rule == nil || r.banLeft > 0 || r.unavailable || m.Cost > m.Quota.Burst {
 			continue
 		}
@@ -80,7 +77,7 @@ func (e *core) shortenRetries(now limit.Instant, s *scratch) {
 		// After a short ban, the tokens may simply not be back yet. A client that retried too early would be banned again.
 		ban := s.rules.Bans[m.Limit]
 		mayFollowBan := ban != nil && ban.Params.Per() <= r.rule.Params.Period()
-		mayHaveHolds := b.Held != 0 || r.rejected || r.kind == ruleset.Exact && !mayFollowBan
+		mayHaveHolds := b.Held != 0 || s.reservesFor(m) && (r.rejected || r.kind == ruleset.Exact && !mayFollowBan)
 		if deniesWithoutHolds(m, b) || !mayHaveHolds {
 			continue
 		}

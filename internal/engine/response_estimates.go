@@ -26,6 +26,9 @@ func (e *core) estimateResponseCosts(now limit.Instant, s *scratch, req *request
 			if m.HasCredits() {
 				credits := m.OnCredits()
 				m.Credits.Estimate = e.cappedEstimate(now, s, &credits, req, r)
+				if own := e.ownEstimate(s, m, req); own <= m.Credits.Estimate { // it may stay charged, and must not overdraw the quota then
+					m.Cost = max(m.Cost, own)
+				}
 			}
 		}
 	}
@@ -96,6 +99,14 @@ func (s *scratch) hasOwnEstimate(m *match.Charge, req *request.Request) bool {
 	return s.expectedUsage(m, req) != nil || s.statedCost(m, req) > 0
 }
 
+// ownEstimate is estimate without the average of all clients. It is 0 unless the request has its own estimate.
+func (e *core) ownEstimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
+	if s.expectedUsage(m, req) != nil || hasQueue(s, m) && s.hasOwnEstimate(m, req) {
+		return e.estimate(s, m, req)
+	}
+	return s.statedCost(m, req)
+}
+
 func (s *scratch) formulaOf(m *match.Charge) costs.Formula {
 	return costs.Formula{Limit: s.limitOf(m), Descriptor: m.Descriptor}
 }
@@ -129,10 +140,7 @@ func (r *Reservation) lastTokens(key limit.Key, p *decide.Params, left limit.Amo
 // reserveRest raises the estimate of an admitted ticket to the whole expected cost, after it was capped at what the client
 // had left. Otherwise each token that refills would admit one more expensive request.
 func (e *core) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
-	if !s.hasOwnEstimate(m, req) {
-		return
-	}
-	if whole := e.estimate(s, m, req); whole > m.Cost {
+	if whole := e.ownEstimate(s, m, req); whole > m.Cost {
 		e.records.Grow(now, t, whole)
 		e.lease.Refresh(m.Key)
 		m.Cost = t.Estimate()

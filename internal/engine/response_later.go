@@ -44,7 +44,7 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 // chargeEither charges a cost like the settlement of an empty hold, which the quota gets while it has a token.
 func (e *Engine) chargeEither(now limit.Instant, p *payers, cost limit.Amount) {
 	first, second := p[0], p[1]
-	if e.unused(now, first) <= 0 && e.unused(now, second) > 0 {
+	if e.firstWithRoom(now, p, 1, first) == second {
 		first, second = second, first
 	}
 	h := record.Hold{Deadline: now.Add(paymentPatience)}
@@ -109,13 +109,31 @@ func (e *core) deferRule(h *ResponseHold) *record.Rule {
 // ID, so that any node can settle it later with SettleDeferred. If Defer returns true, settle h with 0; otherwise nothing was
 // charged.
 func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
-	key := h.charge.Counter.Key
-	rule := e.records.LastKnown(now, key, e.deferRule(h))
-	if rule == nil || !e.records.Defer(now, key, rule, h.nameOf(id), estimate) {
+	payer := record.Payer{Key: h.charge.Counter.Key}
+	payer.Rule = e.records.LastKnown(now, payer.Key, e.deferRule(h))
+	if payer.Rule == nil {
 		return false
 	}
-	e.lease.Refresh(key)
+	deadline := now
+	if h.payers != nil {
+		payer = e.firstWithRoom(now, h.payers, estimate, payer)
+		deadline = now.Add(maxMoveTime) // the costs of other calls wait only for an open hold
+	}
+	if !e.records.Defer(now, payer.Key, payer.Rule, h.nameOf(id), estimate, deadline) {
+		return false
+	}
+	e.lease.Refresh(payer.Key)
 	return true
+}
+
+// firstWithRoom returns the quota or else the credits, if its usage leaves room for some tokens.
+func (e *core) firstWithRoom(now limit.Instant, p *payers, tokens limit.Amount, otherwise record.Payer) record.Payer {
+	for _, payer := range p {
+		if tokens <= e.unused(now, payer) {
+			return payer
+		}
+	}
+	return otherwise
 }
 
 // SettleDeferred replaces the estimate charged for a model's background response by its real cost, once a later request has

@@ -50,26 +50,36 @@ func (b *backendSet) doubtsRejection(now limit.Instant, s *scratch, w lease.Wait
 }
 
 // doubtsDenial reports whether a request has to ask the owner of an Exact limit again, because returned tokens may not have reached
-// that owner yet.
+// that owner yet. It also waits for the record, so that a client whose quota is only held is not told to wait for the next period.
 func (b *backendSet) doubtsDenial(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	at := slices.IndexFunc(s.exact, func(x exactCharge) bool { return x.Outcome == lease.Denied && !x.shadow })
 	x := &s.exact[at]
 	m := &s.matched[x.match]
 	meter := s.meterOf(m)
-	lacksTokens := !x.Unavailable && m.Cost > 0 && m.Cost <= m.Quota.Burst
+	r := &s.results[x.match]
 	refillsMeanwhile := x.Reading.RetryAfter <= approval.MaxDoubt // the wait would pace a greedy client, and put off its ban
-	if !lacksTokens || refillsMeanwhile || meter.HasQueue() || meter.Fair != nil || !s.returnsTokens(m) || !b.lease.HasPeers() {
+	if x.Unavailable || m.Cost > m.Quota.Burst || refillsMeanwhile || meter.HasQueue() || meter.Fair != nil || !b.lease.HasPeers() {
 		return false
 	}
-	r := &s.results[x.match]
-	waits = !b.isUsedUpForGood(now, s, m, r) && b.doubt(now, s, m.Key, w)
-	if waits && s.waiting.Doubted == nil && r.rule != nil && s.reservesFor(m) {
+	mayReturn := m.Cost > 0 && s.returnsTokens(m) && !b.isUsedUpForGood(now, s, m, r)
+	isUnexplained := x.Reading.RetryAfter > mayReturnWithin && b.lacksReason(now, m, r)
+	waits = (mayReturn || isUnexplained) && b.doubt(now, s, m.Key, w)
+	if waits && s.waiting.Doubted == nil && r.rule != nil && (s.reservesFor(m) || isUnexplained) {
 		b.records.Fetch(now, m.Key, nil) // it shows whether usage or open holds fill the limit
 	}
 	if waits {
 		s.waiting.Doubted = &approval.Denial{Client: m.Key, At: now, Reading: x.Reading}
 	}
 	return waits
+}
+
+// lacksReason reports whether this node's copy of a record shows neither the usage nor the holds for which its owner denies a match.
+func (b *backendSet) lacksReason(now limit.Instant, m *match.Charge, r *matchResult) bool {
+	if r.rule == nil {
+		return false
+	}
+	known := b.records.Balance(now, m.Key, r.rule)
+	return known.Held == 0 && !deniesWithoutHolds(m, known)
 }
 
 // takeOrKeepDenial takes the tokens of an Exact charge. If the request has doubted a denial, and the owner does not answer again,

@@ -146,11 +146,20 @@ func (e Driver) SetView(now limit.Instant, v gossip.View) {
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
 	e.updateViewLocked(now)
-	e.hasOlderPeer.Store(slices.ContainsFunc(v.Members, func(m gossip.Member) bool { return m.Older && !m.Guest }))
+	if slices.ContainsFunc(v.Members, func(m gossip.Member) bool { return m.Older && !m.Guest }) {
+		e.olderPeerUntil.Store(int64(limit.Never))
+	} else {
+		e.olderPeerUntil.CompareAndSwap(int64(limit.Never), int64(now.Add(restartTime)))
+	}
 }
 
-// HasOlderPeer reports whether an enforcer of the pool has an earlier revision of the protocols, as during an upgrade.
-func (e *Engine) HasOlderPeer() bool { return e.hasOlderPeer.Load() }
+// restartTime is how long an enforcer that has left the pool may take to come back unchanged.
+const restartTime = 5 * limit.Minute
+
+// MayHaveOlderPeer reports whether an enforcer with an earlier revision of the protocols is in the pool, or may be restarting.
+func (e *Engine) MayHaveOlderPeer(now limit.Instant) bool {
+	return int64(now) < e.olderPeerUntil.Load()
+}
 
 // updateViewLocked passes gossip's current view of the pool to the other protocols.
 func (e *core) updateViewLocked(now limit.Instant) {

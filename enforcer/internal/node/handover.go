@@ -30,10 +30,15 @@ type progressLog struct {
 }
 
 func (l *progressLog) note(now limit.Instant) {
-	if now.Sub(l.last) >= progressInterval {
-		l.last = now
-		l.e.opts.Log.Info(l.text, "records", l.e.engine.Records().Len())
+	if now.Sub(l.last) < progressInterval {
+		return
 	}
+	l.last = now
+	if costs, _ := l.e.engine.Driver().WaitingCosts(); costs > 0 {
+		l.e.opts.Log.Info("waiting for open holds, whose settlements decide whether a quota or its credits pay some costs", "costs", costs)
+		return
+	}
+	l.e.opts.Log.Info(l.text, "records", l.e.engine.Records().Len())
 }
 
 // announceLeave tells the other enforcers that this one is going to stop. From now on they own
@@ -104,7 +109,8 @@ func (h *handOver) finish(ctx context.Context) {
 	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
 	if costs, _ := h.e.engine.Driver().WaitingCosts(); costs > 0 {
 		h.e.opts.Log.Warn("open holds still fill a quota or its credits, so some costs stay with the payer of their reservation: "+
-			"raise --drain-time, or spec.drainTime of the pool", "costs", costs)
+			"choose a --drain-time, or spec.drainTime of the pool, above your longest hold", "costs", costs)
+		state.Done = h.e.engine.Driver().Left()
 	}
 	var reason string
 	switch {

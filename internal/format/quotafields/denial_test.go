@@ -59,8 +59,11 @@ func TestTheBodyOfADenial(t *testing.T) {
 			`"type":"server_error","param":null,"code":"service_unavailable"}}`},
 		"only running requests fill it": {openAI, func(a *request.Answer) { a.Verdict.OnlyHeld = true }, 429, `{"error":{"message":"limit chat/tokens is not ` +
 			`used up, but running requests have reserved the rest: retry after 30 seconds","type":"rate_limit_error","param":null,"code":"rate_limit_exceeded"}}`},
-		"blocked with 403": {request.OnDeny{Status: 403, Message: "Unknown.", HideQuota: true}, func(a *request.Answer) { a.Verdict.Quota.Requests = 0 }, 403,
-			`{"title":"Forbidden","status":403,"detail":"Unknown.","outcome":"denied"}`},
+		"blocked with 403": {
+			request.OnDeny{Status: 403, Message: "Unknown.", HideQuota: true},
+			func(a *request.Answer) { a.Verdict.Quota.Requests = 0 }, 403,
+			`{"title":"Forbidden","status":403,"detail":"Unknown.","outcome":"denied"}`,
+		},
 		"a refusal": {
 			request.OnDeny{Status: 402},
 			tooLarge, 413,

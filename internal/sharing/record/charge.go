@@ -264,13 +264,30 @@ type Balance struct {
 // Balance returns how many tokens of a counter are used, reserved and left, by this node's copy of its record. Call Fetch first
 // to bring the copy up to date.
 func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
+	return n.balanceOf(now, limit.Never, key, rule)
+}
+
+// FinalBalance is Balance for the last instant of a period that has ended. It has the settlements that have arrived since. A record
+// is sure to outlast its period only while it has an open hold, so usage may be missing.
+func (n *Node) FinalBalance(end limit.Instant, key limit.Key, rule *Rule) Balance {
+	return n.balanceOf(end-1, end, key, rule)
+}
+
+// balanceOf returns the Balance of the entries that began before a cutoff.
+func (n *Node) balanceOf(now, before limit.Instant, key limit.Key, rule *Rule) Balance {
 	var l, without reading
 	n.inspect(key, func(_ *shard, r *record) {
-		l, without = r.entries.read(now, limit.Never, n.own.Load()), r.entries.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
+		l = r.entries.read(now, before, n.own.Load())
+		if l.open > 0 {
+			without = r.entries.withoutOpenHolds(now).read(now, before, n.own.Load())
+		}
 	})
 	l.convert(rule, now)
-	without.convert(rule, now)
 	all := l.usedInPeriod(now)
-	used := without.usedInPeriod(now)
-	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: rule.Params.DescribeNext(l.state, now)}
+	used := all
+	if l.open > 0 {
+		without.convert(rule, now)
+		used = min(without.usedInPeriod(now), all)
+	}
+	return Balance{Used: used, Held: all - used, Reading: rule.Params.DescribeNext(l.state, now)}
 }

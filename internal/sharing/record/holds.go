@@ -138,9 +138,9 @@ func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
 // Defer charges an estimate for work that goes on after its request, such as a model's background response. name identifies
 // the work, so that any node can settle it later. It returns false if the name is in use.
 //
-// The estimate is an expired hold that stays charged, in a cell whose writer is the name. So other nodes treat it like the
-// hold of a process that has died.
-func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, estimate limit.Amount) bool {
+// The estimate is a hold that stays charged after its deadline, in a cell whose writer is the name. So other nodes treat it like
+// the hold of a process that has died.
+func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, estimate limit.Amount, deadline limit.Instant) bool {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -150,7 +150,7 @@ func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, 
 	}
 	sh.since = max(now, r.entries.coveredUntil(), limit.Instant(n.cellsFrom.Load()), sh.since+1, imported+1)
 	c := entry{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: name, at: now, version: 1}
-	c.details = &details{holds: []hold{{c.version, true, min(estimate, rule.maxEstimate()), now}}}
+	c.details = &details{holds: []hold{{c.version, true, min(estimate, rule.maxEstimate()), deadline}}}
 	return n.merge(now, sh, r, entries{c}, self)
 }
 

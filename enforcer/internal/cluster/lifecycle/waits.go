@@ -91,9 +91,8 @@ func Draining(e engine.Driver, othersServe bool) HandOver {
 // Leaving describes the hand-over from a stopping enforcer after its last call. A cost that waits for its payer counts as
 // progress, so the enforcer stays for it until the drain time is over.
 func Leaving(e engine.Driver, othersServe bool) HandOver {
-	movedAt := e.Records().MovedAt()
 	if costs, at := e.WaitingCosts(); costs > 0 {
-		movedAt = at
+		return HandOver{MovedAt: at, OthersServe: othersServe}
 	}
-	return HandOver{Done: e.Left(), MovedAt: movedAt, OthersServe: othersServe}
+	return HandOver{Done: e.Left(), MovedAt: e.Records().MovedAt(), OthersServe: othersServe}
 }

@@ -145,19 +145,20 @@ type Call struct {
 	PaidByCredits []int
 	HidesPayer    bool
 
-	// Payers says for some Limits of a settlement whether their credits have the cost in the end. See Archive.NotePayers.
-	Payers map[int]bool
+	// Payers says for some Limits of a settlement who has the cost in the end. See Archive.NotePayers.
+	Payers map[int]Payment
 
 	unit     int     // of Cost, see Tokens
 	terms    []Entry // that select the rate, see Entries
 	number   int     // of that rate; 0 without terms
 	client   *client
-	releases *Call   // for Settle: the Reserve
-	timeouts []*Call // that have waited out their deadlines, and may have affected this call; it may be one of them
-	moved    []int   // for Reserve: the Limits whose other payer has got the cost
-	repeats  bool    // for Settle: an earlier one has been answered
-	drained  bool    // a stopping node has ended the wait, and a proxy would ask another one
-	audit    bool    // the call belongs to the final audit
+	releases *Call                 // for Settle: the Reserve
+	timeouts []*Call               // that have waited out their deadlines, and may have affected this call; it may be one of them
+	moved    []int                 // for Reserve: the Limits whose other payer has got the cost
+	paidAt   map[int]time.Duration // for Reserve: when the cost at some Limits has last moved
+	repeats  bool                  // for Settle: an earlier one has been answered
+	drained  bool                  // a stopping node has ended the wait, and a proxy would ask another one
+	audit    bool                  // the call belongs to the final audit
 }
 
 // describe says how a call has ended.

@@ -35,6 +35,12 @@ type Archive interface {
 	NotePayers()
 }
 
+// Payment says who has the cost of a settlement.
+type Payment struct {
+	IsOnCredits bool
+	Since       time.Duration // the time of the reservation, unless the cost has moved
+}
+
 // payer says which part of a limit with credits an account is about.
 type payer uint8
 
@@ -140,13 +146,33 @@ func (a *account) markRacingCosts() {
 	}
 }
 
-// markMovedCosts finds the reservations whose settlement has chosen the other payer.
+// markMovedCosts finds the reservations whose settlement has chosen the other payer, or a later period of the quota.
 func (a *account) markMovedCosts() {
 	for _, c := range a.calls {
-		if onCredits, known := c.Payers[a.position]; known && onCredits != slices.Contains(c.releases.PaidByCredits, a.position) {
-			c.releases.moved = append(c.releases.moved, a.position)
+		p, known := c.Payers[a.position]
+		if !known {
+			continue
+		}
+		reserve := c.releases
+		if p.IsOnCredits != slices.Contains(reserve.PaidByCredits, a.position) {
+			reserve.moved = append(reserve.moved, a.position)
+		}
+		if p.Since > reserve.To+clockError || slices.Contains(reserve.moved, a.position) {
+			if reserve.paidAt == nil {
+				reserve.paidAt = map[int]time.Duration{}
+			}
+			reserve.paidAt[a.position] = max(reserve.paidAt[a.position], p.Since)
 		}
 	}
+}
+
+// chargedIn returns when a call got into its period. That is the time of its reservation, unless its cost has moved.
+func (a *account) chargedIn(c *Call) Interval {
+	decision := c.decision()
+	if at, hasMoved := decision.paidAt[a.position]; hasMoved {
+		return Interval{at, at}
+	}
+	return decision.Interval
 }
 
 // noteUnknownPayers makes the costs optional that count although they were denied, if the answer does not say who has paid them.

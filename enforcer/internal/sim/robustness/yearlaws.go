@@ -42,8 +42,8 @@ func (a *account) suspendsBans(denial *Call) bool {
 	return a.mayBeIn(PauseLimits, recently.widen(0, unsent)) || recently.widen(clockError, clockError).contains(raiseEnds)
 }
 
-// splitByPeriod returns an account for each period of a long limit. A settlement belongs to the period of its reservation. A
-// call at the very end of the month is in both, and need not count in either.
+// splitByPeriod returns an account for each period of a long limit. A settlement belongs to the period of its reservation,
+// or in which its cost has moved. A call at the very end of the month is in both, and need not count in either.
 func (a *account) splitByPeriod() []*account {
 	if !a.renews() || !a.Script.has(MonthEnd) {
 		a.findOptionalTokens()
@@ -62,7 +62,7 @@ func (a *account) splitByPeriod() []*account {
 func (a *account) during(period Interval) *account {
 	part := *a
 	part.calls = slices.DeleteFunc(slices.Clone(a.calls), func(c *Call) bool {
-		return !c.decision().widen(clockError, clockError).overlaps(period)
+		return !a.chargedIn(c).widen(clockError, clockError).overlaps(period)
 	})
 	return &part
 }
@@ -102,7 +102,7 @@ func (a *account) findOptionalTokens() {
 }
 
 func (a *account) isAtMidnight(c *Call) bool {
-	return a.renews() && c.decision().widen(clockError, clockError).contains(a.Script.timeOf(MonthEnd).From)
+	return a.renews() && a.chargedIn(c).widen(clockError, clockError).contains(a.Script.timeOf(MonthEnd).From)
 }
 
 // mayHaveTypo reports whether the tokens of a call may have returned under a short period. The revert only brings back the

@@ -57,7 +57,7 @@ func (c *openCall) keepPayments() {
 		return
 	}
 	for _, p := range update.Payments() {
-		l := c.process.engine.LimitIndex().ByID(p.Payer().Rule.Limit)
+		l := c.process.engine.LimitIndex().ByID(p.Ticket().Rule().Limit)
 		c.process.cluster.payments = append(c.process.cluster.payments, payment{p, c.Call, c.positionOf(l.Quota)})
 	}
 }
@@ -66,9 +66,10 @@ func (c *openCall) keepPayments() {
 func (c *Cluster) NotePayers() {
 	for _, p := range c.payments {
 		if p.call.Payers == nil {
-			p.call.Payers = map[int]bool{}
+			p.call.Payers = map[int]robustness.Payment{}
 		}
-		p.call.Payers[p.position] = p.Payer().Rule.NeverRenews()
+		t := p.Ticket()
+		p.call.Payers[p.position] = robustness.Payment{IsOnCredits: t.Rule().NeverRenews(), Since: t.ReservedAt().Sub(c.epoch).Duration()}
 	}
 }
 
