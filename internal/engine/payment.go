@@ -49,7 +49,7 @@ const (
 	confirm                         // the receipt is written: wait until a second node has all changes
 )
 
-// Payment is the settlement of a ticket whose cost may move to another payer. The engine completes it even if nobody waits.
+// Payment is the settlement of a ticket whose cost may move to another payer. The engine completes it even if no caller waits.
 type Payment struct {
 	ticket record.Ticket // that has the cost now
 	cost   limit.Amount
@@ -292,7 +292,7 @@ func (p *Payment) awaitsChanges() bool {
 type claimOutcome uint8
 
 const (
-	claimUnanswered claimOutcome = iota // nobody knows, or the limit spends nothing now
+	claimUnanswered claimOutcome = iota // the owner is silent, or the limit spends nothing now
 	claimPending                        // the waiter is woken when the owner has answered
 	claimGranted
 	claimDenied

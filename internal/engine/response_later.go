@@ -157,7 +157,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	return true
 }
 
-// deferredTicket returns the ticket for the estimate of a background response, whoever has paid it. It returns nil if this node
+// deferredTicket returns the ticket for the estimate of a background response, at the quota or the credits. It returns nil if this node
 // lacks the estimate.
 func (e *core) deferredTicket(h *ResponseHold, id string) *record.Ticket {
 	for i, key := range h.Keys() {

@@ -107,7 +107,7 @@ type account struct {
 
 	quotas []*account // of the periods, in the account of credits
 
-	movedAway []*Call // whose hold was in this account, and whose cost the other payer has got
+	movedAway []*Call // these calls had their holds in this account, but the other payer has their costs
 
 	// These are for scripts with milestones.
 	optional map[*Call]int // admitted tokens that the pool need not count
