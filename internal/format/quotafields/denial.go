@@ -181,7 +181,7 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 	case v.Unavailable:
 		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
 	case v.OnlyHeld:
-		return appendWait(append(b, " is not used up, but running requests have reserved the rest: retry after "...), WaitSeconds(v))
+		return appendWait(append(b, " is fully reserved by running requests: retry after "...), WaitSeconds(v))
 	case v.Shortfall != 0:
 		return appendShortfall(b, v)
 	case v.ExcessiveCost > 0 && show.shows(v.Quota):

@@ -57,8 +57,8 @@ func TestTheBodyOfADenial(t *testing.T) {
 		"Anthropic": {anthropic, nil, 429, `{"type":"error","error":{"type":"rate_limit_error","message":"limit chat/tokens ` + noRoom + `"}}`},
 		"unchecked": {openAI, unavailable, 503, `{"error":{"message":"limit chat/tokens cannot be checked now: retry after 1 second",` +
 			`"type":"server_error","param":null,"code":"service_unavailable"}}`},
-		"only running requests fill it": {openAI, func(a *request.Answer) { a.Verdict.OnlyHeld = true }, 429, `{"error":{"message":"limit chat/tokens is not ` +
-			`used up, but running requests have reserved the rest: retry after 30 seconds","type":"rate_limit_error","param":null,"code":"rate_limit_exceeded"}}`},
+		"only running requests fill it": {openAI, func(a *request.Answer) { a.Verdict.OnlyHeld = true }, 429, `{"error":{"message":"limit chat/tokens is fully ` +
+			`reserved by running requests: retry after 30 seconds","type":"rate_limit_error","param":null,"code":"rate_limit_exceeded"}}`},
 		"blocked with 403": {
 			request.OnDeny{Status: 403, Message: "Unknown.", HideQuota: true},
 			func(a *request.Answer) { a.Verdict.Quota.Requests = 0 }, 403,
