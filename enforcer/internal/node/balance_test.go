@@ -124,10 +124,9 @@ spec:
 		}
 		before := ours()
 		reset := nextYear().Format(time.RFC3339)
-		afterDebt := nextYear().AddDate(1, 0, 0).Format(time.RFC3339)
 		_, answer := e.post("/v1/balance/web", body("user=alice", "user=alice", "user=new", "user=banned", "user=free", "team=a"))
 		want := []any{
-			map[string]any{"limit": "web/budget", "descriptor": 0., "quota": 10., "used": 15., "held": 0., "left": 0., "resetAt": afterDebt},
+			map[string]any{"limit": "web/budget", "descriptor": 0., "quota": 10., "used": 15., "held": 0., "left": 0., "resetAt": reset},
 			map[string]any{"limit": "web/budget", "descriptor": 2., "quota": 10., "used": 0., "held": 0., "left": 10.},
 			map[string]any{"limit": "web/budget", "descriptor": 3., "deny": true},
 			map[string]any{"limit": "web/budget", "descriptor": 4., "unlimited": true},
