@@ -56,7 +56,11 @@ func (e *core) estimate(s *scratch, m *match.Charge, req *request.Request) limit
 	case usage == nil && hasQueue(s, m):
 		return e.estimateInQueue(m, req, s.stage)
 	case usage == nil:
-		return max(e.costs.Or(m.Limit, e.costs.Of(m.MatchedLimit())), s.statedCost(m, req))
+		average := e.costs.Or(m.Limit, e.costs.Of(m.MatchedLimit()))
+		if m.PaysFor != nil && m.PaysFor.Burst > 0 { // a small client must not reserve the credits that a large one spends
+			average = min(average, m.PaysFor.Burst)
+		}
+		return max(average, s.statedCost(m, req))
 	}
 	estimate := max(1, min(s.formulaOf(m).Expected(req, usage), m.Quota.Burst))
 	if s.stage != nil && s.stage.Unbounded && hasQueue(s, m) {
