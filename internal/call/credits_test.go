@@ -189,6 +189,39 @@ func TestACostDoesNotTakeTheRoomOfAnOpenHold(t *testing.T) {
 	})
 }
 
+func TestAStoppingNodeWaitsOnlyAMinuteForALongHold(t *testing.T) {
+	for name, c := range map[string]struct{ cost, quota, spent limit.Amount }{
+		"the job is cheap":       {10, 110, 0},
+		"the job needs its room": {950, 100, 950},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, prepaid(5000), func(p *simulatedPool) {
+				job := p.reserveJob(0, 1000)
+				p.runTogether(p.settling(2, p.reserveJob(1, 500), 100))
+				for node := range p.nodes {
+					p.announceTo(node, 2)
+				}
+				p.Run(70 * limit.Second)
+				if costs, _ := p.nodes[2].Driver().WaitingCosts(); costs != 0 {
+					p.t.Errorf("%d costs still wait", costs)
+				}
+				p.crashLast()
+				p.runTogether(p.settling(0, job, c.cost))
+				p.expectUsed(c.quota, c.spent)
+			})
+		})
+	}
+}
+
+func TestCreditsReserveNoAverageAboveTheClientsQuota(t *testing.T) {
+	p := newCustomerPool(t, 1, modelBudget(5000))
+	p.end(p.openStage(0, engine.Stage{Expected: &request.Usage{Output: 1000}}), used(1000))
+	p.Run(limit.Second)
+	p.expectAverage(3000)
+	p.reserveJob(0, 10)
+	p.expectUsedOrHeld(1000, 1000)
+}
+
 func TestAnExpiredHoldKeepsNoRoom(t *testing.T) {
 	p := newCustomerPool(t, 1, prepaid(5000))
 	late := p.reserveJob(0, 600)

@@ -26,12 +26,16 @@ import (
 // see payment_moves.go.
 //
 // No tokens can be taken from a period that has ended. A cost on the credits then moves to the quota of the new period. A cost on the
-// quota stays in its own period, unless the record shows that it does not fit there.
+// quota stays in its own period, unless the record shows that it does not fit there. The same look at the record precedes the settlement
+// of a long hold, because a stopping node may have given its room to a waiting cost.
 
 const (
 	// paymentPatience is how long a settlement waits for other nodes to choose its payer. It must leave time to confirm the receipt
 	// within the timeout of a settlement. Smaller: the estimate chooses the payer during a hand-over.
 	paymentPatience = limit.Second
+
+	// longHold is the age from which a hold may lose its room. Smaller: more settlements fetch the record. Larger: longer stops.
+	longHold = limit.Minute
 
 	// turnTimeout is the timeout of the hold that selects one of several settlements of a ticket.
 	turnTimeout = 2 * paymentPatience
@@ -56,10 +60,11 @@ type Payment struct {
 	isOnly bool // no other settlement of the ticket exists
 	began  limit.Instant
 
-	step    paymentStep
-	lookup  *record.Query   // nil until it begins
-	serial  uint64          // among the payments of this node
-	changes []*record.Query // its receipts and reversals
+	step       paymentStep
+	asksRecord bool            // no owner can say whether the cost fits the quota
+	lookup     *record.Query   // nil until it begins
+	serial     uint64          // among the payments of this node
+	changes    []*record.Query // its receipts and reversals
 
 	wakeUp
 	caller record.Waiter // may be nil
@@ -106,24 +111,17 @@ func (e *core) mayMove(now limit.Instant, t *record.Ticket, cost limit.Amount) b
 	case t.Rule().NeverRenews():
 		return cost <= e.unused(now, t.Alternative.Payer)
 	}
-	return e.excessOf(now, t, cost) > 0
+	return e.excessOf(now, t, cost) > 0 || now.Sub(t.ReservedAt()) >= longHold
 }
 
 // periodEndOf returns the end of the period in which the ticket of a quota was reserved.
 func periodEndOf(t *record.Ticket) limit.Instant { return t.Rule().Params.WindowEnd(t.ReservedAt()) }
 
-func hasPeriodEnded(now limit.Instant, t *record.Ticket) bool {
-	return !t.Rule().NeverRenews() && now >= periodEndOf(t)
-}
-
-// fitsEndedPeriod reports whether a payment is of a quota's period that has ended, and whose usage leaves room for its cost.
-func (e *core) fitsEndedPeriod(now limit.Instant, p *Payment) bool {
+// fitsByRecord reports whether the usage of a quota leaves room for the cost of a payment, in the period of its reservation.
+func (e *core) fitsByRecord(now limit.Instant, p *Payment) bool {
 	t := &p.ticket
-	if !hasPeriodEnded(now, t) {
-		return false
-	}
-	end := periodEndOf(t)
-	used := e.records.FinalBalance(end, t.Key, t.Rule()).Used
+	end := min(periodEndOf(t), now+1)
+	used := e.records.BalanceBefore(end, t.Key, t.Rule()).Used
 	if t.Deadline() < end && e.records.StillCounts(end, t) {
 		used -= t.Estimate()
 	}
@@ -177,13 +175,10 @@ func (e *core) writeReceipt(now limit.Instant, p *Payment) {
 }
 
 func (e *core) claimExcess(now limit.Instant, p *Payment) (waits bool) {
-	if hasPeriodEnded(now, &p.ticket) {
-		p.step = lookUp
-		return false
-	}
 	excess := e.excessOf(now, &p.ticket, p.cost)
-	if excess <= 0 { // entries have arrived meanwhile, and show that the estimate still counts
-		e.writeReceipt(now, p)
+	if excess <= 0 || now >= periodEndOf(&p.ticket) {
+		p.asksRecord = true
+		p.step = lookUp
 		return false
 	}
 	claimed, outcome := e.claim(now, p.ticket.Payer(), excess, p)
@@ -200,7 +195,7 @@ func (e *core) claimExcess(now limit.Instant, p *Payment) (waits bool) {
 }
 
 func (e *core) lookUp(now limit.Instant, p *Payment) (waits bool) {
-	if p.isOnly && !hasPeriodEnded(now, &p.ticket) {
+	if p.isOnly && !p.asksRecord {
 		e.beginMoveLocked(now, p)
 		return false
 	}
@@ -210,7 +205,7 @@ func (e *core) lookUp(now limit.Instant, p *Payment) (waits bool) {
 	switch result := p.lookup.Result(); {
 	case result == record.Waiting:
 		return true
-	case result != record.Done, !e.records.AwaitsCost(now, &p.ticket), !e.mayMove(now, &p.ticket, p.cost), e.fitsEndedPeriod(now, p):
+	case result != record.Done, !e.records.AwaitsCost(now, &p.ticket), !e.mayMove(now, &p.ticket, p.cost), p.asksRecord && e.fitsByRecord(now, p):
 		e.writeReceipt(now, p)
 	default:
 		p.step = openTurn

@@ -11,6 +11,9 @@ import (
 
 // Estimates are usually far above the real costs, so open holds may fill a quota that will turn out to have room. Taking that room at
 // once could overdraw the quota. So a settled cost waits here, until it fits or real usage has filled the payer that it waits for.
+//
+// A stopping node cannot hand its waiting costs over, and a hold may last for hours. So there a cost that has waited for longHold takes
+// the room of the quota's holds. Their settlements look at the record, and go to the credits if they no longer fit.
 
 const (
 	// The time between two attempts for one payer grows from movePause to maxMovePause while no cost joins its queue, so that an
@@ -32,7 +35,8 @@ type payments struct {
 	byPayer map[limit.Key]*moveQueue
 	moves   int // in all queues
 
-	pendingAt limit.Instant // the last time at which there was any work
+	isStopping bool
+	pendingAt  limit.Instant // the last time at which there was any work
 }
 
 // moveQueue has the settled costs that wait for room at one payer, oldest first.
@@ -93,7 +97,8 @@ func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
 	q.due = now.Add(min(max(now.Sub(q.grewAt)/4, movePause), maxMovePause))
 	q.isAsked = false
 	unused := limit.Amount(0)
-	if _, rule := e.currentRule(q.payer); rule != nil {
+	_, rule := e.currentRule(q.payer)
+	if rule != nil {
 		unused = e.refreshUnused(now, record.Payer{Key: q.payer.Key, Rule: rule})
 	}
 	e.payments.moves -= len(q.costs)
@@ -102,11 +107,16 @@ func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
 	for len(q.costs) > 0 {
 		p := q.costs[0]
 		claimed, outcome := e.claim(now, q.payer, p.cost, q)
+		if outcome == claimDenied && e.payments.isStopping && p.isOnCredits() && now.Sub(p.began) >= longHold && p.cost <= unused {
+			claimed, outcome = &record.Hold{Deadline: now.Add(paymentPatience)}, claimGranted
+			e.records.Reserve(now, q.payer.Key, rule, p.cost, claimed)
+		}
 		if outcome != claimGranted {
 			q.isAsked = outcome == claimPending
 			break
 		}
 		e.move(now, p, claimed.Ticket)
+		unused -= p.cost
 		q.costs = q.costs[1:]
 		if p.isOnCredits() {
 			onCredits = append(onCredits, p)

@@ -146,6 +146,7 @@ func (e Driver) SetView(now limit.Instant, v gossip.View) {
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
 	e.updateViewLocked(now)
+	e.payments.isStopping = v.Leaving
 	if slices.ContainsFunc(v.Members, func(m gossip.Member) bool { return m.Older && !m.Guest }) {
 		e.olderPeerUntil.Store(int64(limit.Never))
 	} else {

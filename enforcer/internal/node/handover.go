@@ -109,7 +109,7 @@ func (h *handOver) finish(ctx context.Context) {
 	state := h.await(ctx, lifecycle.Leaving, func() bool { return false })
 	if costs, _ := h.e.engine.Driver().WaitingCosts(); costs > 0 {
 		h.e.opts.Log.Warn("open holds still fill a quota or its credits, so some costs stay with the payer of their reservation: "+
-			"choose a --drain-time, or spec.drainTime of the pool, above your longest hold", "costs", costs)
+			"choose a --drain-time, or spec.drainTime of the pool, of over a minute", "costs", costs)
 		state.Done = h.e.engine.Driver().Left()
 	}
 	var reason string

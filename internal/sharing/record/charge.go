@@ -267,9 +267,9 @@ func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	return n.balanceOf(now, limit.Never, key, rule)
 }
 
-// FinalBalance is Balance for the last instant of a period that has ended. It has the settlements that have arrived since. A record
-// is sure to outlast its period only while it has an open hold, so usage may be missing.
-func (n *Node) FinalBalance(end limit.Instant, key limit.Key, rule *Rule) Balance {
+// BalanceBefore is Balance for the last instant before end, with the settlements that have arrived since. A record is sure to outlast
+// its period only while it has an open hold, so the usage of an earlier period may be missing.
+func (n *Node) BalanceBefore(end limit.Instant, key limit.Key, rule *Rule) Balance {
 	return n.balanceOf(end-1, end, key, rule)
 }
 
