@@ -165,6 +165,9 @@ func (b exactBackend) orCredits(now limit.Instant, s *scratch, x *exactCharge, t
 		if credits.incurred() {
 			return credits.lacksRoom() && !b.creditsTakeDebt(now, s, &quota)
 		}
+		if credits.exempt && credits.Unavailable { // it may not ask the owner, so a look has the last word
+			return b.creditsLeft(now, s, &quota) < s.neededTokens(&quota)
+		}
 		return credits.lacksRoom() && credits.Reading.RetryAfter > mayReturnWithin
 	})
 	if pays {
