@@ -230,14 +230,6 @@ func (a *account) checkCredits() string {
 // moveTime is how long the cost of a settlement may wait for the open holds of the clients here.
 const moveTime = 3 * time.Second
 
-// longestMove returns how long after its settlement a cost may reach this account, and so meet a raise.
-func (a *account) longestMove() time.Duration {
-	if a.Credits && a.settlesCosts() {
-		return moveTime
-	}
-	return 0
-}
-
 // mayInterruptMove reports whether the end of the month or a failure may have kept the cost of a settlement from its quota.
 func (a *account) mayInterruptMove(c *Call) bool {
 	moving := Interval{c.releases.From - clockError, c.To + moveTime}

@@ -37,10 +37,13 @@ func (a *account) checkQuota() string {
 	got := 0.0
 	all := a.admissions(isLoad)
 	admitted := newTally(all)
+	lastMove := time.Duration(0) // a cost may get here later than its call, and so meet a raise or a failure
 	for i, c := range all {
 		got += c.tokens
-		bound := a.sizeSince(0, c.widen(0, a.longestMove()), admitted) + tolerance
-		bound += a.total(Interval{0, c.To}, func(e *Event) float64 { return excesses[e] })
+		lastMove = max(lastMove, c.paidAt)
+		until := max(c.To, lastMove)
+		bound := a.sizeSince(0, Interval{c.From, until}, admitted) + tolerance
+		bound += a.total(Interval{0, until}, func(e *Event) float64 { return excesses[e] })
 		for _, last := range all[max(0, i+1-extra) : i+1] {
 			bound += last.tokens
 		}

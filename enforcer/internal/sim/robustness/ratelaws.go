@@ -21,13 +21,15 @@ const gossipError = .02
 type admission struct {
 	Interval
 	tokens float64
+	paidAt time.Duration // 0 unless the cost has come from another payer
 }
 
 // admissions returns the admitted calls for which keep is nil or returns true, in the order of their ends.
 func (a *account) admissions(keep func(*Call) bool) (all []admission) {
 	for _, c := range a.calls {
 		if tokens := a.tokens(c); tokens > 0 && (keep == nil || keep(c.decision())) {
-			all = append(all, admission{a.decidedIn(c.decision()).widen(clockError, clockError), float64(tokens)})
+			d := c.decision()
+			all = append(all, admission{a.decidedIn(d).widen(clockError, clockError), float64(tokens), d.paidAt[a.position]})
 		}
 	}
 	slices.SortStableFunc(all, func(x, y admission) int { return cmp.Compare(x.To, y.To) })
