@@ -3,6 +3,8 @@ package robustness
 import (
 	"slices"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/sharing/lease"
 )
 
 // This file has the law that the pool decides every call. Change it together with docs/guarantees.md.
@@ -165,5 +167,7 @@ func (h *History) mayMissSecondOwner(c *Call) bool {
 
 // followsLostFrames reports whether the network may have lost both a question to the owner and its repetition.
 func (c *Call) followsLostFrames() bool {
-	return slices.ContainsFunc(c.timeouts, func(timeout *Call) bool { return timeout.LostFrames >= 2 })
+	lostBoth := func(timeout *Call) bool { return timeout.LostFrames >= 2 }
+	hasNodeGivenUp := c.length() == lease.Patience.Duration()
+	return hasNodeGivenUp && lostBoth(c) || slices.ContainsFunc(c.timeouts, lostBoth)
 }

@@ -58,6 +58,8 @@ func (a *account) unseen(e *Event) float64 {
 	switch {
 	case e.losesBoth() && (!e.stopsAll() || guestsRemain), e.Gap > 0 && !a.isExact():
 		return a.tolerates(keepersWereAway, a.sum(e.effect(), nil))
+	case a.isExact() && e.Kind == Pause:
+		return a.tolerates(enforcerPaused, a.sum(e.start().widen(unreplicated, 0), func(c *Call) bool { return e.affects(c.Node) }))
 	case a.isExact():
 		return 0
 	case e.Kind == Link:
