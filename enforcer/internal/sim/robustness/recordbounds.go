@@ -20,10 +20,17 @@ func (h *History) losesRecords(e *Event) bool {
 
 // unrecorded returns the tokens that an event removes from the records for good.
 func (a *account) unrecorded(e *Event) float64 {
-	if lost, loses := a.unrecordedTime(e); loses {
-		return a.sum(lost, nil)
+	lost, loses := a.unrecordedTime(e)
+	if !loses {
+		return 0
 	}
-	return 0
+	tokens := a.sum(lost, nil)
+	for _, c := range a.movedAway { // the reversal of a cost may outlive its charge
+		if lost.contains(c.To) {
+			tokens += float64(a.tokens(c))
+		}
+	}
+	return tokens
 }
 
 // unrecordedTime returns when the calls with these tokens ended.
