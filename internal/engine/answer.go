@@ -17,7 +17,8 @@ func (s *decision) answer(now limit.Instant, admitted bool, ans *request.Answer)
 	applied := s.applied(ans)
 	for i := range applied {
 		r := &s.results[s.results[i].first]
-		v, m := &applied[i], &s.matched[i]
+		v := &applied[i]
+		m := &s.matched[i]
 		setVerdict(now, v, m, &r.reading, r.admits)
 		v.Unavailable = r.unavailable
 		v.OnlyHeld = r.onlyHeld

@@ -108,8 +108,9 @@ func (e *core) moveCostsLocked(now limit.Instant, q *moveQueue) {
 		p := q.costs[0]
 		claimed, outcome := e.claim(now, q.payer, p.cost, q)
 		if outcome == claimDenied && e.payments.isStopping && p.isOnCredits() && now.Sub(p.began) >= longHold && p.cost <= unused {
-			claimed, outcome = &record.Hold{Deadline: now.Add(paymentPatience)}, claimGranted
+			claimed = &record.Hold{Deadline: now.Add(paymentPatience)}
 			e.records.Reserve(now, q.payer.Key, rule, p.cost, claimed)
+			outcome = claimGranted
 		}
 		if outcome != claimGranted {
 			q.isAsked = outcome == claimPending

@@ -203,7 +203,9 @@ func TestTheListsShowTheLongestQuotaSecond(t *testing.T) {
 		v.Quota.Per = per
 		return v
 	}
-	rate, day, month := verdictOf("rate", 5, nil), long("day", limit.Day, nil), long("month", 30*limit.Day, nil)
+	rate := verdictOf("rate", 5, nil)
+	day := long("day", limit.Day, nil)
+	month := long("month", 30*limit.Day, nil)
 	const ofRate, ofMonth = `"chat/rate";a=5;w=50;r=5;t=50`, `"chat/month";a=90;w=50;r=90;t=50`
 	var writer quotafields.Writer
 	for name, tc := range map[string]struct {
