@@ -93,6 +93,13 @@ func (n *Node) grantAllowance(now limit.Instant, sh *shard, from int32, key limi
 // reportsNothing reports whether the owner can answer the Ask without a balance.
 func (a *Ask) reportsNothing() bool { return a.Granted+a.Refunded+a.Owed == 0 }
 
+// forLease returns the same Ask without its AllowanceRequest. A recall ends that request, so the sender would ignore its grant.
+func (a *Ask) forLease() *Ask {
+	lease := *a
+	lease.allowance = record.AllowanceRequest{}
+	return &lease
+}
+
 // grantWithAllowance returns the answer to an Ask that needs only an allowance.
 func grantWithAllowance(now limit.Instant, p *decide.Params, a *Ask, o record.AllowanceGrant) Grant {
 	reading := p.Describe(p.Debit(decide.State{}, now, o.Used), now)

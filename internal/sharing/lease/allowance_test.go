@@ -290,6 +290,36 @@ func TestAGrantIsNotRecalledBeforeItIsSent(t *testing.T) {
 	}
 }
 
+// At some levels, the owner can grant an allowance only after it has recalled the previous one.
+func TestARequestThatCausesARecallGetsItsToken(t *testing.T) {
+	const enoughForAllowances = 2 * 64 * 3
+	p := newGrantor(t)
+	p.spend(p.owner, largeQuota-p.used-enoughForAllowances-10)
+	for range 20 {
+		for range 10 {
+			p.spendAtOnce(p.owner, largeQuota+1) // this demand makes the owner recall at the next Ask
+		}
+		p.spend(p.third, 1)
+		p.world.Run(sec) // a busy node would ask for a lease
+	}
+}
+
+func TestAQuotaThatIsLoweredDuringAnAskDeniesNoRequestWithinIt(t *testing.T) {
+	p := newGrantor(t)
+	p.spend(p.owner, 60)
+	r := p.third.request(p.key, 1)
+	p.world.Run(ms / 4) // the Ask is on its way
+	p.rule = p.rule.With(100, 1)
+	p.params = p.rule.Params
+	r.charge.Rule = p.rule
+	p.world.Run(moment)
+	if got := r.charge.Outcome; got != lease.Admitted {
+		t.Fatalf("outcome %v, want Admitted", got)
+	}
+	p.spend(p.third, 100-p.used-1)
+	p.expectOutcome(p.third, 1, lease.Denied)
+}
+
 func TestAMissingHolderWithholdsLittleOfALowerQuota(t *testing.T) {
 	p := newGrantor(t)
 	p.spend(p.third, 1)

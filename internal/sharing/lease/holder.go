@@ -46,11 +46,12 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		}
 		return Admitted
 	case h.lease.held() > 0 && h.aboveOwnBurst() > 0 && h.leftInAll() < max(1, cost):
-		if hasWaited || cost > h.params.Burst() {
+		if hasWaited && h.waiters.doubtBurst || cost > h.params.Burst() {
 			return Denied
 		}
 		// The client's burst has shrunk, so too little seems to be left. But the owner may have applied the lower burst in its
-		// last Grant already, and then more is left. Ask it.
+		// last Grant already, and then more is left. Ask it, also if the request has waited under the higher burst.
+		h.waiters.doubtBurst = true
 		return Pending
 	case h.lease.held() >= max(1, cost):
 		h.lease.settled += uint64(cost)
@@ -79,6 +80,7 @@ func (h *holder) countRequest(now limit.Instant, cost limit.Amount) (hasWaited b
 	// For a bucket, a request that has waited is counted a second time when it tries again. That raises this node's demand, so
 	// that it gets a share of the refill when tokens are scarce.
 	hasWaited = h.waiters.retries > 0
+	h.waiters.doubtBurst = h.waiters.doubtBurst && hasWaited
 	counted := hasWaited && h.params.Algorithm() != decide.Bucket
 	h.waiters.retries -= min(1, h.waiters.retries)
 	if !counted && !h.params.ChargesAlways() { // such a limit leases no tokens ahead

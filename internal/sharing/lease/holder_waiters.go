@@ -35,6 +35,8 @@ type waiters struct {
 	retries   uint16 // requests that have waited, and will come again
 	forgone   uint8  // requests that another limit has denied meanwhile, see Node.Forgo
 	needLease bool   // an allowance would not serve all of them
+
+	doubtBurst bool // one of them waits because its burst is below that of the last Ask
 }
 
 func (ws *waiters) empty() bool { return len(ws.list) == 0 }

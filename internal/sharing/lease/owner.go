@@ -221,7 +221,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		needsRecall := allowance.Tokens == 0 && l.allowances > 0 && l.runsShort(now, a)
 		if needsRecall && n.recallAllowances(now, l) {
 			if a.Want > 0 {
-				n.takeover.keep(from, id, a)
+				n.takeover.keep(from, id, a.forLease())
 			}
 			a = a.onlyReport()
 			ok = false
