@@ -63,6 +63,12 @@ func TestParse(t *testing.T) {
 				o.GossipKeyFile = "k"
 			}),
 		},
+		"public networks": {
+			env: map[string]string{"SLUICE_ALLOWED_PUBLIC_NETWORKS": "203.0.113.0/24"},
+			want: defaults(func(o *enforcer.Options) {
+				o.AllowedPublicNetworks = []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")}
+			}),
+		},
 		"a wrong environment": {
 			env:     map[string]string{"SLUICE_MAX_KEYS": "many"},
 			wantErr: "environment variable SLUICE_MAX_KEYS: invalid argument \"many\"",

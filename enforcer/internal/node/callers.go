@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"os"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/token"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
@@ -24,6 +26,16 @@ func (o *Options) validateCallers(wrong func(format string, args ...any)) {
 	case b.HasAccounts() && o.PoolNamespace+o.Kubeconfig == "":
 		wrong("--callers names a ServiceAccount, which needs an API server: add --kubeconfig")
 	}
+	if len(o.AllowedPublicNetworks) > 0 && !o.refusesPublicCallers() {
+		wrong("--allowed-public-networks has an effect only with RateLimitPolicies and --protection Baseline: remove it")
+	}
+}
+
+// refusesPublicCallers reports whether a caller with a public address needs a certificate or a listed network. Pods are
+// exempt by default, because a cluster may give its proxies public addresses, and only a Service publishes the ports.
+func (o *Options) refusesPublicCallers() bool {
+	inKubernetes := o.PoolNamespace != "" || os.Getenv("KUBERNETES_SERVICE_HOST") != ""
+	return o.Protection == v1alpha1.ProtectionBaseline && !o.Ratelimit.on() && (!inKubernetes || len(o.AllowedPublicNetworks) > 0)
 }
 
 // newCallers returns the guard of the ports http and rls.
@@ -34,6 +46,7 @@ func (e *Enforcer) newCallers() (*caller.Guard, error) {
 	}
 	o := caller.Options{
 		Protection: e.opts.Protection, Certificates: len(e.opts.TLSClientCAFiles) > 0,
+		RefusesPublic: e.opts.refusesPublicCallers(), PublicNetworks: e.opts.AllowedPublicNetworks,
 		Engine: e.engine, Now: e.clock.Now, Metrics: metrics, Log: e.opts.Log, Warn: e.observer.Unauthorized,
 	}
 	if o.Bindings, err = caller.ParseBindings(e.opts.Callers); err != nil {

@@ -126,6 +126,10 @@ type Options struct {
 	// by commas, and * stands for all. Calls from this process need no credentials.
 	Callers []string
 
+	// AllowedPublicNetworks may call the ports http and rls. Outside Kubernetes, protection Baseline refuses all other
+	// callers with a public address, unless they have a client certificate. With a list, it does so in Kubernetes too.
+	AllowedPublicNetworks []netip.Prefix
+
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* and X-Original-* headers
 	// are trusted. The default is loopback, link-local and private networks, and any proxy that sends hops or appends the path.
 	TrustedProxies []netip.Prefix

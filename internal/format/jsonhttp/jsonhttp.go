@@ -47,11 +47,17 @@ func begin(w http.ResponseWriter, code int, mediaType string) {
 
 // Problem writes an error as a problem.
 func Problem(w http.ResponseWriter, code int, detail string) {
-	Write(w, code, ProblemType, struct {
+	WriteText(w, code, ProblemType, ProblemBody(code, detail))
+}
+
+// ProblemBody returns the JSON of a problem.
+func ProblemBody(code int, detail string) []byte {
+	body, _ := json.Marshal(struct { // texts and numbers never fail
 		Title  string `json:"title"`
 		Status int    `json:"status"`
 		Detail string `json:"detail"`
 	}{http.StatusText(code), code, detail})
+	return body
 }
 
 // Refuse writes a problem for a caller without the right to its call. HTTP requires a challenge with 401.

@@ -47,14 +47,21 @@ func (f *Frontend) HTTP(r *http.Request) Caller {
 		return Caller{}
 	}
 	c := Caller{frontend: f, ctx: r.Context(), remote: r.RemoteAddr}
-	if f.guard.Certificates {
-		local, _ := c.ctx.Value(http.LocalAddrContextKey).(net.Addr)
-		if c.useCertificate(local) {
-			return c
-		}
+	switch g := f.guard; {
+	case g.isStrangerHTTP(c.ctx, c.remote):
+		c.refusal = errPublic
+	case !g.checks:
+		return Caller{}
+	case !g.Certificates || !c.useCertificate(localAddress(c.ctx)):
+		c.useToken(tokens)
 	}
-	c.useToken(tokens)
 	return c
+}
+
+// localAddress returns the address at which an HTTP call has arrived.
+func localAddress(ctx context.Context) net.Addr {
+	local, _ := ctx.Value(http.LocalAddrContextKey).(net.Addr)
+	return local
 }
 
 // GRPC identifies the caller of a gRPC call.
@@ -63,7 +70,13 @@ func (f *Frontend) GRPC(ctx context.Context) Caller {
 		return Caller{}
 	}
 	c := Caller{frontend: f, ctx: ctx}
-	if f.guard.Certificates {
+	switch g := f.guard; {
+	case g.isStrangerGRPC(ctx):
+		c.refusal = errPublic
+		return c
+	case !g.checks:
+		return Caller{}
+	case g.Certificates:
 		if p, ok := peer.FromContext(ctx); ok && c.useCertificate(p.LocalAddr) {
 			return c
 		}
@@ -111,7 +124,7 @@ func (c *Caller) uses(namespace string) bool {
 
 // Identified returns a *Refusal if the caller may make no call at all.
 func (c *Caller) Identified() error {
-	if c.refusal == nil || !c.frontend.guard.refuses {
+	if c.refusal == nil || !c.frontend.guard.enforces(c.refusal.reason) {
 		return nil
 	}
 	return c.refuse(c.refusal, "")
@@ -194,11 +207,11 @@ func (c *Caller) Hold(handle string) error {
 	return nil
 }
 
-// refuse records an unauthorized call. It returns nil with protection Baseline.
+// refuse records an unauthorized call. It returns nil if the level of protection allows the call anyway.
 func (c *Caller) refuse(r *Refusal, domain string) error {
 	g := c.frontend.guard
 	c.frontend.counts[r.reason].Inc()
-	if !g.refuses {
+	if !g.enforces(r.reason) {
 		if g.Log.Enabled(c.ctx, slog.LevelDebug) {
 			g.Log.Debug("protection Restricted would refuse a call", "caller", c.describe(domain), "reason", r.Error())
 		}
@@ -206,7 +219,11 @@ func (c *Caller) refuse(r *Refusal, domain string) error {
 	}
 	copied := *c // keeps allowed callers off the heap
 	g.Warn(reasons[r.reason], c.address(), func() string {
-		return fmt.Sprintf("%s is refused, so its requests fail or are not limited: %s", copied.describe(domain), r)
+		effect := "fail or are not limited"
+		if r.DeniesRequest() {
+			effect = "are denied"
+		}
+		return fmt.Sprintf("%s is refused, so its requests %s: %s", copied.describe(domain), effect, r)
 	})
 	return r
 }

@@ -1,6 +1,6 @@
 // Package caller identifies the callers of all front ends, and keeps each to the domains and the holds of its namespaces. The port
 // http carries httpcheck, and the port rls all gRPC services: rls, extproc and limitsgrpc.
-// With protection Restricted it refuses all other calls. With Baseline it only counts them.
+// With protection Restricted it refuses all other calls. With Baseline it only counts them, but may refuse public addresses.
 package caller
 
 import (
@@ -32,6 +32,10 @@ type Options struct {
 	// Certificates says whether clients have certificates, see Guard.Verified.
 	Certificates bool
 
+	// RefusesPublic refuses callers with a public address, unless it is in PublicNetworks or they have a verified certificate.
+	RefusesPublic  bool
+	PublicNetworks []netip.Prefix
+
 	Engine  *engine.Engine
 	Now     func() limit.Instant
 	Metrics *Metrics
@@ -50,7 +54,8 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "sluice_requests_unauthorized_total",
 			Help: "Calls without the right to their domain or hold, by front end, action and reason. The action is refused with protection Restricted, and allowed with Baseline. " +
-				"The reason is no_credentials, invalid_token, unverified_token (the API server is needed, and did not answer) or forbidden.",
+				"The reason is no_credentials, invalid_token, unverified_token (the API server is needed, and did not answer), forbidden, " +
+				"or public_address, which Baseline refuses outside Kubernetes.",
 		}, []string{"frontend", "action", "reason"}),
 		reviews: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "sluice_token_reviews_total",
@@ -69,7 +74,7 @@ func (m *Metrics) Reviewed(result string) { m.reviews.WithLabelValues(result).In
 // Guard is the part that all front ends share. It is safe for concurrent use. Create one with New.
 type Guard struct {
 	Options
-	checks, refuses bool
+	checks, refuses bool // credentials
 	owners          atomic.Pointer[owners]
 }
 
@@ -81,6 +86,9 @@ func New(o Options) *Guard {
 	g.owners.Store(&owners{})
 	return g
 }
+
+// enforces reports whether calls are refused for a reason, and not only counted.
+func (g *Guard) enforces(r reason) bool { return g.refuses || r == publicAddress }
 
 // Verified records the client certificate of a connection, which has this local address at a gate. So
 // its names are looked up once for all calls.
@@ -119,14 +127,14 @@ type Frontend struct {
 // Frontend returns the checks of a front end. Metrics have its name as a label.
 func (g *Guard) Frontend(name string) *Frontend {
 	f := &Frontend{guard: g}
-	action := "allowed"
-	if g.refuses {
-		action = "refused"
+	for r, label := range reasons {
+		action := "allowed"
+		if g.enforces(reason(r)) {
+			action = "refused"
+		}
+		f.counts[r] = g.Metrics.calls.WithLabelValues(name, action, label)
 	}
-	for i, reason := range reasons {
-		f.counts[i] = g.Metrics.calls.WithLabelValues(name, action, reason)
-	}
-	if !g.checks {
+	if !g.checks && !g.RefusesPublic {
 		return nil
 	}
 	return f

@@ -20,9 +20,10 @@ const (
 	invalidToken
 	unverifiedToken
 	forbidden
+	publicAddress
 )
 
-var reasons = [...]string{"no_credentials", "invalid_token", "unverified_token", "forbidden"}
+var reasons = [...]string{"no_credentials", "invalid_token", "unverified_token", "forbidden", "public_address"}
 
 // Refusal is the error for a call that is not allowed. Its text names neither the caller nor any
 // namespace, because a proxy may pass it on to users.
@@ -40,6 +41,9 @@ func (r *Refusal) Error() string { return r.status.Message() }
 
 // GRPCStatus lets gRPC send the refusal.
 func (r *Refusal) GRPCStatus() *status.Status { return r.status }
+
+// DeniesRequest reports whether Envoy must get the refusal as a denial of its request. After an error of gRPC, it would fail open.
+func (r *Refusal) DeniesRequest() bool { return r.reason == publicAddress }
 
 // HTTPStatus returns 401, 403, or 503 if the call should be repeated.
 func (r *Refusal) HTTPStatus() int {
@@ -75,6 +79,9 @@ var (
 	errHold = newRefusal(forbidden, codes.PermissionDenied, "this hold is not from the caller's namespaces, or was reserved without credentials: "+
 		"send the whole text of the hold, with the credentials of the reservation")
 	errNoSeed = newRefusal(forbidden, codes.Unavailable, call.ErrNoAnswer.Error())
+
+	errPublic = newRefusal(publicAddress, codes.PermissionDenied, "the call to the rate limiter comes from a public address: "+
+		"if that is your proxy or application, add its network to the enforcer's --allowed-public-networks, or give it a client certificate")
 )
 
 // refusalOf returns the refusal for an error of token.Verifier.

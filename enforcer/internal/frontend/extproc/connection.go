@@ -84,6 +84,12 @@ type proxyAddress struct {
 	conn *connection
 }
 
+// AddrPort is the method of net.TCPAddr. Package caller checks the address of each call with it, because String allocates.
+func (a proxyAddress) AddrPort() netip.AddrPort {
+	tcp, _ := a.Addr.(*net.TCPAddr)
+	return tcp.AddrPort()
+}
+
 // RemoteAddr implements net.Conn. gRPC hands this address to its handlers.
 func (c *connection) RemoteAddr() net.Addr { return proxyAddress{c.Conn.RemoteAddr(), c} }
 

@@ -1,6 +1,7 @@
 package extproc
 
 import (
+	"net/http"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/rls"
+	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
 	"github.com/sluice-dev/sluice/internal/format/quotafields"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/request/canonical"
@@ -55,6 +57,16 @@ func denial(ans *request.Answer, status int, fields []quotafields.Field, content
 	}
 	r.Headers = setHeaders(fields)
 	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}
+}
+
+// refusal returns the message with which Envoy answers the client if Envoy itself may not call the enforcer.
+func refusal(reason error) *extprocv3.ProcessingResponse {
+	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: &extprocv3.ImmediateResponse{
+		Status:  &typev3.HttpStatus{Code: typev3.StatusCode_Forbidden},
+		Headers: setHeaders([]quotafields.Field{{Name: "Content-Type", Value: jsonhttp.ProblemType}}),
+		Body:    jsonhttp.ProblemBody(http.StatusForbidden, reason.Error()),
+		Details: "sluice_refused",
+	}}}
 }
 
 // encodedMetadata returns the field of an answer that names the limit of a denial, so that it is encoded only once. Envoy

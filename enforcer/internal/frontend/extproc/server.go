@@ -136,6 +136,9 @@ func (s *Server) process(stream grpc.ServerStream) error {
 		if errors.Is(err, io.EOF) { // the client has left
 			return nil
 		}
+		if r, ok := errors.AsType[*caller.Refusal](err); ok && r.DeniesRequest() {
+			return stream.SendMsg(refusal(r))
+		}
 		return err
 	}
 	began := time.Now()
@@ -183,13 +186,13 @@ var admission = reply(requestHeaders, nil)
 // receive reads the request of an authorized caller into w.
 func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	ctx := stream.Context()
+	c := s.options.Callers.GRPC(ctx)
+	if err := c.Identified(); err != nil {
+		return hook{}, err
+	}
 	h, err := hookOf(ctx)
 	if err != nil {
 		return h, s.invalid(ctx, err)
-	}
-	c := s.options.Callers.GRPC(ctx)
-	if err := c.Identified(); err != nil {
-		return h, err
 	}
 	m := &w.first
 	if err := stream.RecvMsg(m); err != nil {

@@ -5,8 +5,10 @@ package rls
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
 
+	"github.com/sluice-dev/sluice/internal/format/jsonhttp"
 	"github.com/sluice-dev/sluice/internal/format/quotafields"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/request"
@@ -59,7 +62,7 @@ type Decider interface {
 }
 
 // Authorizer decides who may use which domain. It must be safe for concurrent use. Its errors have a gRPC
-// status: Unauthenticated, PermissionDenied or Unavailable.
+// status: Unauthenticated, PermissionDenied or Unavailable. Envoy gets OVER_LIMIT instead if their method DeniesRequest() bool says so.
 type Authorizer interface {
 	// AuthorizeGRPC returns an error unless the caller of a gRPC call may use a domain.
 	AuthorizeGRPC(ctx context.Context, domain string) error
@@ -229,10 +232,27 @@ func (s *Server) service() rlsv3.RateLimitServiceServer {
 func (s *Server) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitRequest) (*rlsv3.RateLimitResponse, error) {
 	if a := s.options.Authorizer; a != nil {
 		if err := a.AuthorizeGRPC(ctx, in.GetDomain()); err != nil {
-			return nil, err
+			return refuse(in, err)
 		}
 	}
 	return s.decide(ctx, in, false)
+}
+
+// refuse answers a call with the error of an Authorizer.
+func refuse(in *rlsv3.RateLimitRequest, err error) (*rlsv3.RateLimitResponse, error) {
+	refusal, ok := errors.AsType[interface {
+		error
+		DeniesRequest() bool
+	}](err)
+	if !ok || !refusal.DeniesRequest() {
+		return nil, err
+	}
+	const over = rlsv3.RateLimitResponse_OVER_LIMIT
+	return &rlsv3.RateLimitResponse{
+		OverallCode: over,
+		Statuses:    slices.Repeat([]*rlsv3.RateLimitResponse_DescriptorStatus{{Code: over}}, len(in.GetDescriptors())),
+		RawBody:     jsonhttp.ProblemBody(http.StatusTooManyRequests, err.Error()), // the filter has no other status for a denial
+	}, nil
 }
 
 // decide answers the call of an authorized caller. A refused refund is an error only in JSON. Envoy gets

@@ -43,6 +43,7 @@ type Observer struct {
 	clients   recent.Clients
 	domains   recent.Warnings[string]
 	proxies   recent.Warnings[proxyProblem]
+	callers   recent.Warnings[proxyProblem] // apart, so that strangers cannot crowd out the warnings about proxies
 	traffic   traffic
 	supplies  supplies
 	keys      mismatches
@@ -212,7 +213,7 @@ func knownDomains(s *policy.Snapshot) string {
 // Warnings returns the current problems with proxies and their domains.
 func (o *Observer) Warnings() []string {
 	now := o.now()
-	return append(o.domains.Current(now), o.proxies.Current(now)...)
+	return slices.Concat(o.domains.Current(now), o.proxies.Current(now), o.callers.Current(now))
 }
 
 // Requests returns at most n of the latest requests of a domain, or of all domains for "".
