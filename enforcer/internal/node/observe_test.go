@@ -38,7 +38,7 @@ spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key'
 	handler := e.admin.Handler
 	get := func(path string) string {
 		w := httptest.NewRecorder()
-		r := httptest.NewRequest(http.MethodGet, path, nil)
+		r := httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil)
 		r.RemoteAddr = "127.0.0.1:1024"
 		handler.ServeHTTP(w, r)
 		return w.Body.String()

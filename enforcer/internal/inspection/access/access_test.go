@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/admin"
+	"github.com/sluice-dev/sluice/internal/format/report"
 )
 
 // test/integration checks the permissions with a real API server.
@@ -60,7 +62,7 @@ func accepts(account, audience string) *string {
 // admit returns the status of a refusal, or 200.
 func admit(g admin.Guard, from, token string) int {
 	w := httptest.NewRecorder()
-	r := httptest.NewRequest(http.MethodGet, "/v1/state", nil)
+	r := httptest.NewRequest(http.MethodGet, "http://localhost:9090/v1/state", nil)
 	r.RemoteAddr = from + ":1"
 	r.Header.Set(v1alpha1.AdminTokenHeader, token)
 	if _, ok := g.Admit(w, r, true); ok != (w.Code == http.StatusOK) {
@@ -108,6 +110,33 @@ func TestLoopback(t *testing.T) {
 	for from, want := range map[string]int{"127.0.0.1": 200, "127.0.0.2": 200, "[::1]": 200, "127.0.0.6": 403, "[::ffff:127.0.0.6]": 403, "192.0.2.1": 403, "": 403} {
 		if got := admit(Loopback{}, from, ""); got != want {
 			t.Errorf("from %q: %d, want %d", from, got, want)
+		}
+	}
+}
+
+func TestLoopbackNeedsAFixedHost(t *testing.T) {
+	port := admin.New(admin.Options{
+		Registry: prometheus.NewRegistry(), Guard: Loopback{}, Ready: func() error { return nil }, State: func([]string) report.State { return report.State{} },
+	})
+	get := func(host, path string) int {
+		w := httptest.NewRecorder()
+		r := httptest.NewRequest(http.MethodGet, path, nil)
+		r.RemoteAddr = "127.0.0.1:1"
+		r.Host = host
+		r.Header.Set("Connection", "upgrade") // as many reverse proxies always send
+		port.ServeHTTP(w, r)
+		return w.Code
+	}
+	for want, hosts := range map[int][]string{
+		200: {"localhost", "LocalHost:9090", "127.0.0.1:19090", "[::1]:9090", "[::1]", "192.0.2.1"},
+		403: {"page.example:9090", "localhost.page.example", "127.0.0.1.page.example:9090", "page.localhost", ""},
+	} {
+		for _, host := range hosts {
+			for path, want := range map[string]int{"/v1/state": want, "/healthz": 200, "/readyz": 200, "/metrics": 200} {
+				if got := get(host, path); got != want {
+					t.Errorf("%s with the host %q: %d, want %d", path, host, got, want)
+				}
+			}
 		}
 	}
 }

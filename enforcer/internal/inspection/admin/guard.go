@@ -46,6 +46,7 @@ func guarded(g Guard, mux *http.ServeMux) http.Handler {
 			open = !throughAPIServer(r)
 			asked = r.WithContext(r.Context())
 			asked.URL = &url.URL{Path: "/v1/state"}
+			asked.Host = "localhost" // metrics are for any host
 		case profilesRoute:
 			// It needs the permission for resets in all namespaces, for the same reason.
 			asked = r.WithContext(r.Context())
