@@ -36,7 +36,7 @@ func (e *Enforcer) newAdminGuard() (admin.Guard, error) {
 	case e.restConfig == nil:
 		return access.Loopback{}, nil
 	}
-	return access.New(e.restConfig)
+	return access.New(e.restConfig, e.callers.Tokens)
 }
 
 // domainOwner returns the namespace of all limits of a domain, or "" if there is no such namespace.

@@ -60,7 +60,7 @@ func (i *Issuer) Issue(user, audience string, lifetime time.Duration) string {
 	signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: i.key.Load()}, nil))
 	claims := jwt.Claims{
 		ID: rand.Text(), Subject: user, Audience: jwt.Audience{audience},
-		NotBefore: jwt.NewNumericDate(time.Now()), Expiry: jwt.NewNumericDate(time.Now().Add(lifetime)),
+		IssuedAt: jwt.NewNumericDate(time.Now()), NotBefore: jwt.NewNumericDate(time.Now()), Expiry: jwt.NewNumericDate(time.Now().Add(lifetime)),
 	}
 	token := must(jwt.Signed(signer).Claims(claims).Claims(map[string]any{"padding": strings.Repeat("x", 600)}).Serialize())
 	i.users.Store(token, user)
@@ -124,7 +124,7 @@ func (i *Issuer) answerReview(r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	status.Authenticated = status.User.Username != ""
-	status.Audiences = []string{"sluice"}
+	status.Audiences = review.Spec.Audiences
 	return json.Marshal(review)
 }
 

@@ -52,6 +52,7 @@ func (v *Verifier) followKeys(ctx context.Context) {
 		}
 		next := keysInterval
 		failed = err != nil
+		v.keysRead.Store(!failed)
 		if failed {
 			next = keysRetry
 		}

@@ -65,6 +65,7 @@ type Verifier struct {
 
 	keys     atomic.Pointer[keySet]
 	wantKeys chan struct{} // a token has an unknown key
+	keysRead atomic.Bool   // the last attempt to read them has succeeded
 
 	signed, unsigned *budget
 	reviews          chan *entry
@@ -122,9 +123,23 @@ func (v *Verifier) Verify(ctx context.Context, text string, from Sender) (*Accou
 	return nil, ErrUnverified
 }
 
-// admit checks a new token as far as that is possible without the API server, and caches it.
-func (v *Verifier) admit(text string, now time.Time, from Sender) (*entry, error) {
-	parsed, e, err := parse(text, now)
+// Signed returns the ServiceAccount of a token that the cluster has signed for an audience, or for any with "". It asks for no
+// review, so the token may be revoked. The error is ErrUnverified only while the cluster's keys cannot be read.
+func (v *Verifier) Signed(text, audience string) (Account, error) {
+	switch e, err := v.check(text, audience, time.Now()); {
+	case err != nil:
+		return Account{}, err
+	case e.signed:
+		return e.account, nil
+	case v.keysRead.Load():
+		return Account{}, ErrInvalid
+	}
+	return Account{}, ErrUnverified
+}
+
+// check checks a token as far as that is possible without the API server.
+func (v *Verifier) check(text, audience string, now time.Time) (*entry, error) {
+	parsed, e, err := parse(text, audience, now)
 	if err != nil {
 		return nil, err
 	}
@@ -133,13 +148,24 @@ func (v *Verifier) admit(text string, now time.Time, from Sender) (*entry, error
 		return nil, ErrInvalid
 	}
 	e.signed = known
-	if known {
+	if !known {
+		select {
+		case v.wantKeys <- struct{}{}:
+		default:
+		}
+	}
+	return e, nil
+}
+
+// admit checks a new token, and caches it.
+func (v *Verifier) admit(text string, now time.Time, from Sender) (*entry, error) {
+	e, err := v.check(text, v1alpha1.CallerAudience, now)
+	if err != nil {
+		return nil, err
+	}
+	if e.signed {
 		e.waitUntil = now.Add(firstReviewWait)
 		return v.cache.add(e, now), nil
-	}
-	select {
-	case v.wantKeys <- struct{}{}:
-	default:
 	}
 	// Anyone can make such a token, so it enters the cache only within the budget of its sender.
 	if !v.unsigned.allow(from.Address().String(), now) {
@@ -157,8 +183,8 @@ func (v *Verifier) admit(text string, now time.Time, from Sender) (*entry, error
 // algorithms are those with which Kubernetes signs tokens.
 var algorithms = []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.ES384, jose.ES512}
 
-// parse checks the form and the claims of a token, but not its signature.
-func parse(text string, now time.Time) (*jwt.JSONWebToken, *entry, error) {
+// parse checks the form and the claims of a token, but not its signature. The audience "" stands for any.
+func parse(text, audience string, now time.Time) (*jwt.JSONWebToken, *entry, error) {
 	if len(text) > maxLength || !isCanonical(text) {
 		return nil, nil, ErrInvalid
 	}
@@ -171,7 +197,7 @@ func parse(text string, now time.Time) (*jwt.JSONWebToken, *entry, error) {
 	switch {
 	case !ok:
 		return nil, nil, ErrInvalid
-	case !slices.Contains(claims.Audience, v1alpha1.CallerAudience):
+	case audience != "" && !slices.Contains(claims.Audience, audience):
 		return nil, nil, ErrAudience
 	case claims.Expiry == nil, claims.NotBefore.Time().After(now.Add(clockSkew)):
 		return nil, nil, ErrInvalid

@@ -229,7 +229,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("e30.e30.")
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = parseKeys([]byte(text))
-		if parsed, e, err := parse(text, time.Now()); err == nil && (len(parsed.Headers) != 1 || e.account.Namespace == untrusted) {
+		if parsed, e, err := parse(text, "sluice", time.Now()); err == nil && (len(parsed.Headers) != 1 || e.account.Namespace == untrusted) {
 			t.Errorf("%q has %d headers and the account %v", text, len(parsed.Headers), e.account)
 		}
 	})

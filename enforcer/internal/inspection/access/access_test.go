@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/token"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/admin"
 	"github.com/sluice-dev/sluice/internal/format/report"
 )
@@ -48,7 +49,7 @@ func newGuard(t *testing.T, status *string) (*Guard, *apiServer) {
 	api.status.Store(status)
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
-	g, err := New(&rest.Config{Host: server.URL})
+	g, err := New(&rest.Config{Host: server.URL}, token.New(token.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,11 +61,11 @@ func accepts(account, audience string) *string {
 }
 
 // admit returns the status of a refusal, or 200.
-func admit(g admin.Guard, from, token string) int {
+func admit(g admin.Guard, from, text string) int {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(http.MethodGet, "http://localhost:9090/v1/state", nil)
 	r.RemoteAddr = from + ":1"
-	r.Header.Set(v1alpha1.AdminTokenHeader, token)
+	r.Header.Set(v1alpha1.AdminTokenHeader, text)
 	if _, ok := g.Admit(w, r, true); ok != (w.Code == http.StatusOK) {
 		return 0
 	}
