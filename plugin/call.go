@@ -142,7 +142,7 @@ func (e enforcer) deliver(ctx context.Context, method, path string, header http.
 		header.Set(inspect.SearchHeader, e.search)
 	}
 	if e.route != nil {
-		return e.route.send(ctx, e.client, method, path, header, body)
+		return e.route.send(ctx, e.client, e.team, method, path, header, body)
 	}
 	return send(ctx, e.client, method, e.url+path, header, body)
 }

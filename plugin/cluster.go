@@ -31,6 +31,7 @@ const (
 type cluster struct {
 	config      *rest.Config
 	client      *http.Client
+	anonymous   http.RoundTripper // without the user's credentials, which would win over a token
 	base        *url.URL
 	namespace   string // of the policies
 	pools       string // namespace of the pools
@@ -65,6 +66,9 @@ func newCluster(o *Options) (*cluster, error) {
 	c := &cluster{config: config, namespace: namespace, pools: o.PoolNamespace, defaultPool: o.Pool}
 	c.tokens = &tokens{account: o.ServiceAccount, cluster: func() (*cluster, error) { return c, nil }}
 	if c.client, err = rest.HTTPClientFor(config); err != nil {
+		return nil, fmt.Errorf("kubeconfig: %w", err)
+	}
+	if c.anonymous, err = rest.TransportFor(rest.AnonymousClientConfig(config)); err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
 	}
 	if c.base, _, err = rest.DefaultServerUrlFor(config); err != nil {

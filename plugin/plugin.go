@@ -70,7 +70,8 @@ func Run(ctx context.Context, o Options, c Command) error {
 	}
 	if forbidden(err) {
 		return fmt.Errorf("%w\nconfig/rbac/users.yaml has the required roles: bind them in the namespace of the policies and in %s\n"+
-			"With only edit in a namespace, you can inspect its policies unless their pool has spec.protection Open", err, o.PoolNamespace)
+			"With only edit in a namespace, you can inspect its policies unless their pool has spec.protection Open, "+
+			"the warning BindingFailed, or spec.teamSubjects without you and your namespace's ServiceAccounts", err, o.PoolNamespace)
 	}
 	return err
 }

@@ -42,13 +42,17 @@ func (r *podRoute) forwardURL() string {
 	return "http://" + r.port
 }
 
-// send is the function send for a path of the admin port. The client is one for the API server.
-func (r *podRoute) send(ctx context.Context, client *http.Client, method, path string, header http.Header, body any) (*http.Response, error) {
-	r.choice.Do(func() { r.choose(ctx) })
+// send is the function send for a path of the admin port. The client is one for the API server. Team is as in enforcer.
+func (r *podRoute) send(ctx context.Context, client *http.Client, team bool, method, path string, header http.Header, body any) (*http.Response, error) {
+	toProxy := sender(send)
+	if team {
+		toProxy = r.cluster.sendForTeam
+	}
+	r.choice.Do(func() { r.choose(ctx, toProxy) })
 	if r.forward != nil {
 		return send(ctx, &http.Client{Transport: r.forward, Timeout: client.Timeout}, method, r.forwardURL()+path, header, body)
 	}
-	resp, err := send(ctx, client, method, r.proxyURL()+path, header, body)
+	resp, err := toProxy(ctx, client, method, r.proxyURL()+path, header, body)
 	if r.problem != nil && missedThePod(err) {
 		number := r.port[strings.LastIndex(r.port, ":")+1:]
 		err = fmt.Errorf("%w: if it is running, let the firewall pass TCP port %s from the control plane to the pods, "+
@@ -58,20 +62,20 @@ func (r *podRoute) send(ctx context.Context, client *http.Client, method, path s
 }
 
 // choose prefers the proxy, which needs fewer permissions. If neither way answers, the proxy may only be slow.
-func (r *podRoute) choose(ctx context.Context) {
+func (r *podRoute) choose(ctx context.Context, toProxy sender) {
 	c := r.cluster
-	if !missedThePod(checkHealth(ctx, c.client, r.proxyURL(), proxyPatience)) {
+	if !missedThePod(checkHealth(ctx, toProxy, c.client, r.proxyURL(), proxyPatience)) {
 		return
 	}
 	forward := tunnelTransport(c.config, c.base.JoinPath("api/v1/namespaces", c.pools, "pods", r.pod, "portforward"))
-	r.problem = checkHealth(ctx, &http.Client{Transport: forward}, r.forwardURL(), forwardPatience)
+	r.problem = checkHealth(ctx, send, &http.Client{Transport: forward}, r.forwardURL(), forwardPatience)
 	if r.problem == nil {
 		r.forward = forward
 		c.forwarded.Store(r.port, r)
 	}
 }
 
-func checkHealth(ctx context.Context, client *http.Client, url string, timeout time.Duration) error {
+func checkHealth(ctx context.Context, send sender, client *http.Client, url string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := send(ctx, client, http.MethodGet, url+"/healthz", http.Header{}, nil)

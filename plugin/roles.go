@@ -17,12 +17,36 @@ import (
 // This file has the ways around objects that a user may not read. A team may not read pools, and an
 // observer may not read policies.
 
+// sender is the type of the function send.
+type sender func(ctx context.Context, client *http.Client, method, url string, header http.Header, body any) (*http.Response, error)
+
+// sendForTeam is the function send for a URL of the API server that the Role for teams allows. That Role is usually bound only to
+// ServiceAccounts, so it repeats a forbidden call as the team's account. The API server does not pass that token on to a pod.
+func (c *cluster) sendForTeam(ctx context.Context, client *http.Client, method, url string, header http.Header, body any) (*http.Response, error) {
+	resp, denied := send(ctx, client, method, url, header, body)
+	if !forbidden(denied) {
+		return resp, denied
+	}
+	token, err := c.tokens.get(ctx, purpose{apiServer: true})
+	if err != nil {
+		return nil, fmt.Errorf("%w; %w", denied, err)
+	}
+	header = header.Clone()
+	header.Set("Authorization", "Bearer "+token)
+	return send(ctx, &http.Client{Transport: c.anonymous, Timeout: client.Timeout}, method, url, header, body)
+}
+
 // teamEnforcers returns the pods that the Role for teams names. Only a protected pool has that Role.
 // Denied is why the user could not find the pods in the usual way.
 func (c *cluster) teamEnforcers(ctx context.Context, pool string, denied error) (all []enforcer, err error) {
 	var role rbacv1.Role
-	if err := c.get(ctx, &role, nil, "apis/rbac.authorization.k8s.io/v1/namespaces", c.pools, "roles", v1alpha1.TeamRole(pool)); err != nil {
-		return nil, denied
+	url := c.base.JoinPath("apis/rbac.authorization.k8s.io/v1/namespaces", c.pools, "roles", v1alpha1.TeamRole(pool))
+	resp, err := c.sendForTeam(ctx, c.client, http.MethodGet, url.String(), http.Header{}, nil)
+	if err == nil {
+		err = decode(resp, &role)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w\nthe Role for teams: %w", denied, err)
 	}
 	for _, rule := range role.Rules {
 		if !slices.Contains(rule.Resources, "pods/proxy") {

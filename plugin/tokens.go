@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type tokens struct {
 type purpose struct {
 	write bool // for a reset, a backup or a restore
 	team  bool // a token for the namespace of the policies is enough
+
+	apiServer bool // the token is one of the team for the API server, and not for an enforcer
 }
 
 type token struct {
@@ -68,8 +71,11 @@ func (t *tokens) get(ctx context.Context, p purpose) (string, error) {
 
 // create selects the ServiceAccount for a purpose, and creates its token.
 func (t *tokens) create(ctx context.Context, c *cluster, p purpose) (string, error) {
+	if p.apiServer {
+		return c.createToken(ctx, c.namespace, cmp.Or(t.account, teamAccount))
+	}
 	if t.account != "" {
-		text, err := c.createToken(ctx, c.namespace, t.account)
+		text, err := c.createToken(ctx, c.namespace, t.account, v1alpha1.AdminTokenAudience)
 		if err != nil {
 			return "", fmt.Errorf("--service-account %s in namespace %s: %w", t.account, c.namespace, err)
 		}
@@ -79,7 +85,7 @@ func (t *tokens) create(ctx context.Context, c *cluster, p purpose) (string, err
 	if p.write {
 		account = v1alpha1.ResetterAccount
 	}
-	text, err := c.createToken(ctx, c.pools, account)
+	text, err := c.createToken(ctx, c.pools, account, v1alpha1.AdminTokenAudience)
 	switch {
 	case !forbidden(err) || !p.team:
 		return text, err
@@ -87,7 +93,7 @@ func (t *tokens) create(ctx context.Context, c *cluster, p purpose) (string, err
 		return "", fmt.Errorf("%w\nTo reset a client of your own namespace, add --service-account with an account that has the ClusterRole %s there: see docs/security.md",
 			err, v1alpha1.NamespaceResetterRole)
 	}
-	return c.createToken(ctx, c.namespace, teamAccount)
+	return c.createToken(ctx, c.namespace, teamAccount, v1alpha1.AdminTokenAudience)
 }
 
 // userName returns the user's name at the API server, or "". It only serves the log of enforcers.
@@ -104,9 +110,10 @@ func (t *tokens) userName(ctx context.Context) string {
 	return *t.user
 }
 
-func (c *cluster) createToken(ctx context.Context, namespace, account string) (string, error) {
+// createToken creates a token of a ServiceAccount. Without an audience, it is one for the API server.
+func (c *cluster) createToken(ctx context.Context, namespace, account string, audiences ...string) (string, error) {
 	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
-		Audiences: []string{v1alpha1.AdminTokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
+		Audiences: audiences, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
 	}}
 	err := c.create(ctx, request, "api/v1/namespaces", namespace, "serviceaccounts", account, "token")
 	return request.Status.Token, err
@@ -118,7 +125,7 @@ func (e enforcer) send(ctx context.Context, method, path string, body any) (*htt
 	write := method == http.MethodPut
 	if _, asked := e.tokens.asked.Load(e.url); asked || e.protected {
 		e.protected = true
-		token, err := e.tokens.get(ctx, purpose{write, e.team})
+		token, err := e.tokens.get(ctx, purpose{write: write, team: e.team})
 		if err != nil {
 			return nil, err
 		}

@@ -190,16 +190,29 @@ func (w *rolesWorld) stranger(name string) *person {
 	w.must(err)
 	transport, err := rest.TransportFor(account.Config())
 	w.must(err)
+	anonymous, err := rest.TransportFor(rest.AnonymousClientConfig(account.Config()))
+	w.must(err)
 	api, err := url.Parse(account.Config().Host)
 	w.must(err)
 	front := httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(api) }, Transport: podProxy{transport, w},
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(api) }, Transport: podProxy{credentials{transport, anonymous}, w},
 	})
 	w.Cleanup(front.Close)
 	p.url = front.URL
 	p.kubeconfig = w.writeFile(fmt.Appendf(nil, `{apiVersion: v1, kind: Config, current-context: c,
 clusters: [{name: c, cluster: {server: %q}}], contexts: [{name: c, context: {cluster: c}}]}`, front.URL))
 	return p
+}
+
+// credentials sends the certificate of a user, unless a request has a token.
+type credentials struct{ user, anonymous http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (c credentials) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Header.Get("Authorization") != "" {
+		return c.anonymous.RoundTrip(r)
+	}
+	return c.user.RoundTrip(r)
 }
 
 // podProxy does the last step of pods/proxy, which the API server refuses for a pod on loopback. The API
