@@ -30,7 +30,7 @@ linters:
         api:
           files: ["**/api/**"]
           list-mode: strict
-          allow: [$gostd, k8s.io/api/core/v1, k8s.io/api/networking/v1, k8s.io/apimachinery, sigs.k8s.io/controller-runtime/pkg/scheme, sigs.k8s.io/gateway-api/apis/v1]
+          allow: [$gostd, k8s.io/api/core/v1, k8s.io/api/networking/v1, k8s.io/api/rbac/v1, k8s.io/apimachinery, sigs.k8s.io/controller-runtime/pkg/scheme, sigs.k8s.io/gateway-api/apis/v1]
         core:
           files:
             - "**/internal/limit/*.go"

@@ -30,6 +30,6 @@ const (
 	NamespaceResetterRole = "sluice-namespace-resetter"
 )
 
-// TeamRole returns the name of the Role that lets all users reach the admin ports of a protected
+// TeamRole returns the name of the Role that lets spec.teamSubjects reach the admin ports of a protected
 // pool. They may also read this Role, to find the pods.
 func TeamRole(pool string) string { return pool + "-enforcers-teams" }

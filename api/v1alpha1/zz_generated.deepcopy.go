@@ -7,6 +7,7 @@ package v1alpha1
 import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/api/networking/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	apisv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -374,6 +375,11 @@ func (in *EnforcerPoolSpec) DeepCopyInto(out *EnforcerPoolSpec) {
 		for i := range *in {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
+	}
+	if in.TeamSubjects != nil {
+		in, out := &in.TeamSubjects, &out.TeamSubjects
+		*out = make([]rbacv1.Subject, len(*in))
+		copy(*out, *in)
 	}
 	if in.Defaults != nil {
 		in, out := &in.Defaults, &out.Defaults

@@ -22,9 +22,12 @@ func (c *cluster) checkUserRights(t *testing.T) {
 		expect(t, "is forbidden", reset+user)
 		expect(t, "is forbidden", "sluice backup --as="+user+" "+file)
 		expect(t, `cannot get resource "pods/proxy"`, "get --raw "+proxy+":8080/proxy/v1/auth/storefront --as="+user)
-		expect(t, "You must be logged in", "get --raw "+proxy+":9090/proxy/v1/state --as="+user)
 		expect(t, `cannot list resource "secrets"`, "get secrets -n "+system+" --as="+user)
 	}
+	state := "get --raw " + proxy + ":9090/proxy/v1/state --as="
+	expect(t, "You must be logged in", state+"jane")
+	expect(t, "You must be logged in", state+"system:serviceaccount:shop:default")
+	expect(t, `cannot get resource "pods/proxy"`, state+"tom")
 	expect(t, "storefront", "sluice top -A --once --as=jane")
 	expect(t, `User "jane" cannot `, "patch rlp storefront -n shop --type=merge -p {} --as=jane")
 	expect(t, "is forbidden", "sluice top -A --once --as=tom")

@@ -46,8 +46,9 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 
 	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
 	team.gets(w.shop, explainShop, "has no ready pod with the argument --protection")
+	pod := team.asAccount()
 	for method, path := range map[string]string{http.MethodGet: "/v1/state", http.MethodPut: "/v1/keys"} {
-		if code, text := team.proxy(method, "9090", path); code != http.StatusForbidden {
+		if code, text := pod.proxy(method, "9090", path); code != http.StatusForbidden {
 			t.Errorf("a team reaches an enforcer that is still open with %s: %d %s", method, code, text)
 		}
 	}
@@ -75,13 +76,32 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 
 	w.delete(&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: observer.name + "-" + v1alpha1.ObserverAccount}})
 	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = v1alpha1.ProtectionOpen })
-	for _, p := range []*person{observer, team} {
+	for _, p := range []*person{observer, pod} {
 		wait.For(w, p.name+" no longer reaches the admin port", func() error {
 			if code, _ := p.proxy(http.MethodGet, "9090", "/healthz"); code != http.StatusForbidden {
 				return fmt.Errorf("status %d", code)
 			}
 			return nil
 		})
+	}
+}
+
+func TestThePoolNamesTheSubjectsForTeams(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	w := newRolesWorld(t)
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
+	w.replaceEnforcer()
+	team := w.team()
+	team.gets(w.shop, explainShop, "per-client applies")
+
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.TeamSubjects = []rbacv1.Subject{} })
+	team.gets(w.shop, explainShop, "spec.teamSubjects")
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.TeamSubjects = []rbacv1.Subject{{Kind: rbacv1.GroupKind, Name: "system:authenticated"}}
+	})
+	team.gets(w.shop, explainShop, "per-client applies")
+	if code, text := team.proxy(http.MethodGet, "9090", "/healthz"); code != http.StatusOK {
+		t.Errorf("a plugin of 0.10 calls as the user, and gets %d %s", code, text)
 	}
 }
 
@@ -154,8 +174,11 @@ func (w *rolesWorld) checkTeam(p *person) {
 		port, path string
 		want       int
 	}{{"9090", "/v1/state", 401}, {"9090", "/metrics", 401}, {"8080", "/v1/auth/accounts", 403}} {
-		if code, text := p.proxy(http.MethodGet, c.port, c.path); code != c.want {
+		if code, text := p.asAccount().proxy(http.MethodGet, c.port, c.path); code != c.want {
 			w.Errorf("a team gets %v: %d %s", c, code, text)
+		}
+		if code, text := p.proxy(http.MethodGet, c.port, c.path); code != http.StatusForbidden {
+			w.Errorf("a user that no binding names gets %v: %d %s", c, code, text)
 		}
 	}
 

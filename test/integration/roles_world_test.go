@@ -160,7 +160,16 @@ type person struct {
 	name       string
 	url        string // of the API server, with the credentials of this user
 	kubeconfig string
-	account    string // for --service-account
+	account    string      // for --service-account
+	header     http.Header // for proxy
+}
+
+// asAccount returns the person with a token of the ServiceAccount default of shop.
+func (p *person) asAccount() *person {
+	p.w.Helper()
+	account := *p
+	account.header = http.Header{"Authorization": {"Bearer " + p.w.token(p.w.shop, "default", 600)}}
+	return &account
 }
 
 // person creates a user with a Role in the operator's namespace.
@@ -278,7 +287,7 @@ func (p *person) gets(namespace string, c plugin.Command, want string) (got stri
 // proxy calls a port of the enforcer's pod through the API server.
 func (p *person) proxy(method, port, path string) (int, string) {
 	p.w.Helper()
-	return p.w.call(method, p.url+"/api/v1/namespaces/"+p.w.operator+"/pods/sluice-0:"+port+"/proxy"+path, "{}", nil)
+	return p.w.call(method, p.url+"/api/v1/namespaces/"+p.w.operator+"/pods/sluice-0:"+port+"/proxy"+path, "{}", p.header)
 }
 
 // call makes an HTTP request with a JSON body.

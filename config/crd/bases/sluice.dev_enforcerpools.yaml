@@ -2765,6 +2765,48 @@ spec:
                 x-kubernetes-list-map-keys:
                 - namespace
                 x-kubernetes-list-type: map
+              teamSubjects:
+                description: |-
+                  TeamSubjects may reach the admin ports of a protected pool through the API
+                  server, which the commands of kubectl sluice need for teams. The enforcers
+                  still check each caller's token. The default is the Group
+                  system:serviceaccounts, because the plugin can call as a ServiceAccount of
+                  the team. Write [] for nobody. Observers and resetters need no entry.
+                items:
+                  description: |-
+                    Subject contains a reference to the object or user identities a role binding applies to.  This can either hold a direct API object reference,
+                    or a value for non-objects such as user and group names.
+                  properties:
+                    apiGroup:
+                      description: |-
+                        apiGroup holds the API group of the referenced subject.
+                        Defaults to "" for ServiceAccount subjects.
+                        Defaults to "rbac.authorization.k8s.io" for User and Group subjects.
+                      type: string
+                    kind:
+                      description: |-
+                        kind of object being referenced. Values defined by this API group are "User", "Group", and "ServiceAccount".
+                        If the Authorizer does not recognized the kind value, the Authorizer should report an error.
+                      type: string
+                    name:
+                      description: name of the object being referenced.
+                      type: string
+                    namespace:
+                      description: |-
+                        namespace of the referenced object.  If the object kind is non-namespace, such as "User" or "Group", and this value is not empty
+                        the Authorizer should report an error.
+                      type: string
+                  required:
+                  - kind
+                  - name
+                  type: object
+                  x-kubernetes-map-type: atomic
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: the kind of a subject is Group, User or ServiceAccount
+                  rule: self.all(s, s.kind in ['Group', 'User', 'ServiceAccount'])
               tls:
                 description: |-
                   TLS turns on TLS at the ports rls, http and admin. By default they use
@@ -3091,9 +3133,9 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'serviceName means that you run the enforcers yourself, so
-                only allowedNamespaces, domains, gateways, protection, defaults, denialLog
-                and tls.secretName may stand beside it: remove serviceName, or the
-                other fields'
+                only allowedNamespaces, domains, gateways, protection, teamSubjects,
+                defaults, denialLog and tls.secretName may stand beside it: remove
+                serviceName, or the other fields'
               rule: '!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling)
                 || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets)
                 || has(self.resources) || has(self.nodeSelector) || has(self.tolerations)

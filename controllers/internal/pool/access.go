@@ -12,7 +12,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,7 +28,7 @@ import (
 // other port. RBAC can name a port only together with its pod, so a Role in config/rbac cannot say this.
 //
 // A pool has up to two Roles, each with a binding. One is for the subjects of the Roles sluice-observer
-// and sluice-key-resetter. The other is for all users, and names only pods that check their callers.
+// and sluice-key-resetter. The other is for spec.teamSubjects, and names only pods that check their callers.
 type accessReconciler struct {
 	client    client.Client
 	applier   *applier
@@ -64,8 +64,8 @@ func (r *accessReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	}
 	ports := adminPorts(endpoints.Items)
 	observers := &rbacv1.Role{ObjectMeta: workload.Meta(pool, workload.Name(pool)+"-observers"), Rules: proxyRules(ports, "get", "create")}
-	teams, everyone := teamRole(pool, ports, pods.Items)
-	return ctrl.Result{}, errors.Join(r.grant(ctx, pool, observers, observersIn(bindings.Items)), r.grant(ctx, pool, teams, everyone))
+	teams, subjects := teamRole(pool, ports, pods.Items)
+	return ctrl.Result{}, errors.Join(r.grant(ctx, pool, observers, observersIn(bindings.Items)), r.grant(ctx, pool, teams, subjects))
 }
 
 // grant applies a Role and binds it. Without subjects, it deletes the Role and its binding.
@@ -83,7 +83,7 @@ func (r *accessReconciler) grant(ctx context.Context, pool *v1alpha1.EnforcerPoo
 	return errors.Join(r.applier.apply(ctx, pool, role, r.applied[pool.Name]), r.applier.apply(ctx, pool, binding, r.applied[pool.Name]))
 }
 
-// teamRole returns the Role for all users, and its subjects. An open pool has no subjects.
+// teamRole returns the Role for teams, and its subjects. An open pool has no subjects.
 func teamRole(pool *v1alpha1.EnforcerPool, ports []adminPort, pods []corev1.Pod) (*rbacv1.Role, []rbacv1.Subject) {
 	role := &rbacv1.Role{ObjectMeta: workload.Meta(pool, v1alpha1.TeamRole(pool.Name))}
 	if !pool.Spec.Protection.AtLeastBaseline() {
@@ -106,7 +106,11 @@ func teamRole(pool *v1alpha1.EnforcerPool, ports []adminPort, pods []corev1.Pod)
 	role.Rules = append(proxyRules(ports, "get", "create", "update"), rbacv1.PolicyRule{
 		APIGroups: []string{rbacv1.GroupName}, Resources: []string{"roles"}, ResourceNames: []string{role.Name}, Verbs: []string{"get"},
 	})
-	return role, []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: user.AllAuthenticated}}
+	if listed := pool.Spec.TeamSubjects; listed != nil {
+		return role, listed
+	}
+	// Not system:authenticated, which on GKE is every Google account.
+	return role, []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: serviceaccount.AllServiceAccountsGroup}}
 }
 
 // ownedByPodOf reports whether an object is the Role of teamRole or its binding, with a pod as its owner.

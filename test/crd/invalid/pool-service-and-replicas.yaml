@@ -1,4 +1,4 @@
-# want: serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields
+# want: serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, teamSubjects, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields
 apiVersion: sluice.dev/v1alpha1
 kind: EnforcerPool
 metadata: {name: invalid}

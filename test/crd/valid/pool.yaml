@@ -33,6 +33,7 @@ spec:
   allowedClients:
     proxies: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: edge}}, podSelector: {}}]
     admin: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}, {ipBlock: {cidr: 10.0.0.0/28}}]
+  teamSubjects: [{kind: Group, name: developers}, {kind: ServiceAccount, namespace: shop, name: default}]
   guests: [{namespace: edge}, {namespace: gateways, keySecret: keys}]
   gossipKeyRotation: "2026-11-26"
   tls:
@@ -58,6 +59,7 @@ kind: EnforcerPool
 metadata: {name: theirs}
 spec:
   serviceName: theirs
+  teamSubjects: []
   allowedNamespaces: {from: Same}
   domains: [{name: shop, namespace: shop}]
   defaults: {mode: Shadow}

@@ -68,7 +68,7 @@ func guarded(g Guard, mux *http.ServeMux) http.Handler {
 	})
 }
 
-// throughAPIServer reports whether a request may come from the API server's proxy. All users reach a
+// throughAPIServer reports whether a request may come from the API server's proxy. All teams reach a
 // protected admin port that way, whatever the NetworkPolicy says about their pods. The proxy sets
 // X-Forwarded-Uri, except in requests that ask to upgrade the connection.
 func throughAPIServer(r *http.Request) bool {
