@@ -41,13 +41,13 @@ const (
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it. A pool has it
 	// with the reason LimitsPaused, CountsLost, CheckpointsFailed, CheckpointsFull,
-	// WrongClock, DeniedByMesh, QuotaRemoved or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
+	// WrongClock, DeniedByMesh, QuotaRemoved, BindingFailed or CrowdedNode, or that of GatewaysProgrammed or CountsStored.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, FailsOpen, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
 	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode,
-	// CheckpointsFailed, CheckpointsFull, WrongClock.
+	// CheckpointsFailed, CheckpointsFull, WrongClock, BindingFailed.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -383,6 +383,11 @@ const (
 	// pool by more than 30 seconds. The message names the enforcer. It cannot join
 	// until the clocks agree. If it is running already, it keeps the pool's time.
 	ReasonWrongClock = "WrongClock"
+
+	// ReasonBindingFailed: the API server has refused a Role or RoleBinding by which
+	// teams or observers reach the enforcers. An earlier version stays in force. The
+	// message has the error.
+	ReasonBindingFailed = "BindingFailed"
 
 	// ReasonCrowdedNode: one node runs more than half of the enforcers, although the
 	// labels and taints of another node allow them. The message names a pod to delete.

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -103,6 +104,19 @@ func TestThePoolNamesTheSubjectsForTeams(t *testing.T) {
 	if code, text := team.proxy(http.MethodGet, "9090", "/healthz"); code != http.StatusOK {
 		t.Errorf("a plugin of 0.10 calls as the user, and gets %d %s", code, text)
 	}
+
+	// The API server refuses a ServiceAccount with such a name, as an admission policy may refuse any subject.
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) {
+		s.TeamSubjects = []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: w.shop, Name: "No Name"}}
+	})
+	warns := func() bool { // the new enforcer may have caused another warning
+		w.read(w.epool)
+		c := meta.FindStatusCondition(w.epool.Status.Conditions, v1alpha1.ConditionWarning)
+		return c != nil && strings.Contains(c.Message, "RoleBinding default-enforcers-teams")
+	}
+	wait.Until(w, "the pool warns", warns)
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.TeamSubjects = nil })
+	wait.Until(w, "the warning ends", func() bool { return !warns() })
 }
 
 // chargeBoth sends a request to the domain of each namespace.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -16,6 +17,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -34,6 +36,19 @@ type accessReconciler struct {
 	applier   *applier
 	namespace string
 	applied   map[string]appliedObjects // by pool name; the controller has one worker
+
+	problems     *accessProblems
+	poolRequests *kube.RequestSource
+}
+
+// accessProblems has the last error of the accessReconciler for each pool, as a text. It is safe for concurrent use.
+type accessProblems struct{ byPool sync.Map }
+
+// of returns the problem of a pool, or "".
+func (p *accessProblems) of(pool string) string {
+	stored, _ := p.byPool.Load(pool)
+	text, _ := stored.(string)
+	return text
 }
 
 // adminPort is the admin port of one pod.
@@ -48,6 +63,7 @@ func (r *accessReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	pool := &v1alpha1.EnforcerPool{}
 	if err := r.client.Get(ctx, req.NamespacedName, pool); err != nil || !pool.DeletionTimestamp.IsZero() {
 		delete(r.applied, req.Name)
+		r.problems.byPool.Delete(req.Name)
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	var endpoints discoveryv1.EndpointSliceList
@@ -65,7 +81,12 @@ func (r *accessReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	ports := adminPorts(endpoints.Items)
 	observers := &rbacv1.Role{ObjectMeta: workload.Meta(pool, workload.Name(pool)+"-observers"), Rules: proxyRules(ports, "get", "create")}
 	teams, subjects := teamRole(pool, ports, pods.Items)
-	return ctrl.Result{}, errors.Join(r.grant(ctx, pool, observers, observersIn(bindings.Items)), r.grant(ctx, pool, teams, subjects))
+	err = errors.Join(r.grant(ctx, pool, observers, observersIn(bindings.Items)), r.grant(ctx, pool, teams, subjects))
+	if text := errorText(err); text != r.problems.of(pool.Name) {
+		r.problems.byPool.Store(pool.Name, text)
+		r.poolRequests.Enqueue(req.NamespacedName) // for its warning
+	}
+	return ctrl.Result{}, err
 }
 
 // grant applies a Role and binds it. Without subjects, it deletes the Role and its binding.
@@ -192,5 +213,6 @@ func (r *accessReconciler) setup(mgr ctrl.Manager) error {
 		Watches(&rbacv1.RoleBinding{}, allPools).
 		Watches(&discoveryv1.EndpointSlice{}, allPools).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod)).
+		WithOptions(controller.Options{RateLimiter: shortBackoff()}).
 		Complete(r)
 }

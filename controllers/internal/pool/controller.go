@@ -38,6 +38,8 @@ type poolReconciler struct {
 
 	counts sync.Map // the last *v1alpha1.CountsStatus by pool name, also of deleted pools
 
+	accessProblems accessProblems
+
 	mu     sync.Mutex
 	memory map[string]*poolMemory // by pool name
 }
@@ -114,7 +116,7 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 	if wait := memory.publishInterval() - r.now().Sub(memory.publishedAt); wait > 0 {
 		return nil, ctrl.Result{RequeueAfter: wait}, nil
 	}
-	s := &poolScope{pool: pool, memory: memory, facts: poolFacts{unobserved: true}}
+	s := &poolScope{pool: pool, memory: memory, facts: poolFacts{unobserved: true, accessProblem: r.accessProblems.of(pool.Name)}}
 	if o := r.cache.Get(pool.Name).Observation; o != nil {
 		s.facts.unobserved = false
 		s.facts.PoolInputs = o.PoolInputs

@@ -69,7 +69,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o *Options) error {
 		memory:         map[string]*poolMemory{},
 	}
 	misplaced := &misplacedPoolReconciler{mgr.GetClient(), o.Namespace, o.Events, o.Now}
-	access := &accessReconciler{mgr.GetClient(), r.applier, o.Namespace, map[string]appliedObjects{}}
+	access := &accessReconciler{mgr.GetClient(), r.applier, o.Namespace, map[string]appliedObjects{}, &r.accessProblems, o.PoolRequests}
 	if o.DefaultPool {
 		keeper := &defaultPoolKeeper{
 			client: mgr.GetClient(), namespace: o.Namespace, spec: o.DefaultPoolSpec,
@@ -93,6 +93,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o *Options) error {
 //   - the ready endpoints of a Service that one of its policies follows
 //   - the state of its Gateways, or their routes
 //   - the state of its enforcers, which the collector enqueues
+//   - the problem of its Roles for users, which the accessReconciler enqueues
 func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *kube.RequestSource) error {
 	toPool := func(_ context.Context, o client.Object) []reconcile.Request {
 		name := o.(*v1alpha1.RateLimitPolicy).Pool()
@@ -120,10 +121,12 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *kub
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsThatRead), builder.WithPredicates(predicate.Or[client.Object](predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
 		WatchesRawSource(requests).
-		WithOptions(controller.Options{
-			MaxConcurrentReconciles: 2,
-			// The default grows to 17 minutes. A guest's Secret that cannot be written would delay the deadline of a rotation so long.
-			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](5*time.Millisecond, copyInterval),
-		}).
+		WithOptions(controller.Options{MaxConcurrentReconciles: 2, RateLimiter: shortBackoff()}).
 		Complete(r)
+}
+
+// shortBackoff replaces the default, which grows to 17 minutes. A guest's Secret that cannot be written would delay the deadline
+// of a rotation so long, and no event tells that a refused binding is allowed again.
+func shortBackoff() workqueue.TypedRateLimiter[reconcile.Request] {
+	return workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](5*time.Millisecond, copyInterval)
 }

@@ -45,7 +45,8 @@ type poolFacts struct {
 	unobserved    bool                                   // this manager has not polled the enforcers yet
 	gateways      *attach.PoolPlan                       // nil before the first plan; may be of an older generation
 
-	usageSecretsError error // why some Secrets for the checkpoints are missing
+	usageSecretsError error  // why some Secrets for the checkpoints are missing
+	accessProblem     string // why a Role for users or its binding is not as it should be, or ""
 
 	postgresPoolName string // "" without a database, or if it is unknown
 	removed          []v1alpha1.RemovedQuota

@@ -41,6 +41,10 @@ func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.Enf
 	warn(v1alpha1.ReasonCheckpointsFailed, failed)
 	warn(v1alpha1.ReasonCheckpointsFull, full)
 	warn(v1alpha1.ReasonQuotaRemoved, describeRemoved(status.RemovedQuotas))
+	if f.accessProblem != "" {
+		warn(v1alpha1.ReasonBindingFailed, "kubectl sluice may fail for teams or observers: let the manager write their Roles and bindings, "+
+			"or change spec.teamSubjects, which may be []: "+kube.Shorten(strings.ReplaceAll(f.accessProblem, "\n", "; "), kube.MaxEventNote))
+	}
 	warn(v1alpha1.ReasonCrowdedNode, f.crowding)
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, warning.Type)
