@@ -47,7 +47,7 @@ const (
 	// TooManyAncestors, CannotWait, FailsOpen, ServiceNotFound, Forbidden, Reconciling,
 	// NoDatabase, Unsupported, ValueChanged, NoTraffic, QuotaRemoved, DeniedByMesh,
 	// LimitsPaused, OverrideEnded, BansSuspended, SuspectRows, CountsLost, CrowdedNode,
-	// CheckpointsFailed, CheckpointsFull, WrongClock, BindingFailed.
+	// CheckpointsFailed, CheckpointsFull, WrongClock, BindingFailed, CreditsExposed.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -159,6 +159,10 @@ const (
 	// ReasonFailsOpen: an enforced limit has onUnreachable Deny, but its Gateway
 	// admits all requests while no enforcer answers.
 	ReasonFailsOpen = "FailsOpen"
+
+	// ReasonCreditsExposed: a limit has credits, and every pod may charge its pool,
+	// which has neither allowedClients.proxies nor protection Restricted.
+	ReasonCreditsExposed = "CreditsExposed"
 
 	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not
 	// exist or has no EndpointSlice. The limit has the slots of one endpoint.

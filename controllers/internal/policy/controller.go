@@ -118,6 +118,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.suspendedBans = result.SuspendedBans
 	facts.endedOverrides = result.EndedOverrides
 	facts.lacksStorage = result.LacksStorage
+	facts.openToPods = result.OpenToPods
 	facts.publishError = result.PublishError
 	facts.following = result.Following
 	facts.records = result.Records

@@ -37,6 +37,7 @@ type policyFacts struct {
 	removedQuotas, pause, suspendedBans, endedOverrides string // as in poolcache.PolicyResult
 
 	lacksStorage   bool // the pool has its counts only in memory
+	openToPods     bool // every pod may charge the pool
 	poolReconciles bool // for example during a rollout
 }
 
@@ -83,7 +84,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {
 		ready = readyCondition(*problem)
 	}
-	warning := f.setWarning(&status)
+	warning := f.setWarning(policy.Spec.Limits, &status)
 	if len(warning) > 0 && ready.Status == metav1.ConditionTrue {
 		ready.Message += "; see the condition Warning"
 	}

@@ -16,7 +16,7 @@ import (
 
 // setWarning returns the condition Warning if the policy has any, and otherwise removes it. The first warning gives the reason.
 // Call it after setAncestors.
-func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav1.Condition {
+func (f *policyFacts) setWarning(limits []v1alpha1.Limit, status *v1alpha1.RateLimitPolicyStatus) []metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}
 	messages := []string(nil)
 	add := func(reason, message string) {
@@ -51,12 +51,23 @@ func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav
 	}
 	add(v1alpha1.ReasonOverrideEnded, f.endedOverrides)
 	add(v1alpha1.ReasonBansSuspended, f.suspendedBans)
+	add(v1alpha1.ReasonCreditsExposed, f.exposedCredits(limits))
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(&status.Conditions, c.Type)
 		return nil
 	}
 	c.Message = strings.Join(messages, "; ")
 	return []metav1.Condition{c}
+}
+
+// exposedCredits returns the warning about credits that any pod can spend, or "". A rejection would leave the policy's API unlimited.
+func (f *policyFacts) exposedCredits(limits []v1alpha1.Limit) string {
+	i := slices.IndexFunc(limits, func(l v1alpha1.Limit) bool { return l.Credits != nil })
+	if i < 0 || !f.openToPods {
+		return ""
+	}
+	return fmt.Sprintf("every pod can read and spend the credits of limit %s: in EnforcerPool %s, list your proxies in spec.allowedClients.proxies, "+
+		"or give them credentials and set spec.protection to Restricted", limits[i].Name, f.pool.Name)
 }
 
 // recordWarning writes an event when the condition Warning appears or changes.

@@ -42,3 +42,19 @@ func TestAWarningHasAConditionAndOneEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestCreditsThatEveryPodCanSpendStayInForceWithAWarning(t *testing.T) {
+	for _, c := range []struct{ credits, open bool }{{true, true}, {true, false}, {false, true}} {
+		p := fixture.PolicyAt(1)
+		p.Spec.Limits = []v1alpha1.Limit{{Name: "monthly"}}
+		if c.credits {
+			p.Spec.Limits[0].Credits = &v1alpha1.Credits{}
+		}
+		status := policyStatus(p, policyFacts{pool: fixture.DefaultPool, poolExists: true, outcome: accepted(1), enforcers: runs(1), openToPods: c.open}, fixture.Day)
+		w := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionWarning)
+		warned := w != nil && w.Reason == v1alpha1.ReasonCreditsExposed && strings.Contains(w.Message, "spec.allowedClients.proxies") && strings.Contains(w.Message, "Restricted")
+		if warned != (c.credits && c.open) || !meta.IsStatusConditionTrue(status.Conditions, v1alpha1.ConditionReady) {
+			t.Errorf("%+v: the conditions are %+v", c, status.Conditions)
+		}
+	}
+}

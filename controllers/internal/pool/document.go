@@ -73,6 +73,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	s.memory.following = followers.describe(counts, s.memory.published, s.memory.following)
 	result := newPoolResult(results, s.memory, err)
 	result.LacksStorage = s.facts.lacksStorage(s.pool)
+	result.OpenToPods = isOpenToPods(s.pool)
 	r.policyRequests.Enqueue(r.cache.SetResult(s.pool.Name, result)...)
 	r.collector.Poll(ctx, s.pool.Name, s.pool.Service())
 	return err

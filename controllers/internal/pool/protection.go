@@ -88,3 +88,9 @@ func howToReach(pool *v1alpha1.EnforcerPool) string {
 	}
 	return "wait for the rollout"
 }
+
+// isOpenToPods reports whether every pod may charge a pool. The manager does not know the NetworkPolicy of enforcers that it does not run.
+func isOpenToPods(pool *v1alpha1.EnforcerPool) bool {
+	allowed := pool.Spec.AllowedClients
+	return pool.BuiltByOperator() && pool.Spec.Protection != v1alpha1.ProtectionRestricted && (allowed == nil || len(allowed.Proxies) == 0)
+}

@@ -41,6 +41,7 @@ type Result struct {
 	Following    map[types.NamespacedName]Following
 	PublishError string // why the newest document is not published; "" if it is
 	LacksStorage bool
+	OpenToPods   bool // every pod may charge the pool
 }
 
 // PolicyResult is the result of checking one generation of a policy.
@@ -66,12 +67,13 @@ type ResultInputs struct {
 	Following    Following
 	PublishError string
 	LacksStorage bool
+	OpenToPods   bool
 }
 
 // Of returns the inputs of a policy.
 func (r *Result) Of(name types.NamespacedName) ResultInputs {
 	version := r.Versions[name]
-	return ResultInputs{r.Policies[name], version, r.Records[version], r.Following[name], r.PublishError, r.LacksStorage}
+	return ResultInputs{r.Policies[name], version, r.Records[version], r.Following[name], r.PublishError, r.LacksStorage, r.OpenToPods}
 }
 
 // New returns an empty Cache.
