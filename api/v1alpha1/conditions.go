@@ -9,7 +9,8 @@ const (
 	//
 	// Reasons for True: Accepted.
 	// Reasons for False: Invalid, DomainConflict, BudgetExceeded, EnforcersTooOld,
-	// PoolNotFound, NotAllowedByPool, TableNotAllowed, CountsConflict, Superseded.
+	// PoolNotFound, NotAllowedByPool, TableNotAllowed, CountsConflict, Superseded,
+	// Terminating.
 	ConditionAccepted = "Accepted"
 
 	// ConditionProgrammed says whether every ready enforcer of the pool runs this
@@ -131,7 +132,8 @@ const (
 	//
 	// Reasons for True: Ready.
 	// Reasons for False: the reason of the first condition that is not True. A
-	// pool also has RollingOut, NoEnforcers, Pending, Apart and WrongNamespace.
+	// pool also has RollingOut, NoEnforcers, Pending, Apart, WrongNamespace and
+	// Terminating.
 	ConditionReady = "Ready"
 )
 
@@ -400,6 +402,10 @@ const (
 	// ReasonWrongNamespace: the pool is not in the namespace of the operator, so
 	// no enforcers run for it. The message names that namespace.
 	ReasonWrongNamespace = "WrongNamespace"
+
+	// ReasonTerminating: the pool is deleted, but a finalizer keeps it. No change of
+	// the pool or of its policies reaches the enforcers.
+	ReasonTerminating = "Terminating"
 
 	// ReasonReady: every condition that Ready summarizes is True.
 	ReasonReady = "Ready"

@@ -96,6 +96,10 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	} else if err != nil {
 		return facts, false, err
 	}
+	if !pool.DeletionTimestamp.IsZero() && policy.Status.ObservedGeneration != policy.Generation { // no result will come
+		facts.poolTerminates = true
+		return facts, true, nil
+	}
 	facts.poolExists = true
 	facts.poolReconciles = meta.IsStatusConditionTrue(pool.Status.Conditions, v1alpha1.ConditionReconciling)
 	facts.defaults = pool.Spec.Defaults

@@ -38,6 +38,7 @@ type policyFacts struct {
 
 	lacksStorage   bool // the pool has its counts only in memory
 	openToPods     bool // every pod may charge the pool
+	poolTerminates bool // so it does not exist for this generation
 	poolReconciles bool // for example during a rollout
 }
 
@@ -98,6 +99,9 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 func (f *policyFacts) acceptedCondition() metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionAccepted, Status: metav1.ConditionFalse, Reason: f.outcome.Reason, Message: f.outcome.Message}
 	switch {
+	case f.poolTerminates:
+		c.Reason = v1alpha1.ReasonTerminating
+		c.Message = fmt.Sprintf("EnforcerPool %s is being deleted, and takes no more changes: let that finish and create it again, or name another one in spec.poolRef", f.pool.Name)
 	case !f.poolExists:
 		c.Reason = v1alpha1.ReasonPoolNotFound
 		c.Message = fmt.Sprintf("EnforcerPool %s does not exist in namespace %s: create it, or name another one in spec.poolRef", f.pool.Name, f.pool.Namespace)
@@ -110,6 +114,9 @@ func (f *policyFacts) acceptedCondition() metav1.Condition {
 func (f *policyFacts) programmedCondition(generation int64, accepted metav1.Condition) metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionProgrammed, Status: metav1.ConditionFalse}
 	switch {
+	case f.poolTerminates:
+		c.Reason = v1alpha1.ReasonNotAccepted
+		c.Message = "the remaining enforcers of its pool keep the last published version, if any"
 	case !f.poolExists:
 		c.Reason = v1alpha1.ReasonNotAccepted
 		c.Message = "nothing enforces this policy: its pool does not exist"

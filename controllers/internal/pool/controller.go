@@ -105,11 +105,12 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 	if err != nil {
 		return nil, ctrl.Result{}, err
 	}
-	if !pool.DeletionTimestamp.IsZero() {
-		return nil, ctrl.Result{}, nil // the objects of the pool are being deleted too
-	}
 	if r.statuses.IsStale(pool) {
 		return nil, ctrl.Result{RequeueAfter: kube.CacheDelay}, nil
+	}
+	if !pool.DeletionTimestamp.IsZero() {
+		result, err := r.reportTerminating(ctx, pool)
+		return nil, result, err
 	}
 	memory := r.memoryOf(pool.Name)
 	memory.removals.load(pool)
