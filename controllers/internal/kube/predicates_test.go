@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -31,5 +32,22 @@ func TestSpecChanges(t *testing.T) {
 	}
 	if !SpecChanges.Create(event.CreateEvent{}) || !SpecChanges.Delete(event.DeleteEvent{}) {
 		t.Error("created and deleted objects must pass")
+	}
+}
+
+func TestOnlyAWipedStatusStartsAPass(t *testing.T) {
+	for name, with := range map[string]func(int64) client.Object{
+		"a policy": func(observed int64) client.Object {
+			return &v1alpha1.RateLimitPolicy{Status: v1alpha1.RateLimitPolicyStatus{ObservedGeneration: observed}}
+		},
+		"a pool": func(observed int64) client.Object {
+			return &v1alpha1.EnforcerPool{Status: v1alpha1.EnforcerPoolStatus{ObservedGeneration: observed}}
+		},
+	} {
+		wiped := SpecChanges.Update(event.UpdateEvent{ObjectOld: with(1), ObjectNew: with(-1)})
+		written := SpecChanges.Update(event.UpdateEvent{ObjectOld: with(-1), ObjectNew: with(1)})
+		if !wiped || written {
+			t.Errorf("%s: a wiped status passes: %t, and a written one: %t", name, wiped, written)
+		}
 	}
 }
