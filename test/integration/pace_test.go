@@ -88,10 +88,6 @@ func TestARolloutWithVolumesWaitsForAnEnforcerThatIsDown(t *testing.T) {
 	}
 	pods := w.createPods(3, set.Spec.Template, "StatefulSet", set.UID)
 	w.makeReady(pods[1:]...)
-	if set.Spec.UpdateStrategy.RollingUpdate.MaxUnavailable != nil {
-		w.never("a hold where Kubernetes waits by itself", 500*time.Millisecond, func() bool { return hasPartition(0)() != nil })
-		return
-	}
 	wait.For(w, "the hold", hasPartition(3))
 	w.makeReady(pods[0])
 	wait.For(w, "its end", func() error {

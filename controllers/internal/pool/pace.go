@@ -157,10 +157,9 @@ func (p *pace) holdRollout(set *appsv1.StatefulSet, pods []corev1.Pod, generatio
 			shrinks = true
 		}
 	}
-	switch {
-	case shrinks:
+	if shrinks {
 		p.partition = new(int32(len(members)))
-	case strategy.MaxUnavailable == nil: // a cluster that has this field counts all unavailable pods itself
+	} else { // also with maxUnavailable: that field stays when its feature gate is turned off
 		p.awaitDownPods(set, members, specChanges, now)
 	}
 	if set.Status.ObservedGeneration < set.Generation && partition > 0 { // the status may still name the revision before

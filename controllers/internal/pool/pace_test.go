@@ -144,7 +144,7 @@ func TestWhenARolloutWithVolumesIsHeld(t *testing.T) {
 		"the status is outdated":        {pods: "ready down+ ready+", change: func(s *appsv1.StatefulSet) { held(s); s.Generation++ }, want: 3},
 		"before a rollout":              {pods: "down+ ready+ ready+", change: func(s *appsv1.StatefulSet) { s.Status.CurrentRevision = "new" }, want: 3},
 		"a user's partition":            {pods: "down ready ready", change: rolling(appsv1.RollingUpdateStatefulSetStrategy{Partition: new(int32(2))}), want: unset},
-		"Kubernetes waits by itself":    {pods: "down ready ready", change: rolling(appsv1.RollingUpdateStatefulSetStrategy{MaxUnavailable: new(intstr.FromInt32(1))}), want: unset},
+		"maxUnavailable is set":         {pods: "down ready ready", change: rolling(appsv1.RollingUpdateStatefulSetStrategy{MaxUnavailable: new(intstr.FromInt32(1))}), want: 3, says: "while e-0 is down"},
 	} {
 		set := &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: new(int32(3))}, Status: appsv1.StatefulSetStatus{CurrentRevision: "old", UpdateRevision: "new"}}
 		set.Name = "e"
