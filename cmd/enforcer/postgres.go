@@ -14,7 +14,7 @@ import (
 
 // postgresFlags adds the flags for storage in PostgreSQL.
 func postgresFlags(set *pflag.FlagSet, o *enforcer.PostgresOptions) {
-	set.StringVar(&o.URL, "postgres-url", "", "`URL` of a PostgreSQL database (13 or later) for the counts, as in postgres://USER:PASSWORD@HOST/DATABASE; pools that use it share their Global limits; other users of this machine can read flags, so prefer SLUICE_POSTGRES_URL or --postgres-url-file")
+	set.StringVar(&o.URL, "postgres-url", "", "`URL` of a PostgreSQL database (15 or later) for the counts, as in postgres://USER:PASSWORD@HOST/DATABASE; pools that use it share their Global limits; other users of this machine can read flags, so prefer SLUICE_POSTGRES_URL or --postgres-url-file")
 	set.StringVar(&o.URLFile, "postgres-url-file", "", "`path` of a file with that URL, which is read for each new connection; ca.crt in its folder verifies the server, and tls.crt and tls.key identify the client")
 	set.StringVar(&o.Pool, "postgres-pool", "", "`name` of this pool in the database; each pool needs its own (default \"default\")")
 	set.Func("postgres-retention", "`duration` for which the database keeps the usage of a period after its end, such as 90d or 2160h; at least 3d (default 400d)",

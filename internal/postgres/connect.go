@@ -21,6 +21,9 @@ const (
 
 	// oldestServer is the first version with the type xid8, as a server_version_num.
 	oldestServer = 13_0000
+
+	// supportedServer is the oldest major version that pgx supports. Older ones still work, so they are not refused.
+	supportedServer = 15
 )
 
 // keepAlive notices after 30 s that the server of an idle connection is gone.
@@ -100,7 +103,7 @@ func QueueIsPrimary(b *pgx.Batch) {
 func checkServer(version int, readOnly bool) error {
 	switch {
 	case version < oldestServer:
-		return unsuitableError(fmt.Sprintf("the server is PostgreSQL %d: use %d or later", version/1_0000, oldestServer/1_0000))
+		return unsuitableError(fmt.Sprintf("the server is PostgreSQL %d: use %d or later", version/1_0000, supportedServer))
 	case readOnly:
 		return errReadOnly
 	}

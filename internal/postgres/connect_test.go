@@ -103,7 +103,8 @@ func TestTLS(t *testing.T) {
 		"a wrong CA with pairs":        {pairs, wrong, "unknown authority"},
 		"the URL names its own CA":     {plain + "?sslrootcert=" + named, wrong, ""},
 		"pairs name their own CA":      {pairs + " sslrootcert=" + named, wrong, ""},
-		"another name":                 {strings.Replace(plain, "127.0.0.1", "localhost", 1), right, "not for the host"},
+		"another name":                 {strings.Replace(plain, "127.0.0.1", "localhost", 1), right, "supply its CA as ca.crt or sslrootcert and write sslmode=verify-ca"},
+		"the advice for another name":  {strings.Replace(plain, "127.0.0.1", "localhost", 1) + "?sslmode=verify-ca", right, ""},
 		"no CA":                        {plain, nil, ""},
 		"no TLS":                       {server.URL(), right, "sslmode"},
 		"a client certificate":         {mutual, map[string][]byte{"ca.crt": ca.PEM, "tls.crt": client.Certificate, "tls.key": client.Key}, ""},
@@ -157,7 +158,7 @@ func TestRefusalsShowNoPassword(t *testing.T) {
 
 func TestUnsuitableServers(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	wantProblem(t, checkServer(12_0022, false), "PostgreSQL 12: use 13 or later")
+	wantProblem(t, checkServer(12_0022, false), "PostgreSQL 12: use 15 or later")
 	wantProblem(t, checkServer(13_0000, false), "")
 
 	replica := pgtest.StartWith(t, pgtest.Options{Settings: []string{"default_transaction_read_only=on"}})

@@ -86,7 +86,7 @@ func describeTLS(err error) string {
 		return "the server's certificate is signed by an unknown authority: supply its CA as ca.crt or sslrootcert"
 	}
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return "the server's certificate is not for the host of the URL: use one of its names, or sslmode=verify-ca"
+		return "the server's certificate is not for the host of the URL: use one of its names, or supply its CA as ca.crt or sslrootcert and write sslmode=verify-ca"
 	}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
 		if invalid.Reason == x509.Expired {
