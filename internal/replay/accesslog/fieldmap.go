@@ -119,8 +119,9 @@ func parseFieldMap(pairs []string, only Format) (*fieldMap, error) {
 		return newFieldMap(HAProxy, fields), nil
 	case !slices.ContainsFunc(fields, field.isTime):
 		return nil, fmt.Errorf("--field %s: add --field time=FIELD, and a --field for each other value that your limits read", pairs[0])
-	case len(fields) == 1:
-		return nil, fmt.Errorf("--field %s: add a --field for each other value that your limits read, such as --field client=FIELD", pairs[0])
+	case !slices.ContainsFunc(fields, field.describesRequest):
+		return nil, fmt.Errorf("--field %s: a request also needs a client, request, method, host, path or header.NAME: "+
+			"add a --field for each one that your limits read, or for any if they read none, such as --field client=FIELD", pairs[0])
 	case only != "":
 		return nil, fmt.Errorf("--format %s and --field both describe the log: remove one", only)
 	}
@@ -148,6 +149,11 @@ func parseField(pair string) (field, error) {
 }
 
 func (f field) isTime() bool { return f.role == startRole || f.role == endRole }
+
+// describesRequest reports whether the field makes a line a request, as setRow requires.
+func (f field) describesRequest() bool {
+	return slices.Contains([]role{clientRole, requestRole, methodRole, hostRole, pathRole, forwardedRole, headerRole}, f.role)
+}
 
 // isCapture reports whether the field is a header that HAProxy has captured.
 func (f field) isCapture() bool {

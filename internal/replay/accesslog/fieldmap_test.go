@@ -93,6 +93,7 @@ func TestMistakesInFields(t *testing.T) {
 		{"duration=d", "", "write duration.s, duration.ms"},
 		{"client=ip", "", "add --field time=FIELD"},
 		{"time=t", "", "such as --field client=FIELD"},
+		{"time=t usage.input=n", "t,n\n2026-12-01T10:00:00Z,5", "a request also needs a client, request, method, host, path or header.NAME"},
 		{"time=t end=e", "", "--field time=t and --field end=e name the same value"},
 		{columns + " host=h", jsonHead + `,"a":{"b":1}}`, "--field host=h: no line of standard input has that field: write one of t, ip, url, a.b"},
 		{columns + " host=h", headRow + dataRow, "standard input: --field host=h: the heading has no such column: write one of t, ip, url"},
