@@ -51,7 +51,7 @@ spec:
 	byClaim.Files = []string{write("web.yaml", strings.NewReplacer(`key: "source.address"`, `key: "jwt['sub']"`, "row['org']", "source.address").Replace(text))}
 	fails(t, plugin.Options{}, byClaim, "reads jwt['sub'], which the log lacks. A missing value is empty, so clients may get the wrong rate")
 
-	explain.Tables = []string{"customers=" + write("customers.csv", "key;Org;quota\n203.0.113.9;acme;3.000\n")}
+	explain.Tables = []string{"customers=" + write("customers.csv", "key;firm;quota\n203.0.113.9;acme;3.000\n")}
 	if _, err := run(t, plugin.Options{Err: &notes}, explain); err != nil ||
 		!strings.Contains(notes.String(), `limits read the columns ["org"], which are always empty`) || !strings.Contains(notes.String(), "int() cannot read") {
 		t.Errorf("with another column and a formatted number: %v: %s", err, &notes)

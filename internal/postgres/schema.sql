@@ -53,7 +53,7 @@ CREATE FUNCTION sluice.bound_privileges() RETURNS SETOF text
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
            ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash, sluice.may_see_plans'),
            ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row'),
-           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns')
+           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns, sluice.spelling, sluice.stored_columns')
 $$;
 
 CREATE FUNCTION sluice.check_columns(namespace text, table_name text, force boolean) RETURNS void
@@ -67,9 +67,13 @@ DECLARE
     tightest record;
     copied record;
     bytes bigint;
+    stored text[];
     unread text[];
     lacking text;
-    emptied record;
+    old_name text;
+    scarce record;
+    had bigint;
+    total bigint;
     problem text;
 BEGIN
     SELECT r.pool, r.max_bytes INTO tightest FROM sluice.own_table_readers r
@@ -77,8 +81,6 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    wanted := ARRAY(
-        SELECT DISTINCT unnest(r.columns) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) ORDER BY 1);
 
     -- The sizes are those of package table: a row takes 10 bytes, a value 2, and each of up to 1024 parts 64.
     SELECT coalesce(sum(f.bytes), 0) AS bytes, coalesce(array_agg(f.name), '{}') AS columns, jsonb_object_agg(f.name, f.filled) AS filled INTO copied FROM (
@@ -100,32 +102,42 @@ BEGIN
         RAISE WARNING USING MESSAGE = problem;
     END IF;
 
+    wanted := ARRAY(
+        SELECT DISTINCT sluice.spelling(copied.columns, c) FROM sluice.own_table_readers r, unnest(r.columns) c
+        WHERE (r.namespace, r.name) = (namespace, table_name) ORDER BY 1);
     unread := ARRAY(SELECT c FROM unnest(copied.columns) c WHERE c <> ALL (wanted) AND (copied.filled ->> c)::bigint > 0);
     FOR lacking IN SELECT unnest(wanted) EXCEPT SELECT unnest(copied.columns) ORDER BY 1 LOOP
         problem := format('a policy reads the column %L, and the new rows of the table %s/%s have only %s',
             lacking, namespace, table_name, left(copied.columns::text, 400));
-        IF NOT force AND (
-            SELECT bool_or(s.data ->> lacking <> '') AND (2 * count(s.data -> lacking) > count(*) OR EXISTS (
-                SELECT unnest(unread)
-                EXCEPT SELECT jsonb_object_keys(o.data) FROM sluice.rows o WHERE o.namespace = namespace AND o.table_name = table_name))
-            FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
-        ) THEN
-            RAISE invalid_parameter_value USING MESSAGE = problem || ': export the column under that name, or pass force => true';
+        IF NOT force THEN
+            stored := coalesce(stored, sluice.stored_columns(namespace, table_name));
+            old_name := sluice.spelling(stored, lacking);
+            IF (
+                SELECT bool_or(s.data ->> old_name <> '') AND (2 * count(s.data -> old_name) > count(*) OR EXISTS (
+                    SELECT FROM unnest(unread) c WHERE sluice.spelling(stored, c) <> ALL (stored)))
+                FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
+            ) THEN
+                RAISE invalid_parameter_value USING MESSAGE = problem || ': export the column under that name, or pass force => true';
+            END IF;
         END IF;
         RAISE WARNING USING MESSAGE = problem || ', so it is empty for every client';
     END LOOP;
 
     -- Only a column with few values needs a look at the old ones.
-    FOR emptied IN
-        SELECT w.name, (copied.filled ->> w.name)::bigint AS has, old.had FROM unnest(wanted) w (name), LATERAL (
-            SELECT count(*) FILTER (WHERE sluice.is_value(s.data ->> w.name)) AS had, count(*) AS total
-            FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
-              AND 2 * (copied.filled ->> w.name)::bigint < (SELECT t.row_count FROM sluice.tables t WHERE (t.namespace, t.table_name) = (namespace, table_name))) old
-        WHERE NOT force AND 2 * old.had > old.total AND 2 * (copied.filled ->> w.name)::bigint < old.had
+    FOR scarce IN
+        SELECT w.name, (copied.filled ->> w.name)::bigint AS has FROM unnest(wanted) w (name)
+        WHERE NOT force
+          AND 2 * (copied.filled ->> w.name)::bigint < (SELECT t.row_count FROM sluice.tables t WHERE (t.namespace, t.table_name) = (namespace, table_name))
     LOOP
-        RAISE invalid_parameter_value USING MESSAGE = format(
-            'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
-            emptied.name, namespace, table_name, emptied.has, emptied.had);
+        stored := coalesce(stored, sluice.stored_columns(namespace, table_name));
+        old_name := sluice.spelling(stored, scarce.name);
+        SELECT count(*) FILTER (WHERE sluice.is_value(s.data ->> old_name)), count(*) INTO had, total
+        FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name;
+        IF 2 * had > total AND 2 * scarce.has < had THEN
+            RAISE invalid_parameter_value USING MESSAGE = format(
+                'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
+                scarce.name, namespace, table_name, scarce.has, had);
+        END IF;
     END LOOP;
 END $$;
 
@@ -181,15 +193,25 @@ CREATE FUNCTION sluice.check_readers(namespace text, table_name text, force bool
 #variable_conflict use_variable
 DECLARE
     name text;
+    stored text[];
+    copied text[];
+    old_name text;
+    new_name text;
     counts record;
 BEGIN
     PERFORM sluice.check_columns(namespace, table_name, force);
     FOR name IN SELECT DISTINCT unnest(r.credits) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) AND NOT force ORDER BY 1 LOOP
+        IF stored IS NULL THEN
+            stored := sluice.stored_columns(namespace, table_name);
+            copied := ARRAY(SELECT DISTINCT jsonb_object_keys(c.data::jsonb) FROM pg_temp.sluice_rows c WHERE jsonb_typeof(c.data::jsonb) = 'object');
+        END IF;
+        old_name := sluice.spelling(stored, name);
+        new_name := sluice.spelling(copied, name);
         -- As in replace_rows, a full join cannot be a nested loop.
         SELECT count(old.key || c.key::text) AS had, count(old.key || c.key::text) FILTER (
-            WHERE (sluice.is_value(c.data::jsonb ->> name) OR c.data::jsonb ->> name = '0') IS NOT TRUE) AS lost -- a chargeback may leave 0
+            WHERE (sluice.is_value(c.data::jsonb ->> new_name) OR c.data::jsonb ->> new_name = '0') IS NOT TRUE) AS lost -- a chargeback may leave 0
         INTO counts FROM pg_temp.sluice_rows c FULL JOIN (
-            SELECT s.key FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name AND sluice.is_value(s.data ->> name)
+            SELECT s.key FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name AND sluice.is_value(s.data ->> old_name)
         ) old ON old.key = c.key::text;
         IF 2 * counts.lost > counts.had THEN
             RAISE invalid_parameter_value USING MESSAGE = format(
@@ -1085,6 +1107,13 @@ BEGIN
     PERFORM sluice.move_periods(ARRAY(SELECT counter FROM sluice.overlapping_clients LIMIT 5000), began + interval '1 second');
 END $$;
 
+CREATE FUNCTION sluice.spelling(columns text[], name text) RETURNS text
+    LANGUAGE sql IMMUTABLE
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+    SELECT CASE WHEN count(*) = 1 THEN min(c) ELSE name END FROM unnest(columns) c WHERE lower(c) = lower(name)
+$$;
+
 CREATE FUNCTION sluice.step_end(lo uuid, width integer, max_rows integer) RETURNS uuid
     LANGUAGE plpgsql
     AS $$
@@ -1097,6 +1126,13 @@ BEGIN
     hi := least(hi, (SELECT counter FROM sluice.oldest_totals(lo, hi, max_rows / 10 + 2) ORDER BY 1 OFFSET max_rows / 10 + 1));
     RETURN least(hi, (SELECT counter FROM sluice.clients WHERE counter > lo AND counter < hi ORDER BY 1 OFFSET max_rows LIMIT 1));
 END $$;
+
+CREATE FUNCTION sluice.stored_columns(namespace text, table_name text) RETURNS text[]
+    LANGUAGE sql STABLE
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $_$
+    SELECT ARRAY(SELECT DISTINCT jsonb_object_keys(s.data) FROM sluice.rows s WHERE s.namespace = $1 AND s.table_name = $2)
+$_$;
 
 CREATE FUNCTION sluice.sum_records(lo uuid, hi uuid, at timestamp with time zone) RETURNS void
     LANGUAGE plpgsql
@@ -1828,6 +1864,10 @@ REVOKE ALL ON FUNCTION sluice.crossings_since(since timestamp with time zone) FR
 REVOKE ALL ON FUNCTION sluice.denials_since(since timestamp with time zone) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.get_row(namespace text, table_name text, key text) FROM PUBLIC;
+
+REVOKE ALL ON FUNCTION sluice.spelling(columns text[], name text) FROM PUBLIC;
+
+REVOKE ALL ON FUNCTION sluice.stored_columns(namespace text, table_name text) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.usage_at(at timestamp with time zone) FROM PUBLIC;
 

@@ -133,7 +133,7 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	db.exec(addReader, 1000)
-	const good, renamed = `VALUES ('a', '{"org": "acme"}')`, `VALUES ('a', '{"Org": "acme"}')`
+	const good, renamed = `VALUES ('a', '{"org": "acme"}')`, `VALUES ('a', '{"firm": "acme"}')`
 	const large = `VALUES ('a', jsonb_build_object('org', repeat('x', 1000)))`
 	for _, c := range []struct {
 		rows  string
@@ -142,7 +142,7 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 	}{
 		{renamed, false, "(1,0,0)"}, // no value gets lost
 		{good, false, "(0,1,0)"},
-		{renamed, false, "a policy reads the column 'org', and the new rows of the table shop/customers have only {Org}"},
+		{renamed, false, "a policy reads the column 'org', and the new rows of the table shop/customers have only {firm}"},
 		{`VALUES ('a', '{"org": null}')`, false, "would have only 0 values other than 0, instead of 1"},
 		{`VALUES ('a', '{"org": "\\N"}')`, false, "would have only 0 values other than 0, instead of 1"},
 		{`VALUES ('a', '{"org": 0}')`, false, "would have only 0 values other than 0, instead of 1"},
@@ -178,6 +178,28 @@ func TestAnExportThatEmptiesAColumnOfCreditsNeedsForce(t *testing.T) {
 	} {
 		if got := db.replace(withPacks(c.packs), c.force); !strings.Contains(got, c.want) {
 			t.Errorf("the packs %s with force %t return %s, want %s", c.packs, c.force, got, c.want)
+		}
+	}
+}
+
+func TestTheChecksOfAnExportFindColumnsInAnotherCase(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(addReader, 1000)
+	db.exec("UPDATE sluice.table_readers SET columns = '{pack,quota}', credits = '{pack}'")
+	rows := func(pack, quota string) string {
+		return fmt.Sprintf("VALUES ('a', '{%s, %s}'), ('b', '{%[2]s}'), ('c', '{%[2]s}')", pack, quota)
+	}
+	for name, c := range map[string]struct{ next, want string }{
+		"the case changes": {rows(`"PACK": "june"`, `"QUOTA": 1`), "(0,3,0)"},
+		"a column is gone": {rows(`"Pack": "june"`, `"name": "x"`), "a policy reads the column 'quota', and"},
+		"two match":        {rows(`"Pack": "june"`, `"Quota": 1, "QUOTA": 1`), "a policy reads the column 'quota', and"},
+		"only zeros":       {rows(`"Pack": "june"`, `"QUOTA": 0`), "only 0 values other than 0, instead of 3"},
+		"no pack is left":  {rows(`"Pack": ""`, `"Quota": 1`), "credits depend on the column 'pack'"},
+	} {
+		db.replace(rows(`"Pack": "june"`, `"Quota": 1`), true)
+		if got := db.replace(c.next, false); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }

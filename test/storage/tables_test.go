@@ -82,7 +82,7 @@ func TestATableFromItsLoadToAnOutage(t *testing.T) {
 	p.awaitQuota(p.enforcers, "alice", 30)
 
 	loadTable(t, load, strings.TrimSuffix(customers, "0\n"), "standard input ends within a row, unlike the last file")
-	loadTable(t, load, strings.Replace(customers, "org", "Org", 1), "a policy reads the column 'org'")
+	loadTable(t, load, strings.Replace(customers, "org", "firm", 1), "a policy reads the column 'org'")
 	loadTable(t, load, strings.Replace(customers, "20", "$20", 1), `standard input:3: column "quota" has "$20", which int() cannot read`)
 
 	const upgrade = `{"key": "alice", "org": "acme", "quota": 50.00}`

@@ -83,7 +83,7 @@ func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 		"lacks 2 of the 3 rows":                              "key,org,quota\nalice,acme,30\n",
 		`has only 1 values other than 0 in the column "org"`: "key,org,quota\nalice,acme,30\nbob,NULL,20\ncarol,,5\n",
 		"lacks 3 of the 3 rows":                              "key,org,quota\n",
-		`lacks the columns ["org"] that limits read`:         strings.Replace(good, "org", "Org", 1),
+		`lacks the columns ["org"] that limits read`:         strings.Replace(good, "org", "firm", 1),
 	} {
 		t.Run(want, func(t *testing.T) {
 			enforcertest.InMemory(t, func(t *testing.T) {
@@ -98,7 +98,7 @@ func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 
 				writePolicy(t, path+".force", fmt.Sprintf("%x  %s\n", sha256.Sum256([]byte(rows)), path))
 				r.awaitTable("the approved rows", func(t report.Table) bool { return t.Problem == "" })
-				if _, left := r.check("web", "carol", 0); left == 10 && !strings.Contains(rows, "Org") {
+				if _, left := r.check("web", "carol", 0); left == 10 && !strings.Contains(rows, "firm") {
 					t.Error("the old rows are still in force")
 				}
 			})

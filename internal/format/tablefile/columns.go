@@ -129,16 +129,18 @@ func (s Summary) Lacks(columns []string) []string {
 		return nil
 	}
 	has := s.Columns()
-	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, name) })
+	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, table.Spelling(has, name)) })
 }
 
 // MostRowsHave reports whether more than half of the rows have a column, even an empty one. In CSV, all rows have each column.
 func (s Summary) MostRowsHave(name string) bool {
+	name = table.Spelling(s.Columns(), name)
 	return slices.ContainsFunc(s.columns, func(c column) bool { return c.name == name && 2*c.rows > s.Rows })
 }
 
 // Values returns the number of rows with a value in a column, and of those whose value is not 0.
 func (s Summary) Values(name string) (all, nonzero int) {
+	name = table.Spelling(s.Columns(), name)
 	if i := slices.IndexFunc(s.columns, func(c column) bool { return c.name == name }); i >= 0 {
 		return s.columns[i].values, s.columns[i].values - s.columns[i].zeros
 	}
@@ -148,6 +150,7 @@ func (s Summary) Values(name string) (all, nonzero int) {
 // Warnings describes the first value of each kind in each column that is valid, but probably not as intended. It is stricter with
 // the columns that policies are known to read as numbers or dates.
 func (s Summary) Warnings(reads table.Reads) (all []string) {
+	reads = reads.SpelledAs(s.Columns())
 	for i := range s.columns {
 		c := &s.columns[i]
 		warn := func(e example, problem string) {

@@ -148,6 +148,7 @@ func (r *reader) selectKey(columns []string) (int, error) {
 		i := max(0, slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(c, defaultKey) }))
 		r.Key = columns[i]
 	}
+	r.Key = table.Spelling(columns, r.Key)
 	i := slices.Index(columns, r.Key)
 	if i < 0 {
 		return 0, fmt.Errorf("there is no column %q for the key: use one of %.40q", r.Key, columns[:min(len(columns), table.MaxColumns)])

@@ -66,12 +66,18 @@ func (e *Editor) Put(key string, fields []Field) error {
 	e.fields = e.fields[:0]
 	for _, f := range fields {
 		withColumn := e.appendColumn(e.fields, f.Column) // also without a value, for Table.Columns
-		if f.Value != "" {
+		if f.Value != "" || hasTwin(fields, f.Column) {
 			e.fields = appendText(withColumn, f.Value)
 		}
 	}
 	e.change(key, e.fields)
 	return nil
+}
+
+// hasTwin reports whether the name of a field differs from a column's only in case. The row then keeps the column even if it is empty,
+// or Row.Get would return the twin's value.
+func hasTwin(fields []Field, column string) bool {
+	return slices.ContainsFunc(fields, func(f Field) bool { return f.Column != column && strings.EqualFold(f.Column, column) })
 }
 
 // Delete removes the row of a key, if there is one.

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"math/bits"
 	"slices"
+	"strings"
 )
 
 // Parts is the number of parts. It makes a part of a million rows about 100 kB large.
@@ -139,19 +140,29 @@ type Row struct {
 // unnumbered marks a column that came after a table had used all other numbers.
 const unnumbered = 255
 
-// Get returns the value of a column, or "".
+// Get returns the value of a column, or "". The name may be in another letter case, unless two columns of the row differ only in case.
+// Other rows play no part, so the result does not depend on which ones an enforcer has seen before.
 func (r Row) Get(column string) string {
+	value := ""
+	matches := 0
 	for rest := r.fields; rest != ""; {
 		var f Field
 		f, rest = r.cutField(rest)
 		if f.Column == column {
 			return f.Value
 		}
+		if strings.EqualFold(f.Column, column) {
+			value = f.Value
+			matches++
+		}
 	}
-	return ""
+	if matches > 1 {
+		return ""
+	}
+	return value
 }
 
-// AppendFields appends the columns that have a value.
+// AppendFields appends the columns that have a value, and empty ones that differ from another only in case.
 func (r Row) AppendFields(fields []Field) []Field {
 	for rest := r.fields; rest != ""; {
 		var f Field

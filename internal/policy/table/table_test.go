@@ -1,6 +1,7 @@
 package table_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -137,5 +138,28 @@ func BenchmarkChangeOneOfAMillionRows(b *testing.B) {
 			b.Fatal(err)
 		}
 		all = e.Table()
+	}
+}
+
+func TestAColumnMatchesInAnotherCaseUnlessItHasATwin(t *testing.T) {
+	fields := []table.Field{{Column: "Org", Value: "acme"}, {Column: "GRÖSSE", Value: "9"}, {Column: "id"}, {Column: "ID", Value: "7"}}
+	want := map[string]string{"Org": "acme", "org": "acme", "ORG": "acme", "grösse": "9", "id": "", "ID": "7", "Id": "", "or": ""}
+	for _, source := range []string{"a file", "a peer"} {
+		e := table.New()
+		if err := errors.Join(e.Put("a", []table.Field{{Column: "org", Value: "earlier"}}), e.Put("a", fields)); err != nil {
+			t.Fatal(err)
+		}
+		row, _ := e.Table().Find("a")
+		for name, want := range want {
+			if got := row.Get(name); got != want {
+				t.Errorf("from %s, %s is %q, want %q", source, name, got, want)
+			}
+		}
+		fields = row.AppendFields(nil)
+	}
+	for name, want := range map[string]string{"org": "Org", "id": "id", "ID": "ID", "Id": "Id", "other": "other"} {
+		if got := table.Spelling([]string{"Org", "id", "ID"}, name); got != want {
+			t.Errorf("%s is spelled %s, want %s", name, got, want)
+		}
 	}
 }

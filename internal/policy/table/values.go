@@ -28,6 +28,27 @@ func (r Reads) Union(o Reads) Reads {
 	}
 }
 
+// SpelledAs returns the columns that r reads of a table with some columns.
+func (r Reads) SpelledAs(columns []string) Reads {
+	spell := func(names []string) (all []string) {
+		for _, name := range names {
+			all = append(all, Spelling(columns, name))
+		}
+		return all
+	}
+	return Reads{}.Union(Reads{spell(r.Columns), spell(r.Numbers), spell(r.Days), spell(r.Dates), spell(r.Credits)})
+}
+
+// Spelling returns the column that Row.Get reads for a name. Without one, it returns the name. The function sluice.spelling does the same.
+func Spelling(columns []string, name string) string {
+	matches := func(column string) bool { return strings.EqualFold(column, name) }
+	i := slices.IndexFunc(columns, matches)
+	if i < 0 || slices.ContainsFunc(columns[i+1:], matches) {
+		return name
+	}
+	return columns[i]
+}
+
 // IsUnixTime reports whether a number is a time from 2001 to 2255. That leaves out milliseconds, and dates such as 20261215.
 func IsUnixTime(n int64) bool { return n >= 1_000_000_000 && n <= 9_000_000_000 }
 

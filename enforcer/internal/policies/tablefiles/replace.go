@@ -78,9 +78,10 @@ func lostValues(old, next *version, column string) (had, lost int) {
 // droppedColumns returns the columns in use that a new version seems to lack by mistake. JSON may omit empty fields, so a rare
 // column disappears with its last value. That is suspicious only if an unknown column appears, which may be its new name.
 func droppedColumns(old, next *version, reads table.Reads) (dropped []string) {
+	inUse := reads.SpelledAs(next.summary.Columns()).Columns
 	mayBeRenamed := slices.ContainsFunc(old.summary.Lacks(next.summary.Columns()), func(column string) bool {
 		_, has := next.summary.Values(column)
-		return has > 0 && !slices.Contains(reads.Columns, column)
+		return has > 0 && !slices.Contains(inUse, column)
 	})
 	for _, column := range next.summary.Lacks(reads.Columns) {
 		if had, _ := old.summary.Values(column); had > 0 && (mayBeRenamed || old.summary.MostRowsHave(column)) {
