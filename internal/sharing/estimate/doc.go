@@ -71,7 +71,7 @@
 //   - New clients: with a cold-start quota, a node admits only its part of the burst until the
 //     owner has answered, see [NewRule].
 //   - Unreported usage: a new owner predicts the usage of nodes that have not registered yet. In a
-//     network partition, the owner reserves part of the refill for unreachable nodes.
+//     network partition, it keeps the forecasts of unreachable nodes until they expire.
 //   - Windows: a fixed window has no refill in the formula for p. A window has no leeway per
 //     second either, because used tokens return only when the window moves on. Messages say when
 //     its tokens were used, see [Window].

@@ -335,9 +335,6 @@ func (e *Estimate) ForgetDemand(now limit.Instant, lastCost limit.Amount) {
 	e.contendedUntil = 0
 }
 
-// Contend notes that the client may be above its limit, so that the owner needs its demand.
-func (e *Estimate) Contend(now limit.Instant) { e.contendedUntil = now.Add(contendedTime) }
-
 // currentAdmittedRate returns the average of admitted tokens per second.
 func (e *Estimate) currentAdmittedRate(now limit.Instant) float64 {
 	return e.admittedRate * decay(since(e.admittedAt, now), admittedRateTime)

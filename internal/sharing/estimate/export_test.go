@@ -102,3 +102,6 @@ func (r *Rule) PredictedRate(u *Update, demand float64) float64 {
 	e.predictOthers(r, u, 0)
 	return e.othersUnthrottled
 }
+
+// Contend notes that the client may be above its limit, as a denial does.
+func (e *Estimate) Contend(now limit.Instant) { e.contendedUntil = now.Add(contendedTime) }

@@ -144,11 +144,11 @@ func (h *history) nodeDown() (shift float64) {
 
 // partition makes a node unreachable, or ends a partition.
 func (h *history) partition() (shift float64) {
-	if h.pool.UnreachablePart > 0 {
+	if h.pool.Minority {
 		h.pool = estimate.Pool{PredictFor: limit.Second, Reachable: 3, OwnerSilentSince: start.Add(-limit.Second)}
 		return 0
 	}
-	h.pool = estimate.Pool{PredictFor: estimate.Hold, UnreachablePart: .5}
+	h.pool = estimate.Pool{PredictFor: estimate.Hold, Minority: true}
 	h.NodeUnreachable(&h.params, &h.rule, h.drawNode(), h.now)
 	return anyShift
 }

@@ -283,7 +283,7 @@ func (l *Ledger) Precise() bool { return l.precise }
 // CheckAfter returns for how long no Check is necessary if no report arrives.
 func (l *Ledger) CheckAfter(now limit.Instant) limit.Span {
 	switch {
-	case l.phase == collecting || now < l.readyAt || l.unreported.reason != none:
+	case l.phase == collecting || now < l.readyAt || l.unreported.predicts:
 		return 0
 	case !l.precise || !l.InDemand(now):
 		return limit.Second

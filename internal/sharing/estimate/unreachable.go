@@ -42,18 +42,14 @@ func (l *Ledger) NodeNotDown(p *decide.Params, r *Rule, node int32, now limit.In
 }
 
 // NodeUnreachable renews the forecast of a node that cannot be reached and may still admit
-// requests. It lasts for Hold from now. After that, Check reserves a part of the refill.
+// requests. It lasts for Hold from now.
 func (l *Ledger) NodeUnreachable(p *decide.Params, r *Rule, node int32, now limit.Instant) {
 	i, known := l.find(node)
 	if !known {
 		return
 	}
 	l.records[i].unreachable = true
-	if u := &l.unreported; u.reason != unreachable { // the usage of an earlier partition
-		u.charged = 0
-		u.returnedRate = 0
-		u.returnedDemand = 0
-	}
+	l.unreported.charged = 0 // that was usage from before this partition
 	if l.records[i].Demand > 0 {
 		l.settle(p, r, now)
 		rec := &l.records[i]

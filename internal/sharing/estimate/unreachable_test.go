@@ -8,23 +8,19 @@ import (
 	"github.com/sluice-dev/sluice/internal/sharing/estimate"
 )
 
-// Two nodes share a refill of 1000 tokens per second, and the owner cannot reach node 2 for a
-// minute. It charges 500 per second for it. When node 2 returns, only more than that is
+// Two nodes share a refill of 1000 tokens per second, and the owner cannot reach node 2 for five
+// seconds. It charges 500 per second for it. When node 2 returns, only more than that is
 // charged.
 func TestReturningNodeIsChargedOnce(t *testing.T) {
-	const away = 60 * limit.Second
-	for _, c := range []struct {
-		name   string
-		used   int64   // by node 2 during the minute
-		want   float64 // level after its report; the target level is 12
-		later  float64 // 0.2 s later: while the level is below 0, all 1000 per second repay it
-		second float64 // after a second partition, see below
+	const away = 5 * limit.Second
+	for name, c := range map[string]struct {
+		used int64   // by node 2 meanwhile
+		want float64 // level after its report; the target level is 12
 	}{
-		{"as much as reserved", 30_000, 12, 12, 12 - (700 - 1.2*500)},
-		{"less, which is not refunded", 25_000, 12, 12, 12 - (700 - 1.2*500)},
-		{"more", 30_300, 12 - 300, -288 + 200, 12 - (700 - .9*500)}, // no usage for 0.3 s, which repay 300
+		"as much as predicted": {2500, 12},
+		"more":                 {2800, 12 - 300},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			o := newOwner(bucket(1000, limit.Second, 1000), 2, start)
 			report := func(at limit.Instant, node int32, seq uint32, used int64, returns bool) {
 				o.apply(at, node, seq, estimate.Report{
@@ -35,29 +31,14 @@ func TestReturningNodeIsChargedOnce(t *testing.T) {
 			report(start, 2, 1, 0, false)
 			o.NodeUnreachable(&o.params, &o.rule, 2, start)
 			now := start
-			pool := estimate.Pool{PredictFor: estimate.Hold}
 			for seq := uint32(2); now < start.Add(away); seq++ {
 				now = now.Add(100 * limit.Millisecond)
 				report(now, 1, seq, int64(now.Sub(start)/limit.Millisecond)/2, false)
-				if now.Sub(start) >= estimate.Hold {
-					pool.UnreachablePart = .5
-				}
-				o.checkIn(now, pool, 1, -1)
+				o.checkIn(now, estimate.Pool{PredictFor: estimate.Hold, Minority: true}, 1, -1)
 			}
 			near(t, "the level during the partition", o.level(now), 12, 10)
 			report(now, 2, 2, c.used, true)
 			near(t, "the level after the report of node 2", o.level(now), c.want, 10)
-			now = now.Add(200 * limit.Millisecond)
-			o.checkIn(now, estimate.Pool{}, 1, -1)
-			near(t, "the level 0.2 s later", o.level(now), c.later, 10)
-
-			// The second partition lasts a second, and node 2 has used 700 tokens since its
-			// report 1.2 s ago. The owner has predicted 500 per second while the level was not
-			// below 0.
-			o.NodeUnreachable(&o.params, &o.rule, 2, now)
-			now = now.Add(limit.Second)
-			report(now, 2, 3, c.used+700, true)
-			near(t, "the level after the second partition", o.level(now), c.second, 10)
 		})
 	}
 }

@@ -129,8 +129,8 @@ func TestBackupHasACopy(t *testing.T) {
 }
 
 // An unreachable node may be down, or in another part of a split network. Nodes that reach most of
-// the pool assume that it is down, and use the whole limit. A minority partition uses its share
-// only.
+// the pool assume that it is down, and use the whole limit. A minority partition uses only its
+// share until the forecasts of the others have expired.
 func TestUnreachableNodes(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -141,8 +141,8 @@ func TestUnreachableNodes(t *testing.T) {
 		removed bool // the other nodes are no longer in the view
 	}{
 		{"a majority uses the whole limit", 3, []int{0, 1}, 950, 1050, false},
-		{"a minority uses its share", 3, []int{0}, 250, 450, false},
-		{"one half uses its share", 4, []int{0, 1}, 400, 600, false},
+		{"a minority uses its share at first", 3, []int{0}, 250, 450, false},
+		{"one half uses its share at first", 4, []int{0, 1}, 400, 600, false},
 		{"the last node uses the whole limit", 3, []int{0}, 950, 1050, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -175,8 +175,8 @@ func TestUnreachableNodes(t *testing.T) {
 				t.Errorf("%d requests admitted per second, want %d to %d", got, c.least, c.most)
 			}
 			p.use(k, hot, 2, 10*limit.Second, c.side...) // until the last reports of the other nodes have expired
-			if got := p.use(k, hot, 2, limit.Second, c.side...); got < c.least || got > c.most {
-				t.Errorf("12 s later %d requests admitted per second, want %d to %d", got, c.least, c.most)
+			if got := p.use(k, hot, 2, limit.Second, c.side...); got < 950 || got > 1050 {
+				t.Errorf("12 s later %d requests admitted per second, want the whole limit", got)
 			}
 		})
 	}

@@ -53,9 +53,6 @@ func (a *account) mayDeny(c *Call) bool {
 	if (a.isShortGossip() || a.Kind == Rate && a.isExact()) && a.excuses(burstInPause, a.followsBurst(c)) {
 		return true
 	}
-	if a.isShortGossip() && a.excuses(aboveShare, a.exceedsShareOfMinority(c)) {
-		return true
-	}
 	if a.Kind == Always && a.isExact() { // its cost counts, so it cannot get the 503 of other calls without an owner
 		return a.excuses(aboveShare, a.anyEvent(c.Interval, func(e *Event) bool { return e.isolates(c) }))
 	}
@@ -129,37 +126,11 @@ func (a *account) isQueueFullAfterCrash(c *Call) bool {
 
 func (l Limit) isShortGossip() bool { return l.isRate() && l.Sharing == "" && !l.isExact() }
 
-// exceedsShareOfMinority reports whether a call's node has been in a minority for so long that its side admits only its share
-// of the limit, and whether the client has asked that side for more. The node needs a moment to find the others again.
-func (a *account) exceedsShareOfMinority(c *Call) bool {
-	return a.anyEvent(c.Interval, func(e *Event) bool {
-		enforcers, until := e.minority()
-		inMinority := enforcers > 0 && (e.affects(c.Node) || 2*enforcers == e.Before) // both halves of a pool are
-		if !inMinority || !(Interval{e.From + prediction, until + splitDenials}).contains(c.To) {
-			return false
-		}
-		recent := Interval{max(e.From, c.To-a.period()), c.To}
-		share := a.refill(e, recent.length()) * float64(enforcers) / a.nodesIn(recent)
-		asked := 0
-		for _, other := range c.client.calls {
-			if other.Op != Settle && e.affects(other.Node) == e.affects(c.Node) && recent.contains(other.To) {
-				asked += other.Cost
-			}
-		}
-		return float64(asked) > minYield*share
-	})
-}
-
-// minority returns how many enforcers an event leaves in a minority, and until when. To those that return first after a
-// restart, the missing ones look like the other side of a split.
-func (e *Event) minority() (enforcers int, until time.Duration) {
-	switch half := e.Before / 2; {
-	case e.Kind == Split && len(e.Nodes) <= half:
-		return len(e.Nodes), e.To
-	case e.Kind == Restart && half*e.Gap > int(prediction.Milliseconds()):
-		return half, e.From + time.Duration(e.Millis+half*e.Gap)*time.Millisecond
-	}
-	return 0, 0
+// leavesMinority reports whether an event leaves some enforcers in a minority. To those that return first after a restart, the
+// missing ones look like the other side of a split.
+func (e *Event) leavesMinority() bool {
+	half := e.Before / 2
+	return e.Kind == Split && len(e.Nodes) <= half || e.Kind == Restart && half*e.Gap > int(prediction.Milliseconds())
 }
 
 // withoutSplits returns the denied calls of a client that no split explains.
@@ -168,7 +139,7 @@ func (h *History) withoutSplits(c *client, denied []*Call) []*Call {
 		return denied
 	}
 	for _, e := range h.Events {
-		if enforcers, _ := e.minority(); enforcers == 0 {
+		if !e.leavesMinority() {
 			continue
 		}
 		rest := slices.DeleteFunc(slices.Clone(denied), func(call *Call) bool { return e.effect().overlaps(call.Interval) })

@@ -84,7 +84,7 @@ var (
 	nearLimit      = newExcuse("denied: the client was in the last 5 % of its limit")
 	burstInPause   = newExcuse("denied: a pause turned the client's calls into a burst")
 	splitRepaid    = newExcuse("denied: for 2 s in a split")
-	aboveShare     = newExcuse("denied: a minority had admitted its share")
+	aboveShare     = newExcuse("denied: a minority had admitted its share of an Exact limit")
 	queueWasFull   = newExcuse("denied: the requests of a crashed node filled the queue")
 	waitedForOwner = newExcuse("denied: a request waited while there was no owner")
 	slotsCutOff    = newExcuse("denied: slots were in use, or an estimate was open, beyond a split")

@@ -1,7 +1,6 @@
 package robustness
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,12 +28,6 @@ func TestAnExcuseNeedsItsCause(t *testing.T) {
 		return historyOf(exact, lasting(envoyDeadline, repeat(n, c)))
 	}
 	admittedAt := func(t time.Duration) *History { return inCrash(exact, at(t, checks(perSecond+1))) }
-	// One node of three has been cut off for 11 s. It admits some calls of an honest client, and denies one.
-	inMinority := func(admitted int) *History {
-		h := historyOf(gossip, onNode(1, at(16*time.Second, slices.Concat(checks(admitted), denials(1)))))
-		h.clients[0].behaviour = behaviour{honest: true, every: 2 * splitDenials}
-		return withEvent(Split, 13*time.Second, h)
-	}
 	// A node crashes with some waiting requests, and the next request finds no place.
 	pushedOut := func(waiting int) *History {
 		crashed := lasting(time.Second, at(5000*ms, repeat(waiting, Call{Node: 1, Wait: upTo})))
@@ -69,7 +62,6 @@ func TestAnExcuseNeedsItsCause(t *testing.T) {
 		{framesLost, timedOut(1, Call{Outcome: Unavailable, LostFrames: 2}), timedOut(1, Call{Outcome: Unavailable, LostFrames: 1})},
 		{deadlineMissed, timedOut(1, Call{Outcome: NoAnswer}), timedOut(2, Call{Outcome: NoAnswer})},
 		{admittedUnchecked, admittedAt(6900 * ms), admittedAt(7100 * ms)},
-		{aboveShare, inMinority(6), inMinority(4)},
 		{queueWasFull, pushedOut(sharedQueueLength), pushedOut(sharedQueueLength - 1)},
 		{returnUnstored, restored(unstoredHold), restored(unstoredHold - 2*ms)},
 		{limitHalved, deniedAfter(quota / 2), deniedAfter(quota/2 - 1)},

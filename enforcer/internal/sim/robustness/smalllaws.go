@@ -3,7 +3,6 @@ package robustness
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/policy"
@@ -93,8 +92,7 @@ func (c *Call) mayLackApproval() bool {
 // checkDeniedVisits checks that every client gets its whole limit, during faults too.
 func (a *account) checkDeniedVisits() string {
 	for _, v := range a.visitsByKey() {
-		gotTooFew := v.outcomes[Denied] > 0 && v.outcomes[Admitted]+v.outcomes[NoAnswer] < smallSize
-		if gotTooFew && !a.excuses(aboveShare, slices.ContainsFunc(v.calls, a.exceedsShareOfMinority)) {
+		if v.outcomes[Denied] > 0 && v.outcomes[Admitted]+v.outcomes[NoAnswer] < smallSize {
 			return fmt.Sprintf("got only %d calls of a burst at %v", v.outcomes[Admitted], v.From)
 		}
 	}
