@@ -26,6 +26,8 @@ type peer struct {
 	awaitsNone      bool          // it has said that it does not, after it had joined
 	runsWith        [16]byte      // the seed of its last hello that KeepSeed has refused
 	reachableAt     limit.Instant // when it entered the view, or became reachable again
+	unreachableAt   limit.Instant // when it last became unreachable
+	lostPlace       bool          // see endPlaces
 	treatedAs       treatment
 	link            link
 	probing         probing

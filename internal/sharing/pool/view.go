@@ -24,6 +24,7 @@ type Member struct {
 	Guest       bool
 	Owns        bool // it can own counters: it has joined and is not leaving; for guests, see gossip.Options.Guest
 	Reachable   bool
+	LostPlace   bool // it has been unreachable for so long that the Table leaves it out
 }
 
 // View is the pool as one node sees it. Package gossip makes a new one for each change, and all
@@ -51,7 +52,7 @@ type View struct {
 func (v *View) Sharers() limit.Amount { return limit.Amount(max(1, v.Expected+v.Awaited)) }
 
 // Table returns the owners and backups of counters and holds that need exactly one owner. An unreachable
-// node keeps its place, and the backups own its keys until it is back. The first call takes milliseconds.
+// node keeps its place, and the backups own its keys, until it is back or has LostPlace. The first call takes milliseconds.
 func (v *View) Table() *ring.Table {
 	if v.table == nil {
 		v.table = ring.NewTable(v.tableMembers())
@@ -111,7 +112,7 @@ func (v *View) owners(yield func(*Member) bool) {
 		return
 	}
 	for i := range v.Peers {
-		if p := &v.Peers[i]; p.Owns && !yield(p) {
+		if p := &v.Peers[i]; p.Owns && !p.LostPlace && !yield(p) {
 			return
 		}
 	}

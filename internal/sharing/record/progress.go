@@ -34,10 +34,11 @@ func (n *Node) CutOffAt(now limit.Instant) limit.Instant {
 	return at
 }
 
-// noteArrival notes a message of a peer if it is part of a hand-over.
+// noteArrival notes a message of a peer if it is part of a hand-over. A stopping node gets none, although the answers to its own
+// requests look the same.
 func (n *Node) noteArrival(now limit.Instant, p *peer, m *message) {
 	isWholeRecord := m.kind == kindEntries && m.after == 0
-	if !isWholeRecord || p.synced {
+	if !isWholeRecord || p.synced || n.view.Load().leaving {
 		return
 	}
 	if p.arrival.firstAt == 0 {
