@@ -71,10 +71,11 @@ func (e *Enforcer) keepTimeAlone(ctx context.Context) {
 	}
 }
 
-// watchClocks logs each clock that has become wrong, and a large lead of the pool's time, until ctx ends.
+// watchClocks logs each clock that has become wrong, a large lead of the pool's time, and usage from the future, until ctx ends.
 func (e *Enforcer) watchClocks(ctx context.Context) {
 	var logged map[string]limit.Span
 	wasAhead := false
+	hadFutureUsage := false
 	for tick := time.Tick(clockWatchInterval); ; {
 		select {
 		case <-ctx.Done():
@@ -97,5 +98,10 @@ func (e *Enforcer) watchClocks(ctx context.Context) {
 			e.opts.Log.Warn("the time of this pool is " + clock.Describe(lead) + " the clocks of its machines, so it runs slower until they agree")
 		}
 		wasAhead = isAhead
+		if !hadFutureUsage && e.engine.Records().HasFutureUsage() {
+			hadFutureUsage = true
+			e.opts.Log.Warn("some stored usage is dated in the future, so it does not count: " +
+				"check the clock of this machine, and do nothing if it was ahead and is right now")
+		}
 	}
 }

@@ -190,9 +190,6 @@ func (a *Agreement) follow(wall limit.Instant, elapsed limit.Span, member *Sampl
 	switch {
 	case isFar(off) && (!a.guest || lead > Tolerance):
 		return a.refuse(off, member.Name)
-	case lead > Tolerance && a.clock.stored > Tolerance:
-		return fmt.Errorf("the stored counts of this enforcer are from %v after the time of %q, so they were written with a wrong clock: "+
-			"delete them and start it again, or wait that long", rounded(a.clock.stored), member.Name)
 	case lead > Tolerance:
 		return ErrRestart
 	case lead > precision:

@@ -43,10 +43,6 @@ const (
 	// notice is how long a Clock keeps its speed before it slows down. Readers may still have its last course meanwhile, and
 	// must not get a later time from that.
 	notice = 100 * limit.Millisecond
-
-	// maxAhead is the longest time by which After puts a Clock ahead. If the wall clock is further behind, an
-	// earlier start had a wrong time.
-	maxAhead = 25 * limit.Hour
 )
 
 // New returns a Clock that starts now.
@@ -54,14 +50,14 @@ func New() *Clock { return After(0) }
 
 // After returns a Clock that starts now, but not before an instant at which an earlier one was. So a window
 // that has begun stays, although the wall clock was set back meanwhile. The Clock runs a little slower
-// until it agrees with the wall clock.
+// until it agrees with the wall clock. An instant that is ahead by more than Tolerance comes from a wrong clock, and has no effect.
 func After(earlier limit.Instant) *Clock { return On(nil, earlier) }
 
 // On is After on a simulated machine. Nil means the real one.
 func On(m Machine, earlier limit.Instant) *Clock {
 	c := &Clock{madeAt: time.Now(), machine: m}
 	wall, elapsed := c.read()
-	if ahead := earlier.Sub(wall); ahead > 0 && ahead <= maxAhead {
+	if ahead := earlier.Sub(wall); ahead > 0 && ahead <= Tolerance {
 		c.stored = ahead
 	}
 	c.course.Store(&course{zero: wall.Add(c.stored - elapsed), lead: c.stored, slowFrom: elapsed})

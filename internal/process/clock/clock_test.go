@@ -23,13 +23,13 @@ func TestNowIsTheStartPlusTheElapsedTime(t *testing.T) {
 	})
 }
 
-// The wall clock was set back by an hour before a restart. The day that had begun goes on, and after a while
+// The wall clock was set back a little before a restart. The day that had begun goes on, and after a while
 // the Clock agrees with the wall clock.
 func TestAfterAWallClockThatIsBehind(t *testing.T) {
 	for name, tc := range map[string]struct{ behind, ahead, later limit.Span }{
 		"the wall clock is ahead":   {-limit.Hour, 0, 0},
-		"an hour":                   {limit.Hour, limit.Hour, limit.Hour / 2},
-		"an earlier time was wrong": {1000 * limit.Hour, 0, 0},
+		"some seconds":              {20 * limit.Second, 20 * limit.Second, 10 * limit.Second},
+		"an earlier time was wrong": {limit.Minute, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -38,11 +38,11 @@ func TestAfterAWallClockThatIsBehind(t *testing.T) {
 				if got := ahead(c); got != tc.ahead {
 					t.Errorf("at first it is ahead by %v, want %v", got.Duration(), tc.ahead.Duration())
 				}
-				<-time.After(8 * time.Hour)
+				<-time.After(160 * time.Second)
 				if got := ahead(c); got != tc.later {
-					t.Errorf("eight hours later it is ahead by %v, want %v", got.Duration(), tc.later.Duration())
+					t.Errorf("160 s later it is ahead by %v, want %v", got.Duration(), tc.later.Duration())
 				}
-				<-time.After(10 * time.Hour)
+				<-time.After(10 * time.Minute)
 				if got := ahead(c); got != 0 {
 					t.Errorf("in the end it is ahead by %v", got.Duration())
 				}

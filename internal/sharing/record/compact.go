@@ -24,7 +24,7 @@ func (rs entries) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 	if r.open > 0 {
 		end = max(end, r.validUntil)
 	}
-	return end
+	return max(end, r.skipsUntil)
 }
 
 // mayLowerUsage reports whether an older copy of the record could count more tokens for lack of this entry.
@@ -74,6 +74,11 @@ func (rs entries) neededUntil(r *entry, early bool) limit.Instant {
 		}
 	}
 	return until
+}
+
+// mayCompact reports whether a checkpoint with a cutoff would keep all that may count later.
+func (rs entries) mayCompact(now, before limit.Instant, own *OwnRules) bool {
+	return !rs.awaitsRevert(now, before, own) && !rs.awaitsFuture(now, before, own)
 }
 
 // compact shrinks a record by folding the entries that began before the given cutoff into one checkpoint. It returns that

@@ -41,7 +41,7 @@ func (n *Node) Fold(now limit.Instant, stored []byte, first, end int) ([]Folded,
 			r.IsNew = !bytes.Equal(merged, r.Rows)
 			r.Rows = merged
 		}
-		if len(rs) > 0 && (slices.ContainsFunc(rs, isUnknown) || rs.endsAt(now, rules) > now) {
+		if rs.lasts(now, rules) {
 			all = append(all, r)
 		}
 	}
@@ -66,6 +66,28 @@ func (n *Node) Fold(now limit.Instant, stored []byte, first, end int) ([]Folded,
 		addOnlyOwn()
 	}
 	return all, cmp.Or(err, malformed)
+}
+
+// HasUsage reports whether some stored records have usage that has not ended.
+func HasUsage(now limit.Instant, b []byte) (found bool, err error) {
+	err = eachRecord(b, func(_ limit.Key, rs entries, _ []byte) { found = found || rs.lasts(now, nil) })
+	return found, err
+}
+
+// FirstUse returns when the oldest entry of some stored records began, or limit.Never without any.
+func FirstUse(b []byte) (first limit.Instant, err error) {
+	first = limit.Never
+	err = decodeGroups(b, func(_ limit.Key, in entries, _ []byte) {
+		for i := range in {
+			first = min(first, in[i].origin())
+		}
+	})
+	return first, err
+}
+
+// lasts reports whether stored entries may still count, in this release or in a later one.
+func (rs entries) lasts(now limit.Instant, own *OwnRules) bool {
+	return len(rs) > 0 && (slices.ContainsFunc(rs, isUnknown) || rs.endsAt(now, own) > now)
 }
 
 // encodeShards returns the records of some shards that have entries, in the order of their keys.
@@ -100,7 +122,7 @@ func (rs *entries) dropReplaced(now limit.Instant, own *OwnRules) {
 	}
 	before := (*rs)[first-1].since
 	isCovered := func(c entry) bool { return c.kind != reset && c.since < before && !c.rule.OnlyBills() }
-	if slices.ContainsFunc(*rs, isCovered) && !rs.awaitsRevert(now, before, own) {
+	if slices.ContainsFunc(*rs, isCovered) && rs.mayCompact(now, before, own) {
 		rs.compact(now, before, own)
 	}
 }

@@ -93,6 +93,12 @@ type reading struct {
 	held       limit.Amount  // estimates of the open holds; they are part of the level
 	open       int           // holds
 	validUntil limit.Instant // when the next hold expires
+	skipsUntil limit.Instant // when the next entry from the future begins to count; 0 without any
+}
+
+// isValid reports whether the same entries would still give this reading.
+func (r *reading) isValid(now limit.Instant) bool {
+	return now < r.validUntil && (r.skipsUntil == 0 || now < r.skipsUntil)
 }
 
 // read computes a counter's level from the entries that began before the given cutoff; pass limit.Never for all entries. The
@@ -112,7 +118,7 @@ func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) rea
 	first := rs.firstCell()
 	from := limit.Instant(0)
 	for i := range first {
-		if c := &rs[i]; c.kind == checkpoint && c.since <= before {
+		if c := &rs[i]; c.kind == checkpoint && c.since <= before && !r.skips(c) {
 			r.addCells(rs[first:], from, c.since, v, w)
 			v.addCheckpoint(&r.level, c)
 			if w != nil {
@@ -139,7 +145,7 @@ func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, 
 			n++
 		}
 		c := &rs[0]
-		if c.since >= from && c.since < before && !c.rule.OnlyBills() {
+		if c.since >= from && c.since < before && !c.rule.OnlyBills() && !r.skips(c) {
 			uses = append(uses, use{c, r.tokens(rs[:n], w == nil)})
 		}
 		rs = rs[n:]

@@ -52,10 +52,13 @@ type Node struct {
 	own       atomic.Pointer[OwnRules]
 	stored    atomic.Pointer[Stored] // nil without a database
 	lacking   atomic.Bool            // see Lacking
-	watchdog  pool.Watchdog
-	inbox     inbox
-	census    census
-	progress  progress
+
+	hasFutureUsage atomic.Bool
+
+	watchdog pool.Watchdog
+	inbox    inbox
+	census   census
+	progress progress
 
 	// The rest belongs to the driver.
 	pool      *pool.View

@@ -84,6 +84,7 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 		if len(in) == 0 {
 			return
 		}
+		n.noteFutureUsage(now, in)
 		r := n.open(now, sh, key, in[0].rule)
 		f(sh, r, in)
 		if len(r.entries) <= crowdedStoredEntries { // a larger one may have many more groups

@@ -52,6 +52,9 @@ type LevelChange struct {
 // c.Source. An Estimated level counts only if it has fewer tokens left. A Known one replaces all of l, and one from the owner
 // replaces l.State. A Charged change adds to l.Unshared, the tokens used here that l.State lacks.
 func (l *Level) Apply(c *LevelChange) {
+	if l.IsFuture(c.At) {
+		*l = Level{}
+	}
 	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
 	l.Local = c.Local
 	switch c.Source {

@@ -74,8 +74,9 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 // check is the sweep's visit to one record. It deletes the record if it no longer counts, or else compacts it, and schedules
 // the next visit. stable means that all records have reached their keepers, so other nodes may drop their copies.
 func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bool) {
+	voidAt := n.voidFuture(now, sh, r)
 	endsAt := max(r.entries.endsAt(now, n.own.Load()), n.dropEndedGrants(now, v, r))
-	r.checkAt = endsAt
+	r.checkAt = min(endsAt, voidAt)
 	if stable {
 		r.epoch = v.epoch
 	}
@@ -117,7 +118,7 @@ func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 		return
 	}
 	before := r.entries[first-1].since
-	if r.entries.awaitsRevert(now, before, n.own.Load()) {
+	if !r.entries.mayCompact(now, before, n.own.Load()) {
 		return
 	}
 	undelivered := func(c entry) bool { return c.since < before && c.stamp > r.delivered }
@@ -157,7 +158,7 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	keepsForRepair := until != now && len(r.entries) <= crowdedStoredEntries
 	early := complete && stableFor >= stableTime && !keepsForRepair
 	before := r.entries.horizon(until, early)
-	if before == 0 || r.entries.awaitsRevert(now, before, n.own.Load()) {
+	if before == 0 || !r.entries.mayCompact(now, before, n.own.Load()) {
 		return
 	}
 	if billed {

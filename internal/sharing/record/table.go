@@ -283,7 +283,7 @@ func (n *Node) read(now limit.Instant, r *record) reading {
 	if r.activity == nil {
 		return r.entries.read(now, limit.Never, n.own.Load())
 	}
-	if r.cached.rule == nil || now >= r.cached.validUntil {
+	if r.cached.rule == nil || !r.cached.isValid(now) {
 		r.cached = r.entries.read(now, limit.Never, n.own.Load())
 	}
 	return r.cached
@@ -343,7 +343,7 @@ func (n *Node) prepare(now limit.Instant, sh *shard, r *record, rule *Rule) {
 	if r.firstAt == 0 {
 		r.firstAt = now
 	}
-	isCurrent := rule.equal(r.cached.rule) && now < r.cached.validUntil
+	isCurrent := rule.equal(r.cached.rule) && r.cached.isValid(now)
 	if isCurrent || rule.OnlyBills() {
 		return
 	}

@@ -143,7 +143,7 @@ func (s *Store) mergeHolds(now limit.Instant, lost bool) {
 		if !lost && bytes.Equal(h.values[stored.key], stored.value) {
 			h.set(now, stored.key, nil)
 		} else if lost {
-			if err := s.engine.RestoreHold(now, value, now.Sub(limit.Instant(at))); err != nil {
+			if err := s.engine.RestoreHold(now, value, max(0, now.Sub(limit.Instant(at)))); err != nil {
 				s.log.Warn("a stored hold is lost", "error", err)
 			}
 		}

@@ -210,10 +210,10 @@ func (s *Store) addUnshared(now limit.Instant, k limit.Key, l *record.Level) {
 	}
 }
 
-// eachLevel calls f for the rows that have not ended.
+// eachLevel calls f for the rows that count now.
 func (s *Store) eachLevel(now limit.Instant, f func(limit.Key, *record.Level)) {
 	for k, l := range s.All() {
-		if l.Ends() > now {
+		if l.Ends() > now && !l.IsFuture(now) {
 			f(k, &l)
 		}
 	}
