@@ -48,9 +48,9 @@ func (b Backup) run(ctx context.Context, o *Options) error {
 		}
 	}
 	result := backupResult{File: b.File, Created: time.Now().UTC().Truncate(time.Second), Enforcers: len(k.enforcers)}
-	err = backup.Replace(b.File, k.statuses[0].SeedID, func(out io.Writer) (_ int, err error) {
+	err = backup.Replace(b.File, k.statuses[0].SeedID, func(out io.Writer) (err error) {
 		result.Records, err = k.export(ctx, out, result.Created, newProgress(o))
-		return result.Records, err
+		return err
 	})
 	switch {
 	case err != nil:

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/binary"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -60,6 +61,8 @@ type Options struct {
 	// Incarnation is a random number that identifies this start of the node. With 0, it is taken from Seed, which must then
 	// be random.
 	Incarnation uint64
+
+	common match.Seed // see ProposeCommonSeed
 
 	// KeepOwn tracks the tokens that clients use at this node, and the changes of holds, so that a storage can fetch them
 	// with Storage.Changes.
@@ -161,7 +164,9 @@ type core struct {
 
 	payments payments // guarded by mu
 
-	recordingsBegun    uint64        // see RecordingsBegun; guarded by mu
+	recordingsBegun uint64       // see RecordingsBegun; guarded by mu
+	restoredAt      atomic.Int64 // see NoteRestore
+
 	ignoresGossipUntil limit.Instant // see lateGossipTime; guarded by mu
 
 	costs                     costs.Averages
@@ -169,6 +174,15 @@ type core struct {
 	onUnpriced                func(*request.Quota, string) // see OnUnpriced; may be nil
 	refunds                   limitstats.RefundCounts
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
+}
+
+// ProposeCommonSeed replaces a random Seed by one that all enforcers of the pool propose, unless they have a stored one.
+// Their records then merge, also if they start apart. Call it when Seed and Born are set.
+func (o *Options) ProposeCommonSeed(common match.Seed) {
+	o.Incarnation = binary.BigEndian.Uint64(o.Seed[8:])
+	o.Born = gossip.CommonSeed(common, o.Born, binary.BigEndian.Uint16(o.Seed[:])).Born
+	o.Seed = common
+	o.common = common
 }
 
 // New returns an Engine without policies and peers.
@@ -183,7 +197,7 @@ func New(o Options) (*Engine, error) {
 	e.scratches.New = func() any { return newScratch() }
 	e.meters = newMeterTable(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
-		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
+		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Common: o.common, Incarnation: o.Incarnation, Guest: o.Guest,
 		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan, KeepLevels: o.KeepLevels,
 	})
 	if err != nil {

@@ -170,6 +170,12 @@ func (e Storage) RestoreRecords(now limit.Instant, seed match.Seed, entries []by
 	return e.records.Restore(now, entries)
 }
 
+// NoteRestore says that the running pool has got back counts that it lacked, from a backup or from restored Secrets.
+func (e Storage) NoteRestore(now limit.Instant) { e.restoredAt.Store(int64(now)) }
+
+// RestoredAt returns the time of the last Storage.NoteRestore, or 0.
+func (e Inspector) RestoredAt() limit.Instant { return limit.Instant(e.restoredAt.Load()) }
+
 // acceptRecordsLocked checks that the pool can use entries from a database or a backup, and starts the record protocol. It
 // fails if the entries have another hash seed.
 func (e *core) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {

@@ -36,13 +36,6 @@ func (e Storage) KeepSeed() {
 	e.gossip.KeepSeed()
 }
 
-// YieldToPools makes the node give up its seed for that of a pool in which at least two nodes run, even after KeepSeed.
-func (e Storage) YieldToPools() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.gossip.YieldToPools()
-}
-
 // EstablishSeed tells the node that its pool has stored usage under its hash seed for a long time. A joining node then adopts
 // this seed even if it has stored usage under another one, unless that is established too.
 func (e Storage) EstablishSeed(now limit.Instant) {

@@ -114,6 +114,8 @@ type CountsOrigin struct {
 	Crash   int64 // the latest confirmed report.State.DoubleCrash, or 0
 	CutOff  bool  // an enforcer without storage reports report.CutOffWarning
 
+	RestoredAt int64 // the latest report.State.RestoredAt, or 0
+
 	restored bool // an enforcer has taken these counts from the checkpoints
 }
 
@@ -125,6 +127,7 @@ func OriginOf(states map[string]*report.State) (o CountsOrigin) {
 		}
 		o.ID = s.CountsID
 		o.Since = max(o.Since, s.CountsSince.Unix())
+		o.RestoredAt = max(o.RestoredAt, s.RestoredAt.Unix())
 		o.restored = o.restored || s.Checkpoints != nil && s.Checkpoints.Restored
 		hasThirdCopy := s.Storage != nil || checkpointStateOf(s.Checkpoints).isComplete()
 		if !hasThirdCopy && isConfirmed(s, states) {
@@ -158,7 +161,8 @@ func awaitsStoredCounts(state *report.State) bool {
 }
 
 // Replaces reports whether the enforcers have begun from zero since the known counts. A restore changes the ID too, but to older
-// counts. And if guests outlive all enforcers, the ID stays although the counts are gone.
+// counts. And the ID stays although the counts are gone if the pool has derived its hash seed again, or if guests outlive all
+// enforcers.
 func (o CountsOrigin) Replaces(known *v1alpha1.CountsStatus) bool {
 	areYounger := min(o.started, o.Since) > known.Since.Unix()
 	beganTogether := o.started <= o.Since && time.Duration(o.Since-o.started)*time.Second <= StartSpread
@@ -169,13 +173,14 @@ func (o CountsOrigin) Replaces(known *v1alpha1.CountsStatus) bool {
 type checkpointState struct {
 	Saves, Full bool
 	Problem     string
+	Lost        string
 }
 
 func checkpointStateOf(c *report.Checkpoints) checkpointState {
 	if c == nil || !c.Saves {
 		return checkpointState{}
 	}
-	return checkpointState{Saves: true, Full: c.Full, Problem: c.Problem}
+	return checkpointState{Saves: true, Full: c.Full, Problem: c.Problem, Lost: c.Lost}
 }
 
 // isComplete reports whether the Secrets get all the usage of the enforcer.

@@ -32,7 +32,7 @@ func nextCounts(known *v1alpha1.CountsStatus, o observe.CountsOrigin, hasQuotas 
 	if since.After(known.Since.Time) {
 		next.Since = since
 	}
-	isRestored := next.ID != known.ID && next.ID == known.LostID
+	isRestored := next.ID == known.LostID && (next.ID != known.ID || known.LostAt != nil && o.RestoredAt >= known.LostAt.Unix())
 	if hasQuotas && o.Replaces(known) {
 		next.LostAt = &since
 		next.LostID = cmp.Or(known.LostID, known.ID)
@@ -129,7 +129,7 @@ func describeCutOff(at *metav1.Time) string {
 func (f *poolFacts) describeLoss(pool *v1alpha1.EnforcerPool) string {
 	at := LostAt(f.counts.status)
 	if at == nil {
-		return ""
+		return f.describeLostSecrets()
 	}
 	if f.counts.cutOff {
 		return fmt.Sprintf("%s, because an enforcer stopped too early, so some quotas may have been reset: "+

@@ -30,6 +30,8 @@ func TestLostCounts(t *testing.T) {
 	restoring.Checkpoints = &report.Checkpoints{Saves: true, Restoring: true}
 	restored := counting("a", 500, 500)
 	restored.Checkpoints = &report.Checkpoints{Saves: true, Restored: true}
+	refilled := counting("a", 500, 500)
+	refilled.RestoredAt = at(600)
 	staleRestored := *restored
 	staleRestored.CountsID = "b"
 	witness := func(c report.Checkpoints) []*report.State {
@@ -68,6 +70,8 @@ func TestLostCounts(t *testing.T) {
 		"a split":                           {polls: polls{{survivor, counting("a", 0, 0), counting("a", 0, 0)}}},
 		"a double crash a day ago":          {polls: polls{crashed}, now: 500 + 86400},
 		"a double crash without quotas":     {polls: polls{crashed}, noQuotas: true},
+		"a restart with the same seed":      {polls: polls{{counting("a", 500, 500)}}, isLost: true},
+		"the same, and a restore":           {polls: polls{{counting("a", 500, 500)}, {refilled}}},
 		"a restart and a restore":           {polls: append(restart, []*report.State{counting("a", 500, 500)})},
 	} {
 		var counts *v1alpha1.CountsStatus

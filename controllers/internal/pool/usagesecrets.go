@@ -64,3 +64,13 @@ func (f *poolFacts) describeCheckpoints() (failed, full string) {
 	}
 	return failed, full
 }
+
+// describeLostSecrets returns the warning that the pool has started without the usage of some Secrets, or "".
+func (f *poolFacts) describeLostSecrets() string {
+	for _, e := range f.Enforcers {
+		if e.Checkpoints.Lost != "" {
+			return e.Checkpoints.Lost
+		}
+	}
+	return ""
+}

@@ -112,8 +112,8 @@ type Enforcer struct {
 // mode is what differs between an enforcer of policies and one that takes the place of
 // envoyproxy/ratelimit. New calls the methods in this order.
 type mode interface {
+	openKeys() (*seal.File, error) // nil without gossip keys
 	configure(*engine.Options)
-	openKeys() (*seal.File, error)     // nil without gossip keys
 	openSources(context.Context) error // sets limitsLoader, and the source of peers
 	newServers() error                 // sets the servers of all ports except gossip
 }
@@ -156,14 +156,14 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	o := &e.opts
 	e.storage.openDatabase(ctx, o, e.clock)
+	if e.keys, err = e.mode.openKeys(); err != nil {
+		return err
+	}
 	if err = e.newEngine(ctx); err != nil {
 		return err
 	}
 	e.openDenials()
 	e.startTraces(ctx)
-	if e.keys, err = e.mode.openKeys(); err != nil {
-		return err
-	}
 	if o.TLSCertFile != "" {
 		paths := certificate.Paths{Certificate: o.TLSCertFile, Key: o.TLSPrivateKeyFile, ClientCAs: o.TLSClientCAFiles}
 		if e.tls, err = certificate.Open(paths, o.Log); err != nil {
@@ -200,6 +200,9 @@ func (e *Enforcer) newEngine(ctx context.Context) (err error) {
 		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started, Guest: e.opts.PoliciesFromPeers,
 		Wake: func() { e.transport.RequestTick() }, Hurry: func() { e.transport.RequestFlush() },
 		FailOpen: e.opts.FailOpen, KeepNames: e.opts.PoliciesFromPeers || e.opts.Postgres.on(),
+	}
+	if err := e.proposeCommonSeed(&o); err != nil {
+		return err
 	}
 	e.mode.configure(&o)
 	e.storage.configure(&o)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/internal/engine"
 )
 
 var errNoGossipKey = errors.New("--peers needs --gossip-key-file, or any host could join the pool and reset its quotas: " +
@@ -31,4 +32,19 @@ func (e *Enforcer) gossipKeys() (*seal.Ring, error) {
 		return seal.NewPrivateRing()
 	}
 	return e.keys.Ring(), nil
+}
+
+// proposeCommonSeed derives the hash seed of a new pool from the gossip key. With a database, the pool gets its seed from there.
+// Unencrypted messages would reveal the seed, so it then stays random.
+func (e *Enforcer) proposeCommonSeed(o *engine.Options) error {
+	keys := e.keys.Ring().Keys()
+	if len(keys) == 0 || keys[0].IsPlain() || e.opts.Postgres.on() {
+		return nil
+	}
+	seed, err := keys[0].HashSeed()
+	if err != nil {
+		return fmt.Errorf("derive the hash seed from the gossip key: %w", err)
+	}
+	o.ProposeCommonSeed(seed)
+	return nil
 }

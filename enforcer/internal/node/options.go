@@ -166,8 +166,7 @@ type Options struct {
 	// the enforcer only takes that usage over. It needs PoolNamespace.
 	Checkpoints bool
 
-	// StorageIsDefault says that no user has named Storage. Its counts then never replace those of several running
-	// enforcers, as the counts on a volume may.
+	// StorageIsDefault says that no user has named Storage. The log then tells where the counts are.
 	StorageIsDefault bool
 
 	// NoStorageReason says why an enforcer that should store its counts has no Storage. Its log and its state show that.

@@ -44,7 +44,6 @@ func openStorage(ctx context.Context, o *Options) *storage {
 		store.Choose(counts.Choice(o.KeepCounts))
 		if o.StorageIsDefault {
 			o.Log.Info("the counts go to the default folder; --storage names another, or off", "storage", o.Storage)
-			store.YieldToRunningPool()
 		}
 		return &storage{store: store}
 	case o.Postgres.on():

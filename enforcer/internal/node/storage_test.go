@@ -141,30 +141,28 @@ func TestHoldsSurviveTheEndOfAllEnforcers(t *testing.T) {
 	})
 }
 
-// After a rollback to a release without a default folder, all enforcers crash, and the pool begins anew.
-func TestAStaleDefaultFolderLeavesARunningPoolAlone(t *testing.T) {
+// The pool has begun anew without its folders, and gets them back in a rollout. Its gossip key gives it the same hash seed.
+func TestAPoolThatHasRunWithoutItsFoldersAddsUpBothCounts(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
-		pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, quotas), Storage: t.TempDir(), StorageIsDefault: true})
+		keys := filepath.Join(t.TempDir(), "keys")
+		writePolicy(t, keys, strings.Repeat("A", 43)+"=")
+		pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, quotas), Storage: t.TempDir(), GossipKeyFile: keys})
 		use(pool, "exact", 30)
-		restartAll(t, pool, false)
-		use(pool, "exact", 30)
-		keeps(pool, "exact")
 
-		var upgraded []enforcer.Options
+		var stored []enforcer.Options
 		for _, e := range pool {
-			upgraded = append(upgraded, e.Options)
+			stored = append(stored, e.Options)
 			e.Options.Storage = enforcer.Off
 		}
 		restartAll(t, pool, false)
-		use(pool, "month", 60)
-		for i, o := range upgraded {
+		use(pool, "exact", 30)
+		for i, o := range stored {
 			pool[i].Stop()
 			pool[i] = start(t, o)
 		}
-		keeps(pool, "month")
-		pool[0].hasStorageProblem("another hash seed")
+		keeps(pool, "exact")
 		restartAll(t, pool, false)
-		keeps(pool, "month")
+		keeps(pool, "exact")
 	})
 }
 

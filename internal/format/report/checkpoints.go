@@ -20,6 +20,9 @@ type Checkpoints struct {
 	// Full means that the Secrets have no room for some records.
 	Full bool `json:"full,omitempty"`
 
+	// Lost names the Secrets whose usage was missing when the enforcer restored the others, for a day. It is "" otherwise.
+	Lost string `json:"lost,omitempty"`
+
 	// Problem is the reason why the enforcer cannot read or write a Secret, or "".
 	Problem string `json:"problem,omitempty"`
 }

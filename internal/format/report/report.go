@@ -83,6 +83,9 @@ type State struct {
 	CountsID    string    `json:"countsID,omitempty"`
 	CountsSince time.Time `json:"countsSince,omitzero"`
 
+	// RestoredAt is when the running enforcer last got counts from a backup, or from restored Secrets.
+	RestoredAt time.Time `json:"restoredAt,omitzero"`
+
 	// DoubleCrash is when two peers last stopped answering together, in a pool without storage. Unless they were only cut off,
 	// some counts have lost both copies.
 	DoubleCrash time.Time `json:"doubleCrash,omitzero"`

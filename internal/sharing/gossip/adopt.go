@@ -42,8 +42,8 @@ func (s Seed) AdoptedAfter(old Seed) bool {
 }
 
 // succeeds reports whether s belongs to a later pool than o. An adopted seed only seems older, by adoptedAge for each adoption.
-func (s Seed) succeeds(o Seed) bool {
+func (n *Node) succeeds(s, o Seed) bool {
 	gap := s.Born.Sub(o.Born) + restartDrift
 	wasReplaced := gap >= adoptedAge && gap%adoptedAge <= 2*restartDrift
-	return s.Value != o.Value && o.before(s) && !wasReplaced
+	return n.beganApart(s, o) && n.precedes(o, s) && !wasReplaced
 }

@@ -24,7 +24,6 @@ type peer struct {
 	leaving         bool          // it has sent a leave frame; membership reports that up to 100 ms later
 	awaits          bool          // it waits for volumes
 	awaitsNone      bool          // it has said that it does not, after it had joined
-	runsWith        [16]byte      // the seed of its last hello that KeepSeed has refused
 	reachableAt     limit.Instant // when it entered the view, or became reachable again
 	unreachableAt   limit.Instant // when it last became unreachable
 	lostPlace       bool          // see endPlaces

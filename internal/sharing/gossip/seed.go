@@ -3,7 +3,6 @@ package gossip
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 )
@@ -29,12 +28,27 @@ func (s Seed) AfterRestart(random uint16) Seed {
 	return s
 }
 
-// before reports whether s wins over o. The oldest seed wins, so that a pool keeps its counters
-// while nodes come and go. Between equally old seeds the smaller value wins. Between equal values,
-// the one after more restarts wins.
-func (s Seed) before(o Seed) bool {
+// birthStep is the step of Born in a common seed. Restarts add far less, so it tells them from a pool that has begun anew.
+const birthStep = 100 * limit.Millisecond
+
+// CommonSeed returns the proposal of a node without stored counts, for a value that all such nodes of its pool propose. So
+// their records merge, however they start. The node needs that value in Options.Common too.
+func CommonSeed(value [16]byte, now limit.Instant, random uint16) Seed {
+	return Seed{Value: value, Born: now - now%limit.Instant(birthStep)}.AfterRestart(random)
+}
+
+// beganApart reports whether two seeds belong to different pools, and not to different starts of one.
+func (n *Node) beganApart(s, o Seed) bool {
+	const step = limit.Instant(birthStep)
+	return s.Value != o.Value || n.common != [16]byte{} && s.Value == n.common && s.Born/step != o.Born/step
+}
+
+// precedes reports whether s wins over o. The oldest seed wins, so that a pool keeps its counters
+// while nodes come and go. Between equally old seeds the smaller value wins. Between two starts of one
+// pool, the one after more restarts wins.
+func (n *Node) precedes(s, o Seed) bool {
 	switch {
-	case s.Value == o.Value:
+	case !n.beganApart(s, o):
 		return s.Born > o.Born
 	case s.Born != o.Born:
 		return s.Born < o.Born
@@ -45,19 +59,10 @@ func (s Seed) before(o Seed) bool {
 // tag identifies the seed in frames, without revealing it.
 func (s Seed) tag() uint32 { return binary.BigEndian.Uint32(s.Value[:]) ^ uint32(s.Born) }
 
-// KeepSeed says that this node has stored usage under its seed. It then takes no younger seed with other keys,
-// even from a running pool, unless that is confirmed or established. Such a pool began with empty volumes, and takes this node's
+// KeepSeed says that this node has stored usage under its seed. It then takes no seed of a younger pool,
+// even if that is running, unless that is confirmed or established. Such a pool began with empty volumes, and takes this node's
 // seed once it has joined.
 func (n *Node) KeepSeed() { n.keepsSeed = true }
-
-// YieldToPools makes an exception to KeepSeed for a pool in which at least two nodes run. One lost volume cannot explain that.
-func (n *Node) YieldToPools() { n.yields = true }
-
-// yieldsTo reports whether that exception applies to the sender of a hello frame, which has joined.
-func (n *Node) yieldsTo(p *peer, f *frame) bool {
-	p.runsWith = f.seed.Value
-	return n.yields && slices.ContainsFunc(n.peers, func(q *peer) bool { return q != nil && q != p && q.runsWith == p.runsWith })
-}
 
 // Confirm says that the volumes with usage under this seed are a pool of their own, and not one that was lost. Volumes with an
 // older seed are then left over, and their nodes take this one, unless they are established. The state spreads like that of
@@ -131,26 +136,26 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 // compareSeed reports whether this node takes the seed of a hello frame, or else whether it answers with its own. Of two
 // nodes that keep their seeds, at most one answers, or they would never stop.
 //
-// Between other keys, an established node wins, and then a confirmed one with the younger seed. Next, a joined node wins
+// Between two pools, an established node wins, and then a confirmed one with the younger seed. Next, a joined node wins
 // over one that has not joined, whatever the newcomer's clock says, except after KeepSeed. Otherwise the oldest seed wins.
 // All nodes join in the end, so all get the same seed.
 func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
-	otherKeys := f.seed.Value != n.seed.Value
-	older := f.seed.before(n.seed)
+	otherPool := n.beganApart(f.seed, n.seed)
+	older := n.precedes(f.seed, n.seed)
 	switch {
 	case n.guest && !f.joined && n.otherOwners > 0:
 		return false, false // a guest's frames do not say that it has joined, so the owners convince the sender
-	case otherKeys && f.fromEstablished() && !n.established:
+	case otherPool && f.fromEstablished() && !n.established:
 		return true, false
-	case otherKeys && n.established && !f.fromEstablished():
+	case otherPool && n.established && !f.fromEstablished():
 		p.greetAt = 0 // in the next Interval
 		return false, false
-	case f.fromConfirmed() && f.seed.succeeds(n.seed) && !n.established:
+	case f.fromConfirmed() && n.succeeds(f.seed, n.seed) && !n.established:
 		return true, false
-	case n.confirmed && n.seed.succeeds(f.seed) && !f.fromEstablished():
+	case n.confirmed && n.succeeds(n.seed, f.seed) && !f.fromEstablished():
 		p.greetAt = 0
 		return false, false
-	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn() && !n.yieldsTo(p, f):
+	case otherPool && n.keepsSeed && !older && f.joined && !n.mayOwn():
 		return false, false
 	case f.joined != n.mayOwn():
 		return f.joined, true

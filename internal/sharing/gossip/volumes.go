@@ -92,7 +92,7 @@ func (n *Node) VolumeLoaded(now limit.Instant) {
 
 // mayYieldTo reports whether the sender of a hello has a volume whose seed may replace this node's, once it has joined.
 func (n *Node) mayYieldTo(f *frame) bool {
-	return f.awaits && !n.established && !n.confirmed && f.seed.Value != n.seed.Value && f.seed.before(n.seed)
+	return f.awaits && !n.established && !n.confirmed && n.beganApart(f.seed, n.seed) && n.precedes(f.seed, n.seed)
 }
 
 // noteAwaits applies the flag of a hello frame. A joined peer stops waiting only once, so a late frame changes nothing.

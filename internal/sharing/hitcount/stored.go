@@ -26,6 +26,11 @@ type Count struct {
 	Total uint64
 }
 
+// HasEnded reports whether the window of the count is over.
+func (c Count) HasEnded(now limit.Instant) bool {
+	return c.Ends <= uint64(limit.Span(now)/limit.Second)
+}
+
 // changes lists the lasting hit counts that a storage has not taken yet, each with its newest total.
 type changes struct {
 	counts     []Count
@@ -92,7 +97,7 @@ func (n *Node) Lasting() (count int) {
 // Restore merges stored hit counts whose windows have not ended. Present peers get a Copy, and later ones fetch them.
 func (n *Node) Restore(now limit.Instant, counts []Count) {
 	for _, c := range counts {
-		if c.Ends > uint64(limit.Span(now)/limit.Second) {
+		if !c.HasEnded(now) {
 			n.share(c.ID, n.table.raise(c.ID, c.Total))
 		}
 	}

@@ -130,6 +130,7 @@ func (i *Inspector) Restore(p *backup.Piece) (*backup.Restored, error) {
 	if err != nil {
 		return nil, backup.Conflict(err.Error())
 	}
+	i.Engine.Storage().NoteRestore(i.Now())
 	unsaved := cmp.Or(i.flushFolder(), i.Checkpoints.Save(context.Background(), keys...))
 	return &backup.Restored{Changed: changed}, cmp.Or(i.awaitDelivery(keys), notSaved("restore", unsaved))
 }

@@ -37,7 +37,7 @@ func (d folder) open(name string) (file, error) {
 	case err == nil:
 		return f, nil
 	case errors.Is(err, bbolterrors.ErrTimeout):
-		return nil, fmt.Errorf("another process uses %s: give each enforcer its own folder", f.path)
+		return nil, fmt.Errorf("%w %s: stop it if this enforcer replaces it, or give each enforcer its own folder", errLocked, f.path)
 	case errors.Is(err, errDamaged) || f.open(true) != nil: // a read-only or full disk still has the counts
 		return nil, withAdvice(err)
 	}
@@ -82,6 +82,7 @@ type boltFile struct {
 	path    string
 	db      *bbolt.DB
 	damaged bool
+	stamp   stamp // after the last change by this process
 }
 
 func (f *boltFile) open(readOnly bool) error {
@@ -102,6 +103,7 @@ func (f *boltFile) open(readOnly bool) error {
 	if err != nil && f.db != nil {
 		_ = f.close() // the first error says more
 	}
+	f.stamp = stampOf(f.path)
 	return err
 }
 
@@ -156,7 +158,9 @@ func (f *boltFile) release() error {
 }
 
 func (f *boltFile) write(b *batch) error {
-	return f.try(func() error { return f.db.Update(b.writeTo) })
+	err := f.try(func() error { return f.db.Update(b.writeTo) })
+	f.stamp = stampOf(f.path)
+	return err
 }
 
 func (b *batch) writeTo(tx *bbolt.Tx) error {

@@ -38,6 +38,11 @@
 // with counts is ever deleted or replaced. The name of a file contains the version of its format, so a release
 // leaves the files of later ones alone.
 //
+// # Files that come late
+//
+// A file may become readable after the start, or be replaced. With the pool's hash seed, it merges. With another one, the rules of
+// a start decide which counts stay, see earlier.go. An enforcer whose predecessor still has the locks starts from copies, see others.go.
+//
 // # Volumes in PostgreSQL
 //
 // With a database, package dbsync stores the records, and a volume takes the place of counts-1.db. It is a row of

@@ -22,7 +22,6 @@ const ChoiceIsDue = "the storage has counts of an earlier pool, with another has
 // earlierCounts is what a Store knows about the files of an earlier pool on its volume.
 type earlierCounts struct {
 	choice       Choice
-	yields       bool // see YieldToRunningPool
 	broughtUsage bool // the files are still those of the start, and had usage then
 	undecided    bool // they were set aside for a younger seed, without a choice
 }
@@ -36,6 +35,32 @@ func (s *Store) noteNewSeed(seed gossip.Seed) {
 	e.undecided = e.broughtUsage && e.choice == "" && s.followed.Born < seed.Born
 	e.broughtUsage = false
 	if e.undecided {
+		s.log.Warn(ChoiceIsDue)
+	}
+}
+
+// meetLateFiles applies the rules of the start to a file with other keys that has become readable later, or has been replaced.
+// The pool returns to those counts unless it protects its own. The caller holds diskMu.
+func (s *Store) meetLateFiles(now limit.Instant) {
+	i := slices.IndexFunc(s.counts.all, func(f *logFile) bool { return f.foreign != gossip.Seed{} })
+	if i < 0 || !s.hasStarted.Load() { // before that, a running pool may still replace the engine's seed
+		return
+	}
+	stored := s.counts.all[i].foreign
+	isOlder := stored.Born < s.engine.Seed().Born
+	isProtected := s.engine.ProtectsSeed() || s.proposal != gossip.Seed{} // a database has the pool's counts
+	if isOlder && s.earlier.choice == KeepEarlier || !isProtected && (isOlder || !s.hasUsage(now)) {
+		s.log.Warn("the pool has run without its stored counts, and returns to them; what clients have used meanwhile no longer counts")
+		s.engine.AdoptSeed(now, stored.Value)
+		s.follow(now)
+		return
+	}
+	for _, f := range s.counts.all {
+		f.judged = stored.Value
+		f.foreign = gossip.Seed{}
+	}
+	s.earlier.undecided = isOlder && s.earlier.choice == ""
+	if s.earlier.undecided {
 		s.log.Warn(ChoiceIsDue)
 	}
 }

@@ -18,7 +18,7 @@ const establishTime = 10 * limit.Minute
 
 // tenure says how long the Store has followed a pool with the same seed.
 type tenure struct {
-	aloneAt                limit.Instant // the last time without another enforcer, or the beginning
+	aloneAt                limit.Instant // the last time without another enforcer or without its volume, or the beginning
 	confirmed, established bool
 }
 
@@ -29,30 +29,25 @@ func (s *Store) establish(now limit.Instant) {
 		return
 	}
 	members := s.engine.Members()
-	if t.aloneAt == 0 || !slices.ContainsFunc(members.Peers, func(m pool.Member) bool { return m.Owns }) {
+	r := s.Report()
+	lacksVolume := s.database == nil && r.Problem != "" && !r.Lost // it may yet bring the pool's counts
+	if t.aloneAt == 0 || lacksVolume || !slices.ContainsFunc(members.Peers, func(m pool.Member) bool { return m.Owns }) {
 		t.aloneAt = now
 		return
 	}
-	if !t.confirmed && s.database == nil && !members.Minority && s.Report().Counters > 0 && s.hasUsage(now) {
+	if !t.confirmed && s.database == nil && !members.Minority && r.Counters > 0 && s.hasUsage(now) {
 		t.confirmed = true
 		s.engine.ConfirmSeed(now)
 	}
-	if now.Sub(t.aloneAt) >= establishTime && s.Report().Counters > 0 {
+	if now.Sub(t.aloneAt) >= establishTime && r.Counters > 0 {
 		t.established = true
 		s.engine.EstablishSeed(now)
 	}
 }
 
-// YieldToRunningPool makes the enforcer take the seed of a pool of several that runs when it starts. Use it for a folder that no
-// user has chosen, and so none would delete: the pool may have gone on without it, as after a rollback. Call it before Attach.
-func (s *Store) YieldToRunningPool() { s.earlier.yields = true }
-
 // protectSeed is establish at the start, for a volume with usage.
 func (s *Store) protectSeed(now limit.Instant) {
 	s.engine.KeepSeed()
-	if s.earlier.yields {
-		s.engine.YieldToPools()
-	}
 	s.earlier.broughtUsage = true
 	if s.enforcers > 1 || s.Latest().Sub(s.Seed().Born) >= engine.EstablishTime {
 		s.engine.ConfirmSeed(now)

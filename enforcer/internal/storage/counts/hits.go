@@ -21,7 +21,8 @@ func (s *Store) openHits() {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	s.hasHits = true
-	s.hits.open()
+	s.hits.openAtStart()
+	s.hits.openCopy()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.seed = cmp.Or(s.seed, s.hits.seed)
@@ -45,6 +46,15 @@ func (s hitContent) read(now limit.Instant, f file, _ *meta) (position, error) {
 		}
 		return nil
 	})
+}
+
+func (hitContent) hasUsage(now limit.Instant, f file) (found bool) {
+	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) error { // what is readable decides
+		counts, err := hitcount.DecodeCounts(value)
+		found = found || slices.ContainsFunc(counts, func(c hitcount.Count) bool { return !c.HasEnded(now) })
+		return err
+	})
+	return found
 }
 
 func (s hitContent) takeChanges(now limit.Instant, b *batch) (changed bool) {

@@ -57,7 +57,6 @@ func manyClients(n int) (clients []string) {
 func TestHitCountsSurviveACrashOfAll(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		p := newHitPool(t)
-		p.yields = true
 		disks := make([]MemoryDisk, size)
 		for round := range uint64(3) {
 			for i := range disks {
@@ -93,20 +92,16 @@ func TestHitCountsOfTwoSidesAreMerged(t *testing.T) {
 func TestAFolderWithHitCountsMeetsARunningPool(t *testing.T) {
 	for name, tc := range map[string]struct {
 		enforcers  int
-		isDefault  bool
 		age        limit.Span
 		used, want uint64
 	}{
-		"a default folder":                 {enforcers: 2, isDefault: true, used: 70, want: 70},
-		"one empty folder has begun early": {enforcers: 1, isDefault: true, used: 70, want: 600},
-		"a named folder":                   {enforcers: 2, used: 70, want: 70},
+		"two enforcers with usage":         {enforcers: 2, used: 70, want: 70},
 		"one enforcer after an hour":       {enforcers: 1, age: 70 * limit.Minute, used: 70, want: 70},
 		"one empty volume has begun early": {enforcers: 1, used: 70, want: 600},
 		"a pool without usage":             {enforcers: 3, want: 600},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newHitPool(t)
-			p.yields = tc.isDefault
 			older := &MemoryDisk{}
 			p.boot("older", older).hit(600, "alice")
 			p.crash(p.nodes...)
@@ -129,7 +124,6 @@ func TestAFolderWithHitCountsMeetsARunningPool(t *testing.T) {
 
 func TestTheUserReturnsToEarlierHitCounts(t *testing.T) {
 	p := newHitPool(t)
-	p.yields = true
 	older := &MemoryDisk{}
 	p.boot("older", older).hit(600, "alice")
 	p.crash(p.nodes...)

@@ -145,3 +145,13 @@ func (s *Store) importLevels(now limit.Instant, poolHasThem bool) {
 		s.mu.Unlock()
 	}
 }
+
+// hasUsage reports whether any of the counts has not ended.
+func (old *oldCounts) hasUsage(now limit.Instant) bool {
+	for _, c := range old.byKey {
+		if c.ends > now {
+			return true
+		}
+	}
+	return false
+}

@@ -70,6 +70,12 @@ func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err e
 	return at, err
 }
 
+func (levelContent) hasUsage(now limit.Instant, f file) bool {
+	rows, _, _ := readLevels(f) // what is readable decides
+	old, _ := readOldCounts(f)
+	return slices.ContainsFunc(rows, func(l keyedLevel) bool { return l.Ends() > now }) || old.hasUsage(now)
+}
+
 // addRow adds a row of a file with some meta. The caller holds mu.
 func (s levelContent) addRow(k limit.Key, l *record.Level, m *meta) {
 	if _, known := s.table.parts[partOf(k)][k]; !known && s.database == nil {

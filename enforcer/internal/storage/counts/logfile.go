@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
 const (
@@ -37,6 +38,9 @@ const (
 type content interface {
 	// read merges a file. After errDamaged, it has all that was readable.
 	read(now limit.Instant, f file, m *meta) (position, error)
+
+	// hasUsage reports whether a file has counts that have not ended. It does not merge them.
+	hasUsage(now limit.Instant, f file) bool
 
 	// takeChanges fills in a batch, apart from the parts. It reports whether anything has changed.
 	// A batch with the number 0 is not written.
@@ -72,6 +76,10 @@ type logFile struct {
 	readOnly error // why the open file cannot be written
 	loaded   bool  // content has what the file had
 
+	judged  [16]byte    // the hash seed for which the file may be set aside without another decision
+	foreign gossip.Seed // of a file that waits for Store.meetLateFiles; otherwise zero
+	copied  *logFile    // see openCopy; nil after the start
+
 	// The state of the file.
 	meta
 	position
@@ -91,10 +99,7 @@ type logFile struct {
 // write stores the changes of the content. Keys is the value of their hash seed.
 func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	f.expireLosses(now)
-	if d, ok := f.disk.(folder); ok && f.file != nil && !d.exists(f.name) {
-		f.log.Warn("a file with counts was deleted; the enforcer writes a new one", "file", d.path(f.name))
-		_ = f.close() // the content is in memory
-	}
+	f.closeIfChanged()
 	if f.problem != "" && f.retryAt == 0 {
 		f.retryAt = now.Add(f.retryDelay)
 	}

@@ -1,6 +1,7 @@
 package counts
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 type MemoryDisk struct {
 	mu    sync.Mutex
 	files map[string]*memoryFile
+
+	isDetached bool
 }
 
 type memoryFile struct {
@@ -32,6 +35,13 @@ func (d *MemoryDisk) Clone() *MemoryDisk {
 	return clone
 }
 
+// Detach says whether the files cannot be opened, like those of a volume that is not mounted yet.
+func (d *MemoryDisk) Detach(isDetached bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isDetached = isDetached
+}
+
 func (d *MemoryDisk) create(name string) *memoryFile {
 	f := &memoryFile{disk: d, buckets: map[string]map[string][]byte{}}
 	for _, bucket := range buckets {
@@ -47,6 +57,9 @@ func (d *MemoryDisk) create(name string) *memoryFile {
 func (d *MemoryDisk) open(name string) (file, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.isDetached {
+		return nil, errors.New("the volume is not mounted")
+	}
 	if f := d.files[name]; f != nil {
 		return f, nil
 	}

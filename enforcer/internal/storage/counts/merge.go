@@ -63,6 +63,7 @@ func (s *Store) Start(now limit.Instant) (done bool) {
 		}
 		s.rereadRecords(now)
 		s.progress.started = s.merge(now)
+		s.hasStarted.Store(s.progress.started)
 	}
 	return s.progress.started
 }

@@ -54,6 +54,12 @@ func (f *logFile) open() {
 	}
 }
 
+// openAtStart is open before the engine has a seed. The rules for a start then decide about that of the file.
+func (f *logFile) openAtStart() {
+	f.open()
+	f.judged = f.seed.Value
+}
+
 func (f *logFile) openOnce() error {
 	f.meta = meta{}
 	f.position = position{}
@@ -78,13 +84,15 @@ func (f *logFile) openOnce() error {
 
 // attach makes the file the one for a hash seed, and loads it. Afterwards file is nil unless it can be written.
 func (f *logFile) attach(now limit.Instant, keys [16]byte) {
+	if f.foreign != (gossip.Seed{}) && f.foreign.Value != keys {
+		return
+	}
+	f.foreign = gossip.Seed{}
 	if f.file == nil {
 		f.open()
 	}
 	if f.file != nil && f.seed != (gossip.Seed{}) && f.seed.Value != keys {
-		f.used = true
-		f.counters = 1 // it is not read, so it may have counts
-		f.leave(f.seed.Value, false)
+		f.meetOtherSeed(now)
 	}
 	if f.file != nil && f.seed == (gossip.Seed{}) {
 		f.resume(keys)
@@ -92,6 +100,7 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 	if f.file == nil {
 		return
 	}
+	f.judged = keys
 	if !f.readShared(now, keys) {
 		return
 	}
@@ -114,6 +123,20 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 			f.fail(err)
 		}
 	}
+}
+
+// meetOtherSeed sets a file with other keys aside. If it has usage that the pool has not seen yet, the Store has to decide first.
+func (f *logFile) meetOtherSeed(now limit.Instant) {
+	switch {
+	case f.seed.Value == f.judged:
+		f.counters = 1 // it is not read, so it may have counts
+	case f.content.hasUsage(now, f.file):
+		f.foreign = f.seed
+		_ = f.close() // it was only read
+		return
+	}
+	f.used = true
+	f.leave(f.seed.Value, false)
 }
 
 // readShared loads the files of other enforcers, unless the content has them. After an error, it closes the file.
@@ -163,6 +186,12 @@ func (f *logFile) abandon(damage error) bool {
 func (f *logFile) noteDamage(place string, damage error) {
 	f.log.Warn("a file with counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", f.name, "moved_to", place, "error", damage)
 	f.losses = append(f.losses, loss{file: place, text: fmt.Sprintf("a file was damaged, and is now %s", place)})
+}
+
+func (f *logFile) noteEmptied() {
+	text := f.name + " was empty at the start, so its counts are lost unless other enforcers have them"
+	f.log.Warn(text + ": if you have a backup, restore it with kubectl sluice restore")
+	f.losses = append(f.losses, loss{file: f.name, text: text})
 }
 
 // leave begins a new file, because the pool no longer has the hash seed of this one. If an operator has requested

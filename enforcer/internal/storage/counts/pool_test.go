@@ -35,7 +35,7 @@ type testPool struct {
 	frames  []func()
 	choice  Choice
 	tallies bool          // the enforcers count hits, as in place of envoyproxy/ratelimit
-	yields  bool          // see YieldToRunningPool
+	common  match.Seed    // that all enforcers propose; zero: each has its own
 	db      *testDatabase // nil: its disks are not in PostgreSQL
 }
 
@@ -72,10 +72,11 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.now = p.now.Add(limit.Millisecond)
 	store := openDisk(d, 100)
 	store.Choose(p.choice)
-	if p.yields {
-		store.YieldToRunningPool()
+	o := engine.Options{Node: limit.NodeID(name), MaxKeys: p.maxKeys, Seed: match.Seed{byte(p.starts)}, Born: p.now, Tallies: p.tallies}
+	if p.common != (match.Seed{}) {
+		o.ProposeCommonSeed(p.common)
 	}
-	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: p.maxKeys, Seed: match.Seed{byte(p.starts)}, Born: p.now, Tallies: p.tallies}, p.starts*0x9e3779b97f4a7c15)
+	e := attach(store, o, p.starts*0x9e3779b97f4a7c15)
 	n := &testNode{Store: store, Engine: e, pool: p, name: name, side: side}
 	store.ExpectPeers()
 	p.t.Cleanup(func() { _ = store.Close() })

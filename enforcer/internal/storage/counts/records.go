@@ -88,6 +88,16 @@ func (s recordContent) read(now limit.Instant, f file, _ *meta) (position, error
 	})
 }
 
+func (recordContent) hasUsage(now limit.Instant, f file) (found bool) {
+	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) (err error) { // what is readable decides
+		if !found {
+			found, err = record.HasUsage(now, value)
+		}
+		return err
+	})
+	return found
+}
+
 func (s recordContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	seed := s.engine.Seed()
 	s.mu.Lock() // before the rows, so that the batch has all rows of the imports that it names

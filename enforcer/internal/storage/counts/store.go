@@ -35,6 +35,8 @@ type Store struct {
 	// overflowed means that the engine had no room for all of recordsFile, see rereadRecords.
 	overflowed atomic.Bool
 
+	hasStarted atomic.Bool // progress.started, for the writer
+
 	stepMu   sync.Mutex // guards the next fields; taken before the other locks
 	progress progress
 	hasPeers bool
@@ -67,7 +69,15 @@ func Open(dir string, maxCounts int, log *slog.Logger) *Store {
 	for _, path := range folder(dir).otherVersions() {
 		log.Warn("the folder has the counts of another release, which this one does not read", "file", path)
 	}
-	return newStore(folder(dir), maxCounts, log.With("storage", dir))
+	emptied := folder(dir).emptyFiles()
+	s := newStore(folder(dir), maxCounts, log.With("storage", dir))
+	for _, f := range s.counts.all {
+		if slices.Contains(emptied, f.name) {
+			f.noteEmptied()
+		}
+	}
+	s.updateReport()
+	return s
 }
 
 // OpenMemory is Open for a simulated volume.
@@ -77,7 +87,8 @@ func OpenMemory(d *MemoryDisk, maxCounts int, log *slog.Logger) *Store {
 
 func newStore(d disk, maxCounts int, log *slog.Logger) *Store {
 	s := emptyStore(d, maxCounts, log)
-	s.records.open()
+	s.records.openAtStart()
+	s.records.openCopy()
 	s.load()
 	return s
 }
@@ -96,7 +107,7 @@ func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
 
 // load reads countsFile.
 func (s *Store) load() {
-	s.counts.open()
+	s.counts.openAtStart()
 	s.seed = cmp.Or(s.seed, s.counts.seed, s.records.seed) // an earlier release changes only countsFile
 	s.keys = s.seed.Value
 	s.origin = decodeOrigin(s.records.origin)
@@ -161,6 +172,8 @@ func (s *Store) Attach(now limit.Instant, e engine.Storage) {
 	if s.hits.file != nil {
 		s.hits.attach(now, s.keys)
 	}
+	s.records.readCopy(now, s.keys)
+	s.hits.readCopy(now, s.keys)
 	s.running = true
 	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.
 	if s.database == nil && s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
@@ -193,14 +206,7 @@ func (s *Store) hasUsage(now limit.Instant) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, old := range s.old {
-		for _, c := range old.byKey {
-			if c.ends > now {
-				return true
-			}
-		}
-	}
-	return s.table.ends > now
+	return s.table.ends > now || slices.ContainsFunc(s.old, func(old oldCounts) bool { return old.hasUsage(now) })
 }
 
 // follows reports whether the files are those for the engine's keys. Otherwise the next Write changes them.
@@ -327,6 +333,7 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 		}
 	}
 	s.counts.write(now, s.keys)
+	s.meetLateFiles(now)
 	s.updateReport()
 	return s.counts.seed
 }
@@ -385,6 +392,8 @@ func (s *Store) Close() error {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	s.closed = true
+	s.records.closeCopy()
+	s.hits.closeCopy()
 	if s.database != nil {
 		defer s.database.disconnect()
 	}

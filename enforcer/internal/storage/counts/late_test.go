@@ -1,0 +1,173 @@
+package counts
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/format/report"
+	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/policy/match"
+)
+
+var commonSeed = match.Seed{0xc0}
+
+func TestEmptyVolumesWithACommonSeedLoseNoUsage(t *testing.T) {
+	for _, empty := range []int{1, 2} {
+		p := newPool(t, yearly)
+		p.common = commonSeed
+		stored := olderVolume(p)
+		for i := range empty {
+			p.boot(fmt.Sprint(i), &MemoryDisk{})
+		}
+		p.nodes[0].spend(70)
+		late := p.boot("older", stored)
+		p.run(5 * limit.Second)
+		for _, n := range p.nodes {
+			n.wantUsed(fmt.Sprint("after ", empty, " empty volumes"), 670)
+		}
+		if r := late.Report(); r.Problem != "" || r.EarlierCounts != "" {
+			t.Errorf("it reports %+v", r)
+		}
+	}
+}
+
+func TestAnEnforcerThatStartsCutOffResetsNoPoolWithItsCommonSeed(t *testing.T) {
+	p := newPool(t, minutely)
+	p.common = commonSeed
+	first := p.boot("a", &MemoryDisk{})
+	want := first.Engine.Seed()
+	late := p.launch("b", &MemoryDisk{}, 1)
+	p.run(5 * limit.Second)
+	late.side = 0
+	p.updateViews()
+	p.run(limit.Second)
+	if first.Engine.Seed() != want || late.Engine.Seed() != want {
+		t.Errorf("the seeds are %v and %v, want %v", first.Engine.Seed(), late.Engine.Seed(), want)
+	}
+}
+
+func TestAVolumeThatBecomesReadableLate(t *testing.T) {
+	for name, c := range map[string]struct {
+		common    match.Seed
+		age       limit.Span
+		choice    Choice
+		want      limit.Amount
+		undecided bool
+	}{
+		"a common seed":           {common: commonSeed, want: 670},
+		"another seed":            {want: 600},
+		"a pool of half an hour":  {age: limit.Hour / 2, want: 600},
+		"an established pool":     {age: 2 * limit.Hour, want: 70, undecided: true},
+		"one that keeps its own":  {age: 2 * limit.Hour, choice: KeepCurrent, want: 70},
+		"one that chooses stored": {age: 2 * limit.Hour, choice: KeepEarlier, want: 600},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPool(t, yearly)
+			p.common = c.common
+			p.choice = c.choice
+			disks := []*MemoryDisk{{}, {}}
+			bootAll := func() {
+				p.launch("a", disks[0], 0)
+				p.boot("b", disks[1])
+			}
+			bootAll()
+			p.nodes[0].spend(600)
+			p.crash(p.nodes...)
+			disks[0].Detach(true)
+			disks[1].Detach(true)
+			bootAll()
+			p.nodes[0].spend(70)
+			p.skip(c.age)
+			disks[0].Detach(false)
+			disks[1].Detach(false)
+			p.run(2 * retryDelay)
+			for _, n := range p.nodes {
+				n.wantUsed("when the volumes are readable", c.want)
+				if r := n.Report(); (r.EarlierCounts == report.Undecided) != c.undecided || c.want != 70 && r.Problem != "" {
+					t.Errorf("%s reports %+v", n.name, r)
+				}
+			}
+			p.crash(p.nodes...)
+			bootAll()
+			p.nodes[0].wantUsed("after a restart", c.want)
+		})
+	}
+}
+
+func TestASuccessorThatStartsBeforeItsPredecessorStopsLosesNothing(t *testing.T) {
+	p := newPool(t, yearly)
+	dir := folder(t.TempDir())
+	old := p.boot("old", dir)
+	old.spend(600)
+	next := p.launch("next", dir, 1)
+	p.run(limit.Second)
+	next.wantUsed("beside its predecessor", 600)
+	if problem := next.Report().Problem; !strings.Contains(problem, "another process") {
+		t.Errorf("it reports %q", problem)
+	}
+	old.spend(30)
+	next.spend(7)
+	p.crash(old)
+	p.run(2 * retryDelay)
+	next.wantUsed("when it has the lock", 637)
+	p.crash(next)
+	p.boot("next", dir).wantUsed("after a restart", 637)
+	if names := dir.placesWith(""); len(names) != 2 {
+		t.Errorf("the folder has %v", names)
+	}
+}
+
+func TestAFolderThatIsRestoredUnderARunningEnforcer(t *testing.T) {
+	for name, restore := range map[string]func(from, to string) error{
+		"moved": os.Rename,
+		"overwritten": func(from, to string) error {
+			content, err := os.ReadFile(from)
+			if err != nil {
+				return err
+			}
+			return os.WriteFile(to, content, 0o600)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachKind(t, func(t *testing.T, p *testPool) {
+				saved := folder(t.TempDir())
+				p.boot("a", saved).spend(600)
+				p.crash(p.nodes...)
+				dir := folder(t.TempDir())
+				n := p.boot("a", dir)
+				for _, file := range []string{countsFile, recordsFile} {
+					if err := restore(saved.path(file), dir.path(file)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				p.run(5 * limit.Second)
+				n.wantUsed("after the restore", 600)
+				p.crash(n)
+				p.boot("a", dir).wantUsed("after a restart", 600)
+			})
+		})
+	}
+}
+
+func TestAnEmptiedFileIsReported(t *testing.T) {
+	p := newPool(t, yearly)
+	dir := t.TempDir()
+	p.boot("a", folder(dir)).spend(600)
+	p.crash(p.nodes...)
+	if err := os.Truncate(filepath.Join(dir, recordsFile), 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []bool{true, false} {
+		s := Open(dir, 100, slog.New(slog.DiscardHandler))
+		if r := s.Report(); r.Lost != want || strings.Contains(r.Problem, recordsFile+" was empty") != want {
+			t.Errorf("it reports %+v, want a loss: %v", r, want)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package counts
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/sluice-dev/sluice/internal/limit"
+)
+
+// This file is about what other processes do to a folder: a predecessor that still runs has the locks of its files, and an
+// operator may delete or replace them.
+
+// errLocked means that another process has a file open.
+var errLocked = errors.New("another process uses")
+
+// copyAttempts is how often a locked file is copied, if it changes each time. The enforcer then starts without its counts.
+const copyAttempts = 5
+
+// openCopy opens a copy of a file that is locked. So an enforcer that starts beside its predecessor has the same hash seed, and
+// nearly all counts. It merges the rest when it gets the lock, so use this only for content that merges without counting twice.
+func (f *logFile) openCopy() {
+	d, ok := f.disk.(folder)
+	if !ok || !errors.Is(f.readOnly, errLocked) {
+		return
+	}
+	f.copied = &logFile{disk: copies{d}, name: f.name}
+	if err := f.copied.openOnce(); err != nil {
+		f.log.Warn("cannot read a copy of the file; its counts apply when the other process has stopped", "file", f.name, "error", err)
+		f.closeCopy()
+		return
+	}
+	f.meta = f.copied.meta
+	f.judged = f.seed.Value
+}
+
+// readCopy gives the content the copy of openCopy, if there is one for the hash seed.
+func (f *logFile) readCopy(now limit.Instant, keys [16]byte) {
+	if c := f.copied; c != nil && c.seed.Value == keys {
+		_, _ = f.content.read(now, c.file, &c.meta) // damage is reported when the file itself is read
+	}
+	f.closeCopy()
+}
+
+func (f *logFile) closeCopy() {
+	if f.copied != nil {
+		_ = f.copied.close() // it was only read
+		f.copied = nil
+	}
+}
+
+// copies is a folder that opens a temporary copy of each file.
+type copies struct{ folder }
+
+func (d copies) open(name string) (file, error) {
+	temporary, err := os.CreateTemp(string(d.folder), name+".copy-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(temporary.Name()) // an open file stays readable
+	defer temporary.Close()
+	for range copyAttempts {
+		before := stampOf(d.path(name))
+		if err := copyFile(temporary, d.path(name)); err != nil {
+			return nil, err
+		}
+		if stampOf(d.path(name)).equal(before) {
+			f := &boltFile{path: temporary.Name()}
+			if err := f.open(true); err != nil {
+				return nil, err
+			}
+			return f, nil
+		}
+	}
+	return nil, errors.New("it changes faster than it can be copied")
+}
+
+func copyFile(to *os.File, path string) error {
+	from, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	_, err = io.Copy(io.NewOffsetWriter(to, 0), from)
+	return err
+}
+
+// stamp identifies a file and its last transaction. It is zero for a file that cannot be read.
+type stamp struct {
+	info os.FileInfo
+	head []byte // each transaction of bbolt changes one of the first two pages
+}
+
+func stampOf(path string) stamp {
+	f, err := os.Open(path)
+	if err != nil {
+		return stamp{}
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return stamp{}
+	}
+	head := make([]byte, 2*os.Getpagesize())
+	size, _ := f.ReadAt(head, 0) // a shorter file has another stamp
+	return stamp{info, head[:size]}
+}
+
+func (s stamp) equal(o stamp) bool { return os.SameFile(s.info, o.info) && bytes.Equal(s.head, o.head) }
+
+// closeIfChanged closes a file that someone else has deleted or replaced, so that the next attach opens what is there now.
+func (f *logFile) closeIfChanged() {
+	open, ok := f.file.(*boltFile)
+	if !ok {
+		return
+	}
+	switch found := stampOf(open.path); {
+	case !f.disk.exists(f.name):
+		f.log.Warn("a file with counts was deleted; the enforcer writes a new one", "file", open.path)
+	case found.info != nil && open.stamp.info != nil && !found.equal(open.stamp):
+		f.log.Warn("a file with counts was replaced; the enforcer reads it", "file", open.path)
+		f.loaded = false
+		f.judged = [16]byte{}
+	default:
+		return
+	}
+	_ = f.close() // the content is in memory
+}
+
+// emptyFiles returns the names of the files that have no bytes. bbolt never leaves one like that.
+func (d folder) emptyFiles() (names []string) {
+	for _, name := range []string{countsFile, recordsFile, hitsFile} {
+		if info, err := os.Stat(d.path(name)); err == nil && info.Size() == 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
