@@ -10,12 +10,17 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/format/inspect"
 )
 
 // maxAnswer is the highest number of bytes to read from an answer.
 const maxAnswer = 64 << 20
+
+// changePatience is the timeout of a reset or a restore. The enforcer answers when it has saved the change, and an admission webhook
+// can delay that write, and the one before it, by 30 s each.
+const changePatience = 75 * time.Second
 
 // refusal is an HTTP answer with an error.
 type refusal struct {
@@ -77,6 +82,11 @@ func send(ctx context.Context, client *http.Client, method, url string, header h
 	req.Header.Set("Accept", "application/json")
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
+	}
+	if method == http.MethodPut {
+		patient := *client
+		patient.Timeout = changePatience
+		client = &patient
 	}
 	resp, err := client.Do(req)
 	if err != nil || resp.StatusCode/100 == 2 {

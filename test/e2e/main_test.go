@@ -33,6 +33,7 @@ func TestSluiceOnACluster(t *testing.T) {
 	if suite.Length(false, true) {
 		c.runLongScenarios(t, r, current)
 	}
+	t.Run("restored Secrets", func(t *testing.T) { c.restoreSecrets(t, current) })
 	previous := previousRelease(t)
 	t.Run("upgrade from "+previous.name(), func(t *testing.T) { c.upgrade(t, r, previous, current) })
 }

@@ -4,6 +4,7 @@ package secrettest
 import (
 	"context"
 	"strconv"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -11,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
-// Secrets stand for those of an API server. They are not safe for concurrent use. Make them with New.
+// Secrets stand for those of an API server. Calls may overlap, but the fields have no lock. Make them with New.
 type Secrets struct {
 	ByName map[string]*corev1.Secret
 
@@ -20,11 +21,13 @@ type Secrets struct {
 
 	// Reads, Writes and Bytes count what the calls have read and written.
 	Reads, Writes, Bytes int
+
+	mu *sync.Mutex // a pointer, so that tests can copy the counts
 }
 
 // New returns the empty Secrets of a pool.
 func New(pool string) *Secrets {
-	s := &Secrets{ByName: map[string]*corev1.Secret{}}
+	s := &Secrets{ByName: map[string]*corev1.Secret{}, mu: new(sync.Mutex)}
 	for number := range v1alpha1.UsageSecrets {
 		secret := &corev1.Secret{}
 		secret.Name = v1alpha1.UsageSecret(pool, number)
@@ -35,6 +38,8 @@ func New(pool string) *Secrets {
 
 // Get returns a Secret.
 func (s *Secrets) Get(_ context.Context, name string) (*corev1.Secret, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.Reads++
 	switch {
 	case s.Fail != nil:
@@ -47,6 +52,8 @@ func (s *Secrets) Get(_ context.Context, name string) (*corev1.Secret, error) {
 
 // Update replaces a Secret, unless it has changed since Get.
 func (s *Secrets) Update(_ context.Context, secret *corev1.Secret) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	switch {
 	case s.Fail != nil:
 		return s.Fail

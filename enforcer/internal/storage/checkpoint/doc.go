@@ -9,11 +9,12 @@
 //
 // # Restoring
 //
-// An enforcer starts with a random hash seed, as it would without Secrets. If it finds a running pool, it gets the seed and the
-// records from there, and reads no Secret. So stored usage never replaces live usage. Otherwise it gives the pool the stored seed,
-// and restores all records like a backup. Meanwhile the pool waits for it as for a volume, see restore.go.
+// An enforcer starts with the hash seed that it would have without Secrets. If it finds a running pool, it gets the seed and the
+// records from there, and waits for no Secret. Otherwise it gives the pool the stored seed, and restores all records like a backup.
+// Meanwhile the pool waits for it as for a volume, see restore.go.
 //
-// A running pool merges the Secrets again when both copies of some records may be lost, see crashes.go.
+// A running pool merges the Secrets again when it may lack some of their records: after enforcers have gone, see departures.go, and
+// when the Secrets come late or someone has restored them, see late.go.
 //
 // # Copies
 //

@@ -17,6 +17,9 @@ const (
 	// fileKey is the key of the file in the data of a Secret.
 	fileKey = "usage.backup.gz"
 
+	// siblingsKey marks a Secret whose writer gives all the others a file too, even those without records. Its value is empty.
+	siblingsKey = "all-secrets-are-written"
+
 	// maxFile is the size in bytes of the largest file. The data of a Secret may have 1 MiB.
 	maxFile = 1000 << 10
 
@@ -32,7 +35,11 @@ type content struct {
 	seed    backup.Seed
 	savedAt time.Time
 	rows    []byte // the records, in the order of their keys
+
+	hasSiblings bool // see siblingsKey
 }
+
+func (c *content) isEmpty() bool { return c.seed == backup.Seed{} }
 
 func decode(file []byte) (c content, err error) {
 	if len(file) == 0 {

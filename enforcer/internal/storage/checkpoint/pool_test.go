@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/policy/match"
 	"github.com/sluice-dev/sluice/internal/request"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
+	"github.com/sluice-dev/sluice/internal/sharing/record"
 	"github.com/sluice-dev/sluice/internal/testkit/secrettest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -35,6 +36,7 @@ type testPool struct {
 	starts  int
 	frames  []func()
 	maxFile int
+	common  match.Seed // that all enforcers propose; zero: each has its own
 }
 
 type testNode struct {
@@ -46,6 +48,8 @@ type testNode struct {
 	side   int  // nodes reach only those of the same side
 	leaves bool // from the next view on
 	stepAt limit.Instant
+
+	losesRecords bool // its frames with records do not arrive
 }
 
 func newPool(t *testing.T) *testPool {
@@ -55,6 +59,9 @@ func newPool(t *testing.T) *testPool {
 
 func (n *testNode) Send(to string, frame []byte) {
 	p := n.pool
+	if n.losesRecords && frame[0] == record.Version {
+		return
+	}
 	frame = slices.Clone(frame)
 	for _, o := range p.nodes {
 		if o.name == to && o.side == n.side {
@@ -69,7 +76,11 @@ func (p *testPool) launch(copies secrettest.Copies, side int) *testNode {
 	p.now = p.now.Add(limit.Millisecond)
 	n := &testNode{pool: p, name: fmt.Sprint("node-", p.starts), copies: copies, side: side}
 	var err error
-	n.engine, err = engine.New(engine.Options{Node: limit.NodeID(n.name), MaxKeys: 100_000, Seed: match.Seed{byte(p.starts)}, Born: p.now})
+	o := engine.Options{Node: limit.NodeID(n.name), MaxKeys: 100_000, Seed: match.Seed{0: byte(p.starts), 15: byte(p.starts)}, Born: p.now}
+	if p.common != (match.Seed{}) {
+		o.ProposeCommonSeed(p.common)
+	}
+	n.engine, err = engine.New(o)
 	if err != nil {
 		p.t.Fatal(err)
 	}

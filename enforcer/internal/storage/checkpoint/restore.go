@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -19,8 +22,8 @@ const (
 	// a restore resets their short limits once. Larger: a pool returns later while dead pods are still listed.
 	aloneTime = 10 * limit.Second
 
-	// An enforcer without copies stays unready while it cannot read the Secrets. If it serves instead, the stored usage is lost.
-	// It waits for unreadableTime, or for forbiddenTime if it lacks the permission, which seldom passes by itself.
+	// An enforcer without copies stays unready while it cannot read the Secrets. If it serves instead, clients get too much until it can.
+	// It waits until it has read none for unreadableTime, or for forbiddenTime if it lacks the permission, which seldom passes by itself.
 	unreadableTime, forbiddenTime = 2 * limit.Minute, 10 * limit.Second
 
 	// deliveryTime bounds the wait until the other keepers have the restored records.
@@ -29,6 +32,9 @@ const (
 	// retryTime is the pause after the API server has failed.
 	retryTime = 2 * limit.Second
 
+	// lossTime is how long an enforcer reports Secrets that were empty.
+	lossTime = limit.Day
+
 	// pieceSize is how many bytes of records are merged at once. The engine handles no frame meanwhile.
 	pieceSize = 16 << 10
 )
@@ -36,6 +42,7 @@ const (
 // start is the progress of an enforcer that does not take calls yet.
 type start struct {
 	joinedAt, retryAt limit.Instant
+	readAt            limit.Instant // when it last got a Secret, or joined
 
 	restoredAt  limit.Instant // 0 before the restore
 	undelivered []limit.Key
@@ -79,28 +86,38 @@ func (s *Store) restoreWhenJoined(ctx context.Context, m *engine.Members) {
 	}
 	if p.joinedAt == 0 {
 		p.joinedAt = now
+		p.readAt = now
 	}
-	waited := now.Sub(p.joinedAt)
-	if now < p.retryAt || !reachesMost(m) && waited < aloneTime {
+	if now < p.retryAt || !reachesMost(m) && now.Sub(p.joinedAt) < aloneTime {
 		return
 	}
+	known := len(s.fetched)
 	all, err := s.readAll(ctx)
+	if len(all) > known {
+		p.readAt = now
+	}
 	copies := s.readCopies() // they may have newer usage, but only the Secrets have each confirmed restore
-	seed := cmp.Or(latestSeed(all), latestSeed(copies))
+	stored, _ := mostUsedSeed(all)
+	copied, _ := mostUsedSeed(copies)
+	seed := cmp.Or(stored, copied)
 	if err != nil {
+		waited := now.Sub(p.readAt)
 		givesUp := waited > unreadableTime || apierrors.IsForbidden(err) && waited > forbiddenTime
-		if seed == (backup.Seed{}) && !givesUp {
+		if copied == (backup.Seed{}) && !givesUp {
 			p.retryAt = s.Now().Add(retryTime)
 			return
 		}
 		s.Log.Warn("starting without the Secrets; quotas and bans continue from the copies in the journal, if it has any")
-		s.crashes.restoreSoon(now)
+		s.awaitRestore()
+	} else {
+		s.noteEmptySecrets(all, copies)
 	}
+	s.seen.noteAll(all)
 	if seed != (backup.Seed{}) {
 		s.Engine.ResumeSeed(s.Now(), match.Seed(seed))
 	}
 	s.update(func(st *status) { st.restored = seed })
-	p.undelivered = s.merge(append(all, copies...))
+	p.undelivered, _ = s.merge(slices.Concat(all, copies), allRecords)
 	p.stamps = s.Engine.Records().Stamps()
 	p.restoredAt = s.Now()
 }
@@ -116,35 +133,42 @@ func reachesMost(m *engine.Members) bool {
 	return 2*(1+len(otherEnforcers(m))) > expected
 }
 
-// restoreAgain merges the Secrets into a running pool if it may lack some of their records.
-func (s *Store) restoreAgain(ctx context.Context) {
-	began := s.Now()
-	if !s.crashes.isDue(began) {
+// noteEmptySecrets reports the Secrets that have lost their file, unless the journal has a copy.
+func (s *Store) noteEmptySecrets(all, copies []content) {
+	var empty []string
+	for number := range all {
+		if all[number].isEmpty() && copies[number].isEmpty() {
+			empty = append(empty, s.name(number))
+		}
+	}
+	if len(empty) == 0 || !slices.ContainsFunc(all, func(c content) bool { return c.hasSiblings }) {
 		return
 	}
-	all, err := s.readAll(ctx)
-	if err != nil {
-		s.crashes.pause(s.Now(), retryTime)
-		return
-	}
-	s.merge(all)
-	s.crashes.restored(began, s.Now())
+	text := fmt.Sprintf("the pool has started with %d of its %d Secrets empty or missing (%s), so the quotas and bans in them were reset: "+
+		"if you have a backup, run kubectl sluice restore FILE --pool %s", len(empty), secretCount, strings.Join(empty, ", "), s.Pool)
+	s.Log.Warn(text)
+	s.update(func(st *status) {
+		st.lost = text
+		st.lostUntil = s.Now().Add(lossTime)
+	})
 }
 
-// readAll returns the content of all Secrets. A missing one is empty.
+// readAll returns the content of all Secrets. A missing one is empty. With an error, it returns the first ones, and its next call
+// goes on after them.
 func (s *Store) readAll(ctx context.Context) ([]content, error) {
-	all := make([]content, secretCount)
-	for number := range all {
+	for number := len(s.fetched); number < secretCount; number++ {
 		_, c, err := s.read(ctx, number)
 		if err != nil && !apierrors.IsNotFound(err) {
 			if s.current().unread == "" && ctx.Err() == nil {
 				s.Log.Warn("cannot read the Secrets with the saved usage; trying again", "error", err)
 			}
 			s.update(func(st *status) { st.unread = err.Error() })
-			return nil, err
+			return s.fetched, err
 		}
-		all[number] = c
+		s.fetched = append(s.fetched, c)
 	}
+	all := s.fetched
+	s.fetched = nil
 	s.update(func(st *status) { st.unread = "" })
 	return all, nil
 }
@@ -157,33 +181,39 @@ func (s *Store) readCopies() []content {
 	return all
 }
 
-// merge gives the engine the records that have its hash seed, and returns their keys.
-func (s *Store) merge(all []content) (keys []limit.Key) {
-	changed := 0
+// merge gives the engine those records in scope that have its hash seed, and returns their keys, and how many have changed.
+func (s *Store) merge(all []content, which scope) (keys []limit.Key, changed int) {
 	for number, c := range all {
 		var merged error
-		size := 0
-		rest := c.rows
+		var piece []byte
+		flush := func() {
+			if merged == nil && len(piece) > 0 {
+				var n int
+				n, merged = s.Engine.RestoreRecords(s.Now(), match.Seed(c.seed), piece)
+				changed += n
+			}
+			piece = nil
+		}
 		before := len(keys)
 		err := record.Split(c.rows, func(key limit.Key, group []byte) {
+			if which == keptRecords && !s.Engine.Records().Keeps(key) {
+				return
+			}
 			keys = append(keys, key)
-			size += len(group)
-			if merged == nil && (size >= pieceSize || size == len(rest)) {
-				var n int
-				n, merged = s.Engine.RestoreRecords(s.Now(), match.Seed(c.seed), rest[:size])
-				changed += n
-				rest = rest[size:]
-				size = 0
+			piece = append(piece, group...)
+			if len(piece) >= pieceSize {
+				flush()
 			}
 		})
+		flush()
 		if errors.Is(merged, engine.ErrOtherSeed) {
 			keys = keys[:before]
 		} else if err = errors.Join(err, merged); err != nil {
 			s.Log.Warn("cannot restore all usage of a Secret", "secret", s.name(number%secretCount), "error", err)
 		}
 	}
-	if len(keys) > 0 {
+	if changed > 0 {
 		s.Log.Info("restored the saved usage", "records", changed)
 	}
-	return keys
+	return keys, changed
 }

@@ -1,13 +1,16 @@
 package checkpoint
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/secrettest"
 )
@@ -33,7 +36,7 @@ func TestEachEnforcerHasAllUsageWhenItIsReady(t *testing.T) {
 		}
 		p.awaitReady()
 		p.wantUsed("after a stop", 100, 7*(restart+1))
-		if r := p.nodes[0].Report(); !r.Restored || r.Restoring || r.Problem != "" {
+		if r := p.nodes[0].Report(); !r.Restored || r.Restoring || r.Problem != "" || r.Lost != "" {
 			t.Errorf("the report is %+v", r)
 		}
 	}
@@ -89,8 +92,8 @@ func TestAPoolThatIsStoppingIsNoRunningPool(t *testing.T) {
 	}
 }
 
-// The pool was rolled back to a release without checkpoints, lost its counts there, and is upgraded again.
-func TestStaleSecretsNeverReplaceLiveUsage(t *testing.T) {
+// The pool has begun anew without checkpoints, and gets them back after it is established.
+func TestStaleSecretsNeverReplaceTheUsageOfAnEstablishedPool(t *testing.T) {
 	for name, isolated := range map[string]limit.Span{"at once": 0, "after a slow start": 5 * limit.Second, "after a partition": limit.Minute} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(t)
@@ -100,6 +103,8 @@ func TestStaleSecretsNeverReplaceLiveUsage(t *testing.T) {
 			old := []*testNode{p.launch(nil, 0), p.launch(nil, 0), p.launch(nil, 0)}
 			p.run(limit.Minute)
 			p.spend(100, 7)
+			p.now = p.now.Add(engine.EstablishTime)
+			p.run(limit.Second)
 
 			n := p.launch(secrettest.Copies{}, 1)
 			p.run(isolated)
@@ -138,6 +143,7 @@ func TestRecordsReturnAfterTwoEnforcersHaveCrashed(t *testing.T) {
 func TestOneCrashCausesNoRestore(t *testing.T) {
 	p := newPool(t)
 	nodes := p.boot(3)
+	p.now = p.now.Add(engine.EstablishTime) // a new pool looks for restored Secrets
 	p.run(round)
 	reads := p.secrets.Reads
 	p.crash(nodes[0])
@@ -201,15 +207,14 @@ func TestCopiesAlsoCountIfTheAPIServerIsBack(t *testing.T) {
 func TestAnEnforcerWithoutCopiesWaitsForTheSecrets(t *testing.T) {
 	forbidden := apierrors.NewForbidden(corev1.Resource("secrets"), "", nil)
 	for name, c := range map[string]struct {
-		err      error
-		lasts    limit.Span
-		isReady  bool
-		wantUsed limit.Amount
+		err     error
+		lasts   limit.Span
+		isReady bool
 	}{
-		"a short outage":     {errDown, unreadableTime - 10*limit.Second, false, 7},
-		"a long outage":      {errDown, unreadableTime + 10*limit.Second, true, 0},
-		"a late permission":  {forbidden, forbiddenTime / 2, false, 7},
-		"without permission": {forbidden, 2 * forbiddenTime, true, 0},
+		"a short outage":     {errDown, unreadableTime - 10*limit.Second, false},
+		"a long outage":      {errDown, unreadableTime + 10*limit.Second, true},
+		"a late permission":  {forbidden, forbiddenTime / 2, false},
+		"without permission": {forbidden, 2 * forbiddenTime, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(t)
@@ -224,7 +229,8 @@ func TestAnEnforcerWithoutCopiesWaitsForTheSecrets(t *testing.T) {
 			}
 			p.secrets.Fail = nil
 			p.awaitReady()
-			p.wantUsed("afterwards", 10, c.wantUsed)
+			p.run(2 * retryTime)
+			p.wantUsed("afterwards", 10, 7)
 		})
 	}
 }
@@ -240,6 +246,9 @@ func TestADamagedOrMissingSecretLosesOnlyItsOwnRecords(t *testing.T) {
 	n := p.boot(1)[0]
 	if got := n.engine.Records().Len(); got < 800 || got > 950 {
 		t.Errorf("%d of 1000 records have returned, want about 14 in 16", got)
+	}
+	if lost := n.Report().Lost; !strings.Contains(lost, "(default-usage-3, default-usage-a)") {
+		t.Errorf("it reports the loss %q", lost)
 	}
 }
 
@@ -258,4 +267,45 @@ func TestAnEnforcerWithStorageRestoresAndNeverWrites(t *testing.T) {
 	if p.secrets.Writes != writes {
 		t.Errorf("it has written %d times", p.secrets.Writes-writes)
 	}
+}
+
+// flaky is an API server that answers only some of its calls.
+type flaky struct {
+	*secrettest.Secrets
+	calls int
+}
+
+func (f *flaky) Get(ctx context.Context, name string) (*corev1.Secret, error) {
+	f.calls++
+	if f.calls%4 == 0 {
+		return nil, context.DeadlineExceeded
+	}
+	return f.Secrets.Get(ctx, name)
+}
+
+func TestARestoreKeepsWhatItHasRead(t *testing.T) {
+	p := newPool(t)
+	p.boot(1)
+	p.spend(100, 7)
+	p.stop()
+	p.launch(secrettest.Copies{}, 0).Secrets = &flaky{Secrets: p.secrets}
+	p.awaitReady()
+	p.wantUsed("after the start", 100, 7)
+}
+
+// The stopping enforcer is killed before it has sent any record.
+func TestRecordsReturnAfterAHandOverThatIsCutOff(t *testing.T) {
+	p := newPool(t)
+	old := p.boot(1)[0]
+	p.spend(100, 7)
+	p.run(round)
+	old.losesRecords = true
+	p.launch(secrettest.Copies{}, 0)
+	p.run(round)
+	old.leaves = true
+	p.updateViews()
+	p.run(limit.Second)
+	p.crash(old)
+	p.run(limit.Second)
+	p.wantUsed("after its departure", 100, 7)
 }

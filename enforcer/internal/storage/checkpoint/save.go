@@ -1,16 +1,21 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/format/backup"
 	"github.com/sluice-dev/sluice/internal/format/report"
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
@@ -24,6 +29,10 @@ const (
 
 	// A save that cannot wait for its turn is repeated after conflicts, and after other errors.
 	maxConflicts, maxFailures = 20, 3
+
+	// parallelSaves is how many Secrets it works on at once. Larger: it needs more memory. Smaller: a silent webhook, which delays
+	// each write, delays a stop for longer.
+	parallelSaves = 8
 
 	partsPerSecret = record.Parts / secretCount
 )
@@ -47,15 +56,19 @@ type version struct {
 	seed    backup.Seed
 	clears  uint64 // see engine.Keys
 	changes uint64
+
+	hasUsage bool // it has records, in any Secret; then all of them get a file, so that the loss of one shows
 }
 
 func (s *Store) versions() (all [secretCount]version) {
 	seed, clears := s.Engine.Keys()
+	hasUsage := s.Engine.Records().Len() > 0
 	for part, stamp := range s.Engine.Records().Stamps() {
 		v := &all[part/partsPerSecret]
 		v.seed = seed.Value
 		v.clears = clears
 		v.changes += stamp
+		v.hasUsage = hasUsage
 	}
 	return all
 }
@@ -88,7 +101,11 @@ func (s *Store) saveInTurn(ctx context.Context, m *engine.Members) {
 	for range secretCount {
 		number := p.next
 		p.next = (number + 1) % secretCount
-		if versions[number] == p.saved[number] && now.Sub(p.savedAt[number]) < checkTime {
+		pause := checkTime
+		if int64(number) == thisTurn%secretCount && s.mayBeRestoredSoon() {
+			pause = turn
+		}
+		if versions[number] == p.saved[number] && now.Sub(p.savedAt[number]) < pause {
 			continue
 		}
 		size, wrote, err := s.save(ctx, number, false)
@@ -130,108 +147,147 @@ func (s *Store) SaveAll(ctx context.Context, stopping bool) error {
 	return s.saveNow(ctx, numbers, stopping)
 }
 
-func (s *Store) saveNow(ctx context.Context, numbers []int, stopping bool) (failure error) {
+func (s *Store) saveNow(ctx context.Context, numbers []int, stopping bool) error {
 	if s == nil || s.OnlyRestores || !s.current().loaded {
 		return nil
 	}
 	s.work.Lock()
 	defer s.work.Unlock()
+	s.protectAdoptedSeed()
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	var conflicts, failures [secretCount]int
-	for ; len(numbers) > 0; numbers = numbers[1:] {
-		number := numbers[0]
-		if !stopping && s.versions()[number] == s.schedule.saved[number] {
+	var saves errgroup.Group
+	saves.SetLimit(parallelSaves)
+	versions := s.versions()
+	for _, number := range numbers {
+		if !stopping && versions[number] == s.schedule.saved[number] {
 			continue
 		}
+		saves.Go(func() error {
+			defer panics.Recover()
+			err := s.saveUntilDone(ctx, number, stopping)
+			if errors.Is(err, context.DeadlineExceeded) {
+				giveUp() // the remaining saves still write their copies
+			}
+			return err
+		})
+	}
+	return saves.Wait()
+}
+
+// saveUntilDone repeats the save of one Secret after conflicts and failures.
+func (s *Store) saveUntilDone(ctx context.Context, number int, stopping bool) error {
+	conflicts := 0
+	failures := 0
+	for {
 		_, _, err := s.save(ctx, number, stopping)
 		switch {
 		case err == nil || apierrors.IsNotFound(err):
-			continue
+			return nil
 		case apierrors.IsConflict(err):
-			conflicts[number]++
+			conflicts++
 		default:
-			failures[number]++
+			failures++
 		}
-		if errors.Is(err, context.DeadlineExceeded) && failures[number] > 1 {
-			giveUp() // the remaining saves still write their copies
-		}
-		switch {
-		case conflicts[number] >= maxConflicts || failures[number] >= maxFailures || ctx.Err() != nil:
-			failure = err
-		case apierrors.IsConflict(err): // the other enforcer is probably at the next one by now
-			numbers = append(numbers, number)
-		default:
-			numbers = slices.Insert(numbers, 1, number)
+		isSilent := errors.Is(err, context.DeadlineExceeded) && failures > 1
+		if isSilent || conflicts >= maxConflicts || failures >= maxFailures || ctx.Err() != nil {
+			return err
 		}
 	}
-	return failure
+}
+
+// draft is the next file of one Secret.
+type draft struct {
+	version  version
+	at       limit.Instant
+	file     []byte
+	full     bool // some records have no room in it
+	hasNews  bool // it has to be written
+	replaces bool // records under another hash seed
 }
 
 // save merges this enforcer's records into a Secret and its copy. It returns the size of the file, in bytes.
 func (s *Store) save(ctx context.Context, number int, stopping bool) (size int, wrote bool, err error) {
+	secret, stored, unread := s.read(ctx, number)
+	d, err := s.fold(number, stored, unread, stopping)
+	if err = cmp.Or(err, unread); err == nil && d.hasNews {
+		wrote = true
+		err = s.write(ctx, secret, d.file)
+	}
+	s.noteSave(ctx, number, &d, err)
+	return len(d.file), wrote, err
+}
+
+// fold makes the next file of a Secret, and saves it as the copy. If the Secret is unread, it continues that copy instead.
+func (s *Store) fold(number int, stored content, unread error, stopping bool) (d draft, err error) {
+	s.folding.Lock()
+	defer s.folding.Unlock()
 	p := &s.schedule
 	v := s.versions()[number]
-	result := s.current().secrets[number]
-	defer func() { s.noteSave(ctx, number, result, err) }()
-
-	secret, stored, unread := s.read(ctx, number)
-	if unread != nil {
-		if v == p.copied[number] {
-			return 0, false, unread
-		}
+	switch {
+	case unread == nil:
+		err = s.examine(number, &stored)
+	case v == p.copied[number]:
+		err = unread
+	default:
 		stored = s.readCopy(number)
 	}
-	replaces := stored.seed != v.seed && len(stored.rows) > 0
+	if err != nil {
+		return d, err
+	}
+	d = draft{version: v, at: s.Now(), replaces: stored.seed != v.seed && len(stored.rows) > 0}
 	if stored.seed != v.seed {
 		stored.rows = nil
 	}
-	now := s.Now()
-	records, err := s.Engine.Records().Fold(now, stored.rows, number*partsPerSecret, (number+1)*partsPerSecret)
+	records, err := s.Engine.Records().Fold(d.at, stored.rows, number*partsPerSecret, (number+1)*partsPerSecret)
 	if err != nil {
-		return 0, false, err
+		return draft{}, err
 	}
-	file, kept, err := s.fit(now, v.seed, records)
+	file, kept, err := s.fit(d.at, v.seed, records)
 	if _, clears := s.Engine.Keys(); err != nil || clears != v.clears { // the records may have either seed
-		return len(file), false, errors.Join(err, engine.ErrOtherSeed)
+		return draft{}, errors.Join(err, engine.ErrOtherSeed)
 	}
+	d.file = file
+	d.full = len(kept) < len(records)
 	if !s.Engine.Minority() {
 		p.agreed = v.seed
-	} else if replaces && (!stopping || p.agreed != v.seed) {
-		return len(file), false, errMinority
+	} else if d.replaces && (!stopping || p.agreed != v.seed) {
+		return d, errMinority
 	}
-	hasNews := replaces || slices.ContainsFunc(kept, func(r record.Folded) bool { return r.IsNew })
-	if hasNews || v != p.copied[number] {
+	lacksSeed := stored.seed != v.seed && v.hasUsage
+	d.hasNews = d.replaces || lacksSeed || slices.ContainsFunc(kept, func(r record.Folded) bool { return r.IsNew })
+	if d.hasNews || v != p.copied[number] {
 		s.Copies.Save(s.name(number), file)
 		p.copied[number] = v
 	}
-	result.bytes = len(file)
-	result.full = len(kept) < len(records)
-	if unread != nil {
-		return len(file), false, unread
-	}
-	if hasNews {
-		secret.Data = map[string][]byte{fileKey: file}
-		ctx, cancel := context.WithTimeout(ctx, callTime)
-		defer cancel()
-		if err := s.Secrets.Update(ctx, secret); err != nil {
-			return len(file), true, err
-		}
-	}
-	if replaces {
-		s.Log.Warn("the pool has another hash seed than a Secret, whose usage it has replaced by its own", "secret", secret.Name)
-	}
-	p.saved[number] = v
-	p.savedAt[number] = now
-	return len(file), hasNews, nil
+	return d, nil
 }
 
-// noteSave keeps the result of a save for Report, and logs the first problem of each kind.
-func (s *Store) noteSave(ctx context.Context, number int, result secretStatus, err error) {
-	passes := apierrors.IsConflict(err) || errors.Is(err, engine.ErrOtherSeed) || errors.Is(ctx.Err(), context.Canceled)
+func (s *Store) write(ctx context.Context, secret *corev1.Secret, file []byte) error {
+	secret.Data = map[string][]byte{fileKey: file, siblingsKey: {}}
+	ctx, cancel := context.WithTimeout(ctx, writeTime)
+	defer cancel()
+	err := s.Secrets.Update(ctx, secret)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the API server has not written Secret %s within %v: check its admission webhooks for Secrets: %w", secret.Name, writeTime, err)
+	}
+	return err
+}
+
+// noteSave keeps the result of a save for the schedule and for Report, and logs the first problem of each kind.
+func (s *Store) noteSave(ctx context.Context, number int, d *draft, err error) {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	result := s.current().secrets[number]
+	if d.file != nil {
+		result.bytes = len(d.file)
+		result.full = d.full
+	}
+	passes := apierrors.IsConflict(err) || errors.Is(err, engine.ErrOtherSeed) || errors.Is(err, errStoredFirst) || errors.Is(ctx.Err(), context.Canceled)
 	switch {
 	case err == nil:
 		result.problem = ""
+		s.noteSaved(number, d)
 	case !passes:
 		result.problem = err.Error()
 	}
@@ -246,5 +302,17 @@ func (s *Store) noteSave(ctx context.Context, number int, result secretStatus, e
 	}
 	if after.Full && !before.Full {
 		s.Log.Warn(report.CheckpointsFull)
+	}
+}
+
+func (s *Store) noteSaved(number int, d *draft) {
+	s.schedule.saved[number] = d.version
+	s.schedule.savedAt[number] = d.at
+	if d.hasNews {
+		s.seen.savedAt[number] = inSeconds(d.at)
+	}
+	if d.replaces {
+		s.Log.Warn("the pool has replaced the usage in a Secret, which had another hash seed, by its own: "+
+			"if you have just restored the Secrets, scale the pool to 0 and restore them again", "secret", s.name(number))
 	}
 }

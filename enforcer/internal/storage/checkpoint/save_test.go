@@ -1,14 +1,20 @@
 package checkpoint
 
 import (
-	"bytes"
-	"compress/gzip"
+	"context"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/sluice-dev/sluice/internal/format/backup"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/policy/match"
+	"github.com/sluice-dev/sluice/internal/testkit/secrettest"
 )
 
 func TestAnIdlePoolWritesNothing(t *testing.T) {
@@ -173,15 +179,16 @@ func TestASecretHoldsABackup(t *testing.T) {
 	p.stop()
 	records := 0
 	for _, secret := range p.secrets.ByName {
-		file, err := gzip.NewReader(bytes.NewReader(secret.Data[fileKey]))
-		if err != nil {
+		path := filepath.Join(t.TempDir(), secret.Name)
+		if err := os.WriteFile(path, secret.Data[fileKey], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		summary, err := backup.Verify(file)
-		if err != nil || summary.Seed != n.engine.Seed().Value {
-			t.Fatalf("%s: %+v, %v", secret.Name, summary, err)
+		file, err := backup.Open(path)
+		if err != nil || file.Seed != n.engine.Seed().Value {
+			t.Fatalf("%s: %+v, %v", secret.Name, file, err)
 		}
-		records += summary.Records
+		file.Close()
+		records += file.Records
 	}
 	if records != 1000 {
 		t.Errorf("the Secrets have %d records, want 1000", records)
@@ -210,5 +217,40 @@ func FuzzDecode(f *testing.F) {
 		if c, err := decode(file); err != nil && (c.rows != nil || c.seed != backup.Seed{}) {
 			t.Errorf("%v, with content", err)
 		}
+	})
+}
+
+// webhooked is an API server that waits for a silent admission webhook before each write.
+type webhooked struct {
+	*secrettest.Secrets
+	delay time.Duration
+}
+
+func (w webhooked) Update(ctx context.Context, secret *corev1.Secret) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(w.delay):
+		return w.Secrets.Update(ctx, secret)
+	}
+}
+
+func TestAStopOutlastsASilentWebhook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t)
+		n := p.boot(1)[0]
+		p.spend(100, 7)
+		n.Secrets = webhooked{p.secrets, time.Hour}
+		if err := n.SaveAll(t.Context(), true); err == nil || !strings.Contains(n.Report().Problem, "admission webhooks") {
+			t.Errorf("it gets %v, and reports %+v", err, n.Report())
+		}
+		n.Secrets = webhooked{p.secrets, 30 * time.Second}
+		began := time.Now()
+		p.stop()
+		if took := time.Since(began); took > time.Minute {
+			t.Errorf("the stop takes %v", took)
+		}
+		p.boot(1)
+		p.wantUsed("after the stop", 100, 7)
 	})
 }

@@ -22,14 +22,16 @@ const (
 	// secretCount is the number of Secrets. It divides record.Parts.
 	secretCount = v1alpha1.UsageSecrets
 
-	// callTime is the longest wait for the API server.
-	callTime = 5 * time.Second
+	// readTime and writeTime are the longest waits for the API server. A write passes admission webhooks, and the API server
+	// waits up to 30 s for one that is silent.
+	readTime, writeTime = 5 * time.Second, 35 * time.Second
 
 	// The times between two steps, while the enforcer waits for the stored usage, and afterwards.
 	startPoll, poll = 20 * limit.Millisecond, 250 * limit.Millisecond
 )
 
-// Secrets are those of the pool's namespace. Update fails with a conflict if a Secret has changed since it was read.
+// Secrets are those of the pool's namespace. Update fails with a conflict if a Secret has changed since it was read. Calls for
+// different Secrets may overlap.
 type Secrets interface {
 	Get(ctx context.Context, name string) (*corev1.Secret, error)
 	Update(context.Context, *corev1.Secret) error
@@ -59,12 +61,16 @@ type Store struct {
 	Options
 	maxFile int // bytes
 
-	// work guards the next fields, and is held during calls of the API server.
-	work     sync.Mutex
-	start    start
-	crashes  crashes
-	schedule schedule
-	encoder  encoder
+	// work guards the next fields, and is held during calls of the API server. The parallel saves under it take turns by folding.
+	work, folding sync.Mutex
+	start         start
+	departures    departures
+	merges        merges
+	seen          seen
+	schedule      schedule
+	encoder       encoder
+
+	fetched []content // the first Secrets, while the API server interrupts readAll
 
 	mu     sync.Mutex
 	status status
@@ -76,6 +82,9 @@ type status struct {
 	restored        backup.Seed // of the usage that it has restored at its start, or zero
 	unread          string      // why it could not read the Secrets
 	secrets         [secretCount]secretStatus
+
+	lost      string // see report.Checkpoints
+	lostUntil limit.Instant
 }
 
 // secretStatus is the result of the last attempt to save a Secret.
@@ -117,7 +126,8 @@ func (s *Store) Step(ctx context.Context) limit.Span {
 	if s.OnlyRestores {
 		return limit.Hour
 	}
-	s.crashes.watch(s.Now(), &members, s.Engine.Records().CutOffAt(s.Now()))
+	s.protectAdoptedSeed()
+	s.owe(s.departures.watch(s.Now(), &members))
 	s.restoreAgain(ctx)
 	s.saveInTurn(ctx, &members)
 	return poll
@@ -146,6 +156,9 @@ func (s *Store) Report() *report.Checkpoints {
 	now := s.current()
 	r := &report.Checkpoints{Saves: !s.OnlyRestores, Restoring: !now.loaded, Problem: now.unread}
 	r.Restored = now.restored == s.Engine.Seed().Value
+	if s.Now() < now.lostUntil {
+		r.Lost = now.lost
+	}
 	for _, secret := range now.secrets {
 		r.Bytes += int64(secret.bytes)
 		r.Full = r.Full || secret.full
@@ -158,7 +171,7 @@ func (s *Store) name(number int) string { return v1alpha1.UsageSecret(s.Pool, nu
 
 // read returns a Secret and its content. A damaged file counts as an empty one, because no enforcer could ever read it.
 func (s *Store) read(ctx context.Context, number int) (*corev1.Secret, content, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
 	secret, err := s.Secrets.Get(ctx, s.name(number))
 	if err != nil {
@@ -171,6 +184,7 @@ func (s *Store) read(ctx context.Context, number int) (*corev1.Secret, content, 
 	if err != nil {
 		s.Log.Warn("a Secret with usage is damaged, and is written anew", "secret", secret.Name, "error", err)
 	}
+	_, c.hasSiblings = secret.Data[siblingsKey]
 	return secret, c, nil
 }
 
@@ -184,13 +198,16 @@ func (s *Store) readCopy(number int) content {
 	return c
 }
 
-// latestSeed returns the hash seed of the file that was saved last, or zero. Files differ while a pool replaces its seed.
-func latestSeed(all []content) backup.Seed {
-	var latest content
+// mostUsedSeed returns the hash seed under which the files have the most bytes of records, and that size. The seed is zero without
+// any file. Files differ while a pool replaces its seed, and after a restore of only some Secrets.
+func mostUsedSeed(all []content) (seed backup.Seed, size int) {
+	sizes := map[backup.Seed]int{}
 	for _, c := range all {
-		if c.savedAt.After(latest.savedAt) {
-			latest = c
+		sizes[c.seed] += len(c.rows)
+		if sizes[c.seed] > size || seed == (backup.Seed{}) {
+			seed = c.seed
+			size = sizes[seed]
 		}
 	}
-	return latest.seed
+	return seed, size
 }
