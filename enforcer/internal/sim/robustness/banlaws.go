@@ -79,7 +79,8 @@ func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since) || a.mayBeUnsaved(&e, since)
 		lost := e.stopsAll() && (a.losesRecords(&e) && e.effect().To >= since || unstored) && e.From < c.To
 		missed := e.Kind == Pause && e.affects(c.Node) && since > e.From && e.widen(0, unsent).overlaps(c.Interval)
-		return a.excuses(banLostWithAll, lost) || a.excuses(banDuringPause, missed) ||
+		beganAnew := e.Gap > 0 && e.Volume == EmptyVolume && e.effect().overlaps(c.Interval)
+		return a.excuses(banLostWithAll, lost) || a.excuses(banDuringPause, missed) || a.excuses(emptyVolumeFirst, beganAnew && e.Orderly) ||
 			a.excuses(banNotCopied, e.losesBoth() && e.Kind != Split && !e.Orderly && e.effect().overlaps(c.Interval))
 	})
 }

@@ -193,7 +193,7 @@ func (a *account) forgottenByGossip(e *Event) float64 {
 func (a *account) rareRateExcess(e *Event) float64 {
 	size := a.sizeIn(e.effect())
 	switch {
-	case e.stopsAll() && a.Script.Storage && a.PerMinute > 0 && e.Volume == "" && a.Script.Guests == 0:
+	case e.stopsAll() && a.Script.Storage && a.PerMinute > 0 && !e.damagesVolume() && a.Script.Guests == 0:
 		return a.tolerates(unstoredUsage, a.sum(e.widen(stored, 0), nil))
 	case e.losesBoth():
 		return a.tolerates(lostBothCopies, min(size, a.sum(Interval{0, e.effect().To}, nil))+a.sum(e.effect(), nil))

@@ -21,6 +21,7 @@ const Timely Law = "timely"
 type Clocks struct {
 	First  int `json:"first,omitempty"`  // offset of all enforcers until FirstCorrection
 	Guests int `json:"guests,omitempty"` // offset of all guests
+	Ahead  int `json:"ahead,omitempty"`  // offset of most enforcers for a moment, until a restart of all; see runAhead
 }
 
 // FirstCorrection is when NTP corrects Clocks.First. The pool is running by then, and the load begins later.

@@ -128,6 +128,9 @@ func (r *runner) rollout(e *Event) {
 			e.Fewest = e.Before - 1
 			r.stop(old)
 			r.start(Enforcer, old)
+			if e.RollsOut {
+				r.await("the end of the hand-over", func() bool { return !slices.ContainsFunc(r.enforcers, r.storekeeper.HandsOver) })
+			}
 			continue
 		}
 		r.enforcers[i] = r.newNumber()
@@ -183,7 +186,12 @@ func (r *runner) crash(e *Event, enforcers, guests []int) {
 	}
 	e.Fewest = e.Before - len(enforcers)
 	r.wait(millis(e.Millis))
-	if e.Volume != "" {
+	if e.RollsOut {
+		r.rollOutBeside(e)
+	}
+	if e.Volume == LateVolume {
+		defer r.mountLate(enforcers)()
+	} else if e.Volume != "" {
 		r.cluster.SetVolume(enforcers[0], e.Volume)
 		e.AwaitsVolume = e.Volume == OldVolume && r.anyEvent(e.start().widen(volumeWait, 0), (*Event).stopsAll)
 	}

@@ -13,9 +13,16 @@ func (h *History) losesRecords(e *Event) bool {
 		return e.missesDatabase() && e.Outage == RestoreDatabase
 	}
 	if h.Script.Storage {
-		return e.Before == 1 && e.Volume != ""
+		return e.Before == 1 && e.damagesVolume()
 	}
 	return !h.Script.Checkpoints && e.Kind != Split && e.losesBoth()
+}
+
+func (e *Event) damagesVolume() bool { return e.Volume == EmptyVolume || e.Volume == OldVolume }
+
+// beginsNewPool reports whether an enforcer with an empty volume returns first, and admits calls as if it were a new pool.
+func (a *account) beginsNewPool(e *Event) bool {
+	return e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact() || a.onUnreachable() == "Admit")
 }
 
 // unrecorded returns the tokens that an event removes from the records for good.
@@ -42,7 +49,7 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 		return Interval{e.outage.From, e.From}.widen(stored, unreplicated), a.excuses(databaseWasDown, true) // the new enforcers wait for the stored counts
 	case e.missesDatabase():
 		return e.unstored(), a.excuses(databaseWasDown, true)
-	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact() || a.onUnreachable() == "Admit"): // it takes itself for a new pool
+	case a.Script.OwnSeeds && a.beginsNewPool(e):
 		return e.widen(stored, 0), a.excuses(emptyVolumeFirst, true)
 	case !e.crashes() || e.Orderly:
 		return Interval{}, false
@@ -63,6 +70,8 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 func (a *account) unseen(e *Event) float64 {
 	guestsRemain := a.Script.Guests > 0 && e.Kind != Restart
 	switch {
+	case a.isExact() && a.beginsNewPool(e):
+		return a.tolerates(emptyVolumeFirst, a.sum(e.effect(), nil))
 	case e.losesBoth() && (!e.stopsAll() || guestsRemain), e.Gap > 0 && !a.isExact():
 		return a.tolerates(keepersWereAway, a.sum(e.effect(), nil))
 	case a.isExact() && e.Kind == Pause:

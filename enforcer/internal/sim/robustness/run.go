@@ -77,8 +77,11 @@ type runner struct {
 	database Database // nil unless the script has one
 	calendar Calendar // nil unless the cluster is one
 	archive  Archive  // the same
-	rand     *rand.Rand
-	version  version // of the policy
+
+	storekeeper Storekeeper // the same
+
+	rand    *rand.Rand
+	version version // of the policy
 
 	faultAt     time.Duration // when the latest fault began; 0 before the first one
 	isLastFault bool
@@ -120,9 +123,15 @@ func Run(s Script, c Cluster) *History {
 		r.problems = []string{"the script has checkpoints or credits: run it in virtual time"}
 		return r.History
 	}
+	r.storekeeper, _ = c.(Storekeeper)
+	if r.storekeeper == nil && (s.OwnSeeds || slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.RollsOut || f.Volume == LateVolume })) {
+		r.problems = []string{"the script has ownSeeds, rollsOut or late volumes: run it in virtual time"}
+		return r.History
+	}
 	r.clients = clientsOf(&s, r.rand)
 	c.SetPolicy(policyOf(&s, r.version, 0))
 	r.startPool()
+	r.runAhead()
 	r.sendCrowd()
 	r.Load.From = c.Now() + s.leadIn()
 	r.loading = true

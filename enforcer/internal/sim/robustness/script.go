@@ -19,6 +19,9 @@ type Script struct {
 	// Checkpoints saves the records of a pool without storage in Secrets. It needs virtual time.
 	Checkpoints bool `json:"checkpoints,omitempty"`
 
+	// OwnSeeds makes each enforcer without stored counts invent a hash seed, as it does without a gossip key. It needs virtual time.
+	OwnSeeds bool `json:"ownSeeds,omitempty"`
+
 	// Static gives the enforcers a fixed list of peers. Otherwise discovery follows them, as in Kubernetes.
 	Static bool `json:"static,omitempty"`
 
@@ -99,6 +102,9 @@ type Fault struct {
 	// ScalesTo is the size to which the pool scales during a Pause, or 0.
 	ScalesTo int `json:"scalesTo,omitempty"`
 
+	// RollsOut replaces the other enforcers one by one while that of a Kill is down.
+	RollsOut bool `json:"rollsOut,omitempty"`
+
 	// Outage is a fault of the database that begins before this one, and ends after it.
 	Outage FaultKind `json:"outage,omitempty"`
 }
@@ -127,7 +133,8 @@ type Volume string
 // The damaged volumes.
 const (
 	EmptyVolume Volume = "empty"
-	OldVolume   Volume = "old" // as it was before the first fault
+	OldVolume   Volume = "old"  // as it was before the first fault
+	LateVolume  Volume = "late" // intact, but like those of all enforcers that start with it, it is mounted after their start
 )
 
 // Generate returns the script of a seed.

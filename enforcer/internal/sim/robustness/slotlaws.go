@@ -33,7 +33,7 @@ func (a *account) slotUses() (uses []slotUse) {
 // mayBeLost reports whether the pool may have forgotten a reservation by some time.
 func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 	return h.anyEvent(Interval{reserve.From, by}, func(e *Event) bool {
-		if e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase() {
+		if e.stopsAll() && h.Script.stores() && !e.damagesVolume() && !e.missesDatabase() {
 			return h.excuses(holdUnstored, e.lastSecond().overlaps(reserve.Interval)) || h.excuses(holdOfGuestAlone, h.leavesGuestsAlone(e, reserve))
 		}
 		return h.excuses(holdLostWithBoth, e.losesBoth())

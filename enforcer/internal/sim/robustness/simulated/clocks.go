@@ -62,10 +62,10 @@ func (c *Cluster) TimeOf(number int) time.Duration {
 	return c.node(number).now().Sub(c.epoch).Duration()
 }
 
-// startClock gives a node that starts a new clock.
-func (n *node) startClock() {
+// startClock gives a node that starts a new clock. StoredAt is the time of the last change on its volume, or 0.
+func (n *node) startClock(storedAt limit.Instant) {
 	if n.cluster.script.Clocks != nil {
-		n.ownClock = clock.On(n, 0)
+		n.ownClock = clock.On(n, storedAt)
 		n.agreement = clock.NewAgreement(n.ownClock, string(n.name()), n.role == robustness.Guest)
 	}
 }

@@ -51,13 +51,20 @@ func (n *node) start(role robustness.Role) {
 	n.state = robustness.Starting
 	n.store = nil
 	n.starts++
-	n.startClock()
+	var store *counts.Store
+	var storedAt limit.Instant
+	if c.script.Storage && role != robustness.Guest {
+		store = counts.OpenMemory(n.disk, maxKeys, slog.New(slog.DiscardHandler))
+		storedAt = store.Latest()
+	}
+	n.startClock(storedAt)
 	o := engine.Options{Node: n.name(), MaxKeys: n.cluster.maxKeys, Born: n.now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
 	binary.BigEndian.PutUint64(o.Seed[8:], c.random.Uint64())
-	var store *counts.Store
-	if c.script.Storage && role != robustness.Guest {
-		store = counts.OpenMemory(n.disk, maxKeys, slog.New(slog.DiscardHandler))
+	if !c.script.OwnSeeds {
+		o.ProposeCommonSeed(c.commonSeed())
+	}
+	if store != nil {
 		store.Configure(&o, c.random.Uint64())
 	}
 	p := newProcess(n, o)

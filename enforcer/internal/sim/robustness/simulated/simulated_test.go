@@ -16,6 +16,7 @@ var (
 	year    = flag.Bool("year", false, "give each seed the events of a customer's year")
 	clocks  = flag.Bool("clocks", false, "give each seed wrong clocks at the end of a month")
 	credits = flag.Bool("credits", false, "give each seed prepaid credits, and restores of a backup")
+	stores  = flag.Bool("stores", false, "give each seed empty or late volumes, a dead peer in a rollout, or usage from a wrong clock")
 	udp     = flag.Bool("udp", true, "let UDP pass; without it, frames arrive late after a split")
 )
 
@@ -48,6 +49,9 @@ func generate(seed uint64) robustness.Script {
 	}
 	if *credits {
 		s = robustness.GenerateCredits(seed)
+	}
+	if *stores {
+		s = robustness.GenerateStores(seed)
 	}
 	if !*udp {
 		s.UDP = robustness.Closed
