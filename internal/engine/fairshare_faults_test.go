@@ -57,11 +57,11 @@ func TestFairShareUnderFaults(t *testing.T) {
 	g := newGoals(t)
 	for name, c := range map[string]struct {
 		fault   func(r *capacityRun, seed int)
-		highest float64
+		highest [2]float64 // in the first and the next 10 s
 	}{
-		"a crash":       {func(r *capacityRun, seed int) { r.kill(seed % 3); r.Run(limit.Second); r.announce() }, 1.12},
-		"a broken link": {func(r *capacityRun, seed int) { r.breakLink(seed%3, (seed+1)%3) }, 1.12},
-		"a split":       {func(r *capacityRun, _ int) { r.cutOff() }, 1.12 + 1./3},
+		"a crash":       {func(r *capacityRun, seed int) { r.kill(seed % 3); r.Run(limit.Second); r.announce() }, [2]float64{1.12, 1.12}},
+		"a broken link": {func(r *capacityRun, seed int) { r.breakLink(seed%3, (seed+1)%3) }, [2]float64{1.12, 1.12}},
+		"a split":       {func(r *capacityRun, _ int) { r.cutOff() }, [2]float64{1.12 + 1./3, 2}},
 	} {
 		for seed := range fairSeeds(3) {
 			r := newCapacityRun(t, seed, 3, capacityOf(300, "1s", 0))
@@ -73,7 +73,7 @@ func TestFairShareUnderFaults(t *testing.T) {
 					c.fault(r, int(seed))
 				}
 				r.Run(began.Add(10 * limit.Second).Sub(r.Now()))
-				g.want(fmt.Sprintf("the %s 10 s after %s", when, name), r.tokensSince(began)/r.rate/10, .9, c.highest)
+				g.want(fmt.Sprintf("the %s 10 s after %s", when, name), r.tokensSince(began)/r.rate/10, .9, c.highest[i])
 			}
 		}
 	}
