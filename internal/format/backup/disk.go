@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/process/atomicfile"
+	"github.com/sluice-dev/sluice/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
 
@@ -50,6 +51,7 @@ func writeAndRead(out io.Writer, write func(io.Writer) error) (s Summary, firstU
 	written, pipe := io.Pipe()
 	var writer errgroup.Group
 	writer.Go(func() error {
+		defer panics.Recover()
 		defer pipe.Close()
 		return write(io.MultiWriter(out, pipe))
 	})
