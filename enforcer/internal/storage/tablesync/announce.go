@@ -100,7 +100,9 @@ func split(names []table.Name) (namespaces, tables []string) {
 // warnOfColumnsLocked logs the columns that policies read and no row has. The load could not say that if it came before the policy.
 func (s *Syncer) warnOfColumnsLocked(e *entry) {
 	has := e.rows.Columns()
-	lacking := slices.DeleteFunc(slices.Clone(e.reads.Columns), func(column string) bool { return e.Rows == 0 || slices.Contains(has, column) })
+	lacking := slices.DeleteFunc(slices.Clone(e.reads.Columns), func(column string) bool {
+		return e.Rows == 0 || slices.Contains(has, table.Spelling(has, column))
+	})
 	if len(lacking) > 0 && !slices.Equal(lacking, e.lacking) {
 		s.Log.Warn("limits read columns that no row of their table has, so these are always empty", "table", e.Name.String(), "columns", lacking, "has", has)
 	}
