@@ -92,3 +92,20 @@ func TestTheRecipesKeepRowsAfterAMistake(t *testing.T) {
 	team.exec("SELECT set_customer('acme', NULL), add_key('acme', 'b')")
 	team.wantLines("SELECT key, data ->> 'org' FROM sluice.rows ORDER BY key", "[a acme]", "[b globex]")
 }
+
+// A policy reads such columns, so a recipe that missed them would leave a suspended customer its credits.
+func TestTheRecipesFindColumnsInAnotherCase(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(recipe(t, "customers.sql"))
+	role, team := db.login(t, "team")
+	db.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	team.exec(putSQL, "a", `{"Org": "acme", "Quota": 3, "Day": 1, "RolloverSince": "2026-01-01", "Bought": 5}`)
+	team.exec(putSQL, "b", `{"ORG": "globex", "Bought": 7}`)
+	team.exec(putSQL, "twins", `{"ORG": "acme", "Org": "acme", "Bought": 8}`)
+	team.exec(`SELECT add_key('acme', 'b'), add_key('acme', 'c')`)
+	team.exec(`SELECT set_customer('acme', '{"bought": 0}')`)
+	team.exec(strings.ReplaceAll(recipe(t, "rollover.sql"), ":'day'", "'2027-01-01'"))
+	team.wantLines("SELECT key, sluice.column_of(data, 'bought'), coalesce(data ->> 'carry', '-') FROM sluice.rows ORDER BY key",
+		"[a 0 3]", "[b 7 -]", "[c 0 3]", "[twins 8 -]")
+}

@@ -53,7 +53,8 @@ CREATE FUNCTION sluice.bound_privileges() RETURNS SETOF text
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
            ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash, sluice.may_see_plans'),
            ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row'),
-           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns, sluice.spelling, sluice.stored_columns')
+           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns, sluice.spelling, sluice.stored_columns'),
+           ('EXECUTE ON FUNCTION sluice.column_of, sluice.column_in_any_case')
 $$;
 
 CREATE FUNCTION sluice.check_columns(namespace text, table_name text, force boolean) RETURNS void
@@ -291,6 +292,18 @@ BEGIN
     UPDATE sluice.cleanup SET due_at = greatest(least(due_at, at), at - every / 2) + every,
         counter = hi, began_at = round.began_at, spaces_seen = round.spaces_seen;
 END $$;
+
+CREATE FUNCTION sluice.column_in_any_case(data jsonb, name text) RETURNS text
+    LANGUAGE sql IMMUTABLE
+    AS $$
+    SELECT min(e.value) FROM jsonb_each_text(data) e WHERE lower(e.key) = lower(name) HAVING count(*) = 1
+$$;
+
+CREATE FUNCTION sluice.column_of(data jsonb, name text) RETURNS text
+    LANGUAGE sql IMMUTABLE
+    AS $$
+    SELECT coalesce(data ->> name, sluice.column_in_any_case(data, name))
+$$;
 
 CREATE TABLE sluice.records (
     counter uuid NOT NULL,
@@ -1856,6 +1869,10 @@ ALTER TABLE ONLY sluice.volume_values
     ADD CONSTRAINT volume_values_volume_fkey FOREIGN KEY (volume) REFERENCES sluice.volumes(id) ON DELETE CASCADE;
 
 REVOKE ALL ON FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) FROM PUBLIC;
+
+REVOKE ALL ON FUNCTION sluice.column_in_any_case(data jsonb, name text) FROM PUBLIC;
+
+REVOKE ALL ON FUNCTION sluice.column_of(data jsonb, name text) FROM PUBLIC;
 
 REVOKE ALL ON FUNCTION sluice.crossings_at(at timestamp with time zone) FROM PUBLIC;
 

@@ -1,4 +1,4 @@
--- Version 9 of the schema: the checks of an export find a column in another letter case, as policies do. Enforcers of versions 2 to 8
+-- Version 9 of the schema: the checks of an export and column_of find a column in another letter case, as policies do. Enforcers of versions 2 to 8
 -- keep working, and those of this version also work without it. It locks no table with usage.
 
 -- Returns the column that a policy reads for a name. Without one, it returns the name.
@@ -7,13 +7,23 @@ LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
     SELECT CASE WHEN count(*) = 1 THEN min(c) ELSE name END FROM unnest(columns) c WHERE lower(c) = lower(name)
 $$;
 
+CREATE FUNCTION sluice.column_in_any_case(data jsonb, name text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+    SELECT min(e.value) FROM jsonb_each_text(data) e WHERE lower(e.key) = lower(name) HAVING count(*) = 1
+$$;
+
+-- Returns the value that a policy reads for a name, or NULL. Queries call it for each row. So it has neither a subquery
+-- nor a search_path, which would keep PostgreSQL from inlining it.
+CREATE FUNCTION sluice.column_of(data jsonb, name text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+    SELECT coalesce(data ->> name, sluice.column_in_any_case(data, name))
+$$;
+
 -- Reads all rows of the table, so call it only when needed.
 CREATE FUNCTION sluice.stored_columns(namespace text, table_name text) RETURNS text[]
 LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
     SELECT ARRAY(SELECT DISTINCT jsonb_object_keys(s.data) FROM sluice.rows s WHERE s.namespace = $1 AND s.table_name = $2)
 $$;
 
-REVOKE EXECUTE ON FUNCTION sluice.spelling, sluice.stored_columns FROM PUBLIC;
+REVOKE EXECUTE ON FUNCTION sluice.spelling, sluice.column_in_any_case, sluice.column_of, sluice.stored_columns FROM PUBLIC;
 
 CREATE OR REPLACE FUNCTION sluice.check_columns(namespace text, table_name text, force boolean) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
@@ -135,7 +145,8 @@ CREATE OR REPLACE FUNCTION sluice.bound_privileges() RETURNS SETOF text LANGUAGE
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
            ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash, sluice.may_see_plans'),
            ('EXECUTE ON FUNCTION sluice.usage_of, sluice.usage_at, sluice.crossings_at, sluice.crossings_since, sluice.denials_since, sluice.get_row'),
-           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns, sluice.spelling, sluice.stored_columns')
+           ('EXECUTE ON FUNCTION sluice.usage_by_day, sluice.check_columns, sluice.spelling, sluice.stored_columns'),
+           ('EXECUTE ON FUNCTION sluice.column_of, sluice.column_in_any_case')
 $$;
 
 SELECT sluice.bind_role(b.role, b.namespace) FROM sluice.role_bindings b JOIN pg_roles r ON r.rolname = b.role;
