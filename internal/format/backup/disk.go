@@ -52,7 +52,7 @@ func writeAndRead(out io.Writer, write func(io.Writer) error) (s Summary, firstU
 	var writer errgroup.Group
 	writer.Go(func() error {
 		defer panics.Recover()
-		defer pipe.Close()
+		defer pipe.CloseWithError(nil)
 		return write(io.MultiWriter(out, pipe))
 	})
 	firstUse = limit.Never
@@ -72,7 +72,7 @@ func outlasts(path string, firstUse, now limit.Instant) (counts bool) {
 	if err != nil {
 		return false
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	old, _ := Read(f, func(rows []byte) (err error) { // of a damaged backup, what is readable decides
 		if !counts {
 			counts, err = record.HasUsage(now, rows)

@@ -58,8 +58,10 @@ func (d copies) open(name string) (file, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(temporary.Name()) // an open file stays readable
-	defer temporary.Close()
+	defer func() {
+		_ = temporary.Close()           // bbolt has opened it again
+		_ = os.Remove(temporary.Name()) // an open file stays readable
+	}()
 	for range copyAttempts {
 		before := stampOf(d.path(name))
 		if err := copyFile(temporary, d.path(name)); err != nil {
@@ -81,7 +83,7 @@ func copyFile(to *os.File, path string) error {
 	if err != nil {
 		return err
 	}
-	defer from.Close()
+	defer func() { _ = from.Close() }() // it was only read
 	_, err = io.Copy(io.NewOffsetWriter(to, 0), from)
 	return err
 }
@@ -97,7 +99,7 @@ func stampOf(path string) stamp {
 	if err != nil {
 		return stamp{}
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	info, err := f.Stat()
 	if err != nil {
 		return stamp{}
