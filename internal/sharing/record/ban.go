@@ -238,6 +238,10 @@ type cause struct {
 func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, current, ban *Rule, why cause) limit.Span {
 	r := sh.find(banKey(counter))
 	lifted := r != nil && (now.Sub(r.entries.resetAt()) < liftedTime || why.origin < r.entries.resetAt())
+	if lifted && len(r.entries) > 0 && r.entries[0].isFutureReset(now) {
+		lifted = false
+		why.origin = limit.Never
+	}
 	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(why.at) >= ban.Params.Per() {
 		return left
 	}

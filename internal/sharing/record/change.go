@@ -95,6 +95,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		}
 		entry.rule = r.entries.shared(entry.rule)
 		n.keepVoided(sh, r, entry, from != database)
+		later := r.entries.wronglyVoided(now, entry)
 		tokens, isNew := r.entries.merge(entry)
 		if from != self && r.entries.coverOpenCell(now, entry, isNew) {
 			n.correctWriter(sh, r, entry, from)
@@ -110,6 +111,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from i
 		if entry.kind == reset {
 			r.tellAll = true
 			r.allowance.end()
+			n.chargeAgain(now, sh, r, later)
 		}
 		n.noteChange(sh, r, entry)
 		if entry.kind == receipt {

@@ -115,9 +115,12 @@ func (rs entries) leastLeft() limit.Amount {
 }
 
 // concernsAll reports whether a Gossip counter has used so much of its burst that every node needs its record, in case the
-// client's next request arrives there.
+// client's next request arrives there. So may a counter with usage from the future, once the clocks are corrected.
 func (n *Node) concernsAll(now limit.Instant, r *record) bool {
-	return len(r.entries) > 0 && !r.entries.latestRule().Exact && max(n.usedPart(now, r), n.suspendedPart(now, r)) > 1.0/untoldPart
+	if len(r.entries) == 0 || r.entries.latestRule().Exact {
+		return false
+	}
+	return max(n.usedPart(now, r), n.suspendedPart(now, r)) > 1.0/untoldPart || r.entries.haveFutureUsage(now)
 }
 
 // mustTellAll reports whether a record must be broadcast, because other nodes would decide by an outdated copy. That is so

@@ -50,8 +50,42 @@ func (l *Level) IsFuture(now limit.Instant) bool { return l.Rule != nil && l.Rul
 func (n *Node) HasFutureUsage() bool { return n.hasFutureUsage.Load() }
 
 func (n *Node) noteFutureUsage(now limit.Instant, in entries) {
-	if slices.ContainsFunc(in, func(c entry) bool { return c.isFuture(now) }) {
+	if in.haveFutureUsage(now) {
 		n.hasFutureUsage.Store(true)
+	}
+}
+
+func (rs entries) haveFutureUsage(now limit.Instant) bool {
+	return slices.ContainsFunc(rs, func(c entry) bool { return c.isFuture(now) })
+}
+
+// isFutureReset reports whether r is a reset that a wrong clock has dated. It has happened before all that this process has seen.
+func (r *entry) isFutureReset(now limit.Instant) bool {
+	return r.kind == reset && r.at.Sub(now) > clockTolerance
+}
+
+// wronglyVoided returns the cells of this process that an entry would void only because it is a reset from the future.
+func (rs entries) wronglyVoided(now limit.Instant, in *entry) (cells entries) {
+	if !in.isFutureReset(now) {
+		return nil
+	}
+	for i := range rs {
+		if c := &rs[i]; c.own && c.kind == cell && c.since < in.since && c.end > now && !c.rule.OnlyBills() {
+			cells = append(cells, entry{rule: c.rule, charged: max(0, rs.weigh(c))})
+		}
+	}
+	return cells
+}
+
+// chargeAgain moves the tokens of voided cells behind their reset. The bills have them already.
+func (n *Node) chargeAgain(now limit.Instant, sh *shard, r *record, voided entries) {
+	for i := range voided {
+		if old := &voided[i]; old.charged > 0 {
+			c := n.ownCell(now, sh, r, old.rule)
+			c.add(now, old.charged)
+			n.changed(now, sh, r, c, old.charged)
+			n.bill(now, sh, r, old.rule, -old.charged)
+		}
 	}
 }
 

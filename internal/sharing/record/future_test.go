@@ -115,3 +115,59 @@ func TestAStoredLevelFromTheFutureGivesWay(t *testing.T) {
 		t.Errorf("after a change, the level is %+v", l)
 	}
 }
+
+func TestAResetFromTheFutureVoidsNoLaterUsage(t *testing.T) {
+	rule := exact(monthly(100))
+	for name, c := range map[string]struct {
+		after limit.Span
+		want  limit.Amount
+	}{"from the future": {2 * day, 10}, "of a similar clock": {10 * sec, 0}} {
+		t.Run(name, func(t *testing.T) {
+			ahead := lone(0)
+			ahead.Reset(start.Add(c.after), key, rule)
+			n := lone(1)
+			n.SetStored(storedUntil(0, 0))
+			n.take(start, rule, 10)
+			for range 2 {
+				n.learn(start, ahead.entriesOf(key))
+			}
+			expectUsed(t, n, start, rule, c.want)
+			if n.billed() != 10 {
+				t.Errorf("%d tokens are billed, want 10", n.billed())
+			}
+		})
+	}
+}
+
+func TestABanThatWasLiftedInTheFutureCanBeginAgain(t *testing.T) {
+	rule := fixed(100, day)
+	ban := NewBan(rule.Limit, hour, 0)
+	ahead := lone(0)
+	ahead.LiftBan(start.Add(2*day), key, ban)
+	n := afterCorrection(t, start, ahead)
+	n.take(start, rule, 100)
+	if left := n.BanIfUsedUp(start, key, rule, ban, 1); left != hour {
+		t.Errorf("the client is banned for %v", left.Duration())
+	}
+}
+
+func TestAllNodesKeepABanWhileTheirClocksAreBehind(t *testing.T) {
+	rule := fixed(100, day)
+	ban := NewBan(rule.Limit, hour, 0)
+	c := newTrio(t, rule)
+	then := c.Now().Add(2 * day)
+	right := lone(9)
+	right.take(then, rule, 100)
+	right.BanIfUsedUp(then, key, rule, ban, 1)
+	for _, m := range c.members {
+		if err := m.Load(c.Now(), right.AppendPart(nil, PartOf(key))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Run(5 * minute)
+	for i, m := range c.members {
+		if m.Banned(then, key, ban) == 0 {
+			t.Errorf("after the correction, node %d has no ban", i)
+		}
+	}
+}
