@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/engine"
@@ -13,8 +14,8 @@ import (
 )
 
 // This file merges the Secrets into a running pool. They may have become readable only after its start, or a backup tool may have
-// written them. With the pool's hash seed, their records merge. With another one, the seed with the most usage wins, as at a
-// start, unless the pool protects its own.
+// written them. With the pool's hash seed, their records merge. With another one, they win unless the pool protects its own.
+// Their size plays no part, because the tool may have written only the first one so far.
 
 const (
 	// restoreShare bounds the time that a running enforcer spends on merges, to one in so many parts. The peers of an overloaded
@@ -119,8 +120,9 @@ func (s *Store) restoreAgain(ctx context.Context) {
 		return
 	}
 	all, err := s.readAll(ctx)
-	seed, size := mostUsedSeed(all)
-	returns := size > 0 && seed != s.Engine.Seed().Value && !s.Engine.ProtectsSeed()
+	own := s.Engine.Seed().Value
+	seed, size := mostUsedSeed(slices.DeleteFunc(slices.Clone(all), func(c content) bool { return c.seed == own }))
+	returns := size > 0 && !s.Engine.ProtectsSeed()
 	if err != nil || returns && s.Engine.Minority() {
 		m.notBefore = s.Now().Add(retryTime)
 		return

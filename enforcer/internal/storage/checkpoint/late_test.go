@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/limit"
@@ -9,8 +10,8 @@ import (
 )
 
 // rebuild stops a pool whose clients have used 500 tokens, and starts a new one with empty Secrets. It returns the function that
-// restores the old Secrets.
-func (p *testPool) rebuild(clients int, next match.Seed) (restore func()) {
+// restores the old Secrets, with a pause after each.
+func (p *testPool) rebuild(clients int, next match.Seed) (restore func(pause limit.Span)) {
 	p.boot(3)
 	p.spend(clients, 500)
 	p.stop()
@@ -23,10 +24,14 @@ func (p *testPool) rebuild(clients int, next match.Seed) (restore func()) {
 	p.common = next
 	p.boot(3)
 	p.run(round)
-	return func() {
-		for name, data := range saved {
-			p.secrets.ByName[name].Data = data
+	return func(pause limit.Span) {
+		for _, name := range slices.Sorted(maps.Keys(saved)) {
+			p.secrets.ByName[name].Data = saved[name]
 			p.secrets.ByName[name].ResourceVersion = "restored"
+			if pause > 0 {
+				p.spend(50, 1)
+				p.run(pause)
+			}
 		}
 	}
 }
@@ -47,7 +52,7 @@ func TestSecretsThatAreRestoredUnderARunningPoolCount(t *testing.T) {
 			restore := p.rebuild(100, c.next)
 			p.spend(3, c.used)
 			p.run(round)
-			restore()
+			restore(0)
 			p.spend(3, 0)
 			wait := 5 * limit.Second
 			if c.used > 0 {
@@ -66,11 +71,27 @@ func TestSecretsThatAreRestoredUnderARunningPoolCount(t *testing.T) {
 	}
 }
 
+func TestSecretsThatAreRestoredSlowlyUnderTrafficCount(t *testing.T) {
+	for _, pause := range []limit.Span{limit.Second, 5 * limit.Second, limit.Minute} {
+		p := newPool(t)
+		restore := p.rebuild(100, match.Seed{0xc1})
+		p.spend(50, 7)
+		p.run(round)
+		restore(pause)
+		p.run(checkTime + round)
+		for client := range 100 {
+			if got := p.used("a", client); got < 500 || got > 500+secretCount {
+				t.Fatalf("with a pause of %v, client %d has used %d tokens", pause.Duration(), client, got)
+			}
+		}
+	}
+}
+
 func TestAPoolThatStopsRightAfterARestoreLeavesTheSecretsAlone(t *testing.T) {
 	p := newPool(t)
 	restore := p.rebuild(100, match.Seed{0xc1})
 	p.spend(3, 7)
-	restore()
+	restore(0)
 	for _, n := range p.nodes {
 		if n.SaveAll(t.Context(), true) == nil {
 			t.Error("it reports that its usage is saved")
@@ -91,7 +112,7 @@ func TestAFewRestoredSecretsWinOverNewerOnesWithLessUsage(t *testing.T) {
 	for name, secret := range p.secrets.ByName {
 		newer[name] = secret.Data
 	}
-	restore()
+	restore(0)
 	for name, secret := range p.secrets.ByName {
 		if c, _ := decode(secret.Data[fileKey]); len(c.rows) == 0 {
 			secret.Data = newer[name]
