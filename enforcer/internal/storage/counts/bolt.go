@@ -82,7 +82,10 @@ type boltFile struct {
 	path    string
 	db      *bbolt.DB
 	damaged bool
-	stamp   stamp // after the last change by this process
+
+	// These are as of the last change by this process.
+	stamp  stamp
+	origin []byte
 }
 
 func (f *boltFile) open(readOnly bool) error {
@@ -103,7 +106,7 @@ func (f *boltFile) open(readOnly bool) error {
 	if err != nil && f.db != nil {
 		_ = f.close() // the first error says more
 	}
-	f.stamp = stampOf(f.path)
+	f.noteOwnChange()
 	return err
 }
 
@@ -159,7 +162,7 @@ func (f *boltFile) release() error {
 
 func (f *boltFile) write(b *batch) error {
 	err := f.try(func() error { return f.db.Update(b.writeTo) })
-	f.stamp = stampOf(f.path)
+	f.noteOwnChange()
 	return err
 }
 

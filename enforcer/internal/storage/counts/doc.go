@@ -34,14 +34,15 @@
 // # Files that are set aside
 //
 // Keys are valid for one value of the hash seed. When the pool gets another one, a file is renamed to
-// NAME.seed-HASH, and it is used again if that seed returns. A damaged file is renamed to NAME.damaged. No file
-// with counts is ever deleted or replaced. The name of a file contains the version of its format, so a release
+// NAME.seed-HASH, and it is used again if that seed returns. A damaged file is renamed to NAME.damaged. No such
+// file is ever deleted or replaced. The name of a file contains the version of its format, so a release
 // leaves the files of later ones alone.
 //
 // # Files that come late
 //
 // A file may become readable after the start, or be replaced. With the pool's hash seed, it merges. With another one, the rules of
 // a start decide which counts stay, see earlier.go. An enforcer whose predecessor still has the locks starts from copies, see others.go.
+// If it stops first, it leaves its counts in further files, see left.go.
 //
 // # Volumes in PostgreSQL
 //

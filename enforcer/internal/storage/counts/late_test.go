@@ -1,6 +1,7 @@
 package counts
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -118,6 +119,54 @@ func TestASuccessorThatStartsBeforeItsPredecessorStopsLosesNothing(t *testing.T)
 	p.boot("next", dir).wantUsed("after a restart", 637)
 	if names := dir.placesWith(""); len(names) != 2 {
 		t.Errorf("the folder has %v", names)
+	}
+}
+
+func TestASuccessorThatStopsBeforeItsPredecessorLosesNothing(t *testing.T) {
+	for _, goesOn := range []bool{true, false} {
+		p := newPool(t, yearly)
+		dir := folder(t.TempDir())
+		old := p.boot("old", dir)
+		old.spend(600)
+		next := p.launch("next", dir, 1)
+		p.run(limit.Second)
+		next.spend(7)
+		if err := next.Stop(p.now); err != nil {
+			t.Fatal(err)
+		}
+		p.crash(next)
+		if goesOn {
+			p.run(2 * limit.Second)
+			old.wantUsed("after the successor has stopped", 607)
+		}
+		p.crash(old)
+		p.boot("old", dir).wantUsed("after a restart", 607)
+		p.run(2 * limit.Second)
+		if names := dir.placesWith(""); len(names) != 2 {
+			t.Errorf("the folder has %v", names)
+		}
+	}
+}
+
+func TestAReplacedFileIsNoticedAlthoughItsFirstPagesAreTheSame(t *testing.T) {
+	var files [2]*boltFile
+	for i := range files {
+		f := &boltFile{path: filepath.Join(t.TempDir(), recordsFile)}
+		if err := errors.Join(f.open(false), f.write(&batch{meta: meta{origin: []byte{byte(i)}}, in: plainLog})); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = f.close() })
+		files[i] = f
+	}
+	if files[0].wasReplaced() {
+		t.Error("the enforcer's own write counts as a replacement")
+	}
+	content, err := os.ReadFile(files[1].path)
+	if err = errors.Join(err, os.WriteFile(files[0].path, content, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if !files[0].wasReplaced() {
+		t.Error("the replacement is not noticed")
 	}
 }
 

@@ -111,16 +111,48 @@ func stampOf(path string) stamp {
 
 func (s stamp) equal(o stamp) bool { return os.SameFile(s.info, o.info) && bytes.Equal(s.head, o.head) }
 
+func (f *boltFile) noteOwnChange() {
+	f.stamp = stampOf(f.path)
+	f.origin = f.readOrigin()
+}
+
+// readOrigin returns the value under originKey, which has the time of the last write. It is nil after an error.
+func (f *boltFile) readOrigin() (origin []byte) {
+	if f.db == nil || f.damaged {
+		return nil
+	}
+	_ = f.each(metaBucket, func(key, value []byte) {
+		if string(key) == originKey {
+			origin = bytes.Clone(value)
+		}
+	})
+	return origin
+}
+
+// wasReplaced reports whether someone else has written the file. Two files that have had equally many writes of
+// similar sizes can have the same first pages, so the origin counts too.
+func (f *boltFile) wasReplaced() bool {
+	found := stampOf(f.path)
+	if found.info == nil || f.stamp.info == nil {
+		return false
+	}
+	if !found.equal(f.stamp) {
+		return true
+	}
+	origin := f.readOrigin()
+	return origin != nil && !bytes.Equal(origin, f.origin) // the next write meets any damage
+}
+
 // closeIfChanged closes a file that someone else has deleted or replaced, so that the next attach opens what is there now.
 func (f *logFile) closeIfChanged() {
 	open, ok := f.file.(*boltFile)
 	if !ok {
 		return
 	}
-	switch found := stampOf(open.path); {
+	switch {
 	case !f.disk.exists(f.name):
 		f.log.Warn("a file with counts was deleted; the enforcer writes a new one", "file", open.path)
-	case found.info != nil && open.stamp.info != nil && !found.equal(open.stamp):
+	case open.wasReplaced():
 		f.log.Warn("a file with counts was replaced; the enforcer reads it", "file", open.path)
 		f.loaded = false
 		f.judged = [16]byte{}

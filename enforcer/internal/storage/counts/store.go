@@ -174,6 +174,10 @@ func (s *Store) Attach(now limit.Instant, e engine.Storage) {
 	}
 	s.records.readCopy(now, s.keys)
 	s.hits.readCopy(now, s.keys)
+	s.records.readLeft(now, s.keys)
+	if s.hasHits {
+		s.hits.readLeft(now, s.keys)
+	}
 	s.running = true
 	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.
 	if s.database == nil && s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
@@ -326,10 +330,10 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 	if s.running {
 		s.follow(now)
 		if s.database == nil {
-			s.records.write(now, s.keys)
+			s.records.writeWithLeft(now, s.keys)
 		}
 		if s.hasHits {
-			s.hits.write(now, s.keys)
+			s.hits.writeWithLeft(now, s.keys)
 		}
 	}
 	s.counts.write(now, s.keys)
