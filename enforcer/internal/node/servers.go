@@ -182,7 +182,7 @@ func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 		}
 		checks.ServeHTTP(w, r)
 	}
-	server := e.newHTTPServer(config, reset.Handler(e.admission("http").Handler(e.withCallHeaders(http.HandlerFunc(routes)))))
+	server := e.newHTTPServer(config, reset.Handler(e.admission("http").Handler(e.withCallHeaders(httpcheck.RefusePages(http.HandlerFunc(routes))))))
 	server.ConnContext = reset.ConnContext
 	server.ConnState = reset.ConnState
 	if e.tls != nil {
