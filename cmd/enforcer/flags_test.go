@@ -69,6 +69,12 @@ func TestParse(t *testing.T) {
 				o.AllowedPublicNetworks = []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")}
 			}),
 		},
+		"two lists of public networks": {
+			args: strings.Fields("--allowed-public-networks 203.0.113.0/24 --allowed-public-networks 2001:db8::/32"),
+			want: defaults(func(o *enforcer.Options) {
+				o.AllowedPublicNetworks = []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24"), netip.MustParsePrefix("2001:db8::/32")}
+			}),
+		},
 		"a wrong environment": {
 			env:     map[string]string{"SLUICE_MAX_KEYS": "many"},
 			wantErr: "environment variable SLUICE_MAX_KEYS: invalid argument \"many\"",
