@@ -9,8 +9,8 @@ import networkingv1 "k8s.io/api/networking/v1"
 // With any list, the tunnels of Linkerd and of Istio's ambient mode are closed,
 // because they lead to all ports. In those meshes, use the mesh's own policies.
 //
-// An allowed client can also refund tokens: with a negative cost at the ports rls
-// and http, and with PUT /v1/keys at the port admin.
+// With protection Open, an allowed client can also refund tokens: with a negative
+// cost at the ports rls and http, and with PUT /v1/keys at the port admin.
 //
 // +kubebuilder:validation:MinProperties=1
 type AllowedClients struct {

@@ -163,7 +163,7 @@ const (
 	ReasonFailsOpen = "FailsOpen"
 
 	// ReasonCreditsExposed: a limit has credits, and every pod may charge its pool,
-	// which has neither allowedClients.proxies nor protection Restricted.
+	// which is neither narrowed by allowedClients nor has protection Restricted.
 	ReasonCreditsExposed = "CreditsExposed"
 
 	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not

@@ -66,8 +66,8 @@ func (f *policyFacts) exposedCredits(limits []v1alpha1.Limit) string {
 	if i < 0 || !f.openToPods {
 		return ""
 	}
-	return fmt.Sprintf("every pod can read and spend the credits of limit %s: in EnforcerPool %s, list your proxies in spec.allowedClients.proxies, "+
-		"or give them credentials and set spec.protection to Restricted", limits[i].Name, f.pool.Name)
+	return fmt.Sprintf("every pod can read and spend the credits of limit %s: in EnforcerPool %s, list only your proxies in spec.allowedClients.proxies "+
+		"and avoid the protection Open, or give them credentials and set spec.protection to Restricted", limits[i].Name, f.pool.Name)
 }
 
 // recordWarning writes an event when the condition Warning appears or changes.

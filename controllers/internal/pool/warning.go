@@ -42,7 +42,7 @@ func (f *poolFacts) setWarning(pool *v1alpha1.EnforcerPool, status *v1alpha1.Enf
 	warn(v1alpha1.ReasonCheckpointsFull, full)
 	warn(v1alpha1.ReasonQuotaRemoved, describeRemoved(status.RemovedQuotas))
 	if f.accessProblem != "" {
-		warn(v1alpha1.ReasonBindingFailed, "kubectl sluice may fail for teams or observers: let the manager write their Roles and bindings, "+
+		warn(v1alpha1.ReasonBindingFailed, "kubectl sluice may fail for teams or observers, and earlier subjects keep their access: let the manager write their Roles and bindings, "+
 			"or change spec.teamSubjects, which may be []: "+kube.Shorten(strings.ReplaceAll(f.accessProblem, "\n", "; "), kube.MaxEventNote))
 	}
 	warn(v1alpha1.ReasonCrowdedNode, f.crowding)
