@@ -137,8 +137,8 @@ func TestARecordOutlivesTheUsageThatItCancels(t *testing.T) {
 		if got := merged(n.entriesOf(key), old).used(start.Add(3*hour), rule); got != 0 {
 			t.Errorf("after %s, an old copy brings back %d tokens", name, got)
 		}
-		for _, days := range []limit.Span{29, 30, 31} {
-			n.Tick(start.Add(days*day), nil)
+		for after := 30 * day; after <= 31*day; after += minLeap / 2 {
+			n.Tick(start.Add(after), nil)
 		}
 		if n.Len() != 0 {
 			t.Errorf("after %s, the record outlives its month", name)

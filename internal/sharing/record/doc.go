@@ -103,7 +103,7 @@
 // there, and not against the limit, see bills.go and refund.go.
 // crossings.go finds the clients that have reached a threshold of notifyAt. credits.go protects the records of prepaid credits, and
 // unknown.go those that a later release has written. payers.go lets a cost move between a quota and its credits.
-// future.go handles the entries that a wrong clock has dated.
+// future.go handles the entries that a wrong clock has dated, and leap.go those that it has ended.
 //
 // # Memory
 //

@@ -41,7 +41,7 @@ func (n *Node) Fold(now limit.Instant, stored []byte, first, end int) ([]Folded,
 			r.IsNew = !bytes.Equal(merged, r.Rows)
 			r.Rows = merged
 		}
-		if rs.lasts(now, rules) {
+		if rs.lasts(now, rules) || n.keptUntil(rs.endsAt(now, rules)) > now {
 			all = append(all, r)
 		}
 	}

@@ -54,6 +54,7 @@ type Node struct {
 	lacking   atomic.Bool            // see Lacking
 
 	hasFutureUsage atomic.Bool
+	leap           atomic.Pointer[leap] // the last one, or nil
 
 	watchdog pool.Watchdog
 	inbox    inbox

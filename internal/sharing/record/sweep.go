@@ -19,6 +19,7 @@ type sweeper struct {
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper
 	s.checked = 0
+	n.NoteGap(s.activeAt, now)
 	visit := func(at *limit.Instant, next *int, period limit.Span, f func(limit.Instant, *view, *shard)) {
 		for *at = max(*at, now.Add(-period)); at.Add(period/Parts) <= now && s.checked < sweepBatch; *at, *next = at.Add(period/Parts), (*next+1)%Parts {
 			sh := &n.shards[*next]
@@ -75,7 +76,7 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 // the next visit. stable means that all records have reached their keepers, so other nodes may drop their copies.
 func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bool) {
 	voidAt := n.voidFuture(now, sh, r)
-	endsAt := max(r.entries.endsAt(now, n.own.Load()), n.dropEndedGrants(now, v, r))
+	endsAt := max(n.keptUntil(r.entries.endsAt(now, n.own.Load())), n.dropEndedGrants(now, v, r))
 	r.checkAt = min(endsAt, voidAt)
 	if stable {
 		r.epoch = v.epoch

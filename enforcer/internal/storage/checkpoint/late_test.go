@@ -122,3 +122,20 @@ func TestAFewRestoredSecretsWinOverNewerOnesWithLessUsage(t *testing.T) {
 	p.run(2 * round)
 	p.wantUsed("after the restart", 6, 500)
 }
+
+func TestAStartWithClocksThatAreAheadEndsNoSavedUsage(t *testing.T) {
+	p := newPool(t)
+	p.boot(3)
+	p.spend(20, 500)
+	p.stop()
+	right := p.now
+	p.now = p.now.Add(400 * limit.Day)
+	p.boot(3)
+	p.wantUsed("in the next year", 20, 0)
+	p.spend(10, 1)
+	p.run(2 * round)
+	p.stop()
+	p.now = right
+	p.boot(3)
+	p.wantUsed("after the correction", 20, 500)
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -113,6 +114,9 @@ func (s *Store) restoreWhenJoined(ctx context.Context, m *engine.Members) {
 		s.noteEmptySecrets(all, copies)
 	}
 	s.seen.noteAll(all)
+	if savedAt := slices.MaxFunc(s.seen.savedAt[:], time.Time.Compare); !savedAt.IsZero() {
+		s.Engine.Records().NoteGap(limit.InstantOf(savedAt), s.Now())
+	}
 	if seed != (backup.Seed{}) {
 		s.Engine.ResumeSeed(s.Now(), match.Seed(seed))
 	}

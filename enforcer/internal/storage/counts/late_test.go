@@ -220,3 +220,17 @@ func TestAnEmptiedFileIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestAStartWithAClockThatIsAheadEndsNoStoredUsage(t *testing.T) {
+	p := newPool(t, yearly)
+	disk := &MemoryDisk{}
+	p.boot("a", disk).spend(600)
+	p.crash(p.nodes...)
+	right := p.now
+	p.now = p.now.Add(400 * limit.Day)
+	p.boot("a", disk).wantUsed("in the next year", 0)
+	p.run(10 * limit.Minute) // all parts are written again
+	p.crash(p.nodes...)
+	p.now = right
+	p.boot("a", disk).wantUsed("after the correction", 600)
+}
