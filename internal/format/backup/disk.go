@@ -72,7 +72,7 @@ func outlasts(path string, firstUse, now limit.Instant) (counts bool) {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()                  // it was only read
 	old, _ := Read(f, func(rows []byte) (err error) { // of a damaged backup, what is readable decides
 		if !counts {
 			counts, err = record.HasUsage(now, rows)
