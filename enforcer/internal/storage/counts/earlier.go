@@ -3,6 +3,7 @@ package counts
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/internal/engine"
 	"github.com/sluice-dev/sluice/internal/limit"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
@@ -40,7 +41,8 @@ func (s *Store) noteNewSeed(seed gossip.Seed) {
 }
 
 // meetLateFiles applies the rules of the start to a file with other keys that has become readable later, or has been replaced.
-// The pool returns to those counts unless it protects its own. The caller holds diskMu.
+// The pool returns to those counts unless it protects its own. A file that takes the place of the pool's is not left over from
+// an older pool, so only a pool of some age protects its counts from that. The caller holds diskMu.
 func (s *Store) meetLateFiles(now limit.Instant) {
 	i := slices.IndexFunc(s.counts.all, func(f *logFile) bool { return f.foreign != gossip.Seed{} })
 	if i < 0 || !s.hasStarted.Load() { // before that, a running pool may still replace the engine's seed
@@ -48,7 +50,8 @@ func (s *Store) meetLateFiles(now limit.Instant) {
 	}
 	stored := s.counts.all[i].foreign
 	isOlder := stored.Born < s.engine.Seed().Born
-	isProtected := s.engine.ProtectsSeed() || s.proposal != gossip.Seed{} // a database has the pool's counts
+	replacesYoungPool := s.counts.all[i].replacement != nil && now.Sub(s.engine.Seed().Born) < engine.EstablishTime
+	isProtected := s.engine.ProtectsSeed() && !replacesYoungPool || s.proposal != gossip.Seed{} // a database has the pool's counts
 	if isOlder && s.earlier.choice == KeepEarlier || !isProtected && (isOlder || !s.hasUsage(now)) {
 		s.log.Warn("the pool has run without its stored counts, and returns to them; what clients have used meanwhile no longer counts")
 		s.engine.AdoptSeed(now, stored.Value)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -199,6 +200,69 @@ func TestAFolderThatIsRestoredUnderARunningEnforcer(t *testing.T) {
 				p.boot("a", dir).wantUsed("after a restart", 600)
 			})
 		})
+	}
+}
+
+func TestFoldersThatReplaceThoseOfARunningPool(t *testing.T) {
+	for age, want := range map[limit.Span]limit.Amount{limit.Minute: 600, 2 * limit.Hour: 70} {
+		p := newPool(t, yearly)
+		bootAll := func() (dirs []folder) {
+			for i := range 3 {
+				dirs = append(dirs, folder(t.TempDir()))
+				p.launch(fmt.Sprint(i), dirs[i], 0)
+			}
+			p.run(2 * limit.Second)
+			return dirs
+		}
+		saved := bootAll()
+		p.nodes[0].spend(600)
+		p.crash(p.nodes...)
+		dirs := bootAll()
+		p.nodes[0].spend(70)
+		p.skip(age)
+		for i, dir := range dirs {
+			if err := errors.Join(os.RemoveAll(string(dir)), os.Rename(string(saved[i]), string(dir))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.run(10 * limit.Second)
+		for _, n := range p.nodes {
+			n.wantUsed(fmt.Sprint("in a pool of ", age.Duration()), want)
+		}
+	}
+}
+
+func TestAFileThatIsCopiedSlowlyIsReadWhenItIsWhole(t *testing.T) {
+	for _, stops := range []bool{false, true} {
+		p := newPool(t, yearly)
+		p.common = commonSeed
+		saved := folder(t.TempDir())
+		p.boot("a", saved).spend(600)
+		p.crash(p.nodes...)
+		dir := folder(t.TempDir())
+		n := p.boot("a", dir)
+		n.spend(7)
+		content, err := os.ReadFile(saved.path(recordsFile))
+		to, openErr := os.Create(dir.path(recordsFile))
+		if err = errors.Join(err, openErr); err != nil {
+			t.Fatal(err)
+		}
+		for part := range slices.Chunk(content, len(content)/8) {
+			_, writeErr := to.Write(part)
+			err = errors.Join(err, writeErr, os.Chtimes(to.Name(), p.now.Time(), p.now.Time()))
+			p.run(limit.Second)
+		}
+		err = errors.Join(err, to.Close())
+		if stops {
+			err = errors.Join(err, n.Stop(p.now))
+			p.crash(n)
+			n = p.boot("a", dir)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.run(2 * copyPause)
+		n.wantUsed("after the copy", 607)
 	}
 }
 

@@ -14,9 +14,10 @@ import (
 // The names of such files are a prefix, the name of the locked file, and a random text.
 const leftPrefix, unfinishedPrefix, unusablePrefix = "left-", "unfinished-", "unusable-"
 
-// leaveForOthers writes all content to a new file, if another process has had the lock of this one.
+// leaveForOthers writes all content to a new file, if another process has the lock of this one, or is replacing it.
 func (f *logFile) leaveForOthers(now limit.Instant, keys [16]byte) {
-	if f.file != nil || !errors.Is(f.readOnly, errLocked) || f.content.len() == 0 {
+	isTaken := f.file == nil && (errors.Is(f.readOnly, errLocked) || f.replacement.isUnderWay(now))
+	if !isTaken || f.content.len() == 0 {
 		return
 	}
 	name := f.name + "-" + rand.Text()

@@ -80,6 +80,8 @@ type logFile struct {
 	foreign gossip.Seed // of a file that waits for Store.meetLateFiles; otherwise zero
 	copied  *logFile    // see openCopy; nil after the start
 
+	replacement *replacement // nil unless someone has replaced the file since the start
+
 	// The state of the file.
 	meta
 	position
@@ -99,7 +101,7 @@ type logFile struct {
 // write stores the changes of the content. Keys is the value of their hash seed.
 func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	f.expireLosses(now)
-	f.closeIfChanged()
+	f.closeIfChanged(now)
 	if f.problem != "" && f.retryAt == 0 {
 		f.retryAt = now.Add(f.retryDelay)
 	}

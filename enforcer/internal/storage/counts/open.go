@@ -84,7 +84,8 @@ func (f *logFile) openOnce() error {
 
 // attach makes the file the one for a hash seed, and loads it. Afterwards file is nil unless it can be written.
 func (f *logFile) attach(now limit.Instant, keys [16]byte) {
-	if f.foreign != (gossip.Seed{}) && f.foreign.Value != keys {
+	isUndecided := f.foreign != (gossip.Seed{}) && f.foreign.Value != keys
+	if isUndecided || f.file == nil && f.replacement.isUnderWay(now) {
 		return
 	}
 	f.foreign = gossip.Seed{}
@@ -136,7 +137,7 @@ func (f *logFile) meetOtherSeed(now limit.Instant) {
 		return
 	}
 	f.used = true
-	f.leave(f.seed.Value, false)
+	f.leave(now, f.seed.Value, false)
 }
 
 // readShared loads the files of other enforcers, unless the content has them. After an error, it closes the file.
@@ -196,7 +197,8 @@ func (f *logFile) noteEmptied() {
 
 // leave begins a new file, because the pool no longer has the hash seed of this one. If an operator has requested
 // that, the counts are not reported as lost.
-func (f *logFile) leave(keys [16]byte, requested bool) {
+func (f *logFile) leave(now limit.Instant, keys [16]byte, requested bool) {
+	f.closeIfChanged(now) // a peer may have noticed the same restore first
 	if f.file == nil {
 		return // attach sees the seed in the file
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/limit"
 )
@@ -144,7 +145,7 @@ func (f *boltFile) wasReplaced() bool {
 }
 
 // closeIfChanged closes a file that someone else has deleted or replaced, so that the next attach opens what is there now.
-func (f *logFile) closeIfChanged() {
+func (f *logFile) closeIfChanged(now limit.Instant) {
 	open, ok := f.file.(*boltFile)
 	if !ok {
 		return
@@ -156,10 +157,33 @@ func (f *logFile) closeIfChanged() {
 		f.log.Warn("a file with counts was replaced; the enforcer reads it", "file", open.path)
 		f.loaded = false
 		f.judged = [16]byte{}
+		f.replacement = &replacement{path: open.path, wholeAt: now.Add(copyPause)}
 	default:
 		return
 	}
 	_ = f.close() // the content is in memory
+}
+
+// copyPause is how long a replaced file must stay as it is before it is read. Smaller: a slow copy seems damaged.
+const copyPause = 2 * limit.Second
+
+// replacement is a file that someone else has written, and may still be writing.
+type replacement struct {
+	path    string
+	changed time.Time // its modification time at the last look
+	wholeAt limit.Instant
+}
+
+// isUnderWay reports whether the file has changed within copyPause. R may be nil.
+func (r *replacement) isUnderWay(now limit.Instant) bool {
+	if r == nil {
+		return false
+	}
+	if info, err := os.Stat(r.path); err == nil && !info.ModTime().Equal(r.changed) {
+		r.changed = info.ModTime()
+		r.wholeAt = now.Add(copyPause)
+	}
+	return now < r.wholeAt
 }
 
 // emptyFiles returns the names of the files that have no bytes. bbolt never leaves one like that.

@@ -228,9 +228,9 @@ func (s *Store) follow(now limit.Instant) {
 		seed, clears := s.engine.Keys()
 		requested := seed.AdoptedAfter(s.followed)
 		s.noteNewSeed(seed)
-		s.counts.leave(s.keys, requested)
-		s.records.leave(s.keys, requested)
-		s.hits.leave(s.keys, requested)
+		s.counts.leave(now, s.keys, requested)
+		s.records.leave(now, s.keys, requested)
+		s.hits.leave(now, s.keys, requested)
 		s.keys = seed.Value
 		s.followed = seed
 		s.counts.loaded = false
