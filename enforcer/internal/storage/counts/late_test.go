@@ -290,11 +290,15 @@ func TestAStartWithAClockThatIsAheadEndsNoStoredUsage(t *testing.T) {
 	disk := &MemoryDisk{}
 	p.boot("a", disk).spend(600)
 	p.crash(p.nodes...)
-	right := p.now
-	p.now = p.now.Add(400 * limit.Day)
-	p.boot("a", disk).wantUsed("in the next year", 0)
-	p.run(10 * limit.Minute) // all parts are written again
-	p.crash(p.nodes...)
-	p.now = right
-	p.boot("a", disk).wantUsed("after the correction", 600)
+	for _, ahead := range []limit.Span{500 * limit.Day, 400 * limit.Day} {
+		right := p.now
+		p.now = p.now.Add(ahead)
+		p.boot("a", disk).wantUsed("in the next year", 0)
+		p.run(10 * limit.Minute) // all parts are written again
+		p.crash(p.nodes...)
+		p.now = right
+		p.boot("a", disk).wantUsed("after the correction", 600)
+		p.run(2 * limit.Second)
+		p.crash(p.nodes...)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/process/clock"
 	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 	"github.com/sluice-dev/sluice/internal/sharing/record"
 )
@@ -49,6 +50,10 @@ func decodeOrigin(value []byte) origin {
 
 // takeOrigin returns the origin for a write, and whether it is a reason for one. The caller holds mu.
 func (s *Store) takeOrigin(now limit.Instant) (value []byte, changed bool) {
+	if s.origin.writtenAt.Sub(now) > clock.Tolerance { // the clock was ahead, and that time would hide its next leap
+		s.origin.writtenAt = now
+		s.originChanged = true
+	}
 	s.origin.writtenAt = max(s.origin.writtenAt, now)
 	changed = s.originChanged
 	s.originChanged = false

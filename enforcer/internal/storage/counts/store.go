@@ -162,7 +162,7 @@ func (s *Store) Attach(now limit.Instant, e engine.Storage) {
 	s.mu.Lock()
 	s.table.useRoom(e.Room().NewTieredTable())
 	s.mu.Unlock()
-	e.Records().NoteGap(s.Latest(), now)
+	e.Records().NoteGap(decodeOrigin(s.records.origin).writtenAt, now)
 	if s.records.file != nil {
 		s.attachRecords(now)
 		s.overflowed.Store(e.Records().Stats().Evicted > 0)
