@@ -28,7 +28,7 @@ type folder string
 func (d folder) path(name string) string { return filepath.Join(string(d), name) }
 
 func (d folder) open(name string) (file, error) {
-	f := &boltFile{path: d.path(name)}
+	f := &boltFile{path: d.path(name), isSubstitute: strings.HasPrefix(name, leftPrefix)}
 	err := os.MkdirAll(string(d), 0o700)
 	if err == nil {
 		err = f.open(false)
@@ -83,14 +83,20 @@ type boltFile struct {
 	db      *bbolt.DB
 	damaged bool
 
+	isSubstitute bool // see left.go
+
 	// These are as of the last change by this process.
 	stamp  stamp
 	origin []byte
 }
 
 func (f *boltFile) open(readOnly bool) error {
+	timeout := lockTime
+	if f.isSubstitute { // each write tries to open it
+		timeout = time.Nanosecond
+	}
 	err := f.try(func() (err error) {
-		f.db, err = bbolt.Open(f.path, 0o600, &bbolt.Options{Timeout: lockTime, FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly})
+		f.db, err = bbolt.Open(f.path, 0o600, &bbolt.Options{Timeout: timeout, FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly})
 		if err != nil || readOnly {
 			return err
 		}

@@ -42,7 +42,7 @@
 //
 // A file may become readable after the start, or be replaced. With the pool's hash seed, it merges. With another one, the rules of
 // a start decide which counts stay, see earlier.go. An enforcer whose predecessor still has the locks starts from copies, see others.go.
-// If it stops first, it leaves its counts in further files, see left.go.
+// Meanwhile it writes further files, see left.go.
 //
 // # Volumes in PostgreSQL
 //

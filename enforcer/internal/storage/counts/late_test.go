@@ -123,7 +123,7 @@ func TestASuccessorThatStartsBeforeItsPredecessorStopsLosesNothing(t *testing.T)
 	}
 }
 
-func TestASuccessorThatStopsBeforeItsPredecessorLosesNothing(t *testing.T) {
+func TestASuccessorThatEndsBeforeItsPredecessorLosesNothing(t *testing.T) {
 	for _, goesOn := range []bool{true, false} {
 		p := newPool(t, yearly)
 		dir := folder(t.TempDir())
@@ -132,13 +132,11 @@ func TestASuccessorThatStopsBeforeItsPredecessorLosesNothing(t *testing.T) {
 		next := p.launch("next", dir, 1)
 		p.run(limit.Second)
 		next.spend(7)
-		if err := next.Stop(p.now); err != nil {
-			t.Fatal(err)
-		}
+		p.run(2 * limit.Second)
 		p.crash(next)
 		if goesOn {
 			p.run(2 * limit.Second)
-			old.wantUsed("after the successor has stopped", 607)
+			old.wantUsed("after the successor has crashed", 607)
 		}
 		p.crash(old)
 		p.boot("old", dir).wantUsed("after a restart", 607)

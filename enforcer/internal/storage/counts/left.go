@@ -6,42 +6,50 @@ import (
 	"os"
 
 	"github.com/sluice-dev/sluice/internal/limit"
+	"github.com/sluice-dev/sluice/internal/sharing/gossip"
 )
 
-// This file keeps the counts of an enforcer that stops before it has got the locks of its folder, as in an aborted deployment.
-// It leaves them in a file of the same format, which the enforcer with the locks merges and deletes.
+// An enforcer may end before it has got the locks of its folder, as in an aborted deployment. So while another process has a
+// file, the enforcer writes a substitute of the same format. Whoever has the lock of the real file merges the substitutes that
+// are no longer open, and deletes them. That is only for content that merges without counting twice.
 
-// The names of such files are a prefix, the name of the locked file, and a random text.
-const leftPrefix, unfinishedPrefix, unusablePrefix = "left-", "unfinished-", "unusable-"
+// The name of a substitute is leftPrefix, the name of the real file, and a random text.
+const leftPrefix, unusablePrefix = "left-", "unusable-"
 
-// leaveForOthers writes all content to a new file, if another process has the lock of this one, or is replacing it.
-func (f *logFile) leaveForOthers(now limit.Instant, keys [16]byte) {
-	isTaken := f.file == nil && (errors.Is(f.readOnly, errLocked) || f.replacement.isUnderWay(now))
-	if !isTaken || f.content.len() == 0 {
+// writeSubstitute takes the changes of the content while the file cannot be written.
+func (f *logFile) writeSubstitute(now limit.Instant, keys [16]byte) {
+	isTaken := errors.Is(f.readOnly, errLocked) || f.replacement.isUnderWay(now)
+	if f.substitute == nil && f.hasSubstitutes && isTaken {
+		name := leftPrefix + f.name + "-" + rand.Text()
+		f.substitute = &logFile{disk: f.disk, name: name, in: f.in, log: f.log, content: f.content, retryDelay: f.retryDelay, loaded: true}
+	}
+	if f.substitute == nil {
+		f.content.takeChanges(now, &batch{}) // or their list would grow
 		return
 	}
-	name := f.name + "-" + rand.Text()
-	left := logFile{disk: f.disk, name: unfinishedPrefix + name, in: f.in, log: f.log, content: f.content, loaded: true}
-	left.write(now, keys)
-	if err := errors.Join(left.close(), f.disk.rename(left.name, leftPrefix+name)); err != nil {
-		f.log.Warn("the counts since the start are lost, unless peers have them", "file", f.name, "error", err)
-	} else if left.problem == "" {
-		f.log.Info("another process still uses the folder; it gets the counts of this one", "file", leftPrefix+name)
+	f.substitute.write(now, keys)
+}
+
+func (f *logFile) closeSubstitute() {
+	if f.substitute != nil {
+		_ = f.substitute.close() // each write was complete
+		f.substitute = nil
 	}
 }
 
-// readLeft merges the files that others have left, and returns their names.
+// readLeft merges the substitutes that are no longer open, and returns their names.
 func (f *logFile) readLeft(now limit.Instant, keys [16]byte) (names []string) {
-	if _, ok := f.disk.(folder); !ok {
+	if !f.hasSubstitutes {
 		return nil
 	}
 	for _, name := range f.disk.placesWith(leftPrefix + f.name) {
 		left := logFile{disk: f.disk, name: name}
 		err := left.openOnce()
-		if err == nil && left.seed.Value != keys {
+		switch {
+		case err != nil || left.seed == (gossip.Seed{}): // without a seed, it has no counts
+		case left.seed.Value != keys:
 			err = errors.New("it has another hash seed")
-		}
-		if err == nil {
+		default:
 			_, err = f.content.read(now, left.file, &left.meta)
 		}
 		_ = left.close() // it was only read
@@ -50,24 +58,15 @@ func (f *logFile) readLeft(now limit.Instant, keys [16]byte) (names []string) {
 			names = append(names, name)
 		case !errors.Is(err, errLocked):
 			err = errors.Join(err, f.disk.rename(name, unusablePrefix+name))
-			f.log.Warn("cannot use the counts that another enforcer has left", "moved_to", unusablePrefix+name, "error", err)
+			f.log.Warn("the counts from a time when the file was in use do not apply", "moved_to", unusablePrefix+name, "error", err)
 		}
 	}
 	return names
 }
 
-// writeWithLeft is write. It also takes over the files that others have left, so use it only for content that merges without
-// counting twice.
-func (f *logFile) writeWithLeft(now limit.Instant, keys [16]byte) {
-	var names []string
-	if f.file != nil && f.content.writable() {
-		names = f.readLeft(now, keys)
-	}
-	if len(names) > 0 {
-		f.missing = partCount
-	}
-	f.write(now, keys)
-	if d, ok := f.disk.(folder); ok && f.missing == 0 {
+// deleteLeft deletes substitutes whose counts the file now has.
+func (f *logFile) deleteLeft(names []string) {
+	if d, ok := f.disk.(folder); ok {
 		for _, name := range names {
 			_ = os.Remove(d.path(name)) // else it is merged again
 		}

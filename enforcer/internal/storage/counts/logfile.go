@@ -82,6 +82,9 @@ type logFile struct {
 
 	replacement *replacement // nil unless someone has replaced the file since the start
 
+	hasSubstitutes bool     // see left.go
+	substitute     *logFile // nil unless another process has the file
+
 	// The state of the file.
 	meta
 	position
@@ -109,12 +112,17 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 		f.attach(now, keys)
 	}
 	if now < f.retryAt || f.file == nil {
-		f.content.takeChanges(now, &batch{}) // or their list would grow
+		f.writeSubstitute(now, keys)
 		f.missing = partCount
 		return
 	}
 	if !f.content.writable() {
 		return
+	}
+	f.closeSubstitute()
+	left := f.readLeft(now, keys)
+	if len(left) > 0 {
+		f.missing = partCount
 	}
 	err := f.writeBatch(now)
 	for err == nil && f.missing > 0 && f.content.current() {
@@ -123,6 +131,9 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	if err != nil {
 		f.failWrite(now, err)
 		return
+	}
+	if f.missing == 0 {
+		f.deleteLeft(left)
 	}
 	if f.problem != "" {
 		f.log.Info("the counts are stored again", "file", f.name)

@@ -120,12 +120,6 @@ func (s *Store) Stop(now limit.Instant) error {
 	s.stepMu.Lock()
 	defer s.stepMu.Unlock()
 	s.writeAll(now)
-	s.diskMu.Lock()
-	if s.running && !s.closed {
-		s.records.leaveForOthers(now, s.keys)
-		s.hits.leaveForOthers(now, s.keys)
-	}
-	s.diskMu.Unlock()
 	return s.Close()
 }
 

@@ -199,6 +199,7 @@ func (f *logFile) noteEmptied() {
 // that, the counts are not reported as lost.
 func (f *logFile) leave(now limit.Instant, keys [16]byte, requested bool) {
 	f.closeIfChanged(now) // a peer may have noticed the same restore first
+	f.closeSubstitute()
 	if f.file == nil {
 		return // attach sees the seed in the file
 	}

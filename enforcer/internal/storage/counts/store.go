@@ -98,6 +98,9 @@ func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
 	s.counts = logFile{disk: d, name: countsFile, in: levelLog, log: log, content: levelContent{s}, retryDelay: retryDelay}
 	s.records = logFile{disk: d, name: recordsFile, in: plainLog, log: log, content: recordContent{s}, retryDelay: retryDelay}
 	s.hits = logFile{disk: d, name: hitsFile, in: plainLog, log: log, content: hitContent{s}, retryDelay: retryDelay}
+	_, isFolder := d.(folder)
+	s.records.hasSubstitutes = isFolder
+	s.hits.hasSubstitutes = isFolder
 	all := []*logFile{&s.counts, &s.records, &s.hits}
 	for _, f := range all {
 		f.all = all
@@ -331,10 +334,10 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 	if s.running {
 		s.follow(now)
 		if s.database == nil {
-			s.records.writeWithLeft(now, s.keys)
+			s.records.write(now, s.keys)
 		}
 		if s.hasHits {
-			s.hits.writeWithLeft(now, s.keys)
+			s.hits.write(now, s.keys)
 		}
 	}
 	s.counts.write(now, s.keys)
@@ -399,6 +402,8 @@ func (s *Store) Close() error {
 	s.closed = true
 	s.records.closeCopy()
 	s.hits.closeCopy()
+	s.records.closeSubstitute()
+	s.hits.closeSubstitute()
 	if s.database != nil {
 		defer s.database.disconnect()
 	}
