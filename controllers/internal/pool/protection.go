@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -89,24 +87,4 @@ func howToReach(pool *v1alpha1.EnforcerPool) string {
 		return "wait for the rollout; if new pods do not start, spec.image may be too old for spec.protection"
 	}
 	return "wait for the rollout"
-}
-
-// isOpenToPods reports whether every pod may charge a pool. The manager does not know the NetworkPolicy of enforcers that it does not run.
-func isOpenToPods(pool *v1alpha1.EnforcerPool) bool {
-	if !pool.BuiltByOperator() || pool.Spec.Protection == v1alpha1.ProtectionRestricted {
-		return false
-	}
-	allowed := cmp.Or(pool.Spec.AllowedClients, &v1alpha1.AllowedClients{})
-	return allowsAll(allowed.Proxies) || !pool.Spec.Protection.OrDefault().AtLeastBaseline() && allowsAll(allowed.Admin)
-}
-
-// allowsAll reports whether a list of allowedClients keeps no pod out.
-func allowsAll(peers []networkingv1.NetworkPolicyPeer) bool {
-	selectsAll := func(s *metav1.LabelSelector) bool { return len(s.MatchLabels)+len(s.MatchExpressions) == 0 }
-	return len(peers) == 0 || slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool {
-		if p.IPBlock != nil {
-			return strings.HasSuffix(p.IPBlock.CIDR, "/0") && len(p.IPBlock.Except) == 0
-		}
-		return p.NamespaceSelector != nil && selectsAll(p.NamespaceSelector) && (p.PodSelector == nil || selectsAll(p.PodSelector))
-	})
 }
