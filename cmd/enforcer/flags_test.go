@@ -70,7 +70,7 @@ func TestParse(t *testing.T) {
 			}),
 		},
 		"two lists of public networks": {
-			args: strings.Fields("--allowed-public-networks 203.0.113.0/24 --allowed-public-networks 2001:db8::/32"),
+			args: strings.Fields("--allowed-public-networks 203.0.113.0/24 --allowed-public-networks 2001:db8::/32 --allowed-public-networks="),
 			want: defaults(func(o *enforcer.Options) {
 				o.AllowedPublicNetworks = []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24"), netip.MustParsePrefix("2001:db8::/32")}
 			}),

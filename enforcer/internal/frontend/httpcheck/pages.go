@@ -13,7 +13,7 @@ import (
 func RefusePages(next http.Handler) http.Handler {
 	origins := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if origins.Check(r) != nil && !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
+		if origins.Check(r) != nil && !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json") {
 			if endpoint, _, _ := route(r.URL); endpoint != auth && endpoint != routeAuth {
 				jsonhttp.Problem(w, http.StatusForbidden, "the call comes from a web page of another origin: send it with Content-Type: application/json")
 				return

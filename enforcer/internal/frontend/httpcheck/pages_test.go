@@ -17,7 +17,7 @@ func TestAPageOfAnotherOriginCannotCall(t *testing.T) {
 		"a page, at /json":           {"/json", other, "cross-site", "text/plain; a=application/json", 403},
 		"a program":                  {"/v1/check/shop", "", "", "text/plain", 200},
 		"a page of the same origin":  {"/v1/check/shop", other, "same-origin", "text/plain", 200},
-		"a page after a preflight":   {"/v1/check/shop", other, "cross-site", "application/json; charset=utf-8", 200},
+		"a page after a preflight":   {"/v1/check/shop", other, "cross-site", "Application/JSON; charset=utf-8", 200},
 		"a form, behind a proxy":     {"/v1/auth/shop/login", other, "cross-site", "text/plain", 200},
 		"a form, behind any Gateway": {"/v1/route/httproute/shop/web", other, "cross-site", "text/plain", 200},
 	} {
