@@ -101,7 +101,7 @@ func (f *policyFacts) acceptedCondition() metav1.Condition {
 	switch {
 	case f.poolTerminates:
 		c.Reason = v1alpha1.ReasonTerminating
-		c.Message = fmt.Sprintf("EnforcerPool %s is being deleted, and takes no more changes: let that finish and create it again, or name another one in spec.poolRef", f.pool.Name)
+		c.Message = fmt.Sprintf("EnforcerPool %s is being deleted, and no longer takes changes: let that finish and create it again, or name another one in spec.poolRef", f.pool.Name)
 	case !f.poolExists:
 		c.Reason = v1alpha1.ReasonPoolNotFound
 		c.Message = fmt.Sprintf("EnforcerPool %s does not exist in namespace %s: create it, or name another one in spec.poolRef", f.pool.Name, f.pool.Namespace)

@@ -24,7 +24,7 @@ func isOpenToPods(pool *v1alpha1.EnforcerPool) bool {
 	return allowsAll(allowed.Proxies) || !pool.Spec.Protection.OrDefault().AtLeastBaseline() && allowsAll(allowed.Admin)
 }
 
-// allowsAll reports whether a list of allowedClients admits the pods that nobody has thought of.
+// allowsAll reports whether a list of allowedClients admits every pod, or nearly so.
 func allowsAll(peers []networkingv1.NetworkPolicyPeer) bool {
 	return len(peers) == 0 || slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool {
 		if p.IPBlock == nil {

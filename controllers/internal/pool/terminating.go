@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/kube"
 )
 
-// reportTerminating says why a deleted pool that a finalizer keeps takes no more changes. It applies nothing, because the
+// reportTerminating says why a deleted pool that a finalizer keeps no longer takes changes. It applies nothing, because the
 // garbage collector may be deleting the objects of the pool.
 func (r *poolReconciler) reportTerminating(ctx context.Context, pool *v1alpha1.EnforcerPool) (ctrl.Result, error) {
 	before := pool.Status.DeepCopy()

@@ -72,8 +72,9 @@ func outlasts(path string, firstUse, now limit.Instant) (counts bool) {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = f.Close() }()                  // it was only read
-	old, _ := Read(f, func(rows []byte) (err error) { // of a damaged backup, what is readable decides
+	defer func() { _ = f.Close() }() // it was only read
+
+	old, _ := Read(f, func(rows []byte) (err error) { // of a damaged backup, the readable part decides
 		if !counts {
 			counts, err = record.HasUsage(now, rows)
 		}

@@ -72,7 +72,7 @@ func (k Key) Derive(salt []byte, purpose string) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// HashSeed returns the hash seed of a new pool with this key. Whoever has the key can join the pool, and so learns its seed anyway.
+// HashSeed returns the hash seed of a new pool with this key. A holder of the key can join the pool, and so learns its seed anyway.
 func (k Key) HashSeed() (seed [16]byte, err error) {
 	secret, err := hkdf.Key(sha256.New, k.secret[:], nil, "sluice hash seed", len(seed))
 	copy(seed[:], secret)

@@ -145,7 +145,7 @@ func (s *Store) restoreAgain(ctx context.Context) {
 }
 
 func (s *Store) returnTo(seed backup.Seed) {
-	s.Log.Warn("the pool has run without the usage in its Secrets, and returns to it; what clients have used meanwhile no longer counts")
+	s.Log.Warn("the pool has run without the usage in its Secrets, and returns to it; the usage in between no longer counts")
 	s.Engine.AdoptSeed(s.Now(), match.Seed(seed))
 	s.protectAdoptedSeed()
 }

@@ -53,7 +53,7 @@ func (s *Store) meetLateFiles(now limit.Instant) {
 	replacesYoungPool := s.counts.all[i].replacement != nil && now.Sub(s.engine.Seed().Born) < engine.EstablishTime
 	isProtected := s.engine.ProtectsSeed() && !replacesYoungPool || s.proposal != gossip.Seed{} // a database has the pool's counts
 	if isOlder && s.earlier.choice == KeepEarlier || !isProtected && (isOlder || !s.hasUsage(now)) {
-		s.log.Warn("the pool has run without its stored counts, and returns to them; what clients have used meanwhile no longer counts")
+		s.log.Warn("the pool has run without its stored counts, and returns to them; the usage in between no longer counts")
 		s.engine.AdoptSeed(now, stored.Value)
 		s.follow(now)
 		return

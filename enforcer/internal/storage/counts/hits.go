@@ -49,7 +49,7 @@ func (s hitContent) read(now limit.Instant, f file, _ *meta) (position, error) {
 }
 
 func (hitContent) hasUsage(now limit.Instant, f file) (found bool) {
-	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) error { // what is readable decides
+	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) error { // the readable part decides
 		counts, err := hitcount.DecodeCounts(value)
 		found = found || slices.ContainsFunc(counts, func(c hitcount.Count) bool { return !c.HasEnded(now) })
 		return err

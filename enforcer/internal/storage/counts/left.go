@@ -10,7 +10,7 @@ import (
 )
 
 // An enforcer may end before it has got the locks of its folder, as in an aborted deployment. So while another process has a
-// file, the enforcer writes a substitute of the same format. Whoever has the lock of the real file merges the substitutes that
+// file, the enforcer writes a substitute of the same format. The one with the lock of the real file merges the substitutes that
 // are no longer open, and deletes them. That is only for content that merges without counting twice.
 
 // The name of a substitute is leftPrefix, the name of the real file, and a random text.

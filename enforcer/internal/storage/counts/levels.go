@@ -71,7 +71,7 @@ func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err e
 }
 
 func (levelContent) hasUsage(now limit.Instant, f file) bool {
-	rows, _, _ := readLevels(f) // what is readable decides
+	rows, _, _ := readLevels(f) // the readable part decides
 	old, _ := readOldCounts(f)
 	return slices.ContainsFunc(rows, func(l keyedLevel) bool { return l.Ends() > now }) || old.hasUsage(now)
 }

@@ -94,7 +94,7 @@ func (s recordContent) read(now limit.Instant, f file, _ *meta) (position, error
 }
 
 func (recordContent) hasUsage(now limit.Instant, f file) (found bool) {
-	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) (err error) { // what is readable decides
+	_, _ = readLog(f, plainLog, func(value []byte, _ func(int) bool) (err error) { // the readable part decides
 		if !found {
 			found, err = record.HasUsage(now, value)
 		}
