@@ -142,7 +142,9 @@ func (a *account) leaked(by time.Duration) float64 {
 
 // mayBeRestored reports whether the storage may have brought back the slot that a call has returned.
 func (a *account) mayBeRestored(settle *Call) bool {
-	cameFirst := func(e Event) bool { return e.Gap > 0 && e.Volume == EmptyVolume && e.effect().overlaps(settle.Interval) }
+	cameFirst := func(e Event) bool {
+		return e.Gap > 0 && e.Volume == EmptyVolume && e.effect().overlaps(settle.Interval)
+	}
 	if a.excuses(emptyVolumeFirst, settle.Outcome == Unknown && slices.ContainsFunc(a.Events, cameFirst)) {
 		return true
 	}
