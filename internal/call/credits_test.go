@@ -352,6 +352,20 @@ func TestAnEstimateThatStaysChargedDoesNotOverdrawTheQuota(t *testing.T) {
 	}
 }
 
+// The copy at the first node has the expired estimate, and may lack its settlement.
+func TestALateSettlementAtAnotherNodeMakesRoomInTheQuota(t *testing.T) {
+	forSeeds(t, modelBudget(5000), func(p *simulatedPool) {
+		late := p.reserveJob(1, 1000)
+		p.Run(11 * limit.Minute)
+		onCredits := p.reserveJob(0, 400)
+		p.expectUsedOrHeld(1000, 400)
+		p.runTogether(p.settling(1, late, 100))
+		p.Run(limit.Second)
+		p.runTogether(p.settling(0, onCredits, 300))
+		p.expectUsed(400, 0)
+	})
+}
+
 // A node that has not seen the client yet believes that the credits have room for the whole estimate.
 func TestTheLastTokensOfAQuotaAdmitACallAfterTheCreditsAreSpent(t *testing.T) {
 	forSeeds(t, modelBudget(2000), func(p *simulatedPool) {

@@ -46,6 +46,7 @@ type paymentStep uint8
 
 const (
 	claimExcess  paymentStep = iota // take the cost above the estimate from the quota
+	refreshQuota                    // fetch the quota's record, because this node's copy may show too much usage
 	lookUp                          // find out whether the ticket is settled already
 	openTurn                        // make a hold with the name of the ticket; a simultaneous repetition makes the same one
 	takeTurn                        // settle that hold, which only one of them can
@@ -85,7 +86,8 @@ type Settlement interface{ Result() record.Result }
 
 // Pay is SettleTicket, but lets the Alternative of the ticket pay if it should. Set isOnly if no caller has the ticket, so that it is settled only once.
 func (e *Engine) Pay(now limit.Instant, t *record.Ticket, cost limit.Amount, isOnly bool, w record.Waiter) Settlement {
-	if !e.mayMove(now, t, cost) {
+	mayMove := e.mayMove(now, t, cost)
+	if !mayMove && !e.mayFitUnseen(now, t, cost) {
 		return e.SettleTicket(now, t, cost, w)
 	}
 	e.mu.Lock()
@@ -93,7 +95,10 @@ func (e *Engine) Pay(now limit.Instant, t *record.Ticket, cost limit.Amount, isO
 	e.payments.started++
 	p := &Payment{ticket: *t, cost: cost, isOnly: isOnly, began: now, caller: w, serial: e.payments.started}
 	p.flush = e.requestFlush
-	if p.isOnCredits() {
+	switch {
+	case !mayMove:
+		p.step = refreshQuota
+	case p.isOnCredits():
 		p.step = lookUp
 	}
 	if e.advanceLocked(now, p) {
@@ -112,6 +117,15 @@ func (e *core) mayMove(now limit.Instant, t *record.Ticket, cost limit.Amount) b
 		return cost <= e.unused(now, t.Alternative.Payer)
 	}
 	return e.excessOf(now, t, cost) > 0 || now.Sub(t.ReservedAt()) >= longHold
+}
+
+// mayFitUnseen reports whether a cost on the credits may fit the quota, because of settlements that this node has not seen.
+func (e *core) mayFitUnseen(now limit.Instant, t *record.Ticket, cost limit.Amount) bool {
+	if t.Alternative == nil || cost == 0 || !t.Rule().NeverRenews() {
+		return false
+	}
+	unsure := e.records.UnsureEstimates(now, t.Alternative.Key)
+	return unsure > 0 && cost <= e.unused(now, t.Alternative.Payer).Add(unsure)
 }
 
 // periodEndOf returns the end of the period in which the ticket of a quota was reserved.
@@ -157,6 +171,8 @@ func (e *core) advanceLocked(now limit.Instant, p *Payment) (waits bool) {
 		switch p.step {
 		case claimExcess:
 			waits = e.claimExcess(now, p)
+		case refreshQuota:
+			waits = e.refreshQuota(now, p)
 		case lookUp:
 			waits = e.lookUp(now, p)
 		case openTurn, takeTurn:
@@ -190,6 +206,22 @@ func (e *core) claimExcess(now limit.Instant, p *Payment) (waits bool) {
 	case claimGranted, claimUnanswered: // an owner that does not answer may have room, so that is no reason to spend credits
 		e.writeReceipt(now, p)
 		e.records.Release(now, claimed, 0) // the receipt has these tokens now
+	}
+	return false
+}
+
+func (e *core) refreshQuota(now limit.Instant, p *Payment) (waits bool) {
+	if p.lookup == nil {
+		p.lookup = e.records.Fetch(now, p.ticket.Alternative.Key, p)
+	}
+	if p.lookup.Result() == record.Waiting {
+		return true
+	}
+	p.lookup = nil
+	if e.mayMove(now, &p.ticket, p.cost) {
+		p.step = lookUp
+	} else {
+		e.writeReceipt(now, p)
 	}
 	return false
 }

@@ -45,6 +45,25 @@ func (n *Node) StillCounts(now limit.Instant, t *Ticket) bool {
 	return counts
 }
 
+// UnsureEstimates returns the expired estimates that count in this node's copy of a record, although their late settlements may have
+// reached only the keepers.
+func (n *Node) UnsureEstimates(now limit.Instant, key limit.Key) (tokens limit.Amount) {
+	if n.Keeps(key) {
+		return 0
+	}
+	n.inspect(key, func(_ *shard, r *record) {
+		for i := range r.entries {
+			c := &r.entries[i]
+			for _, h := range c.openHolds() {
+				if deadline, open := r.entries.deadline(c, &h); open && h.keeps && now >= deadline {
+					tokens = tokens.Add(h.estimate)
+				}
+			}
+		}
+	})
+	return tokens
+}
+
 // AwaitsCost reports whether a settlement of a ticket would count, as far as this node knows. It would not after an earlier
 // settlement, or after a reset.
 func (n *Node) AwaitsCost(now limit.Instant, t *Ticket) bool {
