@@ -153,10 +153,10 @@ func TestUsageOutlivesAllEnforcers(t *testing.T) {
 	p.w.awaitPoolWarning(p.epool, v1alpha1.ReasonCountsLost, "check that nothing deletes the Secrets default-usage-*")
 	p.awaitSecrets()
 	p.check(0, "bob", 100)
-	p.run(plugin.Restore{File: file})
+	p.run(plugin.Restore{File: file, Replace: true})
 	p.crashAll()
 	p.wantLeft("after a restore and a crash", "alice", 0)
-	p.wantLeft("after a restore and a crash", "bob", 0)
+	p.wantLeft("after a restore and a crash", "bob", 100)
 
 	p.stopAll()
 	for _, m := range p.members {
