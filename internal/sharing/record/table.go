@@ -45,7 +45,6 @@ type activity struct {
 	tellAll  bool // the next round sends the changes to all nodes
 	resends  bool // the next round sends all entries, because the owner has changed
 	answered bool // the owner has acknowledged a frame
-	inFlight int32
 
 	unsent          limit.Amount // tokens that have changed since the last round
 	sent, delivered uint64       // stamps up to which entries are queued, and acknowledged
@@ -57,6 +56,8 @@ type activity struct {
 	// have is the stamp up to which this node has the entries of the keeper haveFrom.
 	have     uint64
 	haveFrom int32
+
+	inFlight int32 // among the other small fields, so that an activity fits a block of 256 bytes
 
 	// fetching and fetched are the epochs of the views in which Known last began, and finished, fetching the record.
 	fetching, fetched uint32
