@@ -314,8 +314,8 @@ func (l *CompiledLimit) Shadow() bool { return l.Quota.Shadow }
 type Exception struct {
 	Meter           int // index in Snapshot.Meters; with Unlimited or Deny, that of the limit's own rate
 	Quota           *request.Quota
-	Unlimited, Deny bool
 	From            *From
+	Unlimited, Deny bool
 
 	// ForgetsUsage means that it is Unlimited, or refills within a minute. Its usage is billed in the periods of the limit's own rate.
 	ForgetsUsage bool
