@@ -141,7 +141,7 @@ func TestWhenAPublicAddressMayCall(t *testing.T) {
 	o.Protection = v1alpha1.ProtectionOpen
 	o.AllowedPublicNetworks = listed("203.0.113.0/24")
 	if _, err := enforcer.New(t.Context(), o); err == nil || !strings.Contains(err.Error(), "--allowed-public-networks has an effect only") {
-		t.Errorf("a list that keeps nobody out: %v", err)
+		t.Errorf("a list without effect: %v", err)
 	}
 }
 

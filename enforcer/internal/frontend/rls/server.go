@@ -62,7 +62,8 @@ type Decider interface {
 }
 
 // Authorizer decides who may use which domain. It must be safe for concurrent use. Its errors have a gRPC
-// status: Unauthenticated, PermissionDenied or Unavailable. Envoy gets OVER_LIMIT instead if their method DeniesRequest() bool says so.
+// status: Unauthenticated, PermissionDenied or Unavailable. If an error has a method DeniesRequest that returns true,
+// Envoy gets OVER_LIMIT instead.
 type Authorizer interface {
 	// AuthorizeGRPC returns an error unless the caller of a gRPC call may use a domain.
 	AuthorizeGRPC(ctx context.Context, domain string) error

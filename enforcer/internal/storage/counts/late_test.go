@@ -60,12 +60,12 @@ func TestAVolumeThatBecomesReadableLate(t *testing.T) {
 		want      limit.Amount
 		undecided bool
 	}{
-		"a common seed":           {common: commonSeed, want: 670},
-		"another seed":            {want: 600},
-		"a pool of half an hour":  {age: limit.Hour / 2, want: 600},
-		"an established pool":     {age: 2 * limit.Hour, want: 70, undecided: true},
-		"one that keeps its own":  {age: 2 * limit.Hour, choice: KeepCurrent, want: 70},
-		"one that chooses stored": {age: 2 * limit.Hour, choice: KeepEarlier, want: 600},
+		"a common seed":          {common: commonSeed, want: 670},
+		"another seed":           {want: 600},
+		"a pool of half an hour": {age: limit.Hour / 2, want: 600},
+		"an established pool":    {age: 2 * limit.Hour, want: 70, undecided: true},
+		"keepCounts: Current":    {age: 2 * limit.Hour, choice: KeepCurrent, want: 70},
+		"keepCounts: Earlier":    {age: 2 * limit.Hour, choice: KeepEarlier, want: 600},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(t, yearly)
